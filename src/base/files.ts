@@ -55,6 +55,8 @@ export interface Files {
   append(path: string): WritableFile;
   /** Size of a file in bytes; null if it does not exist. */
   size(path: string): number | null;
+  /** How many more bytes fit into a directory; Infinity if that is unknown. */
+  freeBytes?(directory: string): number;
   /** The sorted names in a directory; empty if it does not exist. */
   list(directory: string): string[];
   /** Does nothing if the directory exists. */

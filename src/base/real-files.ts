@@ -27,6 +27,7 @@ import {
   rename,
   renameSync,
   stat,
+  statfsSync,
   statSync,
   unlink,
   unlinkSync,
@@ -67,6 +68,12 @@ export class RealFiles implements Files {
       const status = unlessMissing(() => statSync(path));
       return status === null || status.isDirectory() ? null : status.size;
     });
+  }
+
+  freeBytes(directory: string): number {
+    const { bavail, blocks, bsize } = attempt('look at', directory, () => statfsSync(directory));
+    // Some network and memory file systems report no size.
+    return blocks === 0 ? Infinity : bavail * bsize;
   }
 
   list(directory: string): string[] {

@@ -7,6 +7,7 @@
 import type { World } from '../base';
 import type { Message, NodeId } from '../raft';
 import type { ClusterView } from '../slots';
+import type { GroupProblem } from './api/reply-types';
 import type { ModeDriver } from './databases/driver';
 import type { DualWriteDriver } from './dual-write/driver';
 import type { NodeInfo } from './failover/info-reader';
@@ -170,6 +171,7 @@ export interface FailoverDriverPart extends ControlPart {
   /**
    * Begins a change of master that an operator requests. `done` is called once, when it has ended.
    * @param target the member that is to be master; '' for the best one
+   * @param refusesLoss a failover waits for newer data as an automatic one does
    */
   request(
     kind: Exclude<FailoverKind, 'automatic'>,
@@ -177,7 +179,10 @@ export interface FailoverDriverPart extends ControlPart {
     target: string,
     by: string,
     done: (outcome: SwitchOutcome) => void,
+    refusesLoss?: boolean,
   ): void;
+  /** @internal Why a group takes no writes; else null. `spare` is a node that asks to join it. */
+  problemOf?(group: number, spare?: string): GroupProblem | null;
   /** The phase of the change of master in a group; '' if none runs here. */
   phase(group: number): string;
 }

@@ -1,14 +1,15 @@
 /**
  * Creates the parts of a config server that watch data nodes and act on them.
  *
- * They are notified in this order: the monitor first, then the lease manager, then the failover driver and the
- * reconciler, which rely on both.
+ * They are notified in this order: the monitor first, then the lease manager and the watch, then the failover driver
+ * and the reconciler, which rely on them.
  */
 import { CommonKeeper } from './common/keeper';
 import type { ControlHost, ControlParts } from './control-host';
 import { ModeDriver } from './databases/driver';
 import { DualWriteDriver } from './dual-write/driver';
 import { FailoverDriver } from './failover/failover-driver';
+import { GroupWatch } from './failover/group-watch';
 import { LeaseManager } from './leases/lease-manager';
 import { Monitor } from './failover/monitor';
 import { MoveDriver } from './moves/driver';
@@ -18,8 +19,9 @@ import { Reconciler } from './failover/reconciler';
 export function controlParts(host: ControlHost): ControlParts {
   const monitor = new Monitor(host);
   const leases = new LeaseManager(host, monitor);
-  const driver = new FailoverDriver(host, monitor, leases);
-  const reconciler = new Reconciler(host, monitor);
+  const watch = new GroupWatch(host, monitor);
+  const driver = new FailoverDriver(host, monitor, leases, watch);
+  const reconciler = new Reconciler(host, monitor, watch);
   const dualWrite = new DualWriteDriver(host, leases);
   const moves = new MoveDriver(host, monitor, leases);
   const modes = new ModeDriver(moves.context);
@@ -32,6 +34,6 @@ export function controlParts(host: ControlHost): ControlParts {
     moves,
     modes,
     common,
-    all: [monitor, leases, driver, reconciler, dualWrite, moves, modes, common],
+    all: [monitor, leases, watch, driver, reconciler, dualWrite, moves, modes, common],
   };
 }

@@ -243,9 +243,7 @@ export class ControlPlane implements ControlHost {
   }
 
   propose(command: ConfigCommand, by: string, done: (outcome: Acceptance | Refusal | null) => void): void {
-    const isRequested = command.does === 'begin-failover' && command.kind !== 'automatic';
-    const requestId = isRequested ? this.operations.requestIdOf(command.group) : '';
-    this.proposeNamed(command, by, requestId, (applied) => {
+    this.proposeNamed(command, by, this.operations.requestIdOf(command), (applied) => {
       if (applied === 'not-leader') done({ accepted: false, code: 'REFUSED', message: 'this node does not lead' });
       else done(applied === 'lost' ? null : applied.outcome);
     });
@@ -385,6 +383,7 @@ export class ControlPlane implements ControlHost {
       oldFollowerBlocker: () => parts.modes?.oldFollowers.blocker() ?? '',
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),
+      groupProblem: (group, spare) => parts.driver.problemOf?.(group, spare) ?? null,
       phase: (group) => parts.driver.phase(group),
       mirror: () => parts.dualWrite?.report ?? null,
       moves: () => parts.moves?.progress.describe() ?? null,

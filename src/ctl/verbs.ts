@@ -27,7 +27,9 @@ export const VERBS: readonly Verb[] = [
       ['--no-check', 'do not connect to the server to check it'],
     ],
   }),
-  change('groups remove', '<group> <address>', 'remove a server; the master can only be removed last'),
+  change('groups remove', '<group> <address>', 'remove a server; the master can only be removed last', {
+    options: [FORCE],
+  }),
   long('groups switch', '<group>', 'change the master of a healthy group without loss of data', {
     options: [TARGET, ['--force', 'even if the group moves slots; that copy begins anew']],
   }),

@@ -145,6 +145,10 @@ export class SimulatedDisk implements Files {
     return this.run('size', path, (name) => this.names.file(name)?.size ?? null);
   }
 
+  freeBytes(): number {
+    return this.capacityBytes === Infinity ? Infinity : Math.max(0, this.capacityBytes - this.names.bytesUsed);
+  }
+
   list(directory: string): string[] {
     return this.run('list', directory, (name) => {
       if (this.names.file(name) !== undefined) throw systemError('ENOTDIR');
@@ -232,7 +236,7 @@ export class SimulatedDisk implements Files {
 
   /** Writes as many bytes as there is capacity for. */
   private write(file: SimulatedFile, buffer: Uint8Array, start: number, end: number): void {
-    const room = this.capacityBytes === Infinity ? Infinity : Math.max(0, this.capacityBytes - this.names.bytesUsed);
+    const room = this.freeBytes();
     file.append(buffer, start, Math.min(end, start + room));
     if (end - start > room) throw systemError('ENOSPC');
   }

@@ -19,8 +19,8 @@
  * A replica that has not reached the master since its start has only the data of its files, which may be hours old. So it
  * gives way to any other that has more.
  *
- * Otherwise a priority outranks an offset, as in Redis. So promise F5 (writes that k replicas have survive a failover)
- * requires that all replicas of a group have the same priority.
+ * Otherwise a priority outranks an offset, as in Redis. Which replicas have enough data for a failover is decided
+ * before that, in succession.ts.
  */
 import { isFailpointOn } from '../base';
 import { isRecorded, type ReplicationHistory } from './replication-history';
@@ -72,14 +72,22 @@ export function chooseReplica(candidates: readonly Candidate[], rules: ChoiceRul
     isStreamPresent && rules.stream !== ''
       ? rules.stream
       : mostCommonStream(eligible.filter((one) => mayBeInLaterStream(one, rules)));
-  const ranked = eligible.filter((one) => one.stream === stream && isWithinLagLimit(one, rules)).sort(byRank);
+  return preferredOf(eligible.filter((one) => one.stream === stream && isWithinLagLimit(one, rules)));
+}
+
+/** The best of several replicas that all may be promoted; null if there are none. */
+export function preferredOf<One extends Candidate>(candidates: readonly One[]): One | null {
+  const ranked = [...candidates].sort(byRank);
   const chosen = ranked.filter((one) => one.isRestarted !== true || ranked.every(({ offset }) => offset <= one.offset));
   const givesWay = ({ isImpaired, offset }: Candidate): boolean =>
     isImpaired === true && chosen.some((other) => !other.isImpaired && other.offset >= offset);
   return chosen.find((one) => !givesWay(one)) ?? null;
 }
 
-function isWithinLagLimit({ offset }: Candidate, { masterOffset, lagLimitBytes, isForced }: ChoiceRules): boolean {
+export function isWithinLagLimit(
+  { offset }: Candidate,
+  { masterOffset, lagLimitBytes, isForced }: Omit<ChoiceRules, 'stream' | 'lineage'>,
+): boolean {
   if (isForced || masterOffset < 0) return true;
   if (offset <= OFFSET_OF_NOTHING && masterOffset > OFFSET_OF_NOTHING) return false;
   return lagLimitBytes === 0 || masterOffset - offset <= lagLimitBytes;

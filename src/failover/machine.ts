@@ -14,35 +14,34 @@
  *     holding      planned changes only: until the master has paused writes and reported its position
  *     catching up  planned changes only: until the target has reached that position
  *     asking       other changes: until all other members have reported their offsets, at most 500 ms,
- *                  and one of them can be chosen (choose.ts)
+ *                  and one of them can be chosen (succession.ts)
  *     promoting    REPLICAOF NO ONE is sent, until the chosen replica reports that it is a master and that it
  *                  still has the data for which it was chosen
  *     ending       until the second decision is in the log
  *
- * If no replica can be chosen, the former master may remain master. If it is still the same process, being healthy
- * again is enough, because no replica was promoted. If it was restarted, it must not lack data that any member has
- * (returning.ts). A restarted master that has more data than the best replica is restored as well, because less is
- * lost that way. Restoring it does not need the end of its group's lease. No other process below the floor of the group
- * becomes master (floor.ts), unless an operator forces that or all members have answered and none has the keys.
+ * The choice may fall on the former master, if it answers again or has restarted. The change is then abandoned. That
+ * does not need the end of its group's lease.
  *
  * What always holds: no offset counts that was asked before fencing was complete, and no member is promoted before it
  * answered. All acknowledged writes happened before the end of fencing, so these answers cover them. The effect of an
  * operation is only read from answers to questions that were asked after it. Times are monotonic ms.
  */
 import { assert, isFailpointOn } from '../base';
-import { chooseReplica, type Candidate } from './choose';
-import { isBelowFloor } from './floor';
-import { isBefore, type ReplicationHistory } from './replication-history';
+import type { Candidate } from './choose';
+import { Copies, type Copy } from './copies';
+import type { DataEvidence } from './evidence';
+import type { ReplicationHistory } from './replication-history';
 import {
   candidateOf,
   isNewerThan,
   positionOf,
   type LastSeenPosition,
-  type MemberReport,
   type MemberStatus,
   type Position,
 } from './report';
-import { holdsData, mayReturn } from './returning';
+import { holdsData } from './returning';
+import { knownLossBytes, successionOf } from './succession';
+import { ANSWER_TIMEOUT_MS } from './verdict';
 
 /** What is known about a change of master when it begins. */
 export interface FailoverPlan {
@@ -53,6 +52,8 @@ export interface FailoverPlan {
   readonly formerRunId: string;
   /** The member that is to be master; '' for the best one. */
   readonly target: string;
+  /** A forced change only skips the detection, and chooses as carefully as an automatic one. */
+  readonly refusesLoss?: boolean;
   /** The other members of the group. */
   readonly others: readonly string[];
   /** The replication history of the group (replication-history.ts), as far as it was recorded. */
@@ -82,6 +83,10 @@ export interface FailoverInput {
   readonly isObjectivelyDown: (memberId: string) => boolean;
   /** The last known position of the former master; null if unknown. */
   readonly lastSeen: LastSeenPosition | null;
+  /** The `write-quorum` of the former master. */
+  readonly writeQuorum?: number;
+  /** Whether the group has waited long enough for members that may have newer data. */
+  readonly isOverdue?: boolean;
   readonly member: (memberId: string) => MemberStatus;
 }
 
@@ -105,18 +110,28 @@ export type FailoverWork =
       readonly bytesLostAtMost: number;
     }
   /** The former master remains master, with this run ID. */
-  | { readonly does: 'abandon'; readonly reason: string; readonly runId: string };
+  | {
+      readonly does: 'abandon';
+      readonly reason: string;
+      readonly runId: string;
+      /** Present if it has restarted: where it goes on, and what it has lost. */
+      readonly restart?: {
+        readonly parting: Position;
+        readonly bytesLostAtLeast: number;
+        readonly bytesLostAtMost: number;
+      };
+    };
 
 export type FailoverPhase = 'fencing' | 'holding' | 'catching-up' | 'asking' | 'promoting' | 'ending';
 
-/** How long members that do not answer at once are waited for. */
-const ANSWER_TIMEOUT_MS = 500;
 /** Pauses before the same work is returned again, by kind of work. */
 const ASK_AGAIN_MS = 50;
 const WATCH_AGAIN_MS = 3;
 const COMMAND_AGAIN_MS = 200;
 const PROMOTION_TIMEOUT_MS = 2000;
 const TARGET_TIMEOUT_MS = 2000;
+/** How long replicas may take to get the last writes of a former master that answers. */
+const CATCH_UP_MS = 1000;
 const STUCK_AFTER_MS = 3000;
 
 /**
@@ -141,8 +156,8 @@ export class FailoverMachine {
   private chosen: Candidate | null = null;
   /** Members that were to be promoted and did not become master. */
   private readonly failed = new Set<string>();
-  /** Since when a restarted process is healthy at the former master's address; Infinity if there is none. */
-  private restartSeenMs = Infinity;
+  /** The copies among which the choice was made. @internal */
+  copies: Copies | null = null;
   /** When each kind of work was last returned, by kind and member. */
   private readonly requestedAtMs = new Map<string, number>();
 
@@ -223,13 +238,13 @@ export class FailoverMachine {
   /** Asks the members whether they still grant leases. If none stops, only the former master can end the change. */
   private awaitGroup(input: FailoverInput): FailoverWork[] {
     const { nowMs, leaseEndsMs, member } = input;
-    const { others, holdMs } = this.plan;
+    const { formerMaster, holdMs, others, target } = this.plan;
     if (nowMs >= leaseEndsMs) this.groupAwaitedMs = Math.min(this.groupAwaitedMs, nowMs);
     const waitedMs = nowMs - this.groupAwaitedMs;
     const reachable = others.filter((id) => member(id).isReachable);
-    if (waitedMs >= (reachable.length === 0 ? 0 : holdMs)) {
-      const restoration = this.restoreFormer(null, input);
-      if (restoration !== null && restoration !== 'wait') return restoration;
+    if (waitedMs >= (reachable.length === 0 || target === formerMaster ? 0 : holdMs)) {
+      const successor = this.successor(input, others);
+      if (successor !== null) return this.restore(successor, input);
     }
     const pace = waitedMs >= 0 && waitedMs < ANSWER_TIMEOUT_MS ? 'watch' : 'ask';
     return reachable.flatMap((memberId) => this.throttled(pace, memberId, nowMs, { does: 'ask', memberId }));
@@ -265,7 +280,9 @@ export class FailoverMachine {
     if (report !== null && !isDown && askedMs >= held.atMs && !report.isSyncing && !report.isLoading) {
       const { stream, offset } = positionOf(report);
       if (stream === held.stream && offset >= held.offset) {
-        this.choose({ ...this.candidate(target, input), stream, offset: held.offset }, input);
+        const candidate = candidateOf(target, input.member(target), this.plan.formerMaster, input.lastSeen);
+        this.copies = new Copies(this.evidenceOf(input), held.atMs);
+        this.choose({ ...candidate, stream, offset: held.offset }, input);
         return [];
       }
     }
@@ -273,168 +290,82 @@ export class FailoverMachine {
   }
 
   private askAll(input: FailoverInput): FailoverWork[] {
-    const { nowMs } = input;
-    const waitedMs = this.waitedInPhaseMs(nowMs);
-    const targets = this.possibleTargets(waitedMs);
-    const answered = targets.filter((id) => isNewerThan(input.member(id), this.phaseSinceMs));
-    const silent = targets.filter((id) => !answered.includes(id));
-    // A former master that is reachable again may have more data than any replica.
-    const former = input.member(this.plan.formerMaster);
-    const mayFormerAnswer = former.isReachable && !isNewerThan(former, this.phaseSinceMs);
-    // Only members that are objectively down are not waited for: this observer alone may be wrong.
-    const isComplete = !mayFormerAnswer && silent.every((id) => input.isObjectivelyDown(id));
-    if (isComplete || waitedMs >= ANSWER_TIMEOUT_MS) {
-      const chosen = this.chooseBest(answered, input);
-      const restoration = this.restoreFormer(chosen, input);
-      if (restoration !== null && restoration !== 'wait') return restoration;
-      const best = restoration === 'wait' ? null : (chosen ?? this.chooseFromNewestStream(answered, input));
-      if (best !== null) {
-        this.choose(best, input);
+    const { nowMs, member } = input;
+    const { formerMaster, others } = this.plan;
+    const silent = [...others, formerMaster].filter((id) => !isNewerThan(member(id), this.phaseSinceMs));
+    // Only replicas that are objectively down are not waited for: this observer alone may be wrong.
+    const isComplete = silent.every((id) =>
+      id === formerMaster ? !member(id).isReachable : input.isObjectivelyDown(id),
+    );
+    if (isComplete || this.waitedInPhaseMs(nowMs) >= ANSWER_TIMEOUT_MS) {
+      const successor = this.successor(input, [...this.failed]);
+      if (successor?.memberId === formerMaster) return this.restore(successor, input);
+      if (successor !== null) {
+        this.choose(successor, input);
         return [];
       }
+      this.failed.clear();
     }
-    return [...silent, ...answered, this.plan.formerMaster].flatMap((memberId) =>
-      input.member(memberId).isReachable ? this.throttled('ask', memberId, nowMs, { does: 'ask', memberId }) : [],
+    return [...others, formerMaster].flatMap((memberId) =>
+      member(memberId).isReachable ? this.throttled('ask', memberId, nowMs, { does: 'ask', memberId }) : [],
     );
   }
 
-  /**
-   * Returns the members that may be chosen. If the requested target cannot be promoted in time, that is all of them.
-   */
-  private possibleTargets(waitedMs: number): readonly string[] {
-    const { target, others } = this.plan;
-    return target === '' || waitedMs >= TARGET_TIMEOUT_MS ? others : others.filter((id) => id === target);
-  }
-
-  private chooseBest(answered: readonly string[], input: FailoverInput): Candidate | null {
-    const { lineage, lagLimitBytes, kind, target } = this.plan;
-    const candidates = answered.map((id) => this.candidate(id, input));
-    this.offsets = candidates.map(({ memberId, offset }) => `${memberId} ${offset}`);
-    const untried = candidates.filter(({ memberId }) => !this.failed.has(memberId));
-    if (untried.length === 0) this.failed.clear();
-    // A target that an operator has named is taken even if data are lost.
-    const named =
-      kind === 'forced' ? untried.find(({ memberId, isHealthy }) => memberId === target && isHealthy) : undefined;
-    if (named !== undefined) return named;
-    const rules = {
-      stream: this.formerStream(input),
-      lineage,
-      masterOffset: input.lastSeen?.offset ?? -1,
-      lagLimitBytes,
-      isForced: kind === 'forced',
-    };
-    // A barred member stays in the list, because it still shows which stream was the last one.
-    const allowed = untried.map((one) =>
-      this.isBarred(input.member(one.memberId).report!, input) ? { ...one, isHealthy: false } : one,
-    );
-    return chooseReplica(allowed, rules) ?? (rules.isForced ? chooseReplica(untried, rules) : null);
-  }
-
-  /** Whether the member lacks moved keys that another member has, or may have. */
-  private isBarred(report: MemberReport, { member, lastSeen }: FailoverInput): boolean {
-    const { plan } = this;
-    if (!isBelowFloor(report, plan, lastSeen)) return false;
-    return [plan.formerMaster, ...plan.others].map(member).some((status) => {
-      if (!isNewerThan(status, this.phaseSinceMs)) return true;
-      const other = status.report!;
-      if (other.isLoading || other.runId === plan.formerRunId) return true;
-      return positionOf(other, plan.lineage).offset >= plan.floor!.offset && !isBelowFloor(other, plan, lastSeen);
-    });
-  }
-
-  /**
-   * Chooses a member when none is in the stream of the former master and the former master cannot be restored. That
-   * stream may have ended before any replica followed it.
-   *
-   * If all members including the former master have answered, no missing member can have more data. Then the best
-   * member of the newest recorded stream is chosen.
-   */
-  private chooseFromNewestStream(answered: readonly string[], input: FailoverInput): Candidate | null {
-    const { lineage, others, formerMaster } = this.plan;
-    const former = input.member(formerMaster);
-    const isFormerKnown = isNewerThan(former, this.phaseSinceMs) && !former.report!.isLoading;
-    if (!isFormerKnown || answered.length < others.length) return null;
-    const untried = answered.filter((id) => !this.failed.has(id) && !this.isBarred(input.member(id).report!, input));
-    const candidates = untried.map((id) => this.candidate(id, input));
-    const newestFirst = [...lineage].reverse();
-    const entry = newestFirst.find(({ stream }) => candidates.some((one) => one.stream === stream));
-    const stream = entry?.stream ?? '';
-    return chooseReplica(candidates, { stream, lineage, masterOffset: -1, lagLimitBytes: 0, isForced: false });
-  }
-
-  /**
-   * Returns the stream of the former master. It may have changed after it was last seen here: another observer may
-   * have recorded the change, or a restarted master reports it from its files. Offsets continue when the stream
-   * changes, so the higher offset belongs to the newer stream.
-   */
-  private formerStream(input: FailoverInput): string {
-    const { lastSeen } = input;
-    const { lineage } = this.plan;
-    const former = this.formerReport(input);
-    const recorded = lineage.at(-1)?.stream ?? '';
-    const stream = lastSeen === null || isBefore(lineage, lastSeen.stream, recorded) ? recorded : lastSeen.stream;
-    if (former === null || former.runId === this.plan.formerRunId || !holdsData(former)) return stream;
-    const position = positionOf(former);
-    return position.stream !== '' && position.offset >= (lastSeen?.offset ?? -1) ? position.stream : stream;
-  }
-
-  /** Returns the report of the process at the former master's address if it is healthy and a master; else null. */
-  private formerReport(input: FailoverInput): MemberReport | null {
-    const status = input.member(this.plan.formerMaster);
-    if (!status.isReachable || !isNewerThan(status, this.phaseSinceMs)) return null;
-    const report = status.report!;
-    return report.role === 'master' && !report.isLoading && report.runId !== '' ? report : null;
-  }
-
-  /**
-   * Restores the former master if no other member can be promoted, or if it was restarted and has more data than the
-   * best of the others. Returns 'wait' if this cannot be decided yet, and null if it is not restored.
-   */
-  private restoreFormer(best: Candidate | null, input: FailoverInput): FailoverWork[] | 'wait' | null {
-    const { formerMaster, formerRunId, kind } = this.plan;
-    const report = this.formerReport(input);
-    if (report === null) {
-      this.restartSeenMs = Infinity;
-      return null;
+  /** Applies the wishes of an operator, and the waits of this phase, to the succession. Returns null if it is too early. */
+  private successor(input: FailoverInput, unfit: readonly string[]): Copy | null {
+    const { formerMaster, formerRunId, kind, others, refusesLoss, target } = this.plan;
+    const waitedMs = this.waitedInPhaseMs(input.nowMs);
+    const isForced = kind === 'forced' && refusesLoss !== true;
+    const group = this.evidenceOf(input);
+    // If the requested target cannot be promoted in time, another member may, but not by force.
+    const isTargetDue = target !== '' && waitedMs < TARGET_TIMEOUT_MS;
+    const excluded = [...unfit, ...others.filter((id) => isTargetDue && id !== target)];
+    const isOverdue = input.isOverdue === true;
+    const rules = { sinceMs: this.phaseSinceMs, isForced: isForced && target === '', isOverdue, target, excluded };
+    const { copies, successor } = successionOf(group, rules);
+    this.noteCopies(copies);
+    const isSameMaster = successor !== null && successor.runId === formerRunId;
+    const mayCatchUp = group.replicas.some(({ isReachable, report }) => isReachable && report?.isLinkUp);
+    if (isSameMaster && mayCatchUp && this.phase === 'asking' && waitedMs < CATCH_UP_MS) return null;
+    const named = copies.all.find(({ memberId }) => memberId === target && !unfit.includes(target));
+    if (isForced && named !== undefined && !isFailpointOn('named-target-ignored')) return named;
+    if (successor?.memberId !== formerMaster) return successor;
+    if (isTargetDue && target !== formerMaster) return null;
+    // As long as a majority considers it down, it would be replaced again at once. Opinions take a moment to change.
+    const isDown = input.isObjectivelyDown(formerMaster);
+    if (isSameMaster && (rules.isForced || (isDown && waitedMs >= CATCH_UP_MS))) {
+      const next = successionOf(group, { ...rules, excluded: [...excluded, formerMaster] }).successor;
+      if (next !== null && (next.isInSync || holdsData(input.member(next.memberId).report!))) return next;
     }
-    const { runId } = report;
-    const isSame = runId === formerRunId;
-    if (!isSame) this.restartSeenMs = Math.min(this.restartSeenMs, input.nowMs);
-    if (best !== null) {
-      const { stream, offset } = positionOf(report);
-      const hasMore = stream === best.stream && offset > best.offset;
-      if (isSame || kind === 'forced' || !hasMore) return null;
-    }
-    const when = isSame ? 'now' : this.whenToRestore(report, input);
-    if (when === 'never') return null;
-    // As long as a majority considers it down it would be replaced again at once. Opinions take a moment to change.
-    const hasJustRestarted = !isSame && input.nowMs - this.restartSeenMs < ANSWER_TIMEOUT_MS;
-    if (when === 'later' || input.isObjectivelyDown(formerMaster))
-      return hasJustRestarted || best === null ? 'wait' : null;
-    const reason =
-      best === null
-        ? `no other member could be promoted, and the former master is ${isSame ? 'healthy again' : 'back'}`
-        : 'the former master is back and has more data than any other member';
-    return this.throttled('abandon', formerMaster, input.nowMs, { does: 'abandon', reason, runId });
+    return isDown ? null : successor;
   }
 
-  /**
-   * When the restarted master may be restored: `later` while members that may have been restarted with it have not
-   * reported their data.
-   */
-  private whenToRestore(report: MemberReport, input: FailoverInput): 'now' | 'later' | 'never' {
-    const { others, lineage } = this.plan;
-    const reached = others.map((id) => input.member(id)).filter(({ isReachable }) => isReachable);
-    if (!reached.every((status) => isNewerThan(status, this.phaseSinceMs))) return 'later';
-    if (this.isBarred(report, input)) return 'never';
-    const reports = reached.map((status) => status.report!);
-    const areAll = reached.length === others.length;
-    if (!mayReturn(report, reports, areAll, lineage)) return 'never';
-    return areAll || input.nowMs - this.restartSeenMs >= ANSWER_TIMEOUT_MS ? 'now' : 'later';
+  private noteCopies(copies: Copies): void {
+    const answered = this.plan.others.flatMap((id) => copies.all.filter(({ memberId }) => memberId === id));
+    this.copies = copies;
+    this.offsets = answered.map(({ memberId, offset }) => `${memberId} ${offset}`);
   }
 
-  private candidate(memberId: string, { member, lastSeen }: FailoverInput): Candidate {
-    return candidateOf(memberId, member(memberId), this.plan.formerMaster, lastSeen, this.plan.lineage);
+  private get chosenCopy(): Copy | undefined {
+    return this.copies?.all.find(({ memberId }) => memberId === this.chosen!.memberId);
+  }
+
+  private evidenceOf({ lastSeen, member, writeQuorum = 0 }: FailoverInput): DataEvidence {
+    const { floor = null, formerMaster, formerRunId: masterRunId, lagLimitBytes, lineage, others } = this.plan;
+    const [master, ...replicas] = [formerMaster, ...others].map((id) => ({ ...member(id), id }));
+    return { master, masterRunId, replicas, lineage, floor, lastSeen, writeQuorum, lagLimitBytes };
+  }
+
+  private restore(copy: Copy, input: FailoverInput): FailoverWork[] {
+    const { memberId, offset, runId, stream } = copy;
+    const outcome =
+      runId === this.plan.formerRunId
+        ? { reason: 'no other member could be promoted, and the former master is healthy again' }
+        : {
+            reason: 'the former master is back, and no other member is a better choice',
+            restart: { parting: { stream, offset }, ...this.bytesLost(copy, input) },
+          };
+    return this.throttled('abandon', memberId, input.nowMs, { does: 'abandon', runId, ...outcome });
   }
 
   private choose(chosen: Candidate, { nowMs }: FailoverInput): void {
@@ -445,14 +376,17 @@ export class FailoverMachine {
 
   private promote(input: FailoverInput): FailoverWork[] {
     const { nowMs } = input;
-    const { memberId, stream, offset } = this.chosen!;
+    const { memberId, runId, stream, offset } = this.chosen!;
     const status = input.member(memberId);
     if (isFailpointOn('end-without-role-check') && this.requestedAtMs.has(`promote ${memberId}`)) {
       return this.enter('ending', nowMs);
     }
     if (isNewerThan(status, this.phaseSinceMs) && status.report!.role === 'master') {
       const reached = positionOf(status.report!, this.plan.lineage);
-      if (reached.stream === stream && reached.offset >= offset) {
+      // A replica that was never synchronized, or has lost its position in a full sync, begins an unrelated stream.
+      const hadNoPosition =
+        reached.stream === '' && status.report!.runId === runId && this.chosenCopy?.isInSync === false;
+      if (hadNoPosition || (reached.stream === stream && reached.offset >= offset)) {
         // It may have been restarted since it was chosen, and still has its data.
         this.chosen = { ...this.chosen!, runId: status.report!.runId };
         return this.enter('ending', nowMs);
@@ -485,20 +419,23 @@ export class FailoverMachine {
       runId,
       stream: report?.role === 'master' ? report.stream : '',
       parting: forkPoint,
-      ...this.bytesLost(forkPoint, input.lastSeen),
+      ...this.bytesLost({ generation: 0, ...this.chosenCopy, ...forkPoint }, input),
     });
   }
 
-  /** The former master may have written more after it was last seen, unless it was paused or fenced by then. */
+  /** The former master may have written more after it was last seen, unless it was paused or fenced, or stopped cleanly. */
   private bytesLost(
-    forkPoint: Position,
-    lastSeen: LastSeenPosition | null,
+    kept: Position & Pick<Copy, 'generation'>,
+    input: FailoverInput,
   ): { bytesLostAtLeast: number; bytesLostAtMost: number } {
-    const last = this.heldPosition ?? lastSeen;
-    if (last === null || last.stream !== forkPoint.stream) return { bytesLostAtLeast: 0, bytesLostAtMost: -1 };
-    const bytesLostAtLeast = Math.max(0, last.offset - forkPoint.offset);
-    const isFinal = this.heldPosition !== null || lastSeen!.askedMs >= this.fencedAtMs;
-    return { bytesLostAtLeast, bytesLostAtMost: isFinal ? bytesLostAtLeast : -1 };
+    const { lastSeen } = input;
+    const whole = this.copies?.master?.isInSync === true ? this.copies.master : null;
+    const end =
+      this.heldPosition ?? whole ?? (lastSeen !== null && lastSeen.askedMs >= this.fencedAtMs ? lastSeen : null);
+    if (end?.stream !== kept.stream)
+      return { bytesLostAtLeast: knownLossBytes(end ?? lastSeen, kept), bytesLostAtMost: -1 };
+    const bytes = Math.max(0, end.offset - kept.offset);
+    return { bytesLostAtLeast: bytes, bytesLostAtMost: bytes };
   }
 
   private waitedInPhaseMs(nowMs: number): number {

@@ -16,6 +16,8 @@ export interface HistoryEntry {
   readonly stream: string;
   /** The offset at which the stream began. May be too high, never too low. */
   readonly since: number;
+  /** Up to this offset, the group still has the writes of a stream that it has left. May be too low, never too high. */
+  readonly keptUntil?: number;
 }
 
 /** The streams that a group has had. Each stream is in it once. The last one is that of the present master, if it was recorded. */
@@ -30,6 +32,19 @@ export function withHistoryEntry(history: ReplicationHistory, { stream, since }:
   if (stream === '' || last?.stream === stream) return history;
   const others = history.filter((entry) => entry.stream !== stream);
   return [...others, { stream, since: Math.max(since, last?.since ?? 0) }].slice(-ENTRIES_MAX);
+}
+
+/** Returns the history of a group that goes on from this position, and so gives up whatever came after it. */
+export function withFork(history: ReplicationHistory, { stream, offset }: Position): ReplicationHistory {
+  const index = indexOfStream(history, stream);
+  const keptUntil = Math.max(0, offset);
+  const cut = history.map((entry, i) => ({
+    ...entry,
+    keptUntil: i < index ? Math.min(entry.keptUntil ?? 0, keptUntil) : 0,
+  }));
+  return withHistoryEntry(cut, { stream, since: keptUntil }).map((entry) =>
+    entry.stream === stream ? { ...entry, keptUntil } : entry,
+  );
 }
 
 /** Whether the history has begun, and none of its entries was removed. */

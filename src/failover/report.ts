@@ -38,6 +38,14 @@ export interface MemberReport {
   readonly isPending: boolean;
   /** It has at least one key. */
   readonly hasKeys: boolean;
+  /** A master has acknowledged no write beyond this offset. Without it, that is `offset`. */
+  readonly acknowledgedOffset?: number;
+  /** A replica has found its master at work since it lost its link, and so may lack any number of writes. */
+  readonly isLeftBehind?: boolean;
+  /** The earlier processes whose data it has loaded completely, because they stopped cleanly. */
+  readonly cleanRunIds?: readonly string[];
+  /** A stock server has an append-only file, from which it loads recent data but no position. */
+  readonly hasUnpositionedLog?: boolean;
 }
 
 /**
@@ -75,6 +83,16 @@ export interface MemberStatus {
   readonly isDown: boolean;
   /** It gets no lease or its disk fails, so it could not take writes as a master. */
   readonly isImpaired?: boolean;
+  /** Its master has gone on without it, and it has not caught up since. */
+  readonly isOutOfSync?: boolean;
+  /** It is known to have got no acknowledged write beyond this position. */
+  readonly hasAtMost?: Position | null;
+  /** A majority finds that its process has ended. */
+  readonly isGone?: boolean;
+  /** It keeps no files, so its data end with its process. */
+  readonly isVolatile?: boolean;
+  /** Milliseconds since its last reply. */
+  readonly silentMs?: number;
   /** Its newest report and when that was requested; null and −Infinity for none. */
   readonly report: MemberReport | null;
   readonly askedMs: number;
@@ -121,7 +139,7 @@ export function candidateOf(
  * Returns until when the replica was connected to its master. Exact to about one second, because the report has whole
  * seconds.
  */
-function connectedUntilMs({ isLinkUp, linkDownSeconds }: MemberReport, askedMs: number): number {
+export function connectedUntilMs({ isLinkUp, linkDownSeconds }: MemberReport, askedMs: number): number {
   if (isLinkUp) return askedMs;
   return linkDownSeconds < 0 ? -Infinity : askedMs - 1000 * linkDownSeconds;
 }

@@ -1,5 +1,6 @@
 /**
- * Decides whether a restarted master may remain the master of its group.
+ * Compares a restarted master with the members that answer, for users of the library. The config servers also consider
+ * those that do not answer (succession.ts).
  *
  * It has the data that were on its disk: all of them, still more than the other members have, or none. It may remain
  * master if no other member has data that it lacks. That is so if each of the others
@@ -13,7 +14,6 @@
  * A member that is still loading blocks it too. A master that came back empty may remain master only if all others
  * could be reached and are empty too: an unreachable member may have what the master lost.
  */
-import { isFailpointOn } from '../base';
 import { isBehind, type ReplicationHistory } from './replication-history';
 import { OFFSET_OF_NOTHING, positionOf, type MemberReport } from './report';
 
@@ -34,7 +34,6 @@ export function mayReturn(
   areAll: boolean,
   history: ReplicationHistory,
 ): boolean {
-  if (isFailpointOn('restarted-master-goes-on')) return true;
   const own = positionOf(former);
   const hasNothingMore = (other: MemberReport): boolean => {
     const position = positionOf(other, history);

@@ -44,6 +44,8 @@ export class Feeds implements JournalSink {
   backlog: Backlog | null = null;
   /** Bytes of the stream that were passed to connections. */
   sentBytes = 0;
+  /** The offset after the last change in a master's stream. Only messages follow it. @internal */
+  changedOffset = 0;
 
   private isReading = false;
   /** The end of the backlog when replicas were last sent new bytes. */
@@ -78,6 +80,7 @@ export class Feeds implements JournalSink {
   /** Begins to read the journal, as a master. Creates a backlog if there is none. */
   startReading(): void {
     const { journal } = this;
+    if (!this.isReading) this.changedOffset = journal.offset - journal.pendingBytes;
     this.isReading = true;
     // The journal hands pending bytes to new readers too.
     if (this.backlog === null) this.makeBacklog(journal.offset - journal.pendingBytes);
@@ -94,6 +97,7 @@ export class Feeds implements JournalSink {
   /** Takes bytes from the journal. */
   write(buffer: Uint8Array, start: number, end: number): void {
     this.backlog!.write(buffer, start, end);
+    this.changedOffset = this.backlog!.end;
   }
 
   /** Takes bytes of the stream from this node's own master, for its replicas. Only whole units. */
@@ -136,6 +140,7 @@ export class Feeds implements JournalSink {
   private makeBacklog(offset: number): void {
     this.backlog = new Backlog(offset, this.settings['repl-backlog-size'], this.neededFrom);
     this.sentEnd = offset;
+    this.changedOffset = offset;
     this.aloneSinceMs = this.world.clock.monotonicMs();
   }
 

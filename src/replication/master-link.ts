@@ -48,6 +48,9 @@ export interface LinkUser {
 }
 
 const RETRY_AFTER_MS = 1000;
+const QUICK_RETRIES = 3;
+/** These errors come from a process that has not been the master so far. */
+const NOT_AT_WORK = /-(?:LOADING|NOMASTERLINK|WRONGNODE)\b/;
 const SEND_EVERY_MS = 1000;
 const LINE_END: Uint8Array = ascii('\n');
 
@@ -81,6 +84,10 @@ export class MasterLink {
   private nextTryMs = 0;
   private nextSendMs = 0;
   private isPaused = false;
+  private handshake: Handshake | null = null;
+  /** Whether a master at work has not let the stream continue since it last did. */
+  private wasTurnedAway = false;
+  private quickRetries = 0;
 
   /** @param connect returns the function that opens connections, called for each attempt; may throw a CacheError */
   constructor(
@@ -113,13 +120,26 @@ export class MasterLink {
     this.drop();
   }
 
+  /** The next few attempts follow each other without the usual second between them. @internal */
+  hurry(): void {
+    this.quickRetries = QUICK_RETRIES;
+  }
+
+  /** Whether the master was found at work since the stream last arrived, so that it may have written more. @internal */
+  get isLeftBehind(): boolean {
+    const awaitsSnapshot =
+      this.state === 'handshake' && this.handshake!.command[0] === 'PSYNC' && this.handshake!.end === null;
+    return this.wasTurnedAway || awaitsSnapshot;
+  }
+
   /** Must be called several times a second. */
   tick(): void {
     const { address, attempt, state, user, world } = this;
     if (address === null) return;
     const nowMs = world.clock.monotonicMs();
     if (attempt === null) {
-      if (nowMs < this.nextTryMs || this.isPaused) return;
+      if (nowMs + (this.quickRetries > 0 ? RETRY_AFTER_MS : 0) < this.nextTryMs || this.isPaused) return;
+      this.quickRetries = Math.max(0, this.quickRetries - 1);
       world.log('notice', `Reconnecting to MASTER ${addressText(address)}`);
       this.open(address);
     } else if (!attempt.isHeld && !this.isPaused && nowMs - this.lastIoMs > user.timeoutSeconds() * 1000) {
@@ -166,6 +186,7 @@ export class MasterLink {
   private open(address: Address): void {
     const { user, world } = this;
     const handshake = new Handshake(user.introduce());
+    this.handshake = handshake;
     this.attempt = new LinkAttempt(handshake, {
       opened: () => {
         world.log('notice', 'Non blocking connect for SYNC fired the event.');
@@ -210,6 +231,7 @@ export class MasterLink {
 
   private enter(state: LinkState): void {
     if (this.state === 'connected') this.downSinceMs = this.world.clock.monotonicMs();
+    this.wasTurnedAway = state === 'sync' || (state !== 'connected' && this.isLeftBehind);
     this.wasConnected ||= state === 'connected';
     this.state = state;
     this.isKeptWaiting = false;
@@ -244,6 +266,7 @@ export class MasterLink {
         this.acknowledge();
         return;
       default:
+        this.wasTurnedAway ||= !NOT_AT_WORK.test(end.reason);
         this.fail(end.reason);
         user.refused(end.reason);
     }

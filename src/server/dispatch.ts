@@ -13,7 +13,7 @@
  * After a command that changed a key, blocked commands that wait for that key run. BackgroundTasks describes what else
  * runs between two commands.
  */
-import { assert, Output } from '../base';
+import { assert, isFailpointOn, Output } from '../base';
 import type { Parked } from '../call';
 import {
   commands,
@@ -49,6 +49,8 @@ import { REPLY_OFF, TURN_OUTPUT_BYTES_UNCHECKED, type Session } from './session'
 import type { Transaction } from './transaction';
 
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
+/** The flags of a script that does not declare whether it writes. */
+const WRITING_SCRIPT = FLAG_RUNS_SCRIPT | FLAG_MAY_REPLICATE;
 /** The keys that these commands find expired are unrelated, so their DELs need no MULTI. */
 const FINDS_ANY_KEYS = commands.all.map(({ name }) => name === 'SCAN' || name === 'RANDOMKEY');
 const LISTS_KEYS: ReadonlySet<string> = new Set(['DBSIZE', 'KEYS', 'RANDOMKEY', 'SCAN']);
@@ -166,8 +168,26 @@ export class Dispatch {
       session.queue(transaction, spec, args, flags);
       return;
     }
-    this.perform(session, spec, handler, args);
+    if (node.quorum === null) this.perform(session, spec, handler, args);
+    else this.performWithQuorum(session, spec, handler, args);
     if (node.blocking.isAnyReady && !node.suspension.isActive) this.serveBlocked();
+  }
+
+  /** A write that changes nothing says that the data were as wanted already. So it waits until those are confirmed. */
+  private performWithQuorum(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const { lastWriteOffset, repliedBytes, reply } = session;
+    const { errors } = reply;
+    const mayWrite = this.mayWrite(session, spec, args);
+    this.perform(session, spec, handler, args);
+    if (!mayWrite || session.lastWriteOffset !== lastWriteOffset || reply.errors !== errors) return;
+    if (this.node.quorum?.isAllConfirmed === false && !isFailpointOn('unchanged-write-not-held'))
+      this.holdReply(session, repliedBytes);
+  }
+
+  private mayWrite({ transaction }: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
+    if ((spec.flags & FLAG_RUNS_SCRIPT) === 0) return (spec.flags & FLAG_WRITE) !== 0;
+    const flags = spec.name === 'EXEC' ? (transaction?.flags ?? 0) : this.node.scripting.flagsOf(spec, args);
+    return (flags & FLAG_WRITE) !== 0 || (flags & WRITING_SCRIPT) === WRITING_SCRIPT;
   }
 
   /** A replica names its master instead of refusing a write, as in Valkey. */

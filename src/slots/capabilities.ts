@@ -34,7 +34,7 @@ export const SERVER_CAPABILITIES = [...OF_IDENTIFIED_SERVERS, 'sync-report'] as 
 
 /** Those of every proxy or mirror that says HOMES, as version 0.2.0 does. */
 const OF_HOMES_FOLLOWERS = ['homes', 'dual-write-options'] as const;
-export const FOLLOWER_CAPABILITIES = [...OF_HOMES_FOLLOWERS, 'holds-slots'] as const;
+export const FOLLOWER_CAPABILITIES = [...OF_HOMES_FOLLOWERS] as const;
 
 /** Whether all config servers have this capability, by their state or by one of their views. */
 export function clusterCan(
@@ -61,9 +61,9 @@ export function serverCan(
 /** Whether a proxy or mirror has this capability, by a renewal of its lease. */
 export function followerCan(
   renewal: { readonly capabilities?: readonly string[]; readonly knowsHomes?: true; readonly report?: string },
-  capability: (typeof FOLLOWER_CAPABILITIES)[number],
+  capability: (typeof FOLLOWER_CAPABILITIES)[number] | 'holds-slots',
 ): boolean {
   const { capabilities, knowsHomes, report } = renewal;
-  // Without a list, a proxy says `holds-slots` as its report while its view has a move.
-  return (capabilities ?? [...(knowsHomes ? OF_HOMES_FOLLOWERS : []), report]).includes(capability);
+  // A proxy says `holds-slots` as its report, and only while its view has a move.
+  return [...(capabilities ?? (knowsHomes ? OF_HOMES_FOLLOWERS : [])), report].includes(capability);
 }

@@ -61,6 +61,8 @@ export interface GroupParts {
   readonly engine?: Engine;
   /** `serving` if missing. */
   readonly state?: GroupState;
+  /** The run id of the master's process. When it changes, connections to that address lead to a former process. */
+  readonly masterRunId?: string | undefined;
   readonly members: readonly MemberParts[];
 }
 
@@ -122,7 +124,7 @@ function makeMember({ host, port, zone, role, node }: MemberParts): Member {
 }
 
 /** Checks the values of one group, its members, and that it has one master or is empty. @throws CacheError BAD_VIEW */
-export function makeGroup({ id, epoch, engine = 'redis', state = 'serving', members }: GroupParts): Group {
+export function makeGroup({ id, epoch, engine = 'redis', state = 'serving', masterRunId, members }: GroupParts): Group {
   const checkedId = groupId(id);
   if (!Number.isSafeInteger(epoch) || epoch < 0) refuse(`group ${id} has the epoch ${epoch}`);
   if (engine !== 'slotcache' && engine !== 'redis') refuse(`an engine is slotcache or redis, not ${String(engine)}`);
@@ -138,9 +140,17 @@ export function makeGroup({ id, epoch, engine = 'redis', state = 'serving', memb
     epoch: epoch as Epoch,
     engine,
     state,
+    ...(masterRunId && { masterRunId }),
     members: Object.freeze(checked),
     master: masters[0] ?? null,
   });
+}
+
+/** Whether the same cache-server is the master in both, but with another process. */
+export function hasMasterRestarted(before: Group | null, now: Group | null): boolean {
+  // A stock server serves before its new process is recorded, so its connections may be new ones already.
+  if (!before?.masterRunId || !now?.masterRunId || now.engine === 'redis') return false;
+  return before.master?.id === now.master?.id && before.masterRunId !== now.masterRunId;
 }
 
 function isGroupState(state: unknown): state is GroupState {

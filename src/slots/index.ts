@@ -12,6 +12,7 @@ export {
   GROUP_ID_MAX,
   GROUP_MEMBERS_MAX,
   groupId,
+  hasMasterRestarted,
   isHost,
   isIdentifier,
   isZone,

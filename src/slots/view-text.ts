@@ -100,6 +100,7 @@ function readGroup(value: unknown, index: number): GroupParts {
     // `makeGroup` checks these two words. A view of an older control plane does not have them.
     engine: text(group['engine'] ?? 'redis', `${path}.engine`) as Engine,
     state: text(group['state'] ?? 'serving', `${path}.state`) as GroupState,
+    masterRunId: text(group['masterRunId'] ?? '', `${path}.masterRunId`),
     members: list(group['members'], `${path}.members`, GROUP_MEMBERS_MAX).map((member, at) =>
       readMember(member, `${path}.members[${at}]`),
     ),

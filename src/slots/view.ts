@@ -163,11 +163,12 @@ export class ClusterView {
       version: this.version,
       ...(this.cluster !== '' && { cluster: this.cluster, settings: this.settings }),
       ...(this.level > impliedLevel(this.cluster) && { level: this.level }),
-      groups: this.groups.map(({ id, epoch, engine, state, members }) => ({
+      groups: this.groups.map(({ id, epoch, engine, state, masterRunId, members }) => ({
         id,
         epoch,
         engine,
         state,
+        ...(masterRunId && { masterRunId }),
         members: members.map(({ id: _id, ...member }) => member),
       })),
       slots: this.ranges(),

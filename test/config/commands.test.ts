@@ -258,7 +258,7 @@ describe('the commands', () => {
         "GROUP CREATE id",
         "GROUP DELETE id",
         "GROUP ADD id host port [ZONE zone] [ROLE master|replica] [ENGINE slotcache|redis] [FORCE] [NOCHECK]",
-        "GROUP REMOVE id host:port",
+        "GROUP REMOVE id host:port [FORCE]",
         "GROUP LIST",
         "GROUP SWITCH id [TO host:port] [FORCE] [EPOCH epoch]",
         "GROUP FAILOVER id [TO host:port] [FORCE]",

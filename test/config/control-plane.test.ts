@@ -4,6 +4,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../src/base/failpoints';
 import { ConfigState } from '../../src/config';
+import { LEVEL } from '../../src/config/state/levels';
 import { PlaneCluster } from './plane-cluster';
 
 afterEach(() => setFailpoint(null));
@@ -164,7 +165,10 @@ describe('the level', () => {
     const cluster = new PlaneCluster([1, 2, 3]);
     cluster.kill(3);
     expect(cluster.ask(cluster.leader().id, 'SET busy-limit-ms 5')).toBeTypeOf('number');
-    expect(cluster.leader().state).toMatchObject({ level: 1, settings: { 'down-after-ms': 3000, 'lease-ms': 800 } });
+    expect(cluster.leader().state).toMatchObject({
+      level: LEVEL,
+      settings: { 'down-after-ms': 3000, 'lease-ms': 800 },
+    });
   });
 
   test('waits for older servers and for one that is down, and keeps what an operator has set', () => {
@@ -185,7 +189,10 @@ describe('the level', () => {
     });
     cluster.start(id);
     cluster.time.run(1000);
-    expect(cluster.plane(id).state).toMatchObject({ level: 1, settings: { 'down-after-ms': 1000, 'strict-slots': 1 } });
+    expect(cluster.plane(id).state).toMatchObject({
+      level: LEVEL,
+      settings: { 'down-after-ms': 1000, 'strict-slots': 1 },
+    });
   });
 
   test('of an older state stays while nothing uses the cluster', () => {
@@ -195,7 +202,7 @@ describe('the level', () => {
     cluster.time.run(2000);
     expect([plane.state.level, plane.state.view.version]).toEqual([0, 0]);
     cluster.ask(1, 'SET busy-limit-ms 5');
-    expect(plane.state).toMatchObject({ level: 1, settings: { 'busy-limit-ms': 5, 'down-after-ms': 1000 } });
+    expect(plane.state).toMatchObject({ level: LEVEL, settings: { 'busy-limit-ms': 5, 'down-after-ms': 1000 } });
   });
 
   test('keeps an older server out', () => {
@@ -209,12 +216,12 @@ describe('the level', () => {
   test('stops a server that does not know it', () => {
     const cluster = new PlaneCluster([1]);
     const plane = cluster.leader();
-    expect(() => ConfigState.parse(JSON.stringify(plane.state.with({ level: 2 })))).toThrow(
+    expect(() => ConfigState.parse(JSON.stringify(plane.state.with({ level: LEVEL + 1 })))).toThrow(
       'upgrade this config server',
     );
     let failure = '';
     plane.onFailed = ({ message }) => (failure = message);
-    plane.propose({ does: 'raise-level', level: 2 }, '', () => undefined);
+    plane.propose({ does: 'raise-level', level: LEVEL + 1 }, '', () => undefined);
     cluster.time.run(100);
     expect(failure).toContain('upgrade this config server');
   });

@@ -252,7 +252,7 @@ describe('a change without a suitable replica', () => {
     replica.offset = 130;
     master.health = 'frozen';
     host.time.run(400);
-    replica.isLinkUp = false;
+    Object.assign(replica, { isLinkUp: false, linkDownSeconds: 0 });
     host.othersReportDown(master.id, 'silent');
     host.time.run(3000);
     expect(masterOf(host)).toBe(replica.id);
@@ -286,13 +286,16 @@ describe('a change without a suitable replica', () => {
   test.each([
     ['still has all its data', { stream: 'stream-1', offset: 100 }],
     ['has a stream that no other node knows', { stream: 'stream-2', offset: 170 }],
-  ])('ends with the former master if it returns and %s', (_, files) => {
+  ])('ends with the crashed master when all are back, if it %s', (_, files) => {
     const { host, servers } = cluster('slotcache', 2);
     const [master, replica] = servers;
     const stop = crash(host, master, replica);
     host.time.run(2000);
     stop();
     restart(master, files);
+    host.time.run(2000);
+    expect(host.driver.problemOf(1)).toMatchObject({ 'waits-for': [replica.id] });
+    restart(replica, { stream: 'stream-1', offset: 100 });
     host.time.run(2000);
     expect(masterOf(host)).toBe(master.id);
     expect(host.state.view.group(1)!.state).toBe('serving');
@@ -388,7 +391,7 @@ describe('a change without a suitable replica', () => {
     expect(host.state.view.group(1)!.state).toBe('failing-over');
   });
 
-  test('is replaced by a forced failover to the member that an operator names', () => {
+  test('is forced to the member that an operator names', () => {
     const { host, servers } = cluster('slotcache', 2);
     const [master, stale] = servers;
     Object.assign(stale, { stream: 'stream-0', isLinkUp: false });
@@ -400,10 +403,7 @@ describe('a change without a suitable replica', () => {
     host.driver.request('forced', 1, stale.id, 'test', (outcome) => outcomes.push(outcome));
     host.time.run(2000);
     expect(outcomes).toMatchObject([{ isDone: true, newMaster: stale.id }]);
-    expect(host.state.reports.map(({ kind, outcome }) => `${kind} ${outcome}`)).toEqual([
-      'automatic abandoned',
-      'forced promoted',
-    ]);
+    expect(host.state.reports.map(({ kind, outcome }) => `${kind} ${outcome}`)).toEqual(['forced promoted']);
   });
 });
 

@@ -59,12 +59,14 @@ describe('the fence', () => {
     expect(after(100)).toBe(replica.id);
   });
 
-  test('is not needed to restore the former master, whose new node id is recorded', () => {
+  test('is not needed to restore a master that stopped cleanly, whose new node id is recorded', () => {
     const { host, master, replica, after } = cluster([2]);
+    master.runId = 'first';
+    host.decide({ does: 'identify-member', group: 1, memberId: master.id, runId: 'first' });
     master.health = replica.health = 'gone';
     expect(after(1000)).toBe('failing-over');
     Object.assign(master, { health: 'well', runId: 'second', isPending: true });
-    master.fields['node'] = 'other';
+    Object.assign(master.fields, { node: 'other', capabilities: 'sync-report', clean_runs: 'first' });
     expect(after(1000)).toBe(master.id);
     expect(host.state.view.group(1)!.master!.node).toBe('other');
   });
@@ -219,6 +221,7 @@ describe('a master that cannot write', () => {
   test('is failed over if no replica catches up, and does not get its role back soon', () => {
     const { master, replica, after } = cluster([2]);
     Object.assign(master, { pingReply: MISCONF, offset: 150 });
+    master.fields['acknowledged_offset'] = 100;
     expect(after(8500)).toBe(replica.id);
     Object.assign(master, { pingReply: 'PONG', role: 'slave', master: replica.id, stream: replica.stream });
     replica.pingReply = MISCONF;

@@ -53,7 +53,7 @@ test('it stays the master if it has more data, and its replica connects again', 
     await pods.runFor(OUTAGE_MS_MAX);
     expect(await pods.values()).toEqual(['second']);
     await expectReplication(pods, successor, replica);
-    expect(pods.state.reports).toMatchObject([{ outcome: 'abandoned' }]);
+    expect(pods.state.reports).toEqual([]);
   }));
 
 test('it stays the master while failovers are paused, and its replica connects again', () =>

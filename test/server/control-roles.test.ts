@@ -120,7 +120,11 @@ describe('writes that a demotion discards', () => {
     expect(file.endsWith(sent(`SET lost:99 ${'v'.repeat(1000)}`))).toBe(true);
     expect(file.length).toBeGreaterThan(16_000);
     expect(await node.field('last_demotion_discarded_bytes')).toBe(String(written));
-    expect(node.time.log.some(([, line]) => line.includes('only the last part'))).toBe(true);
+    expect(
+      node.time.log.some(([, line]) =>
+        line.includes(`only the last ${file.length - sent('SELECT 0').length} are saved`),
+      ),
+    ).toBe(true);
   });
 
   test('are not known if the new master has another stream', async () => {

@@ -40,8 +40,9 @@ const VERDICTS: Readonly<Record<Exclude<CandidateVerdict, 'chosen'>, string>> = 
   offset: 'It had less data.',
   tie: 'It had the same priority and data, and lost the tie.',
   'below-floor': 'It lacked keys that were moved to its group.',
+  'out-of-sync': 'The old master had gone on without it, or it exceeded lag-limit-bytes.',
   'cannot-write': 'It got no lease, or could not write to its disk.',
-  'passed-over': 'Its promotion failed, or it exceeded lag-limit-bytes.',
+  'passed-over': 'Its promotion failed, or it lacked writes that the new master had to have.',
 };
 
 export function failoverOf(report: FailoverReportRow, nodes: Pick<Nodes, 'withIds'>): Failover {

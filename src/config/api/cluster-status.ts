@@ -8,6 +8,7 @@ import type { NodeId } from '../../raft';
 import type { MirrorReport } from '../../views';
 import type { Figures } from '../control-host';
 import type { FormingDriver } from '../forming/driver';
+import type { GroupProblem } from './reply-types';
 
 /** A reply as plain data: bulk string, integer, null, array, map. Config servers send it to each other as JSON. */
 export type ReplyValue = string | number | null | readonly ReplyValue[] | { readonly [name: string]: ReplyValue };
@@ -36,6 +37,7 @@ export interface ClusterStatus {
   readonly phase: (group: number) => string;
   /** The config servers that keep the level from rising. */
   readonly levelObstacles?: () => readonly string[];
+  /** @internal */ readonly groupProblem?: (group: number, spare?: string) => GroupProblem | null;
   readonly proxyProblem?: (runId: string) => string;
   /** Names a proxy or mirror of an older version; else ''. */
   readonly oldFollowerBlocker?: () => string;

@@ -117,9 +117,9 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: addMember,
   },
   'GROUP REMOVE': {
-    usage: 'id host:port',
-    does: 'Removes a server. The master can only be removed last, when the group owns no slots.',
-    run: ({ args }) => withInteger(args[0], 0, (group) => propose({ does: 'remove-member', group, memberId: args[1] })),
+    usage: 'id host:port [FORCE]',
+    does: 'Removes a server. The master can only be removed last, when the group owns no slots. FORCE: even if the group waits for its data.',
+    run: removeMember,
   },
   'GROUP LIST': {
     usage: '',
@@ -135,7 +135,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   },
   'GROUP FAILOVER': {
     usage: 'id [TO host:port] [FORCE]',
-    does: 'Changes the master of a group even if it is down. Data that no replica has is lost. Replies at the end.',
+    does: 'Changes the master of a group even if it is down. Replies at the end. FORCE: even if an absent member has newer data; the target may then be a new server.',
     patienceMs: LONG_PATIENCE_MS,
     run: (call) => changeMaster(call, 'forced'),
   },
@@ -395,6 +395,16 @@ function addMember({ state, args, options }: Call): ConfigReply {
   );
 }
 
+function removeMember({ args: [id, memberId], options, state, status }: Call): ConfigReply {
+  return withInteger(id, 0, (group) => {
+    const isReplica = state.view.group(group)?.master?.id !== memberId;
+    const isAwaited = isReplica && status.groupProblem?.(group)?.['waits-for']?.includes(memberId) === true;
+    if (isAwaited && state.view.slotsOf(group).length > 0 && !options.has('FORCE'))
+      return error(`UNSAFE ${memberId} may have the newest data of group ${group}; FORCE does it anyway`);
+    return propose({ does: 'remove-member', group, memberId });
+  });
+}
+
 function changeMaster({ args, options }: Call, kind: 'planned' | 'forced'): ConfigReply {
   return withInteger(args[0], 0, (group) =>
     operate({
@@ -402,7 +412,7 @@ function changeMaster({ args, options }: Call, kind: 'planned' | 'forced'): Conf
       kind,
       group,
       target: options.get('TO') ?? '',
-      ...(kind === 'planned' && options.has('FORCE') && { isForced: true }),
+      ...(options.has('FORCE') && { isForced: true }),
       ...(options.has('EPOCH') && { epoch: integer(options.get('EPOCH')!) }),
     }),
   );

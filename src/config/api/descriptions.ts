@@ -4,7 +4,7 @@
  * Names have the style of the settings: lower-case words with hyphens. Points in time end in `at-ms` (Unix time),
  * durations in `ms`. Unknown values are '' or null.
  */
-import type { Group } from '../../slots';
+import { clusterCan, type Group } from '../../slots';
 import { movesOf, weightOf } from '../moves/records';
 import type { FailoverReport, RunningFailover } from '../state/records';
 import type { ReplyValue, ClusterStatus } from './cluster-status';
@@ -48,6 +48,7 @@ function describeNode(
     'run-id': runId,
     ...status.health(id),
     ...(runId !== '' && status.lease(runId)),
+    ...(clusterCan(state, 'in-sync') && { 'in-sync': state.members.get(id)?.gap === undefined ? 'yes' : 'no' }),
   };
 }
 
@@ -133,7 +134,7 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
   };
 }
 
-/** The nodes and proxies that answer but cannot do their work. The states of the groups do not show that. */
+/** The groups that take no writes, and the nodes and proxies that answer but cannot do their work. */
 function describeProblems({ proxies, view }: ConfigState, status: ClusterStatus): NonNullable<StatusReply['problems']> {
   const ofProxies = [...proxies.values()].flatMap(({ address: id, runId }) => {
     const problem = status.proxyProblem?.(runId);
@@ -152,7 +153,10 @@ function describeProblems({ proxies, view }: ConfigState, status: ClusterStatus)
     health: 'waiting',
     problem: `It does not join: ${reason}.`,
   }));
-  return [...ofMembers, ...ofProxies, ...ofApplicants];
+  const ofGroups = view.groups.flatMap(
+    ({ id }) => status.groupProblem?.(id, ofApplicants.find(({ group }) => group === id)?.id) ?? [],
+  );
+  return [...ofGroups, ...ofMembers, ...ofProxies, ...ofApplicants];
 }
 
 function onOff(isOn: boolean): 'on' | 'off' {

@@ -8,9 +8,10 @@
 import type { World } from '../../base';
 import { membersOf, votersOf, type NodeId, type RaftNode } from '../../raft';
 import { clusterCan, followerCan } from '../../slots';
+import { isFulfilledBy } from '../failover/failover-requests';
 import { refusalText, type Operation } from './config-reply';
 import type { Applied } from '../state/config-machine';
-import type { ControlParts, LeaseAnswer, ServerDialer } from '../control-host';
+import { type ControlParts, type LeaseAnswer, type ServerDialer, type SwitchOutcome } from '../control-host';
 import { listDatabases, modeVerdict } from '../databases/replies';
 import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '../dual-write/commands';
 import { checkNewMember } from '../failover/new-member-check';
@@ -68,9 +69,13 @@ export class Operations {
     private readonly forming: FormingDriver,
   ) {}
 
-  /** The request id for the `begin-failover` of a group; '' if no operator requested it. */
-  requestIdOf(group: number): string {
-    return this.switching.get(group) ?? '';
+  /** The id of the request that this command fulfils; else ''. A request that takes a failover over has only its end. */
+  requestIdOf(command: ConfigCommand): string {
+    if (command.does === 'begin-failover')
+      return command.kind === 'automatic' ? '' : (this.switching.get(command.group) ?? '');
+    if (command.does !== 'end-failover' && command.does !== 'abandon-failover') return '';
+    const requestId = this.switching.get(command.group) ?? '';
+    return this.host.state.outcomeOf(requestId) === null ? requestId : '';
   }
 
   run(operation: Operation, by: string, requestId: string, answered: Answered): void {
@@ -232,11 +237,40 @@ export class Operations {
       const message = `group ${group} moves slots (move ${move.id}), and a switch would begin that copy anew; FORCE does it anyway`;
       return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
     }
+    const again = (): void => this.changeMaster(operation, by, requestId, answered);
+    if (this.needsNewMember(operation))
+      return this.addTarget(operation, by, (added) => (added.kind === 'value' ? again() : answered(added)));
     this.switching.set(group, requestId);
-    this.host.parts.driver.request(kind, group, target, by, (outcome) => {
+    const ended = (outcome: SwitchOutcome): void => {
       this.switching.delete(group);
       if (outcome.isDone) answered({ kind: 'value', value: { group, master: outcome.newMaster, how: outcome.text } });
       else answered({ kind: 'error', text: refusalText(outcome) });
+    };
+    this.host.parts.driver.request(kind, group, target, by, ended, operation.isForced !== true);
+  }
+
+  /** Whether a group without a master is forced to a server that is no member yet. */
+  private needsNewMember({ group, isForced, kind, target }: Of<'change-master'>): boolean {
+    const { parts, state } = this.host;
+    if (kind !== 'forced' || isForced !== true || !/^.+:\d+$/.test(target) || state.members.has(target)) return false;
+    return parts.driver.problemOf?.(group)?.command !== undefined;
+  }
+
+  private addTarget({ group, target }: Of<'change-master'>, by: string, answered: Answered): void {
+    const at = target.lastIndexOf(':');
+    const member = {
+      host: target.slice(0, at),
+      port: Number(target.slice(at + 1)),
+      zone: '',
+      role: 'replica',
+    } as const;
+    // The force is for the data of this group. A mistyped address must not take a server from elsewhere.
+    const operation = { does: 'add-member', group, member, engine: null, isForced: false, isChecked: true } as const;
+    this.addMember(operation, by, '', (verdict) => {
+      const remedy = `, in 'cachectl groups add ${group} ${target} --force'; then repeat this request`;
+      if (verdict.kind === 'error' && verdict.text.startsWith('UNSAFE '))
+        answered({ ...verdict, text: verdict.text + remedy });
+      else this.host.world.timers.after(0, () => answered(verdict));
     });
   }
 
@@ -248,9 +282,14 @@ export class Operations {
         // Without an outcome, the change was refused before it began, and may be tried again.
         if (this.host.state.outcomeOf(requestId) === null) return answered({ kind: 'not-leader' });
         const report = this.host.state.reports.filter((each) => each.group === group).at(-1);
+        const message = isOver ? undefined : this.host.parts.driver.problemOf?.(group)?.problem;
+        if (message !== undefined) return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
         if (!isOver || report === undefined) return answered({ kind: 'lost' });
-        if (report.outcome === 'promoted') {
-          answered({ kind: 'value', value: { group, master: report.newMaster, how: report.reason } });
+        if (isFulfilledBy(report)) {
+          answered({
+            kind: 'value',
+            value: { group, master: report.newMaster || report.formerMaster, how: report.reason },
+          });
         } else answered({ kind: 'error', text: refusalText({ code: 'ABANDONED', message: report.reason }) });
       },
     );

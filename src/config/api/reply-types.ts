@@ -16,12 +16,16 @@ export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'member
     /** These three are missing from older versions. A proxy has no group. */
     level?: number;
     'level-waits-for'?: readonly string[];
-    problems?: readonly (Readonly<{ group: number | null }> & Texts<'id' | 'role' | 'health' | 'problem'>)[];
+    problems?: readonly GroupProblem[];
     voters: readonly number[];
     learners: readonly number[];
     'automatic-failover': 'on' | 'off';
     followers: readonly (readonly [name: string, version: number])[];
   }>;
+
+/** A row of `problems`. One about a group without a master also names the awaited members, and the command that ends the wait. */
+export type GroupProblem = Readonly<{ group: number | null; 'waits-for'?: readonly string[]; command?: string }> &
+  Texts<'id' | 'role' | 'health' | 'problem'>;
 
 /** A row of CONFIG LIST. */
 export type ConfigListRow = Texts<'address' | 'peer-address' | 'zone'> &

@@ -2,14 +2,8 @@
  * Attestations: the agent on a data node's host reports that the node's process has ended (NODE ENDED).
  *
  * An attestation may be late, repeated or wrong. So it never begins a failover; it only makes a config server check the
- * member at once. A failover does not wait for the lease of the attested process if both of these hold:
- *
- * - The death is confirmed by a check that began after the attestation (`isDeathConfirmed`).
- * - The fence for stock servers is complete: every proxy acts by the view without a master, or has lost its lease.
- *   From level 1 on a proxy goes on without a lease, so every registered proxy must have reported that view.
- *
- * The second condition alone keeps promise F1, even if the attestation is wrong and a firewall rejects the connections
- * of the config servers. The first one protects clients that are connected to the master directly.
+ * member at once. If a check that began after it confirms the death, the fence is shorter (failover/fence.ts). That
+ * condition protects clients that are connected to the master directly.
  *
  * A renewal that arrives after the attestation does not refute it, because it may have been sent before the death.
  * A config server keeps one attestation per member, in memory only. A new leader does not know all proxies that hold a

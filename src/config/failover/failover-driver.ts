@@ -2,48 +2,49 @@
  * FailoverDriver: replaces masters. It works on the leader only.
  *
  * How a failover goes:
- * - The leader finds that the master is objectively down (monitor.ts), or that it was restarted and must not go on
- *   (restarted-master.ts). The policy must allow a failover now (failover/policy.ts). An operator can also request one.
- *   A master that answers but cannot write is replaced too (unwritable-masters.ts).
+ * - The verdict on the master is to replace it (failover/verdict.ts), and the policy allows that now (failover/policy.ts).
+ *   An operator can also request it.
  * - The driver stops leases for the group (lease-manager.ts) and proposes `begin-failover`, the first decision in the
  *   Raft log.
  * - When that is in the state, a `FailoverMachine` (failover/machine.ts) returns what to do next: wait until the former
- *   master cannot acknowledge writes any more, ask the replicas for their offsets, promote the best one
- *   (failover/choose.ts). The driver does it and passes the results back. The wait is shorter if the end of the
- *   master's process was attested (attestation.ts). It includes the end of the group's own lease (group-fence.ts).
+ *   master is fenced (failover/fence.ts), ask the members for their offsets, promote the best one
+ *   (failover/succession.ts). The driver does it and passes the results back.
  * - The driver proposes `end-failover`, the second decision. The new view then goes to proxies and data nodes.
  *
  * If the leader changes in between, the new leader finds the first decision in its state and creates its own machine.
- * Machines are created and removed only as the state changes.
+ * Likewise a machine is replaced when the members change, or when an operator takes a waiting failover over.
  *
- * A master whose process was restarted has lost what was not on its disk. It remains master if it lacks nothing that
- * any replica has, or if it has no replicas. Otherwise it is treated as down at once, although it answers.
+ * Force lasts only while its request does. If the change cannot end, the operator is told why, and it goes on as an
+ * automatic one. Otherwise the first member to return, hours later, would be promoted with whatever it has.
  *
  * Conditions are checked when a member or a proxy reports something new, and at least every 50 ms. A running
  * change is checked every 5 ms.
  */
-import { AwakeClock, CacheError, isFailpointOn } from '../../base';
+import { AwakeClock, isFailpointOn } from '../../base';
 import {
   FailoverMachine,
+  fenceOf,
+  successionOf,
+  verdictOn,
   whyNotNow,
   type FailoverInput,
   type FailoverOccasion,
+  type FailoverPlan,
   type FailoverWork,
-  type Position,
+  type Replacement,
 } from '../../failover';
-import type { Engine, Group } from '../../slots';
-import type { ControlHost, FailoverDriverPart, LinkReply, SwitchOutcome } from '../control-host';
+import type { Group } from '../../slots';
+import type { GroupProblem } from '../api/reply-types';
+import type { ControlHost, FailoverDriverPart, SwitchOutcome } from '../control-host';
 import type { LeaseManager } from '../leases/lease-manager';
 import { floorOf } from '../moves/records';
-import type { FailoverKind, RunningFailover } from '../state/records';
-import type { Acceptance, Refusal } from '../state/state';
-import { statusInGroup } from './added-replica';
-import { CandidateNotes } from './failover-candidates';
+import type { FailoverKind, RunningFailover, Takeover } from '../state/records';
+import { candidatesOf } from './failover-candidates';
 import { FailoverRequests } from './failover-requests';
-import { isConfirmed, isGroupFenced } from './group-fence';
+import type { GroupWatch } from './group-watch';
 import type { Monitor } from './monitor';
-import { whyReplaced } from './restarted-master';
-import { UnwritableMasters, type Replacement } from './unwritable-masters';
+import { outageOf } from './outage';
+import { pauseMaster } from './pause-master';
 
 /** Checks of all masters per `down-after-ms`. */
 const CHECKS_PER_DOWN_AFTER = 20;
@@ -61,17 +62,22 @@ const STEP_MS = 5;
 const PROPOSE_AGAIN_MS = 500;
 /** How long the former master pauses writes, as a multiple of `lease-ms` or `switch-timeout-ms`, whichever is longer. */
 const PAUSE_FACTOR = 2;
-/** What a master that does not know the second argument of CLIENT PAUSE says. */
-const WITHOUT_MODE = /^ERR (syntax error|wrong number|unknown subcommand)/i;
+/** A request of an operator is answered after this time at the latest, and its force ends. */
+const REQUEST_MS_MAX = 30_000;
+
+/** What an operator wants of a change of master. */
+interface Order extends Pick<FailoverPlan, 'kind' | 'target' | 'refusesLoss'> {
+  readonly by: string;
+  readonly untilMs: number;
+}
 
 interface Running {
   readonly epoch: number;
   readonly change: RunningFailover;
   /** When this leader took up the change, monotonic ms. */
   readonly sinceMs: number;
-  readonly awake: AwakeClock;
-  readonly machine: FailoverMachine;
-  readonly notes: CandidateNotes;
+  awake: AwakeClock;
+  machine: FailoverMachine;
   /**
    * The view in which the change began, or a newer one. Proxies that have this view send nothing to the former master.
    */
@@ -86,7 +92,13 @@ interface Running {
 export class FailoverDriver implements FailoverDriverPart {
   private readonly running = new Map<number, Running>();
   private readonly requests: FailoverRequests;
-  private readonly unwritable: UnwritableMasters;
+  /** The failovers that operators wait for, by group. */
+  private readonly orders = new Map<number, Order>();
+  /** Since when each master should be replaced because it cannot write, and the last attempt to do so. */
+  private readonly unwritableSinceMs = new Map<string, number>();
+  private readonly attempts = new Map<string, { readonly kind: Replacement['kind']; readonly atMs: number }>();
+  /** Why no failover begins in a group that needs one. */
+  private readonly obstacles = new Map<number, string>();
   /** Groups whose change of master is proposed, but not yet in the state. */
   private readonly proposed = new Set<number>();
   /** When the last automatic change of each group ended, monotonic ms of this process. */
@@ -102,9 +114,9 @@ export class FailoverDriver implements FailoverDriverPart {
     private readonly host: ControlHost,
     private readonly monitor: Monitor,
     private readonly leases: LeaseManager,
+    private readonly watch: GroupWatch,
   ) {
-    this.requests = new FailoverRequests(host, monitor);
-    this.unwritable = new UnwritableMasters(host, monitor);
+    this.requests = new FailoverRequests(host, watch);
     monitor.listeners.push((memberId) => this.memberChanged(memberId));
     leases.onCaughtUp = () => this.stepAll();
   }
@@ -124,9 +136,7 @@ export class FailoverDriver implements FailoverDriverPart {
   leadershipChanged(): void {
     this.cancelCheck?.();
     this.cancelCheck = null;
-    this.proposed.clear();
-    this.unwritable.leadershipChanged();
-    this.running.clear();
+    for (const each of [this.proposed, this.orders, this.unwritableSinceMs, this.obstacles, this.running]) each.clear();
     if (!this.host.isLeader) {
       this.requests.failAll(
         'NOQUORUM',
@@ -149,7 +159,9 @@ export class FailoverDriver implements FailoverDriverPart {
     if (!this.host.isLeader) return;
     for (const change of failovers.values()) {
       this.proposed.delete(change.group);
-      if (!this.running.has(change.group)) this.running.set(change.group, this.resume(change, view.version));
+      const running = this.running.get(change.group);
+      if (running === undefined) this.running.set(change.group, this.resume(change, view.version));
+      else if (String(running.machine.plan.others) !== String(this.planOf(change).others)) this.replan(running);
     }
     if (this.running.size === 0) {
       this.stopSteps();
@@ -177,6 +189,7 @@ export class FailoverDriver implements FailoverDriverPart {
     target: string,
     by: string,
     done: (outcome: SwitchOutcome) => void,
+    refusesLoss = false,
   ): void {
     const plan = this.requests.plan(kind, group, target);
     if ('refusal' in plan) {
@@ -184,39 +197,31 @@ export class FailoverDriver implements FailoverDriverPart {
       return;
     }
     const running = this.running.get(group);
-    if (running === undefined) this.requests.wait(group, done);
-    if (running === undefined) this.begin(plan.group, kind, plan.target, 'an operator requested it', by);
-    else this.override(group, running, plan.target, by, done);
+    if (kind === 'forced')
+      this.orders.set(group, { kind, target, refusesLoss, by, untilMs: this.nowMs + this.requestMsMax });
+    this.requests.wait(group, done);
+    if (running !== undefined) return this.replan(running);
+    // The log cannot name the master as the target, so only the order does.
+    this.begin(plan.group, kind, target === plan.group.master!.id ? '' : plan.target, 'an operator requested it', by);
   }
 
-  /**
-   * Replaces an unfinished change by the one that an operator requests: abandons the old one, and begins the new one
-   * before the master gets a lease.
-   */
-  private override(
-    id: number,
-    running: Running,
-    target: string,
-    by: string,
-    done: (outcome: SwitchOutcome) => void,
-  ): void {
-    this.proposed.add(id);
-    const { formerRunId } = running.machine.plan;
-    const abandon = abandonment(id, running, 'an operator took over', formerRunId);
-    const takeOver = (outcome: Acceptance | Refusal | null): void => {
-      this.proposed.delete(id);
-      const group = this.host.state.view.group(id);
-      if (outcome === null || !outcome.accepted || group === null || group.state !== 'serving') {
-        const message = `the outcome of the earlier change of master in group ${id} is unknown; try again`;
-        done({ isDone: false, code: 'REFUSED', message });
-        return;
-      }
-      this.requests.wait(id, done);
-      this.begin(group, 'forced', target, 'an operator took over', by);
-    };
-    // Not at once: `stateChanged` may run after this answer, and would take the end of the old change for the end of
-    // the new one.
-    this.host.propose(abandon, by, (outcome) => this.host.world.timers.after(0, () => takeOver(outcome)));
+  /** Why this group takes no writes, although no change of master is making progress; else null. */
+  problemOf(id: number, spare?: string): GroupProblem | null {
+    const { state } = this.host;
+    const group = state.view.group(id);
+    if (group?.master == null || group.state === 'switching') return null;
+    const running = this.running.get(id);
+    const evidence = this.watch.evidenceOf(group);
+    const row = { group: id, id: group.master.id, role: 'master' };
+    const obstacle = running === undefined ? (this.obstacles.get(id) ?? null) : null;
+    if (running === undefined && obstacle === null) {
+      const impairment = evidence.master.isReachable ? this.monitor.impairment(row.id) : null;
+      return impairment?.health === 'no-quorum' ? { ...row, ...impairment } : null;
+    }
+    const mayEnd = running?.machine.isInVain(this.nowMs) === false;
+    if (mayEnd && successionOf(evidence, { sinceMs: -Infinity }).successor !== null) return null;
+    const { awaited, command, problem } = outageOf(state, id, evidence, obstacle, spare);
+    return { ...row, health: 'no-master', problem, 'waits-for': awaited, command };
   }
 
   /** The phase of the change of master in a group; '' if none runs here. */
@@ -231,45 +236,44 @@ export class FailoverDriver implements FailoverDriverPart {
   /** Begins an automatic failover if the group's master needs one and the policy allows it. */
   private checkMaster(group: Group): void {
     const { master, members, state, id } = group;
+    this.obstacles.delete(id);
     if (master === null || state !== 'serving' || this.proposed.has(id)) return;
-    const restart = whyReplaced(this.host.state, this.monitor, group);
-    const why = restart !== null ? 'restarted' : this.monitor.isObjectivelyDown(master.id) ? 'down' : null;
-    const replacement = this.unwritable.check(group);
-    if (why === null) {
-      if (replacement === null) this.lastLogged.delete(id);
-      else this.replaceUnwritable(group, replacement);
-      return;
-    }
-    if (members.length < 2) {
-      this.logOnce(id, `${master.id} is ${why}, and there is no replica to promote`);
-      return;
-    }
-    const isProcessGone = why === 'restarted' || this.monitor.votes(master.id).some((vote) => vote.why === 'refused');
+    const evidence = this.watch.isCalm(group) ? null : this.watch.evidenceOf(group);
+    const verdict = evidence === null ? 'stays' : verdictOn(evidence, (memberId) => this.recentAttempt(memberId));
+    if (typeof verdict !== 'string' && verdict.cause === 'unwritable') return this.replaceUnwritable(group, verdict);
+    for (const member of members) this.unwritableSinceMs.delete(member.id);
+    if (verdict === 'undecided') for (const replica of evidence!.replicas) this.monitor.ask(replica.id);
+    if (typeof verdict === 'string') return void this.lastLogged.delete(id);
+    const isProcessGone = verdict.cause === 'restarted' || evidence!.master.isRefusing;
     const sinceLastMs = this.nowMs - (this.endedAtMs.get(id) ?? -Infinity);
     const obstacle =
-      !isProcessGone && this.isCutOff(group)
-        ? 'no replica that could replace it answers either'
-        : this.policyObstacle(id, { sinceLastMs, isProcessGone, isLost: this.monitor.isLost(master.id) });
-    if (obstacle !== null) {
-      this.logOnce(id, `${master.id} is ${why}, and no failover begins: ${obstacle}`);
-      return;
-    }
-    this.begin(group, 'automatic', '', `${master.id} ${restart ?? 'is down'}`, 'failover');
+      verdict.obstacle ??
+      this.policyObstacle(id, { sinceLastMs, isProcessGone, isLost: this.monitor.isLost(master.id) });
+    if (obstacle === null) return this.begin(group, 'automatic', '', verdict.reason, 'failover');
+    const text = `${verdict.reason}, and no failover begins: ${obstacle}`;
+    this.obstacles.set(id, text);
+    this.logOnce(id, text);
   }
 
-  private replaceUnwritable(group: Group, replacement: Replacement): void {
-    const { kind, target, reason } = replacement;
+  /** The time counts only while the verdict stands, so a pause and a long command never add up to it. */
+  private replaceUnwritable(group: Group, { kind, target, reason }: Replacement): void {
+    const { id } = group.master!;
+    const sinceMs = this.unwritableSinceMs.get(id) ?? this.nowMs;
+    this.unwritableSinceMs.set(id, sinceMs);
+    if (this.nowMs - sinceMs < this.host.state.settings['unwritable-after-ms']) return;
     const obstacle = this.policyObstacle(group.id, { sinceLastMs: Infinity, isProcessGone: false });
     if (obstacle !== null) return this.logOnce(group.id, `${reason}, and is not replaced: ${obstacle}`);
-    this.unwritable.attempted(group.master!.id, replacement);
+    this.attempts.set(id, { kind, atMs: this.nowMs });
     this.begin(group, kind, target, reason, 'failover');
   }
 
-  /** Whether the group may be healthy behind a partition. A failover could not end, and would stop the proxies. */
-  private isCutOff({ master, members }: Group): boolean {
-    const { state } = this.host;
-    const replicas = members.filter(({ id }) => id !== master!.id && isConfirmed(state, id));
-    return state.level > 0 && !replicas.some(({ id }) => this.monitor.answersWithout(id, master!.id));
+  private recentAttempt(memberId: string): Replacement['kind'] | null {
+    const { settings } = this.host.state;
+    // Whatever the interval is, a switch is remembered until the failover that follows it is due.
+    const leastMs = 2 * settings['switch-timeout-ms'] + settings['unwritable-after-ms'];
+    const attempt = this.attempts.get(memberId);
+    if (attempt === undefined) return null;
+    return this.nowMs - attempt.atMs < Math.max(settings['failover-interval-ms'], leastMs) ? attempt.kind : null;
   }
 
   private policyObstacle(
@@ -309,12 +313,24 @@ export class FailoverDriver implements FailoverDriverPart {
     const detectedAfterMs = kind === 'planned' ? 0 : Math.round(this.monitor.silentMs(master!.id));
     const beganAtMs = this.host.world.clock.wallMs();
     this.host.propose(
-      { does: 'begin-failover', group: id, kind, epoch, target, reason, votes, beganAtMs, detectedAfterMs },
+      {
+        does: 'begin-failover',
+        group: id,
+        kind,
+        epoch,
+        target,
+        reason,
+        votes,
+        beganAtMs,
+        detectedAfterMs,
+        ...(this.orders.get(id)?.refusesLoss && { refusesLoss: true }),
+      },
       by,
       (outcome) => {
         if (outcome === null) this.beginAgain(group, kind, target, reason, by);
         if (outcome === null || outcome.accepted) return;
         this.proposed.delete(id);
+        this.orders.delete(id);
         if (!this.running.has(id)) this.leases.resume(id);
         this.requests.settle(id, { isDone: false, code: outcome.code, message: outcome.message });
       },
@@ -335,25 +351,12 @@ export class FailoverDriver implements FailoverDriverPart {
   }
 
   private resume(change: RunningFailover, version: number): Running {
-    const { state, world } = this.host;
-    const { members, engine } = state.view.group(change.group)!;
-    const { settings } = state;
-    const machine = new FailoverMachine(
-      {
-        kind: change.kind,
-        engine,
-        formerMaster: change.formerMaster,
-        formerRunId: state.members.get(change.formerMaster)?.runId ?? '',
-        target: change.target,
-        others: members.map(({ id }) => id).filter((id) => id !== change.formerMaster),
-        lineage: state.lineages.get(change.group) ?? [],
-        floor: floorOf(state, change.group),
-        lagLimitBytes: settings['lag-limit-bytes'],
-        switchTimeoutMs: settings['switch-timeout-ms'],
-        holdMs: Math.max(PAUSE_FACTOR * settings['lease-ms'], PAUSE_FACTOR * settings['switch-timeout-ms']),
-      },
-      this.nowMs,
-    );
+    const { world } = this.host;
+    const { beganAtMs, group, kind, refusesLoss = false, target } = change;
+    // The request may have been made to a former leader.
+    const leftMs = this.requestMsMax - Math.abs(world.clock.wallMs() - beganAtMs);
+    if (kind === 'forced' && leftMs > 0 && !this.orders.has(group))
+      this.orders.set(group, { kind, target, refusesLoss, by: 'failover', untilMs: this.nowMs + leftMs });
     world.log(
       'notice',
       `Group ${change.group}: ${change.kind} change of master at epoch ${change.epoch}; ${change.reason}`,
@@ -363,13 +366,45 @@ export class FailoverDriver implements FailoverDriverPart {
       change,
       sinceMs: this.nowMs,
       awake: new AwakeClock(world.clock, STEP_GAP_MS_MAX),
-      machine,
-      notes: new CandidateNotes(machine),
+      machine: new FailoverMachine(this.planOf(change), this.nowMs),
       version,
       proposedAtMs: -Infinity,
       wasPaused: false,
       isAttested: false,
     };
+  }
+
+  private planOf(change: RunningFailover): FailoverPlan {
+    const { state } = this.host;
+    const { settings } = state;
+    const { formerMaster, group } = change;
+    const { members, engine } = state.view.group(group)!;
+    const unordered =
+      change.kind === 'planned' ? change : ({ kind: 'automatic', target: '', refusesLoss: true } as const);
+    const { kind, target, refusesLoss = false } = this.orders.get(group) ?? unordered;
+    return {
+      kind,
+      target,
+      refusesLoss,
+      engine,
+      formerMaster,
+      formerRunId: state.members.get(formerMaster)?.runId ?? '',
+      others: members.map(({ id }) => id).filter((id) => id !== formerMaster),
+      lineage: state.lineages.get(group) ?? [],
+      floor: floorOf(state, group),
+      lagLimitBytes: settings['lag-limit-bytes'],
+      switchTimeoutMs: settings['switch-timeout-ms'],
+      holdMs: Math.max(PAUSE_FACTOR * settings['lease-ms'], PAUSE_FACTOR * settings['switch-timeout-ms']),
+    };
+  }
+
+  private replan(running: Running): void {
+    running.machine = new FailoverMachine(this.planOf(running.change), this.nowMs);
+    running.awake = new AwakeClock(this.host.world.clock, STEP_GAP_MS_MAX);
+  }
+
+  private get requestMsMax(): number {
+    return REQUEST_MS_MAX + this.host.state.settings['lease-ms'];
   }
 
   private stepAll(): void {
@@ -378,54 +413,70 @@ export class FailoverDriver implements FailoverDriverPart {
 
   private step(group: number, running: Running): void {
     const { machine } = running;
-    const { formerMaster } = machine.plan;
+    // The state may have changed in this turn, and the parts are notified only at its end.
+    if (this.host.state.failovers.get(group)?.epoch !== running.epoch) return;
+    if (machine.plan.others.some((id) => !this.host.state.members.has(id))) return;
     // While `end-failover` is proposed, no step runs until the outcome is known or PROPOSE_AGAIN_MS have passed.
     if (this.nowMs - running.proposedAtMs < PROPOSE_AGAIN_MS) return;
     const input = this.inputOf(running);
-    const work = machine.next(input);
-    running.notes.afterStep(input);
-    for (const one of work) this.carryOut(group, running, one);
-    if (!machine.isInVain(input.nowMs)) return;
-    const seen = machine.offsets.length === 0 ? 'no replica answers' : `seen: ${machine.offsets.join(', ')}`;
-    const isUnfenced = machine.phase === 'fencing' && machine.plan.others.some((id) => input.member(id).isReachable);
-    const detail = isUnfenced ? 'no replica confirms that it has lost the lease of its group' : seen;
-    this.logOnce(
+    for (const work of machine.next(input)) this.carryOut(group, running, work);
+    const order = this.orders.get(group);
+    const isStuck = machine.isInVain(input.nowMs) || input.nowMs >= (order?.untilMs ?? Infinity);
+    if (!isStuck || running.proposedAtMs >= input.nowMs) return;
+    const { problem } = outageOf(
+      this.host.state,
       group,
-      `no member can become master without losing data of ${formerMaster} (${detail}). The failover continues when a ` +
-        `member with the data returns. To accept the loss: GROUP FAILOVER ${group} TO host:port FORCE`,
+      this.watch.evidenceOf(this.host.state.view.group(group)!),
+      null,
     );
+    this.logOnce(group, problem);
+    if (order === undefined || isFailpointOn('request-never-ends')) return;
+    const silence =
+      order.target === '' || input.member(order.target).isReachable ? '' : `${order.target} does not answer. `;
+    this.orders.delete(group);
+    this.replan(running);
+    this.requests.settle(group, {
+      isDone: false,
+      code: order.refusesLoss ? 'UNSAFE' : 'REFUSED',
+      message: silence + problem,
+    });
   }
 
   private inputOf(running: Running): FailoverInput {
-    const { machine, version, change, sinceMs, awake } = running;
-    const { formerMaster, formerRunId, others } = machine.plan;
-    const { nowMs, monitor, leases } = this;
-    const { state } = this.host;
-    const proxiesBehind = this.maySkipProxies(running) ? 0 : leases.proxiesBehind(version);
-    const hasEnded = monitor.hasEnded(formerMaster, formerRunId);
+    const {
+      awake,
+      change,
+      epoch,
+      machine: { plan },
+      sinceMs,
+      version,
+    } = running;
+    const { leases } = this;
+    const evidence = this.watch.evidenceOf(this.host.state.view.group(change.group)!);
+    const { hasEnded, lastSeen, master, nowMs, replicas, waitLimitMs, writeQuorum } = evidence;
+    const member = (memberId: string) =>
+      replicas.find(({ id }) => id === memberId) ?? (memberId === master.id ? master : this.monitor.status(memberId));
+    const leaseEndsMs = (except: string | null): number =>
+      leases.serverFenceEndsMs(master.id, except) - leases.nowMs + this.nowMs;
     running.isAttested ||= hasEnded;
-    const skipsProxies = isFailpointOn('attestation-trusted') || isFailpointOn('attestation-skips-proxies');
-    const isUnused = proxiesBehind === 0 && (state.level === 0 || leases.haveAllProxies(version));
-    const isLeaseVoid = hasEnded && (isUnused || skipsProxies);
     return {
+      ...fenceOf(evidence, {
+        plan,
+        epoch,
+        sinceMs,
+        leaseEndsMs: leaseEndsMs(null),
+        earlierLeasesEndMs: leaseEndsMs(plan.formerRunId),
+        proxiesBehind: leases.proxiesBehind(version),
+        haveAllProxies: leases.haveAllProxies(version),
+      }),
       nowMs,
       stalledMs: nowMs - awake.nowMs(nowMs),
-      leaseEndsMs: leases.serverFenceEndsMs(formerMaster, isLeaseVoid ? formerRunId : null) - leases.nowMs + nowMs,
-      mayHaveGroupLease: !isGroupFenced(state, monitor, change, sinceMs),
-      proxiesBehind,
-      isObjectivelyDown: (memberId) => monitor.isObjectivelyDown(memberId),
-      lastSeen: monitor.lastSeenAsMaster(formerMaster, formerRunId, others),
-      member: (memberId) => statusInGroup(state, monitor, change.group, memberId),
+      isObjectivelyDown: (memberId) => this.monitor.isObjectivelyDown(memberId),
+      isOverdue: waitLimitMs > 0 && nowMs - sinceMs >= waitLimitMs,
+      lastSeen,
+      writeQuorum,
+      member,
     };
-  }
-
-  /**
-   * The fence of a planned switch of cache-servers is the pause of the master. Proxies are waited for only so that their
-   * commands can finish. So unknown proxies of a former leader do not matter, and a slow one gets half of the time.
-   */
-  private maySkipProxies({ change, machine, sinceMs, version }: Running): boolean {
-    if (change.kind !== 'planned' || this.host.state.view.group(change.group)?.master?.node === undefined) return false;
-    return this.leases.haveAllProxies(version) || this.nowMs - sinceMs >= machine.plan.switchTimeoutMs / 2;
   }
 
   private carryOut(group: number, running: Running, work: FailoverWork): void {
@@ -448,22 +499,32 @@ export class FailoverDriver implements FailoverDriverPart {
         const report = {
           phases: [...phases],
           offsets,
-          candidates: running.notes.candidates(newMaster),
+          candidates: candidatesOf(running.machine, this.inputOf(running), newMaster),
           bytesLostAtLeast,
           bytesLostAtMost,
           ...(isAttested && { isAttested }),
+          ...takeoverOf(running),
         };
         this.proposeEnd(running, { does: 'end-failover', group, epoch, newMaster, runId, stream, parting, report });
         return;
       }
-      case 'abandon':
-        this.proposeEnd(running, abandonment(group, running, work.reason, work.runId));
+      case 'abandon': {
+        const command = abandonment(group, running, work.reason, work.runId);
+        if (work.restart === undefined) return this.proposeEnd(running, command);
+        const { parting, ...loss } = work.restart;
+        this.proposeEnd(running, {
+          ...command,
+          parting,
+          report: { ...loss, ...takeoverOf(running), isRestored: true },
+        });
+      }
     }
   }
 
   private proposeEnd(running: Running, command: Parameters<ControlHost['propose']>[0]): void {
     running.proposedAtMs = this.nowMs;
-    this.host.propose(command, 'failover', (outcome) => {
+    const order = running.change.kind === 'automatic' ? this.orders.get(running.change.group) : undefined;
+    this.host.propose(command, order?.by ?? 'failover', (outcome) => {
       if (outcome !== null) return;
       running.proposedAtMs = -Infinity;
       running.machine.retryEnd();
@@ -493,6 +554,7 @@ export class FailoverDriver implements FailoverDriverPart {
   private finished(group: number): void {
     const { machine, wasPaused: wasHeld, epoch } = this.running.get(group)!;
     this.running.delete(group);
+    this.orders.delete(group);
     this.leases.resume(group);
     const report = this.host.state.reports.filter((one) => one.group === group && one.epoch === epoch).at(-1) ?? null;
     this.requests.ended(group, report);
@@ -526,54 +588,10 @@ export class FailoverDriver implements FailoverDriverPart {
   }
 }
 
+function takeoverOf({ machine: { plan } }: Running): Takeover {
+  return plan.kind === 'forced' ? { kind: plan.kind, target: plan.target } : {};
+}
+
 function abandonment(group: number, { epoch }: Running, reason: string, runId: string) {
   return { does: 'abandon-failover', group, epoch, reason, runId } as const;
-}
-
-export interface PauseResult {
-  pausedAt(position: Position): void;
-  /** The master answers, and refuses to pause. */
-  refused(reason: string): void;
-}
-
-/**
- * Pauses writes on the master of a group for a planned switch, and finds the offset at which its replication stream then ends.
- *
- * Proxies have stopped sending commands by then. The pause is for clients that write to the master directly. Redis before 6.2 can
- * only pause all commands, and then it would not answer INFO either. There the switch goes on without the pause.
- */
-function pauseMaster(
-  monitor: Monitor,
-  { engine, epoch, memberId, durationMs }: { engine: Engine; epoch: number; memberId: string; durationMs: number },
-  nowMs: () => number,
-  result: PauseResult,
-): void {
-  const words =
-    engine === 'slotcache'
-      ? ['SLOTCACHE', 'HOLD', String(epoch), String(durationMs)]
-      : ['CLIENT', 'PAUSE', String(durationMs), 'WRITE'];
-  monitor.command(memberId, words, (reply) => {
-    if (Array.isArray(reply) && reply.length >= 2) {
-      result.pausedAt({ stream: String(reply[0]), offset: Number(reply[1]) });
-    } else if (reply === 'OK' || (isErrorReply(reply) && WITHOUT_MODE.test(reply.message))) {
-      askPosition();
-    } else if (isErrorReply(reply) && engine === 'redis') {
-      result.refused(`${memberId} refuses to pause writes: ${reply.message}`);
-    }
-  });
-
-  function askPosition(): void {
-    const askedMs = nowMs();
-    monitor.ask(memberId);
-    // Replies come in order: when this PING is answered, INFO was answered before.
-    monitor.command(memberId, ['PING'], () => {
-      const { report, askedMs: reportMs } = monitor.status(memberId);
-      if (report !== null && reportMs >= askedMs && report.role === 'master') result.pausedAt(report);
-    });
-  }
-}
-
-/** A lost connection is no error reply: after that, the pause is requested again. */
-function isErrorReply(reply: LinkReply | Error): reply is CacheError {
-  return reply instanceof CacheError && reply.code === 'REPLY';
 }

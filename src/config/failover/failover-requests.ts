@@ -5,10 +5,11 @@
  * A planned switch promises to lose no data. It begins only if everything suggests that it will succeed: the master
  * answers, and the target is online and follows it. A forced failover promises only an attempt.
  */
-import { chooseReplica, positionOf } from '../../failover';
+import { isFailpointOn } from '../../base';
+import { isRestarted, switchTarget } from '../../failover';
 import type { Group } from '../../slots';
 import type { ControlHost, SwitchOutcome } from '../control-host';
-import type { Monitor } from './monitor';
+import type { GroupWatch } from './group-watch';
 import type { FailoverKind, FailoverReport } from '../state/records';
 
 type Plan = { readonly group: Group; readonly target: string } | { readonly refusal: string };
@@ -18,7 +19,7 @@ export class FailoverRequests {
 
   constructor(
     private readonly host: ControlHost,
-    private readonly monitor: Monitor,
+    private readonly watch: GroupWatch,
   ) {}
 
   /** The group and target for a request, or the reason why it is refused. */
@@ -27,21 +28,25 @@ export class FailoverRequests {
     if (!this.host.isLeader) return { refusal: 'this config server does not lead' };
     if (group === null) return { refusal: `there is no group ${id}` };
     const { master, members, state } = group;
-    if (master === null || members.length < 2) return { refusal: `group ${id} has no replica that could be master` };
-    // A planned switch ends by itself after a short time. Only a failover that does not end can be replaced by force.
+    if (master === null || (members.length < 2 && state === 'serving'))
+      return { refusal: `group ${id} has no replica that could be master` };
+    const evidence = this.watch.evidenceOf(group);
+    // A planned switch ends by itself after a short time. Only a failover that does not end can be taken over.
     const isOverridden = kind === 'forced' && state === 'failing-over';
     if ((state !== 'serving' && !isOverridden) || this.waiting.has(id))
       return { refusal: `group ${id} is changing its master already` };
-    if (target === master.id) return { refusal: `${target} is the master of group ${id} already` };
+    const mayRestore =
+      kind === 'forced' && (isOverridden || isRestarted(evidence)) && !isFailpointOn('master-not-forced');
+    if (target === master.id && !mayRestore) return { refusal: `${target} is the master of group ${id} already` };
     if (target !== '' && !members.some((member) => member.id === target)) {
       return { refusal: `${target} is not a member of group ${id}` };
     }
     if (kind === 'forced') return { group, target };
-    if (!this.monitor.status(master.id).isReachable) {
+    if (!evidence.master.isReachable) {
       return { refusal: `${master.id} does not answer; GROUP FAILOVER does not need its answer` };
     }
-    const choices = target === '' ? members.map((member) => member.id) : [target];
-    const chosen = switchTarget(this.monitor, group, choices, target !== '');
+    const choices = evidence.replicas.filter((replica) => target === '' || replica.id === target);
+    const chosen = switchTarget(evidence, choices, target !== '');
     if (chosen === null) {
       const refusal =
         target === ''
@@ -65,13 +70,15 @@ export class FailoverRequests {
 
   /** The change of a group has ended. `report` is null if the group was deleted. */
   ended(group: number, report: FailoverReport | null): void {
-    if (report === null || report.outcome === 'abandoned') {
+    if (report === null || !isFulfilledBy(report)) {
       this.settle(group, { isDone: false, code: 'ABANDONED', message: report?.reason ?? `group ${group} is gone` });
       return;
     }
-    const { newMaster, phases, bytesLostAtLeast, bytesLostAtMost } = report;
-    const times = phases.map(({ phase, ms }) => `${phase} ${ms} ms`).join(', ');
-    const lost = bytesLostAtMost >= 0 ? `at most ${bytesLostAtMost}` : `at least ${bytesLostAtLeast}`;
+    const { phases, bytesLostAtLeast, bytesLostAtMost } = report;
+    const newMaster = report.newMaster || report.formerMaster;
+    const times = phases.map(({ phase, ms }) => `${phase} ${ms} ms`).join(', ') || 'it has restarted';
+    const least = bytesLostAtLeast > 0 ? `at least ${bytesLostAtLeast}` : 'an unknown number of';
+    const lost = bytesLostAtMost >= 0 ? `at most ${bytesLostAtMost}` : least;
     this.settle(group, {
       isDone: true,
       newMaster,
@@ -85,25 +92,7 @@ export class FailoverRequests {
   }
 }
 
-/**
- * The best of these members for a planned switch; null if none follows the master.
- * @param isNamed whether an operator has chosen, who may name a replica that has priority 0 or cannot write
- */
-export function switchTarget(
-  monitor: Monitor,
-  { master }: Group,
-  memberIds: readonly string[],
-  isNamed: boolean,
-): string | null {
-  const stream = monitor.info(master!.id)?.report.stream ?? '';
-  const candidates = memberIds.flatMap((id) => {
-    const { report, isReachable, isImpaired } = monitor.status(id);
-    if (id === master!.id || report === null || report.role === 'master' || (isImpaired && !isNamed)) return [];
-    const isHealthy = isReachable && report.isLinkUp && !report.isLoading && !report.isSyncing;
-    const priority = isNamed ? 1 : report.priority;
-    const { runId } = report;
-    return [{ memberId: id, isHealthy, priority, ...positionOf(report), runId, isFollower: true, isPromoted: false }];
-  });
-  const rules = { stream, lineage: [], masterOffset: -1, lagLimitBytes: 0, isForced: false };
-  return chooseReplica(candidates, rules)?.memberId ?? null;
+/** Whether the group has a new master, which may be a new process of the former one. */
+export function isFulfilledBy({ isRestored, kind, outcome }: FailoverReport): boolean {
+  return outcome === 'promoted' || (isRestored === true && kind !== 'planned');
 }

@@ -7,6 +7,7 @@
  */
 import type { MemberReport } from '../../failover';
 import { infoField } from '../../metrics';
+import { serverCan } from '../../slots';
 
 /** Replication ids and run ids have 40 characters; hosts may have more. */
 const PRINTABLE = /^[ -~]{0,255}$/;
@@ -36,6 +37,15 @@ export interface NodeInfo {
   readonly hasLibraries: boolean;
   /** As a master, it takes no writes with fewer replicas than this. */
   readonly replicasNeeded?: number;
+  /** Whether it keeps files; null if only its setting `save` can tell. */
+  readonly keepsFiles?: boolean | null;
+  readonly writeQuorum?: number;
+  /** Whether too few replicas confirm the writes of this master. */
+  readonly lacksQuorum?: boolean;
+  /** Whether this master has paused writes in order to stop. */
+  readonly isStopping?: boolean;
+  /** The seconds since this master heard each replica that is online; null if it does not say. */
+  readonly replicaLags?: readonly number[] | null;
   /** Whether its policy also evicts keys that have no expiry. */
   readonly evictsAnyKey?: boolean;
   /** `maxBytes` is 0 without a limit. */
@@ -50,6 +60,11 @@ export function readInfo(text: string): NodeInfo | null {
   const number = (name: string, otherwise: number): number => wholeNumber(word(name), otherwise);
   const isReplica = role === 'slave';
   const formerEnd = number('second_repl_offset', -1);
+  const capabilities = infoField(text, 'slotcache_capabilities')?.split(' ');
+  const hasSyncReport = serverCan({ capabilities }, 'sync-report');
+  // Writes that an older cache-server could not store count in its offset, but are not in its backlog.
+  const backlogEnd = number('repl_backlog_first_byte_offset', 0) + number('repl_backlog_histlen', 0) - 1;
+  const acknowledgedOffset = number('slotcache_acknowledged_offset', word('slotcache_duty') === '' ? -1 : backlogEnd);
   const report: MemberReport = {
     runId: word('run_id'),
     role: isReplica ? 'replica' : 'master',
@@ -67,6 +82,12 @@ export function readInfo(text: string): NodeInfo | null {
     isLoading: word('loading') === '1' || word('async_loading') === '1',
     isPending: word('slotcache_pending') === '1',
     hasKeys: /^db\d+:keys=[1-9]/m.test(text),
+    ...(!isReplica && acknowledgedOffset >= 0 && { acknowledgedOffset }),
+    ...(hasSyncReport && {
+      isLeftBehind: word('slotcache_left_behind') === '1',
+      cleanRunIds: word('slotcache_clean_runs').split(' ').filter(Boolean),
+    }),
+    ...(word('aof_enabled') === '1' && word('slotcache_duty') === '' && { hasUnpositionedLog: true }),
   };
   // A cache-server counts only its data against maxmemory, and not the heap of V8.
   const usedField = word('slotcache_duty') === '' ? 'used_memory' : 'used_memory_dataset';
@@ -76,7 +97,7 @@ export function readInfo(text: string): NodeInfo | null {
   return {
     report,
     node: word('slotcache_node'),
-    capabilities: infoField(text, 'slotcache_capabilities')?.split(' '),
+    capabilities,
     cluster: word('slotcache_cluster'),
     dataGroup: number('slotcache_data_group', -1),
     identityError: word('slotcache_identity_error'),
@@ -87,9 +108,19 @@ export function readInfo(text: string): NodeInfo | null {
     replicationError: word('slotcache_replication_error'),
     hasLibraries: number('number_of_libraries', 0) > 0,
     replicasNeeded: number('slotcache_replicas_needed', 0),
+    keepsFiles: hasSyncReport ? word('slotcache_keeps_files') !== '0' : word('aof_enabled') !== '0' || null,
+    writeQuorum: number('slotcache_write_quorum', 0),
+    lacksQuorum: word('slotcache_lacks_quorum') === '1',
+    isStopping: word('slotcache_stopping') === '1',
+    replicaLags: isReplica ? null : replicaLagsOf(text),
     evictsAnyKey: word('maxmemory_policy').startsWith('allkeys-'),
     memory,
   };
+}
+
+function replicaLagsOf(text: string): number[] | null {
+  if (infoField(text, 'connected_slaves') === null) return null;
+  return Array.from(text.matchAll(/\nslave\d+:.*?,state=online,.*?lag=(\d+)/g), ([, seconds]) => Number(seconds));
 }
 
 /** The values are stored, shown and logged, so only short printable text is accepted. */

@@ -60,6 +60,8 @@ export class MemberConnection {
   diskError: string | null = null;
   /** Since when all reports say that the config servers give the node no lease, monotonic ms; else Infinity. */
   noLeaseSinceMs = Infinity;
+  /** The same for a master whose writes too few replicas confirm. */
+  noQuorumSinceMs = Infinity;
   /** When the node last renewed its lease here, or its watchdog reported, monotonic ms. */
   calledMs = -Infinity;
   /** When the node last answered after a long silence, monotonic ms. */
@@ -198,6 +200,7 @@ export class MemberConnection {
     this.isVerified = true;
     this.claimedSilenceMs = CLAIMED_SILENCE_MS;
     this.noLeaseSinceMs = this.lacksLease(info) ? Math.min(this.noLeaseSinceMs, this.nowMs) : Infinity;
+    this.noQuorumSinceMs = info.lacksQuorum ? Math.min(this.noQuorumSinceMs, this.nowMs) : Infinity;
     if (this.info !== null && this.info.report.runId !== info.report.runId) {
       this.formerReport = this.info.report;
       this.formerAskedMs = this.askedMs;

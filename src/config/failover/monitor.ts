@@ -18,9 +18,10 @@ import {
   Detector,
   LocalHealth,
   type DownReason,
+  type LastSeenPosition,
   type MemberReport,
   type MemberStatus,
-  type LastSeenPosition,
+  type Trouble,
 } from '../../failover';
 import type { NodeId } from '../../raft';
 import { clusterCan } from '../../slots';
@@ -33,9 +34,19 @@ import { whyWrong } from './wrong-node';
 
 /** Why a member that answers could not take writes, as a word and as a sentence. */
 export interface Impairment {
-  readonly health: 'no-lease' | 'disk-error';
+  readonly health: Trouble;
   readonly problem: string;
 }
+
+const NO_LEASE: Impairment = {
+  health: 'no-lease',
+  problem: 'It gets no lease from the config servers. Check its config-servers, config-password and network.',
+};
+const NO_QUORUM: Impairment = {
+  health: 'no-quorum',
+  problem:
+    'Fewer replicas confirm its writes than its write-quorum. Start them, or check their masterauth and network.',
+};
 
 /** Pings per `down-after-ms`, and ticks per ping. */
 const PINGS_PER_DOWN_AFTER = 10;
@@ -190,15 +201,14 @@ export class Monitor implements MonitorPart {
     return !wereBothSilent || backForMs > this.silenceMsMax + 2 * this.pingIntervalMs;
   }
 
-  /** @param noLeaseAfterMs for how long the member must have reported that it lacks a lease */
-  impairment(memberId: string, noLeaseAfterMs = NO_LEASE_AFTER_MS): Impairment | null {
+  /** @param afterMs for how long the member must have reported that it lacks a lease or its quorum */
+  impairment(memberId: string, afterMs = NO_LEASE_AFTER_MS): Impairment | null {
     const connection = this.connections.get(memberId);
     if (connection === undefined) return null;
-    const { diskError, noLeaseSinceMs } = connection;
+    const { diskError, noLeaseSinceMs, noQuorumSinceMs } = connection;
     if (diskError !== null) return { health: 'disk-error', problem: `It cannot write to its disk: ${diskError}.` };
-    if (this.nowMs - noLeaseSinceMs < noLeaseAfterMs) return null;
-    const problem = 'It gets no lease from the config servers. Check its config-servers, config-password and network.';
-    return { health: 'no-lease', problem };
+    if (this.nowMs - noLeaseSinceMs >= afterMs) return NO_LEASE;
+    return this.nowMs - noQuorumSinceMs >= afterMs ? NO_QUORUM : null;
   }
 
   /** Whether the end of this process was attested, and the observations confirm it (attestation.ts). */
@@ -227,7 +237,7 @@ export class Monitor implements MonitorPart {
     if (connection === undefined) return { isReachable: false, isDown: true, report: null, askedMs: -Infinity };
     const { info, askedMs, isOpen, wrongNode } = connection;
     const isDown = wrongNode !== null || this.detector.opinion(memberId, this.observe()) !== null;
-    const isImpaired = this.impairment(memberId) !== null;
+    const isImpaired = ![null, NO_QUORUM].includes(this.impairment(memberId));
     return { isReachable: isOpen && !isDown, isDown, isImpaired, report: info?.report ?? null, askedMs };
   }
 
@@ -331,7 +341,9 @@ export class Monitor implements MonitorPart {
     if (this.isBusy(memberId)) return { health: 'busy', problem: '' };
     const identityError = this.info(memberId)?.identityError ?? '';
     if (identityError !== '') return { health: 'wrong-node', problem: identityError };
-    return this.impairment(memberId) ?? { health: 'up', problem: '' };
+    const impairment = this.impairment(memberId);
+    // The fault may be that of the replicas, and the tools that replace them need a master that is up.
+    return impairment === null || impairment === NO_QUORUM ? { health: 'up', problem: '' } : impairment;
   }
 
   private whyWrong(connection: MemberConnection, info: NodeInfo): string | null {

@@ -9,7 +9,7 @@
  * replaced leader that does not know it yet could attach the new master to the old one.
  *
  * The state records the run id of each member's process. A restarted process has a new run id, and gets no role until
- * the state accepts it: replicas are accepted at once, masters only if they lack no data (restarted-master.ts).
+ * the state accepts it: replicas are accepted at once, masters only if they lack no data (failover/verdict.ts).
  * The node id in the view follows the accepted process. A wrong node is unreachable for all this (wrong-node.ts).
  *
  * The state also records the replication streams of the masters (failover/replication-history.ts), as soon as they are
@@ -24,12 +24,19 @@
  */
 import { isIP } from 'node:net';
 import { isFailpointOn } from '../../base';
-import { CLOCK_RATE_MARGIN, isRecorded, type MemberReport } from '../../failover';
+import {
+  CLOCK_RATE_MARGIN,
+  isRecorded,
+  isRestarted,
+  positionOf,
+  verdictOnRestart,
+  type MemberReport,
+} from '../../failover';
 import { clusterCan, type Group, type Member } from '../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from './monitor';
 import { STREAM_CHARS_MAX } from '../state/records';
-import { haveReportedSince, isReplaced, isRestarted, strandedReplicas } from './restarted-master';
+import type { GroupWatch } from './group-watch';
 
 /** Time between two commands to one member, and between two checks of all members. */
 const ORDER_AGAIN_MS = 1000;
@@ -46,6 +53,7 @@ export class Reconciler implements ControlPart {
   constructor(
     private readonly host: ControlHost,
     private readonly monitor: Monitor,
+    private readonly watch: GroupWatch,
   ) {
     monitor.listeners.push((memberId) => this.memberChanged(memberId));
   }
@@ -101,10 +109,7 @@ export class Reconciler implements ControlPart {
   private checkMember(group: Group, member: Member): void {
     const { report, isReachable } = this.monitor.status(member.id);
     if (report === null || !isReachable) return;
-    if (group.master?.id === member.id) {
-      this.noteStream(group, report);
-      this.closeStaleLinks(group);
-    }
+    if (group.master?.id === member.id) this.noteStream(group, report);
     if (!this.isDue(member.id)) return;
     if (this.identify(group, member, report)) return;
     if (group.engine === 'redis' && this.ordersFor(group, member, report) !== null) {
@@ -127,8 +132,7 @@ export class Reconciler implements ControlPart {
     const isSame = known === report.runId && knownNode === node && !isSynchronized;
     if (known === undefined || isSame || report.runId === '' || report.isLoading) return false;
     if (id === group.master?.id) {
-      if (group.state !== 'serving' || isReplaced(this.host.state, this.monitor, group)) return false;
-      if (!haveReportedSince(this.monitor, group)) return false;
+      if (group.state !== 'serving' || verdictOnRestart(this.watch.evidenceOf(group)) !== 'stays') return false;
       if (known !== report.runId && this.mayStillServe(group.master)) return false;
     }
     this.orderedMs.set(id, this.nowMs);
@@ -140,6 +144,7 @@ export class Reconciler implements ControlPart {
         runId: report.runId,
         ...(node !== undefined && { node }),
         ...(isSynchronized && { isSynchronized }),
+        ...(id === group.master?.id && ![report.runId, ''].includes(known) && { parting: positionOf(report) }),
       },
       'reconciler',
       () => {},
@@ -155,18 +160,6 @@ export class Reconciler implements ControlPart {
     if (node === undefined || isIP(host) !== 0) return false;
     const unheardMs = Math.min(this.monitor.unheardMs(id), this.nowMs - this.host.leaderSinceMs);
     return unheardMs < this.host.state.settings['lease-ms'] * CLOCK_RATE_MARGIN;
-  }
-
-  /**
-   * If the restarted master stays, its replicas would wait at its former address until `repl-timeout`. Their links are
-   * left alone while they are the evidence that begins a failover.
-   */
-  private closeStaleLinks(group: Group): void {
-    const { state } = this.host;
-    if (group.state === 'serving' && !state.isPaused(group.id)) return;
-    if (!isRestarted(state, this.monitor, group) || this.mayStillServe(group.master!)) return;
-    for (const id of strandedReplicas(this.monitor, group))
-      this.monitor.command(id, ['CLIENT', 'KILL', 'TYPE', 'master'], () => this.monitor.ask(id));
   }
 
   /** Proposes to record the master's replication stream if it differs from the last recorded one. */
@@ -210,17 +203,16 @@ export class Reconciler implements ControlPart {
     if (group.engine !== 'redis' || master === null) return null;
     // A new process shows whose data it has only when it has loaded them.
     if (report.isLoading && report.runId !== this.host.state.members.get(member.id)?.runId) return null;
-    if (isReplaced(this.host.state, this.monitor, group)) return this.detach(group, member, report);
+    const evidence = this.watch.evidenceOf(group);
+    if (typeof verdictOnRestart(evidence) !== 'string') return this.detach(group, member, report);
     if (group.state !== 'serving') return null;
     if (member.id === master.id) {
-      return report.role === 'replica' && !isRestarted(this.host.state, this.monitor, group)
-        ? [['REPLICAOF', 'NO', 'ONE']]
-        : null;
+      return report.role === 'replica' && !isRestarted(evidence) ? [['REPLICAOF', 'NO', 'ONE']] : null;
     }
     const isAttached =
       report.role === 'replica' && report.masterHost === master.host && report.masterPort === master.port;
     if (isAttached || isFailpointOn('demoted-master-not-repointed')) return null;
-    if (isRestarted(this.host.state, this.monitor, group)) return null;
+    if (isRestarted(evidence)) return null;
     const attach = [
       ['REPLICAOF', master.host, String(master.port)],
       ['CONFIG', 'REWRITE'],

@@ -8,7 +8,7 @@ import { clusterCan, GROUP_MEMBERS_MAX, GROUPS_MAX, type ClusterView } from '../
 import { decideChange } from '../databases/decision';
 import { withSettings } from '../state/cluster-settings';
 import type { ConfigCommand } from '../state/records';
-import { refuse, type StateParts } from '../state/state-parts';
+import { isRepairable, refuse, type StateParts } from '../state/state-parts';
 import { isSameShape, type FormerMember, type FormingCommand, type Joiner } from './records';
 
 type Command<Does extends FormingCommand['does']> = Extract<FormingCommand, { does: Does }>;
@@ -72,7 +72,9 @@ export function joinBlocker(state: StateParts, id: string, group: number, ahead 
     return `it was removed from group ${group}; 'cachectl nodes admit ${id}' lets it join again`;
   if (present?.master == null) return null;
   if (present.engine === 'redis') return `group ${group} is of stock servers; choose another group`;
-  return present.state === 'serving' ? null : `group ${group} is ${present.state}; that must be over first`;
+  return present.state === 'serving' || isRepairable(state, group)
+    ? null
+    : `group ${group} is ${present.state}; that must be over first`;
 }
 
 /** Records the cache-servers that a command has removed, and forgets those that it has added. */

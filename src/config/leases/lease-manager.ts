@@ -25,6 +25,7 @@ import type { Group } from '../../slots';
 import { writeProxyAnswer, writeServerAnswer, type Duty, type ServerLeaseAnswer } from '../../views';
 import type { ControlHost, Figures, LeaseAnswer, LeaseManagerPart } from '../control-host';
 import type { Monitor } from '../failover/monitor';
+import type { ForkPoint } from '../state/records';
 import { MemberIndex } from './member-index';
 
 /** Key in `begun`, in place of a group number, for changes of master that arrived as part of a whole state. */
@@ -64,7 +65,7 @@ export class LeaseManager implements LeaseManagerPart {
 
   constructor(
     private readonly host: ControlHost,
-    private readonly monitor: Pick<Monitor, 'renewed' | 'busyMembers'>,
+    private readonly monitor: Pick<Monitor, 'renewed' | 'busyMembers' | 'info'>,
   ) {}
 
   start(): void {
@@ -122,7 +123,7 @@ export class LeaseManager implements LeaseManagerPart {
 
   renewServer(runId: string, version: number): LeaseAnswer {
     if (!this.host.isLeader) return { error: 'NOQUORUM this config server does not lead' };
-    const { settings, partings } = this.host.state;
+    const { settings } = this.host.state;
     const member = this.memberIndex.of(this.host.state, runId);
     if (member === null) return this.answer('unassigned', null);
     const { group } = member;
@@ -136,7 +137,7 @@ export class LeaseManager implements LeaseManagerPart {
       this.servers.grant(member.id, settings['lease-ms'], this.nowMs);
       return this.answer('serve', group, { leaseMs: settings['lease-ms'] });
     }
-    const fork = partings.get(id);
+    const fork = this.forkOf(id, member.id);
     const { host, port } = master!;
     return this.answer('follow', group, {
       host,
@@ -144,6 +145,17 @@ export class LeaseManager implements LeaseManagerPart {
       forkStream: fork?.stream ?? '',
       forkOffset: fork?.offset ?? -1,
     });
+  }
+
+  /** Where the group has left the stream of this member's data; else the fork of the last change of master. */
+  private forkOf(group: number, memberId: string): ForkPoint | undefined {
+    const { lineages, partings } = this.host.state;
+    const entryOf = (stream: string | undefined) => lineages.get(group)?.find((each) => each.stream === stream);
+    const last = partings.get(group);
+    const entry = [this.monitor.info(memberId)?.report.stream, last?.stream]
+      .map(entryOf)
+      .find((each) => each?.keptUntil !== undefined);
+    return entry === undefined ? last : { stream: entry.stream, offset: entry.keptUntil! };
   }
 
   /** Records that the master knows the members of the view with this version, so that they can fence it. */

@@ -110,7 +110,7 @@ export class LevelKeeper implements ControlPart {
       return this.propose(command, state.view.groups.length === 0 ? FOUNDERS : by);
     }
     if (this.isSettled || !state.configs.every(({ id }) => id === self || this.levels.has(id))) return;
-    const isNew = state.events.some((event) => event.by === FOUNDERS);
+    const isNew = state.level === 0 && state.events.some((event) => event.by === FOUNDERS);
     const hasAnswered = (id: string): boolean => Boolean(this.host.parts.monitor.describe(id)['reported-role']);
     if (!isNew && !this.isRequested && ![...state.members.keys()].some(hasAnswered)) return;
     this.propose({ does: 'raise-level', level: LEVEL, ...(isNew && { settings: NEW_CLUSTER_SETTINGS }) }, by);

@@ -57,6 +57,12 @@ export const CLUSTER_SETTINGS = {
     most: Number.MAX_SAFE_INTEGER,
     does: 'A replica that is known to lack more bytes than this is not promoted automatically; 0: no limit.',
   },
+  'failover-wait-ms': {
+    initial: 0,
+    least: 0,
+    most: 86_400_000,
+    does: 'Milliseconds after which a group without `write-quorum` stops waiting for members with newer data, and goes on with older data; 0: never.',
+  },
   'failover-interval-ms': {
     initial: 60_000,
     least: 0,

@@ -31,6 +31,8 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return `GROUP IDENTIFY ${command.group} ${command.memberId} ${command.runId}`;
     case 'confirm-members':
       return `GROUP CONFIRM ${command.group} VIEW ${command.version}`;
+    case 'note-member':
+      return memberNoteText(command);
     case 'raise-level':
       return `CLUSTER LEVEL ${command.level}`;
     case 'recover':
@@ -50,10 +52,8 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
     case 'set-user':
       return `USER ${command.after === '' ? 'DELETE' : 'SET'} ${decodeUtf8(command.name)}`;
     case 'register-worker':
-    case 'register-proxy': {
-      const { runId, address, zone } = command.proxy;
-      return `PROXY REGISTER ${runId} ${address}${zoneWords(zone)}`;
-    }
+    case 'register-proxy':
+      return `PROXY REGISTER ${command.proxy.runId} ${command.proxy.address}${zoneWords(command.proxy.zone)}`;
     case 'deregister-proxy':
       return `PROXY DEREGISTER ${command.address}`;
     case 'begin-failover':
@@ -131,4 +131,10 @@ function moveCommandText(command: MoveCommand, before: ClusterView): string {
     case 'set-weight':
       return `GROUP WEIGHT ${command.group} ${command.weight}`;
   }
+}
+
+function memberNoteText(command: Extract<ConfigCommand, { does: 'note-member' }>): string {
+  const { gap, group, isVolatile, memberId, writeQuorum } = command;
+  const sync = gap === null ? 'IN-SYNC' : gap.isAway ? 'AWAY' : 'OUT-OF-SYNC';
+  return `GROUP MEMBER ${group} ${memberId} ${sync} FILES ${isVolatile ? 'no' : 'yes'} QUORUM ${writeQuorum}`;
 }

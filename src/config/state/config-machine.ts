@@ -52,6 +52,7 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   'confirm-members': true,
   'raise-level': true,
   'note-stream': true,
+  'note-member': true,
   'assign-slots': true,
   'spread-slots': true,
   'register-proxy': true,

@@ -3,14 +3,10 @@
  *
  * A config server stops at a command that it does not know, and gets another state if it ignores a field. So the level
  * in the state is raised only when all config servers know it (peers/level-keeper.ts), and they can be upgraded in any
- * order.
- *
- *     level 1   identities of nodes, leases of groups, settings in the view, recovery, modes of databases,
- *               slot rules that cover braces, dual writes with a URL, a Sentinel, a Redis Cluster or options,
- *               the shape and nodes that join by themselves
+ * order. slots/capabilities.ts says what each level brings.
  */
 import { CacheError } from '../../base';
-import { plainRule } from '../../slots';
+import { CAPABILITY_LEVELS, plainRule } from '../../slots';
 import { isDatabaseCommand } from '../databases/records';
 import { isFormingCommand } from '../forming/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettingName, type ClusterSettings } from './cluster-settings';
@@ -18,7 +14,7 @@ import type { ConfigCommand } from './records';
 import type { StateParts } from './state-parts';
 
 /** The highest level that this version knows. */
-export const LEVEL = 1;
+export const LEVEL = 2;
 
 /**
  * The author of the event that names a new cluster. It marks the cluster as one that gets the new defaults with its
@@ -30,6 +26,7 @@ const COMMAND_LEVELS: Partial<Record<ConfigCommand['does'], number>> = {
   'confirm-members': 1,
   'set-common': 1,
   recover: 1,
+  'note-member': CAPABILITY_LEVELS['in-sync'],
 };
 const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['busy-limit-ms', 1],
@@ -37,6 +34,7 @@ const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['strict-slots', 1],
   ['strict-scripts', 1],
   ['move-may-evict', 1],
+  ['failover-wait-ms', CAPABILITY_LEVELS['in-sync']],
 ]);
 
 const DUAL_WRITE_FIELDS = ['kind', 'masterName', 'seeds', 'feed', 'skipsUnknownKeys', 'access'] as const;

@@ -5,7 +5,7 @@
  * them are older than the terms in their comments (`lineages`, `partings`, `era`, `does`). Live status (health,
  * offsets, leases) is not here: config servers exchange it, and do not store it.
  */
-import type { HistoryEntry, ReplicationHistory } from '../../failover';
+import type { HistoryEntry, ReplicationHistory, SyncGap } from '../../failover';
 import type { ClusterView, DualWrite, Engine, MemberParts } from '../../slots';
 import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
 import type { DatabaseCommand } from '../databases/records';
@@ -55,6 +55,12 @@ export interface MemberRecord {
   readonly unconfirmedSince?: number;
   /** The replication stream of the data with which this replica was added, until it is seen to have those of its group. */
   readonly priorStream?: string;
+  /** Present while the member is out of sync, with the Unix time in ms at which that began. This and the rest need level 2. */
+  readonly gap?: SyncGap & { readonly sinceMs: number };
+  /** It keeps no files. */
+  readonly isVolatile?: true;
+  /** Its `write-quorum`, if that is above 0. */
+  readonly writeQuorum?: number;
 }
 
 /**
@@ -82,6 +88,8 @@ export interface RunningFailover {
   readonly epoch: number;
   /** The member that is to be master; '' for the best one. */
   readonly target: string;
+  /** An operator has requested the failover without FORCE. Older versions ignore it. */
+  readonly refusesLoss?: true;
   readonly formerMaster: string;
   readonly reason: string;
   /** The config servers that considered the master down, as `id:reason`. */
@@ -102,7 +110,7 @@ export interface PhaseRecord {
 
 /**
  * Why a member became master or not. `priority`, `offset` and `tie` name the comparison that it lost. `passed-over`: it
- * would have won, but its promotion failed or it exceeded `lag-limit-bytes`.
+ * would have won, but its promotion failed or it lacked writes that the new master had to have.
  */
 export type CandidateVerdict =
   | 'chosen'
@@ -111,6 +119,7 @@ export type CandidateVerdict =
   | 'unhealthy'
   | 'priority-zero'
   | 'below-floor'
+  | 'out-of-sync'
   | 'cannot-write'
   | 'other-stream'
   | 'priority'
@@ -139,11 +148,16 @@ export interface FailoverReport extends RunningFailover {
   readonly bytesLostAtMost: number;
   /** Present if the end of the former master's process was attested and confirmed. Older versions ignore it. */
   readonly isAttested?: true;
+  /** Present if the change was abandoned for a new process of the former master. Older versions ignore it. */
+  readonly isRestored?: true;
   /** All members but the former master. Older versions neither write nor keep it. */
   readonly candidates?: readonly CandidateRecord[];
   readonly outcome: 'promoted' | 'abandoned';
   readonly endedAtMs: number;
 }
+
+/** What a report says instead, if an operator has forced a change that was running already. */
+export type Takeover = Partial<Pick<RunningFailover, 'kind' | 'target'>>;
 
 /** What a recovery has found out about a group, besides the view. */
 export interface RecoveredGroup {
@@ -180,6 +194,19 @@ export type ConfigCommand =
       readonly node?: string;
       /** The member has the data of its group now, so its `priorStream` is dropped. */
       readonly isSynchronized?: boolean;
+      /** Where a restarted master goes on. It is ignored below level 2. */
+      readonly parting?: ForkPoint;
+    }
+  /** Records what a failover must know of a member that does not answer. Refused unless the group is serving at `epoch`. Level 2. */
+  | {
+      readonly does: 'note-member';
+      readonly group: number;
+      readonly epoch: number;
+      readonly memberId: string;
+      readonly runId: string;
+      readonly gap: SyncGap | null;
+      readonly isVolatile: boolean;
+      readonly writeQuorum: number;
     }
   /** The master of the group acts by the view with this version, so it knows the members of that view. Level 1. */
   | { readonly does: 'confirm-members'; readonly group: number; readonly version: number }
@@ -221,7 +248,7 @@ export type ConfigCommand =
       readonly report: Pick<FailoverReport, 'phases' | 'offsets' | 'bytesLostAtMost' | 'isAttested' | 'candidates'> & {
         /** Missing in entries of version 0.1. */
         readonly bytesLostAtLeast?: number;
-      };
+      } & Takeover;
     }
   /** Ends the change without a new master. The former master remains master, with the process that has this run id. */
   | {
@@ -230,6 +257,9 @@ export type ConfigCommand =
       readonly epoch: number;
       readonly reason: string;
       readonly runId: string;
+      /** Where a restarted master goes on. It is ignored below level 2. */
+      readonly parting?: ForkPoint;
+      readonly report?: Pick<FailoverReport, 'bytesLostAtLeast' | 'bytesLostAtMost' | 'isRestored'> & Takeover;
     }
   /** Pauses or resumes automatic failover of one group, or of all (−1). */
   | { readonly does: 'pause-failover'; readonly group: number }

@@ -11,7 +11,7 @@
  */
 import { isFailpointOn } from '../../base';
 import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../../failover';
-import { clusterCan, ClusterView, spread } from '../../slots';
+import { clusterCan, ClusterView, spread, type GroupParts } from '../../slots';
 import { checkAgainstModeChanges, viewChangedBy } from '../databases/changes';
 import { isDatabaseCommand, type DatabaseCommand } from '../databases/records';
 import { setCommon } from '../common/changes';
@@ -30,7 +30,8 @@ import {
   type RunningFailover,
 } from './records';
 import { rulesSetBy, withNewClusterRules } from './slot-rules';
-import { ALL_GROUPS, refuse, REPORTS_MAX, requireGroup, type StateParts } from './state-parts';
+import { ALL_GROUPS, isRepairable, refuse, REPORTS_MAX, requireGroup, type StateParts } from './state-parts';
+import { noteMember, withForkOf, withGaps } from './sync-changes';
 
 type Changes = Partial<StateParts>;
 type Command<Does extends ConfigCommand['does']> = Extract<ConfigCommand, { does: Does }>;
@@ -54,9 +55,15 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
   checkAgainstModeChanges(state, command);
   if (isMoveCommand(command)) return withoutDivisions(state, movesChangedBy(state, command, atMs), atMs);
   checkAgainstMoves(state, command);
-  const changes = directChangesBy(state, command, atMs);
+  const forked = withForkOf(state, command);
+  const changes = { lineages: forked.lineages, ...directChangesBy(forked, command, atMs) };
   const after = { ...state, ...changes };
-  return { ...changes, ...withoutStaleAttempts(state, after), ...withFormerMembers(state, after) };
+  return {
+    ...changes,
+    ...withoutStaleAttempts(state, after),
+    ...withFormerMembers(state, after),
+    ...withGaps(state, after, command, atMs),
+  };
 }
 
 function directChangesBy(
@@ -73,10 +80,7 @@ function directChangesBy(
     case 'add-member':
       return addMember(state, command);
     case 'remove-member':
-      return {
-        view: view.withoutMember(command.group, command.memberId),
-        members: without(state.members, command.memberId),
-      };
+      return removeMember(state, command);
     case 'identify-member':
       return identifyMember(state, command);
     case 'confirm-members':
@@ -87,6 +91,8 @@ function directChangesBy(
       return recover(state, command, atMs);
     case 'note-stream':
       return noteStream(state, command);
+    case 'note-member':
+      return noteMember(state, command, atMs);
     case 'assign-slots':
       return { view: view.withSlots(command.from, command.to, command.group) };
     case 'spread-slots':
@@ -165,11 +171,12 @@ function setSetting(state: StateParts, command: Command<'set'>): Changes {
 }
 
 function deleteGroup(state: StateParts, group: number): Changes {
-  requireServing(state, group);
+  if (!isRepairable(state, group)) requireServing(state, group);
   const gone = requireGroup(state.view, group).members.map(({ id }) => id);
   return {
     view: state.view.withoutGroup(group),
     members: without(state.members, ...gone),
+    failovers: without(state.failovers, group),
     partings: without(state.partings, group),
     lineages: without(state.lineages, group),
     paused: new Set([...state.paused].filter((paused) => paused !== group)),
@@ -178,7 +185,7 @@ function deleteGroup(state: StateParts, group: number): Changes {
 
 function addMember(state: StateParts, { group, member, engine, runId, priorStream }: Command<'add-member'>): Changes {
   const { members, engine: present } = requireGroup(state.view, group);
-  requireServing(state, group);
+  if (!isRepairable(state, group)) requireServing(state, group);
   const isFirst = members.length === 0;
   if (!isFirst && engine !== present) {
     refuse(`group ${group} has members of the engine ${present}, and one of ${engine} does not go with them`);
@@ -196,6 +203,15 @@ function addMember(state: StateParts, { group, member, engine, runId, priorStrea
     ...(priorStream !== undefined && clusterCan(state, 'identity') && { priorStream }),
   };
   return { view, members: new Map([...state.members, [id, record]]) };
+}
+
+function removeMember(state: StateParts, { group, memberId }: Command<'remove-member'>): Changes {
+  const members = without(state.members, memberId);
+  if (!isRepairable(state, group)) return { members, view: state.view.withoutMember(group, memberId) };
+  const view = state.view.withState(group, 'serving').withoutMember(group, memberId);
+  if (view.group(group)!.master === null) return { members, view, failovers: without(state.failovers, group) };
+  const groups = view.groups.map((each): GroupParts => (each.id === group ? { ...each, state: 'failing-over' } : each));
+  return { members, view: view.with({ groups }) };
 }
 
 /** The records of all members, after the master of `group` has got the view with this version. */
@@ -335,7 +351,7 @@ function abandonFailover(state: StateParts, command: Command<'abandon-failover'>
   const { group, epoch, reason, runId } = command;
   const running = requireRunning(state, group, epoch);
   const { formerMaster } = running;
-  // A master that has restarted has only what was in its files, and nobody knows how much more it had.
+  // An older leader does not say what a restarted master has lost.
   const hasRestarted = runId !== (state.members.get(formerMaster)?.runId ?? '');
   const ended: FailoverReport = {
     ...running,
@@ -345,6 +361,7 @@ function abandonFailover(state: StateParts, command: Command<'abandon-failover'>
     offsets: [],
     bytesLostAtLeast: 0,
     bytesLostAtMost: hasRestarted ? -1 : 0,
+    ...command.report,
     outcome: 'abandoned',
     endedAtMs: atMs,
   };

@@ -7,6 +7,7 @@
  * number.
  */
 import { CacheError } from '../../base';
+import type { HistoryEntry } from '../../failover';
 import { ClusterView } from '../../slots';
 import { JsonFields } from './json-fields';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings';
@@ -76,7 +77,7 @@ export function readState(text: string, initial: StateParts): StateParts {
     lineages: mapBy(
       fields.items('lineages'),
       (each) => each.number('group'),
-      (each) => each.items('eras').map((era) => ({ stream: era.text('stream'), since: era.number('since') })),
+      (each) => each.items('eras').map(readHistoryEntry),
     ),
     reports: fields.items('reports').map(readReport),
     paused: new Set(fields.numbers('paused')),
@@ -138,6 +139,25 @@ function readMember(fields: JsonFields): MemberRecord {
     runId: fields.text('runId'),
     ...(fields.has('unconfirmedSince') && { unconfirmedSince: fields.number('unconfirmedSince') }),
     ...(fields.has('priorStream') && { priorStream: fields.text('priorStream') }),
+    ...(fields.has('gap') && { gap: readGap(fields.fields('gap')) }),
+    ...(fields.any('isVolatile') === true && { isVolatile: true }),
+    ...(fields.has('writeQuorum') && { writeQuorum: fields.number('writeQuorum') }),
+  };
+}
+
+function readGap(fields: JsonFields): NonNullable<MemberRecord['gap']> {
+  return {
+    ...(fields.has('goal') && { goal: readForkPoint(fields.fields('goal')) }),
+    ...(fields.any('isAway') === true && { isAway: true }),
+    sinceMs: fields.number('sinceMs'),
+  };
+}
+
+function readHistoryEntry(fields: JsonFields): HistoryEntry {
+  return {
+    stream: fields.text('stream'),
+    since: fields.number('since'),
+    ...(fields.has('keptUntil') && { keptUntil: fields.number('keptUntil') }),
   };
 }
 
@@ -151,6 +171,7 @@ function readRunning(fields: JsonFields): RunningFailover {
     kind: fields.word('kind', KINDS) as FailoverKind,
     epoch: fields.number('epoch'),
     target: fields.text('target'),
+    ...(fields.any('refusesLoss') === true && { refusesLoss: true }),
     formerMaster: fields.text('formerMaster'),
     reason: fields.text('reason'),
     votes: fields.texts('votes'),
@@ -168,6 +189,7 @@ function readReport(fields: JsonFields): FailoverReport {
     bytesLostAtLeast: fields.has('bytesLostAtLeast') ? fields.number('bytesLostAtLeast') : 0,
     bytesLostAtMost: fields.number('bytesLostAtMost'),
     ...(fields.any('isAttested') === true && { isAttested: true }),
+    ...(fields.any('isRestored') === true && { isRestored: true }),
     ...(fields.has('candidates') && { candidates: fields.items('candidates').map(readCandidate) }),
     outcome: fields.word('outcome', OUTCOMES) as FailoverReport['outcome'],
     endedAtMs: fields.number('endedAtMs'),

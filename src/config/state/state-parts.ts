@@ -5,9 +5,9 @@
  * one. Maps keep the order of insertion, so everything derived from them is the same on all config servers. The names
  * of the fields are also those in snapshots of the Raft log, and therefore do not change.
  */
-import { CacheError } from '../../base';
+import { CacheError, isFailpointOn } from '../../base';
 import type { ReplicationHistory } from '../../failover';
-import { ClusterView, type Group } from '../../slots';
+import { clusterCan, ClusterView, type Group } from '../../slots';
 import type { FormerMember, Shape } from '../forming/records';
 import type { MoveState } from '../moves/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
@@ -99,4 +99,10 @@ export function refuse(message: string): never {
 
 export function requireGroup(view: ClusterView, group: number): Group {
   return view.group(group) ?? refuse(`there is no group ${group}`);
+}
+
+/** Whether the group is in a failover during which its members may change. Without new members it might never end. */
+export function isRepairable(state: StateParts, group: number): boolean {
+  if (!clusterCan(state, 'in-sync') || isFailpointOn('failover-freezes-members')) return false;
+  return state.view.group(group)?.state === 'failing-over';
 }

@@ -30,6 +30,7 @@ import {
   type StateParts,
 } from './state-parts';
 import { commandText } from './command-text';
+import { groupsWithRunIds } from './sync-changes';
 
 /** Why a command was refused. Nothing has changed. */
 export interface Refusal {
@@ -123,8 +124,13 @@ export class ConfigState implements StateParts {
     // The change may have taken several steps, but counts as one version.
     const routing = changes.view ?? this.view;
     const version = Math.max(this.view.version + 1, command.does === 'recover' ? routing.version : 0);
-    const { clusterId: cluster, level, settings } = this.with(changes);
-    const view = routing.with({ version, ...(clusterCan({ level }, 'identity') && { cluster, level, settings }) });
+    const next = this.with(changes);
+    const { clusterId: cluster, level, settings } = next;
+    const view = routing.with({
+      version,
+      ...(clusterCan(next, 'identity') && { cluster, level, settings }),
+      ...(clusterCan(next, 'in-sync') && { groups: groupsWithRunIds(next) }),
+    });
     const stranded = changes.view === undefined || command.does === 'give-slots' ? [] : strandedSlots(this.view, view);
     if (stranded.length > 0 && !('force' in command && command.force)) {
       const whole = view.databases.at(...stranded);

@@ -15,7 +15,7 @@
  */
 import { assert, backOffMs, isFailpointOn, jitterMs } from '../../base';
 import type { ReplyParser } from '../../resp';
-import type { Group, Member } from '../../slots';
+import { hasMasterRestarted, type Group, type Member } from '../../slots';
 import { expectationOf } from '../../views';
 import type { Ticket } from '../clients/ticket';
 import { noteLostWrites } from '../commands/wait';
@@ -55,6 +55,7 @@ export function groupBitOf(group: number): number {
 
 /** A planned change is no failover. It raises the epoch by one when it begins, and lets commands in flight finish. */
 export function mayHaveFailedOver(before: Group, now: Group | null): boolean {
+  if (hasMasterRestarted(before, now)) return true;
   return now !== null && now.epoch > before.epoch + Number(now.state === 'switching');
 }
 
@@ -376,7 +377,8 @@ export class Backend extends Pipeline implements LinkOwner {
       group.id !== before.id ||
       (mayHaveFailedOver(before, group) && !this.node.fence.trustsAfterChange(this.id, group));
     if (mayHaveBeenReplaced && this.owed > 0 && !isFailpointOn('stale-epoch-reply-accepted')) this.sever();
-    if (group.state === 'failing-over') this.sever();
+    // The former process may have gone silent, as a pod does that returns at another IP address.
+    if (group.state === 'failing-over' || hasMasterRestarted(before, group)) this.sever();
     if (group.state === 'serving') this.endDrain();
     else this.drain();
     this.announceEpoch();

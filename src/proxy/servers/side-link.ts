@@ -5,7 +5,7 @@
  */
 import { Requests, type Flushable } from '../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../resp';
-import type { ClusterView, Member } from '../../slots';
+import { hasMasterRestarted, type ClusterView, type Member } from '../../slots';
 import { expectationOf } from '../../views';
 import { outcomeUnknown, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
@@ -165,7 +165,10 @@ export class SideLinks {
       this.controlOf(member).request(message, (reply) => replies.push(reply) === members.length && done(replies));
   }
 
-  follow(view: ClusterView): void {
+  follow(view: ClusterView, before: ClusterView): void {
+    const restarted = view.groups.filter((group) => hasMasterRestarted(before.group(group.id), group));
+    const stale = [...this.all].filter(({ member }) => restarted.some(({ master }) => master!.id === member.id));
+    for (const link of stale) link.close();
     const known = new Map(view.groups.flatMap(({ members }) => members.map((member) => [member.id, member] as const)));
     for (const [id, link] of this.controls) if (!known.has(id)) link.close();
     for (const link of this.all) {

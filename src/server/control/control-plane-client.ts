@@ -13,14 +13,14 @@
  *
  * A node that has keys refuses a duty in another group than that of its data (identity.ts).
  *
- * What a demoted master does with writes that the new master lacks: it saves them to a file if it can (lost-writes.ts),
+ * What a demoted master does with writes that the new master lacks: it saves them to a file if it can (rollback.ts),
  * and then becomes a replica, which discards them. Writes of clients run, and are acknowledged, only under a lease
  * (LeaseGuard).
  */
 import { decodeUtf8, isFailpointOn } from '../../base';
 import { addressOf, networkOf, type ReplyHandler } from '../../net';
 import type { Reply } from '../../resp';
-import { GROUP_NONE, type ClusterView } from '../../slots';
+import { GROUP_NONE, hasMasterRestarted, type ClusterView } from '../../slots';
 import {
   connectAsSet,
   expectationOf,
@@ -34,12 +34,14 @@ import {
 } from '../../views';
 import type { DataNode } from '../data-node';
 import type { MasterAddress } from '../replication/replication';
+import { CleanStop } from './clean-stop';
 import { Grants } from './grants';
 import { GroupLease, type Tenure } from './group-lease';
 import { Identity } from './identity';
 import { JoinRequest } from './join-request';
 import { LeaseGuard } from './lease-guard';
-import { writeLostWrites, type Demotion } from './lost-writes';
+import type { Demotion } from './lost-writes';
+import { Rollback, type Fork } from './rollback';
 import { WriteFreeze } from './write-freeze';
 
 /** The lease that the node grants itself under the failpoint `pending-serves`. */
@@ -55,7 +57,7 @@ const OUTAGE_MS = 1000;
 const UNASSIGNED_ANSWERS_MAX = 20;
 
 /** A master, and where its data forked from those of its predecessor. */
-type Successor = Pick<ServerLeaseAnswer, 'epoch' | 'forkOffset' | 'forkStream'> & MasterAddress;
+type Successor = Fork & MasterAddress;
 
 export class ControlPlaneClient implements ViewFollower {
   readonly kind = 'SERVER';
@@ -63,6 +65,8 @@ export class ControlPlaneClient implements ViewFollower {
   readonly writeFreeze: WriteFreeze;
   readonly identity: Identity;
   readonly grants: Grants;
+  readonly cleanStop: CleanStop;
+  readonly rollback: Rollback;
   /** When the config servers last answered a renewal (monotonic ms); null before the first time. */
   answeredMs: number | null = null;
   /** The duty in the last answer. */
@@ -75,8 +79,6 @@ export class ControlPlaneClient implements ViewFollower {
   viewVersion = -1;
   /** It is older than `viewVersion` while the answer to a renewal has overtaken a view. */
   newestView: ClusterView | null = null;
-  /** The writes that were discarded by the last demotion since the start; null if there was none. */
-  lastDemotion: Demotion | null = null;
   /** How connections to config servers are opened. A simulation replaces it. */
   connect: Connect;
 
@@ -105,6 +107,8 @@ export class ControlPlaneClient implements ViewFollower {
     this.writeFreeze = new WriteFreeze(node, this.guard);
     this.identity = new Identity(node);
     this.grants = new Grants(node.world, this.identity);
+    this.cleanStop = new CleanStop(node, this.identity);
+    this.rollback = new Rollback(node);
     this.groupLease = new GroupLease(node, this.guard);
     this.connect = connectAsSet(node.settings.values, networkOf(node.world));
   }
@@ -124,6 +128,7 @@ export class ControlPlaneClient implements ViewFollower {
       world.log('notice', "'replicaof' is ignored: the config servers decide whose replica this node is");
       settings.set('replicaof', ['no', 'one'], 'client');
     }
+    this.cleanStop.read();
     world.log('notice', 'Waiting for the config servers to assign a role to this node');
     if (isFailpointOn('pending-serves')) this.guard.renewed(world.clock.monotonicMs(), FAILPOINT_LEASE_MS, 0);
     if (this.identity.directory === null && !this.node.moves!.hasKeys) this.identity.bind('', GROUP_NONE);
@@ -137,6 +142,7 @@ export class ControlPlaneClient implements ViewFollower {
 
   stop(): void {
     this.cancelTick?.();
+    this.rollback.stop();
     this.groupLease.close();
     this.guard.closeUnacknowledged();
     this.writeFreeze.end();
@@ -150,6 +156,16 @@ export class ControlPlaneClient implements ViewFollower {
    */
   get isPending(): boolean {
     return this.waitsForRole && !isFailpointOn('pending-serves');
+  }
+
+  /** The writes that were last discarded since the start; null if there were none. */
+  get lastDemotion(): Demotion | null {
+    return this.rollback.last;
+  }
+
+  /** How many replicas the group of this node has in the view. */
+  get replicaCount(): number {
+    return (this.newestView?.group(this.group)?.members.length ?? 1) - 1;
   }
 
   /** Address of the connected config server; null if none is connected. */
@@ -174,6 +190,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (this.replicasAwaitedMs > 0) this.awaitReplicas(this.replicasAwaitedMs - TICK_MS);
     this.groupLease.tick(nowMs, identity.node);
     this.joinRequest?.tick(nowMs);
+    if (this.duty === 'wait') this.node.replication.replicaRole.dropStalledLoad();
     this.ticksToStore--;
     if (this.ticksToStore === 0) this.store();
     // A node that has never been in a group has no reason to stay with its first config servers.
@@ -295,7 +312,9 @@ export class ControlPlaneClient implements ViewFollower {
     if (this.newestView === null)
       for (const { kind, name, value } of view.common)
         if (kind === 'setting') this.node.settings.change([name, decodeUtf8(value)], false);
+    const before = this.newestView?.group(this.group) ?? null;
     if (version > this.knownVersion()) this.newestView = view;
+    if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
     this.groupLease.follow(this.tenure, this.newestView);
     this.ticksToStore = Math.min(this.ticksToStore, TICKS_AFTER_VIEW);
@@ -387,6 +406,7 @@ export class ControlPlaneClient implements ViewFollower {
   private follow({ epoch, forkOffset, forkStream, host, port }: Successor): void {
     const { replication } = this.node;
     const { master } = replication;
+    this.rollback.fork = { epoch, forkOffset, forkStream };
     if (master !== null && master.host === host && master.port === port) return;
     if (master !== null) {
       replication.follow({ host, port });
@@ -396,13 +416,9 @@ export class ControlPlaneClient implements ViewFollower {
     if (frozen?.epoch === epoch && forkStream === replication.history.id && forkOffset >= frozen.offset)
       this.guard.releaseProxies(this.node.sessions.values());
     this.guard.resign();
-    // A node that is new in a group has never been its master.
-    if (forkStream !== '' || !this.waitsForRole) {
-      this.lastDemotion = writeLostWrites(this.node, forkStream, forkOffset, epoch);
-      const { discardedBytes, file } = this.lastDemotion;
-      if (discardedBytes > 0 && file === '' && isFailpointOn('lost-writes-block-demotion')) return;
-    }
-    replication.follow({ host, port }, false, this.lastDemotion?.successorPosition ?? null);
+    const { discardedBytes, file, successorPosition } = this.rollback.saveWrites();
+    if (discardedBytes > 0 && file === '' && isFailpointOn('lost-writes-block-demotion')) return;
+    replication.follow({ host, port }, false, successorPosition);
   }
 
   /**

@@ -3,7 +3,7 @@
  *
  * It looks at the node again and again, and does what the present state needs:
  *
- *     master                 asks the config servers for a planned switch
+ *     master                 asks the config servers for a planned switch, after the full sync of its only replica
  *     a change is under way  waits for its end, because this node may be the master then, also if it is a replica now
  *     former master          waits a moment, until the proxies route by the new view
  *
@@ -92,8 +92,9 @@ export class HandOver {
       this.refusedSinceMs = Infinity;
       return true;
     }
-    if (!node.replication.feeds.all.some(({ isServed, isObserver }) => isServed && !isObserver))
-      return nowMs - this.wasReplicaMs < SETTLE_MS_MAX || this.giveUp('no replica is online');
+    const replicas = node.replication.feeds.all.filter(({ isObserver }) => !isObserver);
+    if (!replicas.some(({ isServed }) => isServed))
+      return replicas.length > 0 || nowMs - this.wasReplicaMs < SETTLE_MS_MAX || this.giveUp('no replica is online');
     if (this.isAsking || nowMs < this.askAtMs || plane.configServer === null) return true;
     if (nowMs - this.refusedSinceMs >= SETTLE_MS_MAX) return this.giveUp(this.refusal);
     this.ask();

@@ -8,7 +8,9 @@ import { dutyWord } from '../../views';
 import type { DataNode } from '../data-node';
 
 /** A node without config servers has none of these fields, so that it looks like a Redis. */
-export function controlPlaneFields({ controlPlane, settings: { values }, states, world }: DataNode): Fields {
+export function controlPlaneFields(node: DataNode): Fields {
+  const { controlPlane, gracefulShutdown, persistence, replication, states, world } = node;
+  const { values } = node.settings;
   if (controlPlane === null) return {};
   const { configServer, duty, epoch, group, guard, isPending, lastDemotion, viewVersion } = controlPlane;
   const { answeredMs, grants, identity } = controlPlane;
@@ -29,6 +31,13 @@ export function controlPlaneFields({ controlPlane, settings: { values }, states,
     slotcache_fenced_epoch: grants.fencedEpoch(nowMs),
     slotcache_renewed_ms_ago: answeredMs === null ? -1 : Math.round(nowMs - answeredMs),
     slotcache_replicas_needed: Math.max(values['write-quorum'], values['min-replicas-to-write']),
+    slotcache_write_quorum: values['write-quorum'],
+    slotcache_lacks_quorum: Number(duty === 'serve' && node.quorum?.isLacking === true),
+    slotcache_acknowledged_offset: replication.acknowledgedOffset,
+    slotcache_left_behind: Number(replication.isReplica && replication.replicaRole.isLeftBehind),
+    slotcache_keeps_files: Number(persistence.keepsFiles),
+    slotcache_clean_runs: isPending ? controlPlane.cleanStop.runIds.join(' ') : '',
+    slotcache_stopping: Number(gracefulShutdown.awaitsReplicas),
     slotcache_write_error: states.misconfiguration ?? '',
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',

@@ -8,8 +8,8 @@
  * group needs its replica.
  *
  * The commands come from the replication backlog. If the backlog does not reach back far enough, as after a restart,
- * they come from the append-only file. If that does not have them either, the available rest is saved, and the log
- * says so. Commands that only the stream needs (PING, PUBLISH) are not saved. A file whose commands came from the
+ * they come from the append-only file. If that does not have them either, the available rest is saved, and a snapshot
+ * follows (rollback.ts). Commands that only the stream needs (PING, PUBLISH) are not saved. A file whose commands came from the
  * append-only file may begin with a few commands that the new master has, because stream offsets are recorded there
  * once per batch.
  */
@@ -33,7 +33,12 @@ export interface DemotedMaster {
   readonly world: World;
   readonly settings: ServerSettings;
   readonly journal: Journal;
-  readonly replication: { readonly history: History; readonly feeds: Feeds; readonly offset: number };
+  readonly replication: {
+    readonly history: History;
+    readonly feeds: Feeds;
+    readonly offset: number;
+    readonly streamPosition?: StreamPosition | null;
+  };
   readonly persistence: { readonly appendOnly: { readonly state: string; readonly directory: AofDirectory } };
 }
 
@@ -43,6 +48,8 @@ export interface Demotion {
   readonly discardedBytes: number;
   /** Name of the file with the discarded writes; '' if there is none. */
   readonly file: string;
+  /** Whether nothing more needs to be saved. */
+  readonly isComplete: boolean;
   /**
    * The equivalent position in the successor's stream, if our stream is longer but the rest contains no writes; else
    * null. From there a partial sync is possible.
@@ -50,8 +57,8 @@ export interface Demotion {
   readonly successorPosition: StreamPosition | null;
 }
 
-const NOTHING: Demotion = { discardedBytes: 0, file: '', successorPosition: null };
-const UNKNOWN: Demotion = { discardedBytes: -1, file: '', successorPosition: null };
+const NOTHING: Demotion = { discardedBytes: 0, file: '', isComplete: true, successorPosition: null };
+const UNKNOWN: Demotion = { discardedBytes: -1, file: '', isComplete: false, successorPosition: null };
 
 /** Commands in a stream have already passed the limits for clients. */
 const LIMITS: ProtocolLimits = { ...defaultProtocolLimits(), bulkBytesMax: 2 ** 32 - 1, queryBytesMax: Infinity };
@@ -103,12 +110,19 @@ class StreamTail {
  * Saves the writes of this node after the fork of its successor. Must run between two commands, before the data are
  * replaced.
  * @param replicationId id of the stream that the successor forked from; '' if unknown
- * @param offset where the successor forked; −1 if unknown
+ * @param forkOffset where the successor forked; −1 if unknown
  */
-export function writeLostWrites(node: DemotedMaster, replicationId: string, offset: number, epoch: number): Demotion {
+export function writeLostWrites(
+  node: DemotedMaster,
+  replicationId: string,
+  forkOffset: number,
+  epoch: number,
+): Demotion {
   const { replication, world } = node;
   const { history } = replication;
-  if ((replicationId !== history.id && replicationId !== history.formerId) || offset < 0) return UNKNOWN;
+  if ((replicationId !== history.id && replicationId !== history.formerId) || forkOffset < 0) return UNKNOWN;
+  // This node may have left that stream even earlier.
+  const offset = replicationId === history.id ? forkOffset : Math.min(forkOffset, history.formerEnd);
   const end = replication.offset;
   if (end <= offset) return NOTHING;
   try {
@@ -127,31 +141,30 @@ function saveTail(node: DemotedMaster, replicationId: string, offset: number, ep
   const { history, offset: end } = replication;
   const start = Math.max(offset, Math.min(replication.feeds.backlog?.start ?? end, end));
   const bytes = bytesFrom(node, start);
-  const tail =
-    start === offset
-      ? parseTail(node, bytes)
-      : (readTailFromDisk(node, replicationId, offset) ?? parseFromFirstCommand(node, bytes));
-  if (start === offset && tail?.changedBytes === 0) {
-    const isUnchanged = !tail.selects && replicationId === history.id;
+  const whole = start === offset ? parseTail(node, bytes) : readTailFromDisk(node, replicationId, offset);
+  const tail = whole ?? parseFromFirstCommand(node, bytes);
+  if (whole?.changedBytes === 0) {
+    const isUnchanged = start === offset && !whole.selects && replicationId === history.id;
     return isUnchanged
       ? { ...NOTHING, successorPosition: { id: replicationId, offset, database: journal.selectedDatabase } }
       : NOTHING;
   }
-  const discardedBytes = start === offset && tail !== null ? tail.changedBytes : end - offset;
+  const discardedBytes = start === offset && whole !== null ? whole.changedBytes : end - offset;
   if (tail === null || tail.changedBytes === 0) {
     world.log(
       'warning',
-      `${discardedBytes} bytes that the new master does not have are discarded, and could not be saved`,
+      `${discardedBytes} bytes that the new master does not have are discarded, and could not be saved as commands`,
     );
-    return { discardedBytes, file: '', successorPosition: null };
+    return { ...UNKNOWN, discardedBytes };
   }
   const name = writeTail(node, tail, epoch);
+  const saved = whole === null ? `only the last ${tail.changedBytes}` : 'they';
   world.log(
     'warning',
-    `${discardedBytes} bytes that the new master does not have are discarded; they are saved in ${name}. ` +
+    `${discardedBytes} bytes that the new master does not have are discarded; ${saved} are saved in ${name}. ` +
       'Proxies may have sent the last of these writes again; see their logs before a replay',
   );
-  return { discardedBytes, file: name, successorPosition: null };
+  return { discardedBytes, file: name, isComplete: whole !== null, successorPosition: null };
 }
 
 /** The bytes of the backlog from this offset on. */
@@ -166,7 +179,7 @@ function bytesFrom(node: DemotedMaster, offset: number): Buffer {
 /** Parses bytes of the stream. Null if they do not begin with a command, or are invalid. */
 function parseTail(node: DemotedMaster, bytes: Buffer): StreamTail | null {
   if (bytes.length > 0 && bytes[0] !== STAR) return null;
-  const tail = new StreamTail(node.journal.selectedDatabase);
+  const tail = new StreamTail(node.replication.streamPosition?.database ?? node.journal.selectedDatabase);
   const parser = new CommandParser(LIMITS);
   parser.feed(bytes, 0, bytes.length);
   let answer = parser.next();
@@ -178,7 +191,6 @@ function parseTail(node: DemotedMaster, bytes: Buffer): StreamTail | null {
 
 /** The same from the first possible beginning of a command. The bytes before it may be the end of another command. */
 function parseFromFirstCommand(node: DemotedMaster, bytes: Buffer): StreamTail | null {
-  if (bytes.length > 0) node.world.log('warning', 'The backlog contains only the last part of the discarded writes');
   for (let at = bytes.indexOf(STAR); at >= 0; at = bytes.indexOf(STAR, at + 1)) {
     if (at > 0 && bytes[at - 1] !== LF) continue;
     const tail = parseTail(node, bytes.subarray(at));
@@ -207,15 +219,15 @@ function readTailFromDisk(
 function writeTail({ settings, world }: DemotedMaster, { commands, database }: StreamTail, epoch: number): string {
   const { files } = world;
   const directory = settings.values['dir'];
-  const name = freeName(files, directory, epoch);
+  const name = freeName(files, directory, epoch, 'aof');
   const path = pathIn(directory, name);
   replaceFile(files, path, [encodeCommand(['SELECT', database]), ...commands], { temporary: `${path}.temp` });
   return name;
 }
 
 /** A new name: a second file for the same epoch must not replace the first. */
-function freeName(files: Files, directory: string, epoch: number): string {
-  let name = `lost-${epoch}.aof`;
-  for (let i = 2; files.size(pathIn(directory, name)) !== null; i++) name = `lost-${epoch}-${i}.aof`;
+export function freeName(files: Files, directory: string, epoch: number, ending: 'aof' | 'rdb'): string {
+  let name = `lost-${epoch}.${ending}`;
+  for (let i = 2; files.size(pathIn(directory, name)) !== null; i++) name = `lost-${epoch}-${i}.${ending}`;
   return name;
 }

@@ -77,6 +77,12 @@ export class Persistence {
     return this.node.states.isLoading;
   }
 
+  /** @internal Whether the node stores its data by itself. */
+  get keepsFiles(): boolean {
+    const { appendonly, save } = this.node.settings.values;
+    return appendonly || save.length > 0;
+  }
+
   /** Whether a save or a rewrite is under way. */
   get isSnapshotRunning(): boolean {
     return this.saves.running !== null || this.rewrites.isBusy;

@@ -3,7 +3,8 @@
  *
  *   1. A managed master hands its role to a replica, within `shutdown-handover-timeout` (control/hand-over.ts).
  *   2. Waits for replicas that lag, up to `shutdown-timeout`. Writes are paused meanwhile, so that the lag does not
- *      grow, and the replicas are asked to acknowledge.
+ *      grow, and the replicas are asked to acknowledge. If a member of its group has no link, a managed master stays a
+ *      moment after its last write, so that the member or the config servers find out that it is behind.
  *   3. Abandons unfinished saves and rewrites, and writes and syncs the append-only file. If there are save points, or
  *      the caller asks for it, all data are saved while the event loop is blocked.
  *   4. Pauses writes for good, so that no client gets OK for a write that no file has, and emits `shutdown`.
@@ -19,6 +20,9 @@ import { CANNOT_SHUT_DOWN } from '../error-replies';
 import { stateWord } from '../replication/info';
 import type { Session } from '../session';
 import { reasonOf } from './paths';
+
+/** In this time the config servers ask a master twice, and a replica that has lost its link tries again. */
+const NOTICE_MS = 600;
 
 export interface ShutdownOptions {
   /** Whether the data are saved; by default, if there are save points. */
@@ -63,6 +67,11 @@ export class Shutdown {
     return this.waiting !== null || this.handOver !== null;
   }
 
+  /** @internal Whether writes are paused for step 2. */
+  get awaitsReplicas(): boolean {
+    return this.waiting !== null;
+  }
+
   /** Milliseconds until the wait for replicas ends. */
   get remainingMs(): number {
     return Math.max(0, Math.round(this.endMs - this.node.world.clock.monotonicMs()));
@@ -104,7 +113,7 @@ export class Shutdown {
     log('warning', 'User requested shutdown...');
     const timeoutMs = node.settings.values['shutdown-timeout'] * 1000;
     this.offset = node.replication.offset;
-    if (isHurried || timeoutMs === 0 || !this.isAnyBehind) return this.finish(options);
+    if (isHurried || timeoutMs === 0 || !this.mustWait) return this.finish(options);
     log('notice', 'Waiting for replicas before shutting down.');
     this.waiting = options;
     this.endMs = node.world.clock.monotonicMs() + timeoutMs;
@@ -140,19 +149,29 @@ export class Shutdown {
 
   /** Called when a replica has acknowledged more or disconnected, and periodically. */
   check(): void {
-    if (this.waiting === null || (this.remainingMs > 0 && this.isAnyBehind)) return;
+    if (this.waiting === null || (this.remainingMs > 0 && this.mustWait)) return;
     // The node must not end in the middle of a command.
     this.node.tasks.betweenCommands(() => {
       if (this.waiting !== null) this.finish(this.waiting);
     });
   }
 
+  /** After a full sync the append-only file is written anew. A member waits for that, where Redis refuses to stop. */
+  private get mustWait(): boolean {
+    const { controlPlane, persistence } = this.node;
+    const isRewriting = persistence.appendOnly.state === 'starting' && persistence.isSnapshotRunning;
+    return (controlPlane !== null && isRewriting) || this.isAnyBehind;
+  }
+
   /**
    * Whether a replica lags and can be expected to catch up. Replicas that receive a snapshot, or never acknowledge, do
-   * not count.
+   * not count. A member without a link counts until it can have been noticed.
    */
   private get isAnyBehind(): boolean {
-    return this.node.replication.feeds.all.some((feed) => feed.isServed && !feed.isOld && this.isBehind(feed));
+    const { controlPlane, isReplica, replication } = this.node;
+    const lacksMember = !isReplica && replication.feeds.countGood(Infinity) < (controlPlane?.replicaCount ?? 0);
+    if (lacksMember && replication.unchangedMs < NOTICE_MS) return true;
+    return replication.feeds.all.some((feed) => feed.isServed && !feed.isOld && this.isBehind(feed));
   }
 
   private isBehind({ ackedOffset, isObserver }: ReplicaFeed): boolean {
@@ -203,9 +222,12 @@ export class Shutdown {
   /** Stores the data as step 3 says. Returns whether the process may end. The log has the reasons of failures. */
   private saveAll(options: ShutdownOptions): boolean {
     const { isForced = false } = options;
-    const { persistence, world } = this.node;
+    const { controlPlane, isReplica, persistence, world } = this.node;
     const { log } = world;
+    const { appendonly } = this.node.settings.values;
+    let isStored = appendonly ? persistence.appendOnly.state === 'on' : this.hasToSave(options);
     const refuse = (why: string): boolean => {
+      isStored = false;
       log('warning', why);
       if (isForced) return false;
       log('warning', 'Errors trying to shut down the server. Check the logs for more information.');
@@ -226,6 +248,7 @@ export class Shutdown {
       log('notice', 'Saving the final RDB snapshot before exiting.');
       if (persistence.saves.save() !== null && refuse("Error trying to save the DB, can't exit.")) return false;
     }
+    if (isStored && !isReplica) controlPlane?.cleanStop.write(controlPlane.isPending);
     return true;
   }
 }

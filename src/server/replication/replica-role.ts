@@ -40,6 +40,7 @@ import type { MasterAddress, Replication } from './replication';
  */
 const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 3_600_000;
+const STALLED_LOAD_MS = 1000;
 
 export class ReplicaRole implements Flushable {
   inTurn = false;
@@ -146,6 +147,11 @@ export class ReplicaRole implements Flushable {
     return this.link.wasConnected;
   }
 
+  /** @internal Whether it knows that its master has gone on without it. */
+  get isLeftBehind(): boolean {
+    return this.link.isLeftBehind || this.error !== '';
+  }
+
   /** Received bytes of the snapshot, and its size; 0 if unknown. */
   get syncedBytes(): number {
     return this.link.transfer?.receivedBytes ?? 0;
@@ -194,6 +200,20 @@ export class ReplicaRole implements Flushable {
     this.link.stop();
   }
 
+  /** @internal The master has a new process. A link to the former one may be silent, and would last until `repl-timeout`. */
+  reconnect(): void {
+    this.link.fail('The master has restarted.');
+    this.link.hurry();
+  }
+
+  /** @internal A node that loads cannot be promoted. So during a failover it does not wait long for the rest of a snapshot. */
+  dropStalledLoad(): void {
+    const { link, node } = this;
+    const isStarved = node.persistence.loading !== null && link.transfer?.isWhole === false && !link.isHeld;
+    if (isStarved && node.world.clock.monotonicMs() - link.lastIoMs > STALLED_LOAD_MS)
+      link.fail('The master is being replaced, and its snapshot does not go on.');
+  }
+
   /** While it is paused, nothing from the master is applied. */
   setPaused(isPaused: boolean): void {
     this.link.setPaused(isPaused);
@@ -233,6 +253,8 @@ export class ReplicaRole implements Flushable {
       lost: () => this.lost(),
       changed: () => {
         this.client = this.isConnected ? this.makeClient() : null;
+        // A member that loses its link must soon find out whether its master goes on without it.
+        if (this.isConnected && this.node.controlPlane !== null) this.link.hurry();
         this.onChange();
       },
     };
@@ -294,6 +316,9 @@ export class ReplicaRole implements Flushable {
     this.snapshotPosition = { id, offset };
     this.isFailover = false;
     this.onPsyncAnswered(true);
+    const { link, node } = this;
+    const proceed = (): void => (link.state === 'sync' && this.loader === null ? link.release() : undefined);
+    if (node.controlPlane?.rollback.allowsFullSync({ id, offset }, proceed) === false) link.hold();
   }
 
   private resumed(id: string | null): void {

@@ -183,7 +183,7 @@ export class ReplicaSyncs {
   private hasGathered(group: readonly ReplicaFeed[]): boolean {
     const { settings, world } = this.node;
     const countMax = settings.values['repl-diskless-sync-max-replicas'];
-    if (countMax > 0 && group.length >= countMax) return true;
+    if ((countMax > 0 && group.length >= countMax) || this.node.isShuttingDown) return true;
     const waitedMs = world.clock.monotonicMs() - group[0].waitsSinceMs;
     return waitedMs >= settings.values['repl-diskless-sync-delay'] * 1000;
   }

@@ -9,7 +9,7 @@
  * A role changes only between two commands. What a demoted master does with writes that the new master lacks: it keeps
  * its data until the new master has answered its PSYNC. If the new master can continue the stream, nothing is lost.
  * Otherwise it sends a snapshot, which replaces the data, and those writes are gone. A node that is managed by config
- * servers saves them to a file first (control/lost-writes.ts).
+ * servers saves them to a file first (control/rollback.ts).
  *
  * A replica that becomes a master gives the stream a new id and remembers the former one, so that other replicas of
  * the former master need only what they lack. Whenever the id changes, the node disconnects its own replicas; they
@@ -66,6 +66,7 @@ export class Replication {
   private readonly messages = new ReplyWriter(new Output());
   private cancelTick: (() => void) | null = null;
   private isStopped = false;
+  private lastChange = { offset: 0, seenMs: -Infinity };
   private readonly checkFailover = (): void => this.manualFailover.check();
   private readonly checkSyncs = (): void => this.syncs.tick();
 
@@ -127,7 +128,11 @@ export class Replication {
   private tick(): void {
     const { node } = this;
     node.tasks.timed(() => {
-      if (this.master === null && !node.areWritesPaused) this.feeds.tendStream();
+      // Without its backlog, a master has no position by which it could be compared with a member that returns.
+      const awaitsMember = this.feeds.all.length === 0 && (node.controlPlane?.replicaCount ?? 0) > 0;
+      if (this.master === null && !node.areWritesPaused && !awaitsMember) this.feeds.tendStream();
+      if (this.lastChange.offset !== this.feeds.changedOffset)
+        this.lastChange = { offset: this.feeds.changedOffset, seenMs: node.world.clock.monotonicMs() };
       node.tasks.outsideScripts(this.checkFailover);
       this.feeds.tick();
       node.tasks.outsideScripts(this.checkSyncs);
@@ -144,6 +149,24 @@ export class Replication {
   /** The stream offset of the data of this node. */
   get offset(): number {
     return this.master === null ? this.node.journal.offset : this.replicaRole.offset;
+  }
+
+  /** @internal Like `offset`, but on a master without the messages after its last committed change. */
+  get changedOffset(): number {
+    return this.feeds.isMasterStream ? this.feeds.changedOffset : this.offset;
+  }
+
+  /** @internal No write beyond this offset was acknowledged, by this master or by the one before it. */
+  get acknowledgedOffset(): number {
+    const confirmed = this.node.quorum?.confirmedOffset ?? Infinity;
+    return Math.min(this.changedOffset, Math.max(confirmed, this.history.formerEnd));
+  }
+
+  /** @internal For how long the data of this master have not changed, at least. */
+  get unchangedMs(): number {
+    const { offset, seenMs } = this.lastChange;
+    const { journal, world } = this.node;
+    return journal.isPending || offset !== this.feeds.changedOffset ? 0 : world.clock.monotonicMs() - seenMs;
   }
 
   /** Whether this node evicts no keys, because its master sends the deletions. */

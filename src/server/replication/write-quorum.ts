@@ -16,6 +16,9 @@
  * so. While too few replicas are online, new writes are refused before they run (`refusal`, checked by Gate), so their
  * outcome is certain.
  *
+ * A write that changes nothing is held too, while earlier changes are not confirmed. Otherwise a DEL that is repeated
+ * after such an error would succeed, and the key could still come back.
+ *
  * Always: no reply to a write leaves before `countAcknowledged` of its offset has reached N once, unless the setting
  * was lowered meanwhile. An error takes exactly the position of its reply in the output. Replies become errors only
  * between two commands. A write without a reply (CLIENT REPLY OFF) holds nothing.
@@ -61,6 +64,11 @@ export interface QuorumHost {
 
 export class WriteQuorum implements Flushable {
   inTurn = false;
+  /** The offset at which a quorum became necessary, and the highest one that it has confirmed since. */
+  private startOffset = 0;
+  private passedOffset = 0;
+  /** The offset of the last write whose reply became an error; else 0. */
+  private failedOffset = 0;
   /** How many replicas must acknowledge a write, and how many were online at the last check. */
   private needed = 0;
   private online = 0;
@@ -98,6 +106,24 @@ export class WriteQuorum implements Flushable {
     return online < needed ? tooFewOnline(online, needed) : null;
   }
 
+  /** No reply to a write beyond this offset has left as a success. */
+  get confirmedOffset(): number {
+    return Math.max(this.startOffset, this.passedOffset);
+  }
+
+  /** Whether writes fail, and the replicas have not recovered since. */
+  get isLacking(): boolean {
+    return this.feeds.countAcknowledged(this.failedOffset) < this.needed;
+  }
+
+  /** Whether enough replicas have all changes so far, or had them once. */
+  get isAllConfirmed(): boolean {
+    const { changedOffset, isMasterStream } = this.feeds;
+    if (!isMasterStream) return true;
+    if (this.node.journal.isPending) return false;
+    return changedOffset <= this.passedOffset || this.feeds.countAcknowledged(changedOffset) >= this.needed;
+  }
+
   /**
    * Sets how many replicas must acknowledge a write, also for held replies. Must be called whenever a replica connects
    * or disconnects, too.
@@ -105,6 +131,10 @@ export class WriteQuorum implements Flushable {
   require(needed: number): void {
     const online = needed === 0 ? 0 : this.feeds.countGood(Infinity);
     if (needed === this.needed && online === this.online) return;
+    if (this.needed === 0) {
+      this.startOffset = this.node.journal.offset;
+      this.passedOffset = this.failedOffset = 0;
+    }
     this.needed = needed;
     this.online = online;
     this.node.quorum = needed > 0 ? this : null;
@@ -153,7 +183,7 @@ export class WriteQuorum implements Flushable {
     let passed = 0;
     for (let turn = turns.peekFront(); turn !== undefined; turn = turns.peekFront()) {
       if (feeds.countAcknowledged(turn.offset) < needed) break;
-      passed = turn.offset;
+      passed = this.passedOffset = turn.offset;
       turns.shift();
     }
     if (passed > 0) this.release(passed);
@@ -211,7 +241,11 @@ export class WriteQuorum implements Flushable {
     const errorAt = (at: number): string | null => {
       const acknowledged = feeds.countAcknowledged(at);
       // Of the writes of one turn, some may be acknowledged and others not.
-      if (acknowledged >= needed) return null;
+      if (acknowledged >= needed) {
+        this.passedOffset = Math.max(this.passedOffset, at);
+        return null;
+      }
+      this.failedOffset = at;
       const error = notAcknowledged(at, acknowledged, online, needed);
       node.statistics.errors.count(error);
       return error;

@@ -164,7 +164,7 @@ export class Suspension {
     node.tracing.latency.observe('command', this.durationMs);
     this.command = null;
     this.isActive = false;
-    if (parts.length > 0) node.dispatch.holdReply(session, replyStart);
+    if (parts.length > 0 || node.quorum?.isAllConfirmed === false) node.dispatch.holdReply(session, replyStart);
     node.states.busyRefusal = null;
     node.replication.updateStates();
     // Everything that has waited goes before the next command of this client, which may be a long script again.

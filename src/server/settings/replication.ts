@@ -87,6 +87,9 @@ export const REPLICATION_SETTINGS = {
   'repl-diskless-load': oneOf('disabled', ['disabled', 'on-empty-db', 'swapdb'], {
     does: 'When a replica loads a full sync directly from the network; swapdb keeps the old data until it is complete.',
   }),
+  'lost-snapshots-max': integer(2, {
+    does: 'How many files `lost-*.rdb` a member keeps. It writes one before it gives up data that its master lacks.',
+  }),
   'min-replicas-to-write': integer(0, {
     alias: 'min-slaves-to-write',
     does: 'Refuses writes while fewer replicas than this are connected; 0 never does.',

@@ -41,7 +41,7 @@ const FAILOVER_MUTANTS: readonly { name: string; breaks: RegExp; fault: MasterFa
   { name: 'restarted-master-goes-on', breaks: /F5/, fault: 'empty master', hasQuorum: true },
 ];
 
-const PLAN = rounds<Plan>({ moves: 1, failovers: ['kill master'] }, {});
+const PLAN = rounds<Plan>({ moves: 2, failovers: ['kill master'] }, {});
 
 test.each(rounds([1], SEEDS))('seed %i breaks no promise', async (seed) => {
   const { fault, probes } = await simulateMoves(seed, PLAN);
