@@ -41,6 +41,8 @@ const POLL_MS = 20;
 export class Cluster<Swarm extends Layout = Layout> {
   readonly time = new SimulatedTime();
   readonly probes = new Probes();
+  /** The groups that are formed. */
+  groups = GROUPS;
   readonly network: VirtualNetwork;
   readonly configs: Process<ConfigNode>[];
   /** The data nodes that are meant to be members. */
@@ -163,7 +165,7 @@ export class Cluster<Swarm extends Layout = Layout> {
     if (behind !== undefined) return `${behind.name} lacks its lease or the newest view`;
     const unsettled = this.proxies.find(({ node }) => !isSettled(node));
     if (unsettled !== undefined) return `${unsettled.name} waits for a former master, or to connect again`;
-    return GROUPS.map((group) => this.ailmentOf(group)).find((each) => each !== null) ?? null;
+    return this.groups.map((group) => this.ailmentOf(group)).find((each) => each !== null) ?? null;
   }
 
   /** Null if the group has a master that takes writes, and all its replicas follow it. */
@@ -254,7 +256,7 @@ export class Cluster<Swarm extends Layout = Layout> {
     for (const each of [...configs, ...servers]) each.start();
     await this.waitOut(() => (this.leader !== undefined && this.state.level > 0 ? null : 'no leader'), 5000);
     for (const [name, value] of Object.entries(layout.settings)) await this.ask('SET', name, value);
-    for (const group of GROUPS) await this.ask('GROUP', 'CREATE', group);
+    for (const group of this.groups) await this.ask('GROUP', 'CREATE', group);
     for (const { group, port } of servers) await this.ask('GROUP', 'ADD', group, HOST, port);
     await this.ask('SLOTS', 'SPREAD', ...layout.owners);
     for (const each of this.all.slice(configs.length + servers.length)) each.start();

@@ -28,6 +28,9 @@ export class Process<Node extends RealNode = RealNode> {
   host!: Host;
   disk = new SimulatedDisk(new Random(1));
   isReady = false;
+  /** Called when a run has loaded its files, and when it has ended. */
+  onReady: () => void = () => undefined;
+  onEnd: (ending: Ending) => void = () => undefined;
   /** How far the wall clock is ahead. */
   aheadMs = 0;
   /** The runs that have ended, with the memory that they had then. */
@@ -81,7 +84,10 @@ export class Process<Node extends RealNode = RealNode> {
     const events = this.node as { once?(event: string, listener: () => void): void };
     events.once?.('shutdown', () => this.stop());
     events.once?.('failed', () => timers.after(0, () => this.kill()));
-    this.whenDone(this.node.start(), () => (this.isReady = true));
+    this.whenDone(this.node.start(), () => {
+      this.isReady = true;
+      this.onReady();
+    });
   }
 
   kill(ending: Ending = 'process'): void {
@@ -89,6 +95,7 @@ export class Process<Node extends RealNode = RealNode> {
     const { random, time } = this.cluster;
     const kind = ending === 'power' ? 'power' : 'process';
     this.cluster.trace(`${this.name} ends (${ending})`);
+    this.onEnd(ending);
     this.isReady = false;
     this.ended.push({ node: this.node, ending, atMs: time.nowMs });
     this.host.kill(kind);
