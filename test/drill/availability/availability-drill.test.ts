@@ -10,6 +10,9 @@ import type { Sizes } from './trial';
 
 /** The faults last longer than `down-after-ms`, and that of the config servers longer than a proxy holds a command. */
 const SHORT_FORMS: Readonly<Record<string, Sizes>> = {
+  'old-copies': { seconds: 1 },
+  'dead-groups': { rounds: 1 },
+  'random-orders': { rounds: 2 },
   'configs-down': { seconds: 7 },
   'long-command': { seconds: 4 },
   paused: { rounds: 1, seconds: 4 },

@@ -4,6 +4,7 @@
  */
 import type { Report } from '../report';
 import { attestedCrash, crash, silent } from './lost-masters';
+import { deadGroups, oldCopies, randomOrders } from './maintenance';
 import { resend } from './resent-writes';
 import { moveThenCrash, swappedClusters, swappedGroups } from './stored-keys';
 import { type Scenario, type Sizes, Trial, type TrialOptions } from './trial';
@@ -25,6 +26,9 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
   'swapped-clusters': { run: swappedClusters, does: 'nodes of two clusters swap their ports or directories' },
   recover: { run: recover, does: 'all config servers lose their disks, and cachectl recover follows' },
   'move-then-crash': { run: moveThenCrash, does: 'kill -9 of all processes after a move' },
+  'old-copies': { run: oldCopies, does: 'five orders of stops and starts in which an old copy answers first' },
+  'random-orders': { run: randomOrders, does: 'SIGTERM and start of all members in a random order; 100 rounds' },
+  'dead-groups': { run: deadGroups, does: 'four groups that have lost their members, with and without files' },
 };
 
 /** @param programs the directory with cache-server.js and the others */

@@ -37,7 +37,8 @@ export class Cluster {
   readonly proxies: readonly Node[];
   /** The proxies that a load balancer would give no new clients. */
   readonly leaving = new Set<Node>();
-  private readonly members: readonly (readonly Node[])[];
+  private readonly members: readonly Node[][];
+  private readonly newServer: (id: string) => Node;
 
   /** @param programs the directory with cache-server.js and the others */
   constructor(
@@ -58,9 +59,8 @@ export class Cluster {
     const follows = ['--config-servers', ...this.configs.map(({ address }) => address)];
     const serverFlags = [...follows, '--repl-diskless-sync-delay', '0', ...(shape.serverFlags ?? [])];
     this.groups = upTo(shape.groups.length);
-    this.members = shape.groups.map((size, i) =>
-      upTo(size).map((member) => node('server', `${i + 1}.${member}`, ...serverFlags)),
-    );
+    this.newServer = (id) => node('server', id, ...serverFlags);
+    this.members = shape.groups.map((size, i) => upTo(size).map((member) => this.newServer(`${i + 1}.${member}`)));
     this.proxies = upTo(shape.proxies).map((id) => node('proxy', id, ...follows));
   }
 
@@ -74,6 +74,13 @@ export class Cluster {
 
   membersOf(group: number): readonly Node[] {
     return this.members[group - 1];
+  }
+
+  /** A data node at a new address. It is neither started nor added to its group. */
+  spareOf(group: number): Node {
+    const members = this.members[group - 1];
+    members.push(this.newServer(`${group}.${members.length + 1}`));
+    return members.at(-1)!;
   }
 
   async start(): Promise<void> {

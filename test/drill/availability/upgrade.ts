@@ -6,6 +6,7 @@
  */
 import { basename, join } from 'node:path';
 import type { Random } from '../../../src/base';
+import { LEVEL } from '../../../src/config/state/levels';
 import { slotOf } from '../../../src/slots';
 import { askOf, infoOf } from '../control/formation';
 import type { RoundOptions } from '../kill';
@@ -121,8 +122,7 @@ async function switchAndMove(trial: Trial, cluster: Cluster, workload: Workload)
 }
 
 async function untilIdentified(cluster: Cluster): Promise<void> {
-  // The view names its cluster from level 1 on.
-  await until('the cluster has level 1', async () => (await cluster.view()).cluster !== '');
+  await until('the cluster has the newest level', async () => (await cluster.view()).level === LEVEL);
   for (const group of cluster.groups) {
     for (const server of cluster.membersOf(group)) {
       await until(`${server.name} has an identity`, async () => {

@@ -1,0 +1,18 @@
+/** A running cluster of the last release is upgraded. SLOTCACHE_LAST_RELEASE names a built checkout of it, as in .ci/run. */
+import { join } from 'node:path';
+import { beforeAll, test } from 'vitest';
+import { build, ROOT } from '../../bin/daemon';
+import { drillUpgrade } from './upgrade';
+
+const RELEASE = process.env['SLOTCACHE_LAST_RELEASE'];
+
+beforeAll(build);
+
+test.skipIf(RELEASE === undefined).concurrent.for(['configs-first', 'servers-first'])(
+  'no client notices an upgrade: %s',
+  async (order, { expect }) => {
+    const [older, newer] = [RELEASE!, ROOT].map((checkout) => join(checkout, 'dist/bin'));
+    const { figures, failures } = await drillUpgrade(older, newer, order, { rounds: 1, seed: 1 });
+    expect(failures, figures).toEqual([]);
+  },
+);
