@@ -28,3 +28,11 @@ export function isBelowFloor(report: MemberReport, { floor, lineage }: FloorRule
   // Offsets continue in later streams. If the master itself was below the floor there, the keys were given up earlier.
   return offset < floor.offset && lastSeen !== null && lastSeen.offset >= floor.offset;
 }
+
+/** The offset that a successor of this master must have: that of its last acknowledged write, or of the last move. */
+export function promisedOffset(
+  { acknowledgedOffset = Infinity, offset, stream }: MemberReport,
+  floor: Position | null,
+): number {
+  return Math.min(offset, Math.max(acknowledgedOffset, floor?.stream === stream ? floor.offset : 0));
+}

@@ -79,7 +79,9 @@ export function nextTrack(track: SyncTrack, observation: SyncObservation): SyncT
   if (master.askedMs === track.goal?.askedMs) return next;
   // The replica may have connected since its last report, and then the master's last writes are on their way to it.
   const mayHaveLinked = unseenSinceMs === master.askedMs;
-  if (master.askedMs > apartSinceMs && !mayHaveLinked) return { ...next, goal, wasUnaware: isLinkUp };
+  // One that only the config servers miss may be right about its link. Its offset will show that.
+  const wasUnaware = isLinkUp && (replica.isReachable || !master.hearsUnseen);
+  if (master.askedMs > apartSinceMs && !mayHaveLinked) return { ...next, goal, wasUnaware };
   if (master.isStopping || (recorded?.goal && track.goal === null)) return { ...next, goal };
   if (isApart) return next;
   return { ...next, wasUnaware: false, goal: recorded === null && reaches(replica, track.goal) ? null : track.goal };
@@ -125,11 +127,10 @@ function isAway({ master, replica }: SyncObservation): boolean {
   return !replica.isReachable && replica.isObjectivelyDown && !master.hearsUnseen;
 }
 
-function isLinked(observation: SyncObservation): boolean {
-  const { master, replica } = observation;
+function isLinked({ master, replica }: SyncObservation): boolean {
   const { isReachable, report } = replica;
-  if (!master.hearsAny || isAway(observation)) return false;
-  if (!isReachable || report === null) return true;
+  if (!master.hearsAny) return false;
+  if (!isReachable || report === null) return !replica.isObjectivelyDown;
   return report.isLinkUp && !report.isSyncing && report.stream === master.stream;
 }
 

@@ -7,7 +7,7 @@ export type { Copy } from './copies';
 export { Detector, type DownReason } from './detector';
 export { isRestarted, type GroupEvidence, type MemberEvidence, type Trouble } from './evidence';
 export { fenceOf } from './fence';
-export { isBelowFloor } from './floor';
+export { isBelowFloor, promisedOffset } from './floor';
 export {
   gapOf,
   isOutOfSync,

@@ -145,8 +145,6 @@ export class FailoverMachine {
   /** `host:port offset` of each member that answered before the choice. */
   offsets: readonly string[] = [];
   private phaseSinceMs: number;
-  /** When fencing was complete: the former master has acknowledged nothing since. */
-  private fencedAtMs = Infinity;
   /** Since when fencing waits for nothing but the end of the group's lease. */
   private groupAwaitedMs = Infinity;
   /** `stalledMs` of the last input, and its value when the phase began. */
@@ -423,15 +421,17 @@ export class FailoverMachine {
     });
   }
 
-  /** The former master may have written more after it was last seen, unless it was paused or fenced, or stopped cleanly. */
+  /**
+   * Only the former master itself gives an upper limit: when it is paused or fenced, or has stopped cleanly. A late
+   * `lastSeen` does not, because it may come from a replica whose link has gone silent.
+   */
   private bytesLost(
     kept: Position & Pick<Copy, 'generation'>,
     input: FailoverInput,
   ): { bytesLostAtLeast: number; bytesLostAtMost: number } {
     const { lastSeen } = input;
     const whole = this.copies?.master?.isInSync === true ? this.copies.master : null;
-    const end =
-      this.heldPosition ?? whole ?? (lastSeen !== null && lastSeen.askedMs >= this.fencedAtMs ? lastSeen : null);
+    const end = this.heldPosition ?? whole;
     if (end?.stream !== kept.stream)
       return { bytesLostAtLeast: knownLossBytes(end ?? lastSeen, kept), bytesLostAtMost: -1 };
     const bytes = Math.max(0, end.offset - kept.offset);
@@ -444,7 +444,6 @@ export class FailoverMachine {
 
   private enter(phase: FailoverPhase, nowMs: number): FailoverWork[] {
     assert(phase !== 'ending' || this.phase === 'promoting', 'a new master is promoted before it is recorded');
-    if (this.phase === 'fencing') this.fencedAtMs = nowMs;
     this.phases.push({ phase: this.phase, ms: Math.round(nowMs - this.phaseSinceMs) });
     this.phase = phase;
     this.phaseSinceMs = nowMs;

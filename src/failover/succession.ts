@@ -16,10 +16,11 @@ import { isFailpointOn } from '../base';
 import { isWithinLagLimit, preferredOf } from './choose';
 import { compareCopies, Copies, type Copy } from './copies';
 import type { DataEvidence, NamedStatus } from './evidence';
+import { promisedOffset } from './floor';
 import type { Position } from './report';
 
 /** A silent process without files may be paused or cut off. After so long, its machine is taken for lost. */
-export const VOLATILE_WAIT_MS = 30_000;
+const VOLATILE_WAIT_MS = 30_000;
 
 export interface SuccessionRules {
   /** Reports that were requested earlier do not count. */
@@ -97,7 +98,7 @@ function withEnoughData(
   const reaching = (least: Copy): Copy[] => promotable.filter((copy) => compareCopies(copy, least) >= 0);
   if (master?.runId === group.masterRunId) {
     // The master itself says which writes a successor must have.
-    const whole = reaching({ ...master, offset: group.master.report!.acknowledgedOffset ?? master.offset });
+    const whole = reaching({ ...master, offset: promisedOffset(group.master.report!, group.floor) });
     if (whole.length > 0) return whole;
   }
   const inSync = promotable.filter((copy) => copy !== master && copy.isInSync);

@@ -180,8 +180,10 @@ export class Dispatch {
     const mayWrite = this.mayWrite(session, spec, args);
     this.perform(session, spec, handler, args);
     if (!mayWrite || session.lastWriteOffset !== lastWriteOffset || reply.errors !== errors) return;
-    if (this.node.quorum?.isAllConfirmed === false && !isFailpointOn('unchanged-write-not-held'))
-      this.holdReply(session, repliedBytes);
+    const { journal, quorum } = this.node;
+    if (quorum === null || quorum.isAllConfirmed || isFailpointOn('unchanged-write-not-held')) return;
+    session.lastWriteOffset = journal.offset;
+    if (!session.isSuspended) quorum.hold(session, repliedBytes);
   }
 
   private mayWrite({ transaction }: Session, spec: CommandSpec, args: ReceivedCommand): boolean {

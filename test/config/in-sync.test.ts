@@ -43,6 +43,12 @@ test('one that makes no progress leaves', () => {
   expect([isInSyncAfter(2500), isInSyncAfter(2000), survivesCrash()]).toEqual([true, false, false]);
 });
 
+test('one that is frozen leaves, even if its master may hear another replica', () => {
+  const { replica, isInSyncAfter } = cluster();
+  replica.health = 'frozen';
+  expect(isInSyncAfter(2500)).toBe(false);
+});
+
 test('one without a link leaves, and returns only when it has caught up', () => {
   const { master, replica, isInSyncAfter, survivesCrash } = cluster();
   Object.assign(replica, { isLinkUp: false, linkDownSeconds: 0 });

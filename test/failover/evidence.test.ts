@@ -90,6 +90,12 @@ test.each<Row>([
   ['so does one that knows it by itself', [GONE, { isLeftBehind: true }], 'waits for a'],
   ['so does one that has restarted', [GONE, RESTARTED, GONE], 'waits for a,c'],
   ['a paused master returns with more', [{}, { offset: 50 }], 'a'],
+  [
+    'moved keys count like confirmed writes',
+    [{ acknowledgedOffset: 50 }, STALE],
+    'a',
+    { floor: { stream: 's', offset: 80 } },
+  ],
   ['a master that stopped cleanly needs nobody', [CLEAN, GONE], 'a'],
   ['one that has crashed waits', [RESTARTED, GONE], 'waits for b'],
   ['but not for a replica that left with less', [RESTARTED, { ...GONE, ...LEFT_AT_50 }], 'a'],

@@ -65,6 +65,17 @@ slowTest('failover-wait-ms ends the wait, and the report has the loss', () =>
   }),
 );
 
+slowTest('the report on a silent master claims no upper limit of the loss', () =>
+  play(PAIR, async (stage) => {
+    const [master] = stage.servers;
+    await stage.runFor(1000);
+    master.cutFrom(stage.all);
+    expect(await stage.tell(master, 'SET lost 1')).toEqual(['OK']);
+    await stage.runUntil(() => stage.state.reports.length > 0, 10_000);
+    expect(stage.state.reports).toMatchObject([{ outcome: 'promoted', bytesLostAtMost: -1 }]);
+  }),
+);
+
 slowTest('force ends with its request, and an awaited replica is removed only by force', () =>
   play(PAIR, async (stage) => {
     const [master, replica] = stage.servers;

@@ -86,7 +86,8 @@ slowTest('a replica that was away during a move removes the leftovers when it is
     await stage.move(SLOT, 2);
     stage.masterOf(1).kill();
     replica.start();
-    await stage.runUntil(() => stage.masterOf(1) === replica, 20_000, 'no failover');
+    await stage.runFor(1000);
+    await stage.ask('GROUP', 'FAILOVER', 1, 'TO', replica.address, 'FORCE');
     await stage.runFor(500);
     expect([await stage.viaProxy('DBSIZE'), keysAt(stage, 1)]).toEqual([[2], 0]);
   }),

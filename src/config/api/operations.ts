@@ -11,7 +11,7 @@ import { clusterCan, followerCan } from '../../slots';
 import { isFulfilledBy } from '../failover/failover-requests';
 import { refusalText, type Operation } from './config-reply';
 import type { Applied } from '../state/config-machine';
-import { type ControlParts, type LeaseAnswer, type ServerDialer, type SwitchOutcome } from '../control-host';
+import type { ControlParts, LeaseAnswer, ServerDialer, SwitchOutcome } from '../control-host';
 import { listDatabases, modeVerdict } from '../databases/replies';
 import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '../dual-write/commands';
 import { checkNewMember } from '../failover/new-member-check';

@@ -10,6 +10,7 @@ import {
   isOutOfSync,
   NEW_TRACK,
   nextTrack,
+  promisedOffset,
   wasUnlinkedLong,
   type GroupEvidence,
   type MasterSighting,
@@ -180,13 +181,13 @@ export class GroupWatch implements ControlPart {
     const { monitor } = this;
     const info = monitor.info(group.master!.id);
     if (info?.report.runId !== this.masterRunIdOf(group)) return null;
-    const { acknowledgedOffset = Infinity, isPending, offset, role, stream } = info.report;
+    const { isPending, role, stream } = info.report;
     if (role !== 'master' || isPending) return null;
     const heard = info.replicaLags?.filter((seconds) => 1000 * seconds < stallMsMax).length ?? Infinity;
     const seen = group.members.filter(({ id }) => monitor.info(id)?.report.isLinkUp && monitor.status(id).isReachable);
     return {
       stream,
-      offset: Math.min(acknowledgedOffset, offset),
+      offset: promisedOffset(info.report, floorOf(this.host.state, group.id)),
       askedMs: monitor.status(group.master!.id).askedMs,
       hearsAny: heard > 0,
       hearsUnseen: heard > seen.length,

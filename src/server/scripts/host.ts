@@ -38,7 +38,7 @@ export interface ScriptHost {
   readonly turnStartMs: number;
   readonly states: Gate;
   readonly gate: Gate | null;
-  readonly quorum: { readonly isAllConfirmed: boolean } | null;
+  readonly quorum: { readonly confirmedOffset: number } | null;
   readonly persistence: { functions: Libraries };
   readonly replication: {
     readonly feeds: { readonly hasBacklog: boolean };

@@ -164,7 +164,9 @@ export class Suspension {
     node.tracing.latency.observe('command', this.durationMs);
     this.command = null;
     this.isActive = false;
-    if (parts.length > 0 || node.quorum?.isAllConfirmed === false) node.dispatch.holdReply(session, replyStart);
+    // Dispatch has set this offset if a script that may write began on data that were not confirmed.
+    if (parts.length > 0 || session.lastWriteOffset > (node.quorum?.confirmedOffset ?? Infinity))
+      node.dispatch.holdReply(session, replyStart);
     node.states.busyRefusal = null;
     node.replication.updateStates();
     // Everything that has waited goes before the next command of this client, which may be a long script again.
