@@ -76,6 +76,30 @@ slowTest('the report on a silent master claims no upper limit of the loss', () =
   }),
 );
 
+slowTest.each([true, false])(
+  'a deposed master that is promoted again has a replica in sync (demoted: %s)',
+  (isDemoted) =>
+    play({ ...PAIR, files: 'none' }, async (stage) => {
+      const [first, second] = stage.servers;
+      await stage.viaProxy('SET old 1', 'WAIT 1 1000');
+      await stage.tell(first, 'CONFIG SET repl-ping-replica-period 1');
+      first.cutFrom(stage.all);
+      await stage.runUntil(() => stage.masterOf(1) === second, 10_000);
+      if (!isDemoted) second.kill();
+      await stage.runFor(1000);
+      stage.network.healAll();
+      first.cutFrom([second]);
+      if (isDemoted) await stage.runUntil(() => first.node.isReplica, 10_000);
+      second.kill();
+      await stage.runUntil(() => stage.masterOf(1) === first, 20_000, 'the first master does not return');
+      await stage.recover();
+      expect(await stage.viaProxy('SET new 1', 'WAIT 1 1000')).toEqual(['OK', 1]);
+      await stage.runFor(1000);
+      expect((await stage.tell(first, 'INFO stats'))[0]).toContain('sync_full:2\r');
+      expect(stage.state.lineages.get(1)!.at(-1)).not.toHaveProperty('keptUntil');
+    }),
+);
+
 slowTest('force ends with its request, and an awaited replica is removed only by force', () =>
   play(PAIR, async (stage) => {
     const [master, replica] = stage.servers;

@@ -162,13 +162,14 @@ export class Reconciler implements ControlPart {
     return unheardMs < this.host.state.settings['lease-ms'] * CLOCK_RATE_MARGIN;
   }
 
-  /** Proposes to record the master's replication stream if it differs from the last recorded one. */
+  /** Proposes to record the master's replication stream unless it is recorded as the present one. */
   private noteStream({ id: group, epoch, state, master }: Group, report: MemberReport): void {
     const { stream, offset, formerOffset, role, runId, isLoading, isPending } = report;
     const { members, lineages } = this.host.state;
     if (state !== 'serving' || role !== 'master' || isLoading || isPending) return;
     if (stream === '' || stream.length > STREAM_CHARS_MAX) return;
-    if (members.get(master!.id)?.runId !== runId || lineages.get(group)?.at(-1)?.stream === stream) return;
+    const last = lineages.get(group)?.at(-1);
+    if (members.get(master!.id)?.runId !== runId || (last?.stream === stream && last.keptUntil === undefined)) return;
     if (this.noting.has(group)) return;
     this.noting.add(group);
     const era = { stream, since: formerOffset >= 0 ? formerOffset : Math.max(0, offset) };

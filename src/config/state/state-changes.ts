@@ -265,7 +265,11 @@ function noteStream({ view, lineages }: StateParts, { group, epoch, era }: Comma
   const { epoch: present, state } = requireGroup(view, group);
   if (state !== 'serving' || epoch !== present) refuse(`group ${group} is ${state} at epoch ${present}, not ${epoch}`);
   if (era.stream.length > STREAM_CHARS_MAX) refuse(`the name of a stream has at most ${STREAM_CHARS_MAX} characters`);
-  return { lineages: historiesWith(lineages, group, era) };
+  // A deposed master that gets its role back continues a stream that the group had left.
+  const history = withHistoryEntry(lineages.get(group) ?? [], era).map((entry) =>
+    entry.stream === era.stream ? { stream: entry.stream, since: entry.since } : entry,
+  );
+  return { lineages: new Map(lineages).set(group, history) };
 }
 
 function historiesWith(

@@ -268,6 +268,8 @@ export class Replication {
     journal.forgetDatabase();
     feeds.dropAll();
     if (hadPosition && isCommitted) {
+      // A demoted master may have gone back before its last pings, which are still in its backlog.
+      if (feeds.backlog?.end !== offset) feeds.startOver(offset);
       history.part(offset);
       node.world.log(
         'notice',

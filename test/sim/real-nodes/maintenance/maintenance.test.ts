@@ -147,6 +147,15 @@ test.each(
   expect(fault).toBeNull();
 });
 
+test.runIf(rounds(false, true))('a demoted master that is promoted again feeds its replicas', async () => {
+  const steps = [
+    'stop master 0, start 1 400, start 2 50, cut off master 150, cut off master 7000',
+    'kill configs 4000, stop 2 1000, start master 50, stop 2 400, start 2 1000',
+  ].join(', ');
+  const plan = { ...planOf({ members: 3, files: 'none', steps }), syncDelaySeconds: 0 };
+  expect((await simulateMaintenance(641, plan)).fault).toBeNull();
+});
+
 test.each(Array.from({ length: rounds(1, 30) }, (_, i) => i + 1))('seed %i breaks no promise', async (seed) => {
   const { fault, probes } = await simulateMaintenance(seed);
   expect(fault).toBeNull();

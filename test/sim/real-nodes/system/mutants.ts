@@ -113,11 +113,15 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   },
   'leftovers-forgotten': {
     breaks: /M[45]/,
-    plan: aimed([
-      { action: 'kill', victim: 'replica', forMs: 2000 },
-      MOVE,
-      { action: 'kill', afterMs: 1800, forMs: 2000 },
-    ]),
+    plan: {
+      ...aimed([
+        { action: 'kill', victim: 'replica', forMs: 2000 },
+        MOVE,
+        { action: 'kill', afterMs: 1800, forMs: 2000 },
+      ]),
+      // Otherwise the replica that has missed the move is not promoted.
+      settings: { 'failover-wait-ms': 1 },
+    },
   },
   'foreign-slots-served': {
     breaks: /M1|lost/,
