@@ -203,6 +203,8 @@ class Maintenance {
 
   private async recover(): Promise<void> {
     const { cluster, judge, lost, plan } = this;
+    // Each command has its own connection, so a wrong password of the last step could overtake the right one.
+    await cluster.runFor(50);
     cluster.trace('FAULTS ARE OVER');
     cluster.network.healAll();
     for (const process of this.processesOf('all')) {
