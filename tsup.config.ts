@@ -16,10 +16,10 @@ const library = Object.fromEntries(
 /** The paths in dist/bin must stay, because running agents and supervisors start the programs of newer versions. */
 const programs = {
   ...Object.fromEntries(Object.keys(manifest.bin).map((name) => [`bin/${name}`, `bin/${name}.ts`])),
-  'bin/cluster/end-with-parent': 'src/local/end-with-parent.ts',
-  'bin/cluster/reaper': 'src/local/reaper.ts',
-  'bin/admin/loader': 'src/daemon/backup-loader.ts',
-  'bin/agent/balancer': 'src/daemon/balancer/balancer.ts',
+  'bin/cluster/end-with-parent': 'src/programs/local/end-with-parent.ts',
+  'bin/cluster/reaper': 'src/programs/local/reaper.ts',
+  'bin/admin/loader': 'src/programs/daemon/backup-loader.ts',
+  'bin/agent/balancer': 'src/programs/daemon/balancer/balancer.ts',
 };
 
 const IMPORT = /^import (?:(.*) from )?".*";\n/gm;

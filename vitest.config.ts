@@ -15,16 +15,16 @@ const ROOT = import.meta.dirname;
 /** These need minutes, a compiler, the network or new daemons for each case, so fewer rounds would not make them quick. */
 const SLOW_BY_NATURE = [
   /-drill\.test\.ts$/,
-  /^test\/(installed|peers|platform)\//,
-  /^test\/bin\/(access|background|batch-threads|cache-config|cache-server|memory-return|metrics|npm-start|open-files|users)\./,
+  /\/(installed|peers|platform\/daemons)\//,
+  /^test\/programs\/(access|background|batch-threads|cache-config|cache-server|memory-return|metrics|npm-start|open-files|users)\./,
   /^test\/net\/sanitizer-fuzz\./,
 ];
 
 /** These have processes with deadlines, so in the slow run nothing runs beside them. Simulations and the widest calls have none. */
 const WITH_DEADLINES = [
-  /^test\/(?!sim\/|widest\/|forming\/(added|volumes)-).*-drill\.test\.ts$/,
-  /^test\/(bin|clients|mirror|net|platform|replication|testing)\//,
-  /^test\/(installed\/production|proxy\/features|server\/replication-replica)\./,
+  /^test\/(?!sim\/|nodes\/widest\/|cluster\/forming\/(added|volumes)-).*-drill\.test\.ts$/,
+  /\/(programs|clients|mirror|net|platform\/daemons|replication|testing)\//,
+  /\/(installed\/production|proxy\/features|server\/replication-replica)\./,
 ];
 
 /**
@@ -32,7 +32,7 @@ const WITH_DEADLINES = [
  * The other files share processes, because loading the source again for each one would take longer than their tests.
  */
 const ISOLATED = [
-  /^test\/(base\/buffers|embedded\/faked-timers|server\/blocking|testing\/(drop-in|examples)|transcripts\/transcripts)\./,
+  /\/(base\/buffers|server\/blocking|testing\/(drop-in|examples|faked-timers)|transcripts\/transcripts)\./,
   /\/(arena|register-kernel|conformance|without-webassembly)\.test\.ts$/,
 ];
 

@@ -7,7 +7,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from '../src/base';
-import { nodeFlags } from '../src/daemon/node-flags';
+import { nodeFlags } from '../src/programs/daemon/node-flags';
 import { KEYS, Lockstep, onOneCore } from './lockstep';
 import { insist, startGroups } from './managed-groups';
 import { BenchError, ServerProcess } from './processes';

@@ -13,7 +13,7 @@
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NEW_CLUSTER_SETTINGS } from '../src/config/state/cluster-settings';
+import { NEW_CLUSTER_SETTINGS } from '../src/nodes/config/state/cluster-settings';
 import type { Client } from '../src/net';
 import type { CommandArgument, Reply } from '../src/resp';
 import { CACHE_CONFIG, ConfigTrio, connectTo } from './config-trio';

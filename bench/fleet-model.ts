@@ -4,8 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { runProgram } from '../src/ctl/program';
-import { SimulatedPlatform } from '../src/local/simulated-platform';
+import { runProgram } from '../src/programs/ctl/program';
+import { SimulatedPlatform } from '../src/programs/local/simulated-platform';
 import { realTimers } from '../src/base';
 import { Client } from '../src/net';
 import { BenchError } from './processes';

@@ -5,16 +5,16 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hashOf } from '../src/admin/access/secrets';
-import { freePortsOf } from '../src/admin/clusters/ports';
-import { CLUSTERS, endpointOf, type ClusterRecord, type NodeRecord } from '../src/admin/clusters/records';
-import { History } from '../src/admin/history/history';
-import { HOSTS, type HostRecord } from '../src/admin/hosts/records';
-import { adminSettings } from '../src/admin/settings';
-import { Store } from '../src/admin/store';
-import { PLANS, TASKS } from '../src/admin/tasks/engine';
-import { AGENT_PATHS, POLL_MS, type HostReport, type PollAnswer, type PollRequest } from '../src/agent';
-import { AdminClient } from '../src/agent/admin-client';
+import { hashOf } from '../src/platform/admin/access/secrets';
+import { freePortsOf } from '../src/platform/admin/clusters/ports';
+import { CLUSTERS, endpointOf, type ClusterRecord, type NodeRecord } from '../src/platform/admin/clusters/records';
+import { History } from '../src/platform/admin/history/history';
+import { HOSTS, type HostRecord } from '../src/platform/admin/hosts/records';
+import { adminSettings } from '../src/platform/admin/settings';
+import { Store } from '../src/platform/admin/store';
+import { PLANS, TASKS } from '../src/platform/admin/tasks/engine';
+import { AGENT_PATHS, POLL_MS, type HostReport, type PollAnswer, type PollRequest } from '../src/platform/agent';
+import { AdminClient } from '../src/platform/agent/admin-client';
 import { realWorld, VERSION } from '../src/base';
 import { animated, HOST_BYTES, MAXMEMORY_BYTES, MODEL_NAME, type Model, type Moment } from './fleet-model';
 

@@ -1,6 +1,6 @@
 /** What the benches need for complete tables. `--renew` checks this first, so that nobody finds it out after hours. */
 import { existsSync } from 'node:fs';
-import { findProgram } from '../src/agent/processes';
+import { findProgram } from '../src/platform/agent/processes';
 import { testData } from '../test/data';
 import { newestPeers } from './peers';
 

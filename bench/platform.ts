@@ -6,10 +6,10 @@
  */
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runProgram } from '../src/ctl/program';
-import { SimulatedPlatform } from '../src/local/simulated-platform';
-import type { ClusterDescription } from '../src/admin';
-import { cpuSecondsOf, residentBytesOf } from '../src/agent/metrics/system';
+import { runProgram } from '../src/programs/ctl/program';
+import { SimulatedPlatform } from '../src/programs/local/simulated-platform';
+import type { ClusterDescription } from '../src/platform/admin';
+import { cpuSecondsOf, residentBytesOf } from '../src/platform/agent/metrics/system';
 import { realTimers } from '../src/base';
 import { Client } from '../src/net';
 import { BenchError } from './processes';

@@ -4,7 +4,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { realTimers } from '../src/base';
-import { SimulatedPlatform } from '../src/local/simulated-platform';
+import { SimulatedPlatform } from '../src/programs/local/simulated-platform';
 import { Client, httpRequest } from '../src/net';
 import { cachectl } from './platform';
 import { BenchError } from './processes';

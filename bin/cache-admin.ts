@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-import { fitThreadCount } from '../src/daemon/thread-count';
+import { fitThreadCount } from '../src/programs/daemon/thread-count';
 
 fitThreadCount(import.meta.url);
-const { adminDaemon } = await import('../src/daemon/cache-admin');
-const { runDaemon } = await import('../src/daemon/daemon');
+const { adminDaemon } = await import('../src/programs/daemon/cache-admin');
+const { runDaemon } = await import('../src/programs/daemon/daemon');
 await runDaemon(adminDaemon);

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-import { fitThreadCount } from '../src/daemon/thread-count';
+import { fitThreadCount } from '../src/programs/daemon/thread-count';
 
 fitThreadCount(import.meta.url);
-const { mirrorDaemon } = await import('../src/daemon/cache-mirror');
-const { runDaemon } = await import('../src/daemon/daemon');
+const { mirrorDaemon } = await import('../src/programs/daemon/cache-mirror');
+const { runDaemon } = await import('../src/programs/daemon/daemon');
 await runDaemon(mirrorDaemon);

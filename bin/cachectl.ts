@@ -3,8 +3,8 @@
  * cachectl: the command line of the control plane. It sends each command to the first config server of a list
  * that can answer. A change is applied once, even if it has to be sent several times.
  */
-import { runProgram } from '../src/ctl/program';
-import { processTerminal } from '../src/ctl/terminal';
+import { runProgram } from '../src/programs/ctl/program';
+import { processTerminal } from '../src/programs/ctl/terminal';
 
 // The title replaces the arguments in the list of processes, where a password would stand during a whole import.
 if (process.argv.slice(2).some((word) => /^--(password|token)|:\/\/.*[@?]/s.test(word))) process.title = 'cachectl';

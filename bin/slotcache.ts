@@ -11,9 +11,9 @@ const PROGRAMS = new Map([
 
 const program = PROGRAMS.get(process.argv[2]);
 if (program === undefined) {
-  const options = (await import('../src/local/options')).readOptions();
-  if (options.platform) await (await import('../src/local/platform')).runPlatform(options);
-  else await import('../src/local/single');
+  const options = (await import('../src/programs/local/options')).readOptions();
+  if (options.platform) await (await import('../src/programs/local/platform')).runPlatform(options);
+  else await import('../src/programs/local/single');
 } else {
   const url = new URL(`${program}.js`, import.meta.url);
   // A daemon starts this path again, for its workers and for `daemonize`.

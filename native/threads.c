@@ -1,6 +1,6 @@
 /*
- * Changes the scheduling policy of a thread (src/daemon/cache-server.ts), and starts the process anew with another number
- * of threads (src/daemon/thread-count.ts). Node 20 has no function for either.
+ * Changes the scheduling policy of a thread (src/programs/daemon/cache-server.ts), and starts the process anew with another number
+ * of threads (src/programs/daemon/thread-count.ts). Node 20 has no function for either.
  *
  * It uses `syscall`, because musl's sched_setscheduler does nothing.
  */

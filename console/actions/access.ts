@@ -1,8 +1,8 @@
 /**
  * The actions for accounts, tokens and the audit log.
  */
-import type { Role } from '../../src/admin';
-import { api } from '../../src/api';
+import type { Role } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { action, argument, given, option, wordsOf } from './action';
 
 const ACCOUNT = argument('account', 'Account');

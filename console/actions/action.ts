@@ -2,8 +2,8 @@
  * Action: the declaration of one change that the console can make. Its dialog, its entry in the palette and its command for
  * cachectl are made from it. A test runs each command, and compares the requests.
  */
-import type { Right } from '../../src/admin';
-import { api, CONTROL_WORDS, type ApiRequest, type ControlVerb } from '../../src/api';
+import type { Right } from '../../src/platform/admin';
+import { api, CONTROL_WORDS, type ApiRequest, type ControlVerb } from '../../src/platform/api';
 
 /** By the names of the fields. '' is a field that is left out; a checked box is `yes`. */
 export type Values = Readonly<Record<string, string>>;

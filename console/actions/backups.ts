@@ -1,7 +1,7 @@
 /**
  * The actions for the schedules and the files of backups.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { action, argument, CLUSTER, given, option } from './action';
 import { changeCluster, SPEC } from './clusters';
 

@@ -1,7 +1,7 @@
 /**
  * The actions for the certificates of a cluster with TLS.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { action, CLUSTER, option } from './action';
 
 export const showAuthority = action({

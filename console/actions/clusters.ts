@@ -1,8 +1,8 @@
 /**
  * The actions for clusters, their backups and their tasks.
  */
-import type { InputOf } from '../../src/admin';
-import { api } from '../../src/api';
+import type { InputOf } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { path } from '../core/paths';
 import { action, argument, CLUSTER, given, linesOf, option, type Action, type Values } from './action';
 

@@ -1,7 +1,7 @@
 /**
  * The actions for the users, the password and the secret of a cluster.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { action, argument, CLUSTER, control, durationMsOf, given, option } from './action';
 
 const USER = argument('name', 'User');

@@ -1,7 +1,7 @@
 /**
  * The actions for hosts, and for the addresses that move between them.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { action, argument, CLUSTER, option } from './action';
 
 const HOST = argument('host', 'Host', { choices: 'hosts' });

@@ -1,7 +1,7 @@
 /**
  * The actions that begin and end an import, or a move out.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { path } from '../core/paths';
 import { action, argument, CLUSTER, given, option, type Field, type Values } from './action';
 

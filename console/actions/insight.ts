@@ -1,7 +1,7 @@
 /**
  * The actions for alerts, drills, analyses and reports.
  */
-import { api, type DrillKind } from '../../src/api';
+import { api, type DrillKind } from '../../src/platform/api';
 import { path } from '../core/paths';
 import { action, argument, CLUSTER, durationMsOf, given, option, wordsOf } from './action';
 

@@ -1,7 +1,7 @@
 /**
  * The actions on one key.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { path } from '../core/paths';
 import { action, argument, CLUSTER, given, option, type Values } from './action';
 

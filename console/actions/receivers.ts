@@ -1,7 +1,7 @@
 /**
  * The actions for the receivers of alerts.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { action, argument, given, option } from './action';
 
 const RECEIVER = argument('name', 'Receiver');

@@ -1,7 +1,7 @@
 /**
  * The actions that make up for the loss of the admin's directory.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { action, argument } from './action';
 
 export const adoptCluster = action({

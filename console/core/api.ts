@@ -5,7 +5,7 @@
  * port of the same host receives the token.
  */
 import { signal } from '@preact/signals';
-import type { ApiRequest } from '../../src/api';
+import type { ApiRequest } from '../../src/platform/api';
 import { stored } from './preferences';
 import { adjustClock } from './time';
 

@@ -2,8 +2,8 @@
  * What needs the attention of an operator, worst first. One cause is one entry: the alerts of a host that is down stand
  * under that host, and the other alerts of a cluster under that cluster.
  */
-import type { AlertView, ClusterHealth, HostDescription, TaskDescription } from '../../src/admin';
-import { countText } from '../../src/documents';
+import type { AlertView, ClusterHealth, HostDescription, TaskDescription } from '../../src/platform/admin';
+import { countText } from '../../src/parts/documents';
 import { path } from './paths';
 import { distinct, sentence, taskTitle } from './words';
 

@@ -3,8 +3,8 @@
  * the stream, resources are still refreshed at their intervals.
  */
 import { effect, signal } from '@preact/signals';
-import type { Topic } from '../../src/admin';
-import { api } from '../../src/api';
+import type { Topic } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { send, token } from './api';
 import { refreshResources } from './resources';
 

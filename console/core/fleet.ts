@@ -1,8 +1,8 @@
 /**
  * The resources that several screens use.
  */
-import type { Right, TaskDescription } from '../../src/admin';
-import { api } from '../../src/api';
+import type { Right, TaskDescription } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { SELDOM_MS, useResource } from './resources';
 
 export const useIdentity = () => useResource(api('GET /me'));

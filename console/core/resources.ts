@@ -6,7 +6,7 @@
  */
 import { signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
-import type { ApiRequest } from '../../src/api';
+import type { ApiRequest } from '../../src/platform/api';
 import { Refusal, requestText, token, valueOf } from './api';
 import { nowMs } from './time';
 

@@ -1,8 +1,8 @@
 /**
  * Reading the stored series of the admin.
  */
-import type { InputOf, Lines, Metric } from '../../src/admin';
-import { api } from '../../src/api';
+import type { InputOf, Lines, Metric } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { SELDOM_MS, useResource } from './resources';
 
 export const HOUR_MS = 3_600_000;

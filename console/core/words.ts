@@ -1,8 +1,8 @@
 /**
  * Small pieces of sentences and sums.
  */
-import type { ClusterSpec, TaskDescription } from '../../src/admin';
-import { bytesText, countText } from '../../src/documents';
+import type { ClusterSpec, TaskDescription } from '../../src/platform/admin';
+import { bytesText, countText } from '../../src/parts/documents';
 
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${countText(count)} ${count === 1 ? one : many}`;

@@ -2,7 +2,7 @@
  * The dialog of an action: its fields and its command, then perhaps a review, then perhaps a result.
  */
 import { useEffect, useState } from 'preact/hooks';
-import type { ApiRequest } from '../../src/api';
+import type { ApiRequest } from '../../src/platform/api';
 import { completed, type Values } from '../actions/action';
 import { commandLine } from '../actions/command';
 import { request, transfer } from '../core/api';

@@ -2,7 +2,7 @@
  * The inputs for the fields of an action.
  */
 import { useId } from 'preact/hooks';
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import type { Field, Values } from '../actions/action';
 import { useResource } from '../core/resources';
 import { byName, sentence } from '../core/words';

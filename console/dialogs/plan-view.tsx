@@ -1,8 +1,8 @@
 /**
  * A plan: what changes, on which hosts, and in which steps.
  */
-import type { HostDescription, PreviewedPlan } from '../../src/admin';
-import { bytesText, percentText } from '../../src/documents';
+import type { HostDescription, PreviewedPlan } from '../../src/platform/admin';
+import { bytesText, percentText } from '../../src/parts/documents';
 import { useHosts } from '../core/fleet';
 import { slotCount } from '../core/slots';
 import { ageText } from '../core/time';

@@ -2,9 +2,15 @@
  * Reviews: what an action would do, and the request that does exactly that.
  */
 import type { ComponentChildren } from 'preact';
-import type { AdoptionDescription, BlastRadius, DrillRecord, PreviewedPlan, RebalancePlanReply } from '../../src/admin';
-import { api, drillStart, rebalanceStart, type ApiRequest } from '../../src/api';
-import { bytesText, countText, durationText } from '../../src/documents';
+import type {
+  AdoptionDescription,
+  BlastRadius,
+  DrillRecord,
+  PreviewedPlan,
+  RebalancePlanReply,
+} from '../../src/platform/admin';
+import { api, drillStart, rebalanceStart, type ApiRequest } from '../../src/platform/api';
+import { bytesText, countText, durationText } from '../../src/parts/documents';
 import type { Action, Values } from '../actions/action';
 import { runPlan } from '../actions/clusters';
 import { DRILL_KINDS } from '../actions/insight';

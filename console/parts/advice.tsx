@@ -1,7 +1,7 @@
 /**
  * A sentence of the API. The verbs of cachectl in its backticks become links to what does the same in the console.
  */
-import { printable } from '../../src/documents';
+import { printable } from '../../src/parts/documents';
 import { ACTIONS } from '../actions/all';
 import { path } from '../core/paths';
 import { screenParts } from '../core/router';

@@ -4,7 +4,7 @@
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import UPlot from 'uplot';
-import { cellText, type Unit } from '../../src/documents';
+import { cellText, type Unit } from '../../src/parts/documents';
 import { isDark, timeZone } from '../core/preferences';
 import { fullTime } from '../core/time';
 import { percent } from './meters';

@@ -2,9 +2,9 @@
  * Charts: a grid of charts from the stored series of a cluster or host, over the time range of the address.
  */
 import { useEffect } from 'preact/hooks';
-import type { Lines, Metric } from '../../src/admin';
-import { api } from '../../src/api';
-import type { Unit } from '../../src/documents';
+import type { Lines, Metric } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
+import type { Unit } from '../../src/parts/documents';
 import { SELDOM_MS, useResource } from '../core/resources';
 import { choiceParam, param, setParam } from '../core/router';
 import { HOUR_MS } from '../core/series';

@@ -2,8 +2,8 @@
  * Shows a document of the API (a report, an analysis), and saves it as a file.
  */
 import { useState } from 'preact/hooks';
-import { inFormat, type ApiRequest } from '../../src/api';
-import { cellText, type Document, type Section } from '../../src/documents';
+import { inFormat, type ApiRequest } from '../../src/platform/api';
+import { cellText, type Document, type Section } from '../../src/parts/documents';
 import { saveFile, send, type Refusal } from '../core/api';
 import { ONCE_MS, useResource } from '../core/resources';
 import { param, setParam } from '../core/router';

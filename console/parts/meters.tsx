@@ -2,8 +2,8 @@
  * Small pictures of numbers. The number itself always stands beside them, so screen readers skip them.
  */
 import type { ComponentChildren } from 'preact';
-import type { ClusterSpec, Figures } from '../../src/admin';
-import { percentText } from '../../src/documents';
+import type { ClusterSpec, Figures } from '../../src/platform/admin';
+import { percentText } from '../../src/parts/documents';
 
 interface BarProps {
   share: number;

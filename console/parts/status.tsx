@@ -2,7 +2,7 @@
  * States. Each has a colour, a shape and a word, so that none depends on colour alone.
  */
 import type { ComponentChildren } from 'preact';
-import type { Band, Score } from '../../src/admin';
+import type { Band, Score } from '../../src/platform/admin';
 import { capitalized } from '../core/words';
 
 export type Tone = 'good' | 'warning' | 'critical' | 'active' | 'unknown' | 'draining' | 'waiting';

@@ -3,7 +3,7 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { cellText, csvOfTable, type Cell, type Unit } from '../../src/documents';
+import { cellText, csvOfTable, type Cell, type Unit } from '../../src/parts/documents';
 import { saveFile } from '../core/api';
 import { param, setParam } from '../core/router';
 import { byName } from '../core/words';

@@ -2,7 +2,7 @@
  * Hosts in a column for each zone.
  */
 import type { ComponentChildren } from 'preact';
-import type { HostDescription } from '../../src/admin';
+import type { HostDescription } from '../../src/platform/admin';
 import { byName, distinct } from '../core/words';
 
 /** The share of a host's memory that may be reserved or used. */

@@ -1,8 +1,8 @@
 /**
  * Accounts and tokens.
  */
-import type { AccountDescription } from '../../src/admin';
-import { api } from '../../src/api';
+import type { AccountDescription } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { changePassword, createToken, deleteAccount, revokeToken, setAccount, setPassword } from '../actions/access';
 import { useIdentity, useRole } from '../core/fleet';
 import { useResource } from '../core/resources';

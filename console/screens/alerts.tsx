@@ -2,8 +2,8 @@
  * Alerts that fire or have ended, their receivers, and silences.
  */
 import { useState } from 'preact/hooks';
-import type { AlertView } from '../../src/admin';
-import { api } from '../../src/api';
+import type { AlertView } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { acknowledgeAlert, addSilence, endSilence } from '../actions/insight';
 import { useAlerts } from '../core/fleet';
 import { SELDOM_MS, useResource } from '../core/resources';

@@ -1,7 +1,7 @@
 /**
  * The list of analyses.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { runAnalysis } from '../actions/insight';
 import { path } from '../core/paths';
 import { SELDOM_MS, useResource } from '../core/resources';

@@ -2,9 +2,9 @@
  * One analysis: its progress, its result, or its comparison with an older one.
  */
 import { useState } from 'preact/hooks';
-import type { Analysis, AnalysisRecord, Bucket, LargeKey, PrefixNode } from '../../src/admin';
-import { api } from '../../src/api';
-import { bytesText, cellText, countText, percentText } from '../../src/documents';
+import type { Analysis, AnalysisRecord, Bucket, LargeKey, PrefixNode } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
+import { bytesText, cellText, countText, percentText } from '../../src/parts/documents';
 import { cancelAnalysis, deleteAnalysis } from '../actions/insight';
 import { path } from '../core/paths';
 import { OFTEN_MS, ONCE_MS, useResource } from '../core/resources';

@@ -1,7 +1,7 @@
 /**
  * The audit log.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { acceptAuditGap, verifyAudit } from '../actions/access';
 import { SELDOM_MS, useResource } from '../core/resources';
 import { ActionButton } from '../dialogs/action-button';

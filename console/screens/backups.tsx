@@ -1,8 +1,8 @@
 /**
  * The destination of backups, the schedule of each cluster, and the list of backups.
  */
-import type { AnswerOf, ClusterSpec } from '../../src/admin';
-import { api } from '../../src/api';
+import type { AnswerOf, ClusterSpec } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import type { Action } from '../actions/action';
 import { deleteBackup, exportBackup, importBackup, scanBackups, scheduleBackups } from '../actions/backups';
 import { createBackup, restoreBackup, SPEC } from '../actions/clusters';

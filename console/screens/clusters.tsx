@@ -1,8 +1,8 @@
 /**
  * The list of clusters.
  */
-import type { ClusterHealth, ClusterSummary } from '../../src/admin';
-import { bytesText, cellText } from '../../src/documents';
+import type { ClusterHealth, ClusterSummary } from '../../src/platform/admin';
+import { bytesText, cellText } from '../../src/parts/documents';
 import { useClusters, useHealth } from '../core/fleet';
 import { path } from '../core/paths';
 import { HOUR_MS, useFleetSeries, valuesOf } from '../core/series';

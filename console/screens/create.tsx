@@ -2,8 +2,8 @@
  * The wizard that creates a cluster. Nothing changes before its last button.
  */
 import { useState } from 'preact/hooks';
-import type { PreviewedPlan } from '../../src/admin';
-import { api } from '../../src/api';
+import type { PreviewedPlan } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { completed, type Field, type Values } from '../actions/action';
 import { createCluster, runPlan, SPEC } from '../actions/clusters';
 import { commandLine } from '../actions/command';

@@ -1,9 +1,9 @@
 /**
  * The score board of drills, their list, and the report of one.
  */
-import type { DrillReport, DrillSummary } from '../../src/admin';
-import { api } from '../../src/api';
-import { cellText, countText, durationText } from '../../src/documents';
+import type { DrillReport, DrillSummary } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
+import { cellText, countText, durationText } from '../../src/parts/documents';
 import { abortDrill, DRILL_KINDS, runDrill } from '../actions/insight';
 import { useClusters } from '../core/fleet';
 import { path } from '../core/paths';

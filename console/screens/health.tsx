@@ -1,7 +1,7 @@
 /**
  * The scores of all clusters and hosts, each with its largest loss.
  */
-import type { Score } from '../../src/admin';
+import type { Score } from '../../src/platform/admin';
 import { nodeIn } from '../core/attention';
 import { useHealth } from '../core/fleet';
 import { HOUR_MS, useFleetSeries, valuesOf } from '../core/series';

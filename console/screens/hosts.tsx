@@ -1,9 +1,9 @@
 /**
  * The list of hosts, and one host with its nodes.
  */
-import type { HostDescription } from '../../src/admin';
-import { api } from '../../src/api';
-import { bytesText, percentText } from '../../src/documents';
+import type { HostDescription } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
+import { bytesText, percentText } from '../../src/parts/documents';
 import { moveNodes } from '../actions/clusters';
 import { addHost, cordonHost, drainHost, labelHost, removeHost, uncordonHost } from '../actions/hosts';
 import { useHosts } from '../core/fleet';

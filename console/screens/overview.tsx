@@ -3,8 +3,8 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ClusterHealth, HealthOverview, HostDescription, Metric, TaskDescription } from '../../src/admin';
-import { bytesText, cellText } from '../../src/documents';
+import type { ClusterHealth, HealthOverview, HostDescription, Metric, TaskDescription } from '../../src/platform/admin';
+import { bytesText, cellText } from '../../src/parts/documents';
 import { addHost } from '../actions/hosts';
 import { concernsOf, nodeIn, type Concern } from '../core/attention';
 import { useAlerts, useClusters, useHealth, useHosts, useTasks } from '../core/fleet';

@@ -1,8 +1,8 @@
 /**
  * The receivers of alerts, and the businesses that have none.
  */
-import type { ReceiverView } from '../../src/admin';
-import { api } from '../../src/api';
+import type { ReceiverView } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
 import { deleteReceiver, setReceiver, testReceiver } from '../actions/receivers';
 import { useClusters, useRole } from '../core/fleet';
 import { SELDOM_MS, useResource } from '../core/resources';

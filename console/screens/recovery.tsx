@@ -1,7 +1,7 @@
 /**
  * The clusters that can be adopted, and the backups of the admin's state.
  */
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { adoptCluster, restoreState, saveState } from '../actions/recovery';
 import { useRole } from '../core/fleet';
 import { SELDOM_MS, useResource } from '../core/resources';

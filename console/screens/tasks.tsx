@@ -1,9 +1,9 @@
 /**
  * The list of tasks, and one task with its steps.
  */
-import type { TaskDescription } from '../../src/admin';
-import { api } from '../../src/api';
-import { durationText } from '../../src/documents';
+import type { TaskDescription } from '../../src/platform/admin';
+import { api } from '../../src/platform/api';
+import { durationText } from '../../src/parts/documents';
 import { abandonTask, cancelTask, retryTask } from '../actions/clusters';
 import { isOpenTask, useTasks } from '../core/fleet';
 import { path } from '../core/paths';

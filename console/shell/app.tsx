@@ -2,7 +2,7 @@
  * The frame around all screens: the top bar, the navigation, and what concerns the whole page.
  */
 import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { token } from '../core/api';
 import { isOpenTask, useAlerts, useIdentity, useTasks } from '../core/fleet';
 import { path } from '../core/paths';

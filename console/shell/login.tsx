@@ -2,7 +2,7 @@
  * Logging in and out, and the first account of a new admin.
  */
 import { useState } from 'preact/hooks';
-import { api } from '../../src/api';
+import { api } from '../../src/platform/api';
 import { logoutReason, request, token } from '../core/api';
 import { stored } from '../core/preferences';
 import { SELDOM_MS, useResource } from '../core/resources';

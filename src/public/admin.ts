@@ -1,21 +1,27 @@
-export { AdminNode } from '../admin/admin-node';
-export { adminSettings, type AdminSettings } from '../admin/settings';
-export type { ClusterDescription, ClusterSummary } from '../admin/clusters/handlers';
-export type { ClusterSpec } from '../admin/clusters/records';
-export type { HostDescription } from '../admin/hosts/handlers';
-export type { Plan } from '../admin/plans/plan';
-export type { PreviewedPlan } from '../admin/plans/handlers';
-export type { AccountDescription, Identity } from '../admin/access/account-handlers';
-export type { AuditEntry } from '../admin/access/audit';
-export type { Role } from '../admin/api/route';
-export type { Topic } from '../admin/console/events';
-export type { TaskDescription } from '../admin/tasks/handlers';
-export type { AlertView } from '../admin/alerts/alert-book';
-export type { Silence } from '../admin/alerts/records';
-export type { Backup } from '../admin/backups/records';
-export type { BlastRadius, DrillRecord, DrillReport, DrillSummary, FailoverSummary } from '../admin/drills/records';
-export type { ReportComparison } from '../admin/reports/comparison';
-export type { ClusterReport, Report, ReportRecord, ReportScope } from '../admin/reports/records';
+export { AdminNode } from '../platform/admin/admin-node';
+export { adminSettings, type AdminSettings } from '../platform/admin/settings';
+export type { ClusterDescription, ClusterSummary } from '../platform/admin/clusters/handlers';
+export type { ClusterSpec } from '../platform/admin/clusters/records';
+export type { HostDescription } from '../platform/admin/hosts/handlers';
+export type { Plan } from '../platform/admin/plans/plan';
+export type { PreviewedPlan } from '../platform/admin/plans/handlers';
+export type { AccountDescription, Identity } from '../platform/admin/access/account-handlers';
+export type { AuditEntry } from '../platform/admin/access/audit';
+export type { Role } from '../platform/admin/api/route';
+export type { Topic } from '../platform/admin/console/events';
+export type { TaskDescription } from '../platform/admin/tasks/handlers';
+export type { AlertView } from '../platform/admin/alerts/alert-book';
+export type { Silence } from '../platform/admin/alerts/records';
+export type { Backup } from '../platform/admin/backups/records';
+export type {
+  BlastRadius,
+  DrillRecord,
+  DrillReport,
+  DrillSummary,
+  FailoverSummary,
+} from '../platform/admin/drills/records';
+export type { ReportComparison } from '../platform/admin/reports/comparison';
+export type { ClusterReport, Report, ReportRecord, ReportScope } from '../platform/admin/reports/records';
 export type {
   Failover,
   FailoverCandidate,
@@ -29,7 +35,7 @@ export type {
   SlotOfKey,
   SlowCommand,
   SlowCommands,
-} from '../admin/traffic/answers';
+} from '../platform/admin/traffic/answers';
 export type {
   ClusterSettings,
   ConfigListRow,
@@ -40,9 +46,9 @@ export type {
   RebalancePlanReply,
   StatusReply,
   UserListReply,
-} from '../config';
-export type { AnalysisDescription, AnalysisRecord, SlotSizes } from '../admin/analyses/records';
-export type { Analysis, Bucket, Comparison, LargeKey, PrefixChange, PrefixNode } from '../analysis';
+} from '../nodes/config';
+export type { AnalysisDescription, AnalysisRecord, SlotSizes } from '../platform/admin/analyses/records';
+export type { Analysis, Bucket, Comparison, LargeKey, PrefixChange, PrefixNode } from '../platform/analysis';
 export type {
   Band,
   ClusterHealth,
@@ -53,5 +59,5 @@ export type {
   Loss,
   NodeHealth,
   Score,
-} from '../admin/health/records';
-export type { Figures, Line, Lines, Metric } from '../admin/history/metrics';
+} from '../platform/admin/health/records';
+export type { Figures, Line, Lines, Metric } from '../platform/admin/history/metrics';

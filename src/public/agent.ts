@@ -1,4 +1,4 @@
-export { AgentNode } from '../agent/agent-node';
+export { AgentNode } from '../platform/agent/agent-node';
 export {
   AGENT_PATHS,
   NAME_PATTERN,
@@ -19,6 +19,6 @@ export {
   type NodeStatus,
   type PollAnswer,
   type PollRequest,
-} from '../agent/protocol';
-export { agentSettings, type AgentSettings } from '../agent/settings';
-export { killNodes } from '../agent/node-process';
+} from '../platform/agent/protocol';
+export { agentSettings, type AgentSettings } from '../platform/agent/settings';
+export { killNodes } from '../platform/agent/node-process';

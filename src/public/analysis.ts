@@ -1,8 +1,8 @@
-export { analysisOptions, Analyzer, DEPTH_MAX, TOP_MAX, type Origin } from '../analysis/analyzer';
-export { compare } from '../analysis/compare';
-export { analysisDocument, comparisonDocument } from '../analysis/documents';
-export { keyText } from '../analysis/key-text';
-export { merge } from '../analysis/merge';
+export { analysisOptions, Analyzer, DEPTH_MAX, TOP_MAX, type Origin } from '../platform/analysis/analyzer';
+export { compare } from '../platform/analysis/compare';
+export { analysisDocument, comparisonDocument } from '../platform/analysis/documents';
+export { keyText } from '../platform/analysis/key-text';
+export { merge } from '../platform/analysis/merge';
 export type {
   Amount,
   Analysis,
@@ -15,5 +15,5 @@ export type {
   PrefixNode,
   Totals,
   TypeAmount,
-} from '../analysis/results';
+} from '../platform/analysis/results';
 export type { TypeName } from '../values/standard';

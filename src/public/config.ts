@@ -1,12 +1,12 @@
-import type { ClusterStatus } from '../config/api/cluster-status';
-import type { ForwardedRequest } from '../config/control-host';
-import type { ForkPoint } from '../config/state/records';
+import type { ClusterStatus } from '../nodes/config/api/cluster-status';
+import type { ForwardedRequest } from '../nodes/config/control-host';
+import type { ForkPoint } from '../nodes/config/state/records';
 
-export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from '../config/state/cluster-settings';
-export { type ControlIdentity } from '../config/peers/peer-directory';
-export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from '../config/api/commands';
-export { ConfigNode, type ConfigNodeEvents } from '../config/config-node';
-export { refusalText, type ConfigReply, type Operation } from '../config/api/config-reply';
+export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from '../nodes/config/state/cluster-settings';
+export { type ControlIdentity } from '../nodes/config/peers/peer-directory';
+export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from '../nodes/config/api/commands';
+export { ConfigNode, type ConfigNodeEvents } from '../nodes/config/config-node';
+export { refusalText, type ConfigReply, type Operation } from '../nodes/config/api/config-reply';
 export {
   type ControlHost,
   type ControlPart,
@@ -23,10 +23,10 @@ export {
   type ServerLink,
   type ServerLinkEvents,
   type SwitchOutcome,
-} from '../config/control-host';
-export { controlParts } from '../config/control-parts';
-export { ControlPlane, type ControlOptions, type ControlPorts } from '../config/control-plane';
-export { type ControlAnswer } from '../config/api/request-forwarder';
+} from '../nodes/config/control-host';
+export { controlParts } from '../nodes/config/control-parts';
+export { ControlPlane, type ControlOptions, type ControlPorts } from '../nodes/config/control-plane';
+export { type ControlAnswer } from '../nodes/config/api/request-forwarder';
 export {
   type CandidateVerdict,
   type ConfigCommand,
@@ -38,12 +38,18 @@ export {
   type PhaseRecord,
   type ProxyRecord,
   type RunningFailover,
-} from '../config/state/records';
-export { type Follower, type ReplyValue, type ClusterStatus } from '../config/api/cluster-status';
-export { configSettings, type ConfigSettings } from '../config/settings';
-export { ConfigState, type Acceptance, type Refusal } from '../config/state/state';
-export { ALL_GROUPS, EVENTS_MAX, type ConfigEvent, type Stamp, type StateParts } from '../config/state/state-parts';
-export { configMetrics } from '../config/metrics';
+} from '../nodes/config/state/records';
+export { type Follower, type ReplyValue, type ClusterStatus } from '../nodes/config/api/cluster-status';
+export { configSettings, type ConfigSettings } from '../nodes/config/settings';
+export { ConfigState, type Acceptance, type Refusal } from '../nodes/config/state/state';
+export {
+  ALL_GROUPS,
+  EVENTS_MAX,
+  type ConfigEvent,
+  type Stamp,
+  type StateParts,
+} from '../nodes/config/state/state-parts';
+export { configMetrics } from '../nodes/config/metrics';
 export type {
   ConfigListRow,
   DualWriteReply,
@@ -56,7 +62,7 @@ export type {
   RebalancePlanReply,
   StatusReply,
   UserListReply,
-} from '../config/api/reply-types';
+} from '../nodes/config/api/reply-types';
 
 /** @deprecated Use `ForwardedRequest`. */
 export type PassedRequest = ForwardedRequest;

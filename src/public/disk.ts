@@ -1,2 +1,2 @@
-export { DiskCrash, type DiskOperation } from '../disk/disk-faults';
-export { SimulatedDisk, type DiskOptions } from '../disk/simulated-disk';
+export { DiskCrash, type DiskOperation } from '../sim/disk/disk-faults';
+export { SimulatedDisk, type DiskOptions } from '../sim/disk/simulated-disk';

@@ -1,6 +1,14 @@
-export { csvOf, csvOfTable } from '../documents/csv';
-export type { Cell, Column, Document, Fact, Section } from '../documents/document';
-export { htmlOf } from '../documents/html';
-export { tableOf, type ColumnOf } from '../documents/table';
-export { timeText } from '../documents/time-text';
-export { bytesText, cellText, countText, durationText, percentText, printable, type Unit } from '../documents/units';
+export { csvOf, csvOfTable } from '../parts/documents/csv';
+export type { Cell, Column, Document, Fact, Section } from '../parts/documents/document';
+export { htmlOf } from '../parts/documents/html';
+export { tableOf, type ColumnOf } from '../parts/documents/table';
+export { timeText } from '../parts/documents/time-text';
+export {
+  bytesText,
+  cellText,
+  countText,
+  durationText,
+  percentText,
+  printable,
+  type Unit,
+} from '../parts/documents/units';

@@ -7,8 +7,8 @@
  */
 export { CacheError, realWorld, VERSION, type CacheErrorCode, type World } from '../base';
 export { Client } from '../net';
-export { ConfigNode, configSettings } from '../config';
-export { ProxyNode, proxySettings, startGateway } from '../proxy';
-export { DataNode, serverSettings } from '../server';
+export { ConfigNode, configSettings } from '../nodes/config';
+export { ProxyNode, proxySettings, startGateway } from '../nodes/proxy';
+export { DataNode, serverSettings } from '../nodes/server';
 export { crc32, slotOf } from '../slots';
-export { startServer, type RunningServer } from '../server/start-server';
+export { startServer, type RunningServer } from '../nodes/server/start-server';

@@ -1,3 +1,3 @@
-export { mirrorMetrics } from '../mirror/metrics';
-export { MirrorNode } from '../mirror/mirror-node';
-export { mirrorSettings, type MirrorSettings } from '../mirror/settings';
+export { mirrorMetrics } from '../nodes/mirror/metrics';
+export { MirrorNode } from '../nodes/mirror/mirror-node';
+export { mirrorSettings, type MirrorSettings } from '../nodes/mirror/settings';

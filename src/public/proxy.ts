@@ -1,6 +1,6 @@
-export { mergeReplies, type PartReplies } from '../proxy/commands/merge';
-export { ProxyNode, type ProxyNodeEvents } from '../proxy/proxy-node';
-export type { Dial } from '../proxy/servers/link';
+export { mergeReplies, type PartReplies } from '../nodes/proxy/commands/merge';
+export { ProxyNode, type ProxyNodeEvents } from '../nodes/proxy/proxy-node';
+export type { Dial } from '../nodes/proxy/servers/link';
 export {
   ALL_GROUPS,
   CROSS_SLOTS,
@@ -13,9 +13,15 @@ export {
   UNKNOWN_COMMAND,
   UNKNOWN_SUBCOMMAND,
   WRONG_ARITY,
-} from '../proxy/routing/route';
-export { PROXY_SETTINGS, proxySettings, staticView, type ProxySettings, type StaticGroup } from '../proxy/settings';
-export { proxyMetrics } from '../proxy/reports/metrics';
-export type { WorkerChannel, WorkerQuestion } from '../proxy/workers/workers';
-export type { GatewayCommand } from '../proxy/gateway/command-hooks';
-export { startGateway, type GatewayOptions, type RunningGateway } from '../proxy/gateway/start-gateway';
+} from '../nodes/proxy/routing/route';
+export {
+  PROXY_SETTINGS,
+  proxySettings,
+  staticView,
+  type ProxySettings,
+  type StaticGroup,
+} from '../nodes/proxy/settings';
+export { proxyMetrics } from '../nodes/proxy/reports/metrics';
+export type { WorkerChannel, WorkerQuestion } from '../nodes/proxy/workers/workers';
+export type { GatewayCommand } from '../nodes/proxy/gateway/command-hooks';
+export { startGateway, type GatewayOptions, type RunningGateway } from '../nodes/proxy/gateway/start-gateway';

@@ -1,13 +1,13 @@
-export { Backlog } from '../replication/backlog';
-export { Broadcast } from '../replication/broadcast';
-export { ExpiryWatch } from '../replication/slot-feed';
-export { Feeds, type FeedSettings } from '../replication/feeds';
-export { FileTransfer } from '../replication/file-transfer';
-export { History, isStreamId, NO_OFFSET, NO_STREAM } from '../replication/history';
-export { Handshake, OBSERVER, type HandshakeEnd, type Introduction } from '../replication/handshake';
-export { type Connect } from '../replication/link-attempt';
-export { LinkLine } from '../replication/link-attempt';
-export { MasterLink, type LinkState, type LinkUser } from '../replication/master-link';
+export { Backlog } from '../parts/replication/backlog';
+export { Broadcast } from '../parts/replication/broadcast';
+export { ExpiryWatch } from '../parts/replication/slot-feed';
+export { Feeds, type FeedSettings } from '../parts/replication/feeds';
+export { FileTransfer } from '../parts/replication/file-transfer';
+export { History, isStreamId, NO_OFFSET, NO_STREAM } from '../parts/replication/history';
+export { Handshake, OBSERVER, type HandshakeEnd, type Introduction } from '../parts/replication/handshake';
+export { type Connect } from '../parts/replication/link-attempt';
+export { LinkLine } from '../parts/replication/link-attempt';
+export { MasterLink, type LinkState, type LinkUser } from '../parts/replication/master-link';
 export {
   ANNOUNCED_VERSION,
   NEWEST_RELEASE,
@@ -17,9 +17,9 @@ export {
   RELEASES,
   SAME_VERSION,
   type Release,
-} from '../replication/releases';
-export { Transfer } from '../replication/transfer';
-export { ReplicaFeed, type FeedState, type ReplicaConnection } from '../replication/replica-feed';
-export { SlotFeed, type SlotFeedPhase, type SlotFeedSink, type SlotFeedSource } from '../replication/slot-feed';
-export { SlotSweep } from '../replication/slot-sweep';
-export { STREAM_LIMITS, StreamReader } from '../replication/stream-reader';
+} from '../parts/replication/releases';
+export { Transfer } from '../parts/replication/transfer';
+export { ReplicaFeed, type FeedState, type ReplicaConnection } from '../parts/replication/replica-feed';
+export { SlotFeed, type SlotFeedPhase, type SlotFeedSink, type SlotFeedSource } from '../parts/replication/slot-feed';
+export { SlotSweep } from '../parts/replication/slot-sweep';
+export { STREAM_LIMITS, StreamReader } from '../parts/replication/stream-reader';

@@ -1,8 +1,8 @@
-export { DataNode, type DataNodeEvents } from '../server/data-node';
-export { type PauseMode } from '../server/pauses';
-export { warmUp } from '../server/warm-up';
-export { serverSettings, SERVER_DIRECTIVES, type ServerSettings } from '../server/settings';
+export { DataNode, type DataNodeEvents } from '../nodes/server/data-node';
+export { type PauseMode } from '../nodes/server/pauses';
+export { warmUp } from '../nodes/server/warm-up';
+export { serverSettings, SERVER_DIRECTIVES, type ServerSettings } from '../nodes/server/settings';
 export { REDIS_VERSION } from '../net';
-export { serverMetrics } from '../server/metrics';
-export type { Interceptor } from '../server/dispatch';
-export { LocalClient } from '../server/local-client';
+export { serverMetrics } from '../nodes/server/metrics';
+export type { Interceptor } from '../nodes/server/dispatch';
+export { LocalClient } from '../nodes/server/local-client';

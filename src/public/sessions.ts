@@ -7,7 +7,7 @@ export {
   TOPIC_KINDS,
   writeConfirmation,
   type TopicKind,
-} from '../sessions/subscriptions';
+} from '../parts/sessions/subscriptions';
 export {
   DEBUG_NOT_ALLOWED,
   DISCARD_WITHOUT_MULTI,
@@ -19,15 +19,15 @@ export {
   notForSubscribers,
   UNBLOCKED,
   WATCH_INSIDE_MULTI,
-} from '../sessions/errors';
-export { monitorLine } from '../sessions/shown-words';
+} from '../parts/sessions/errors';
+export { monitorLine } from '../parts/sessions/shown-words';
 export {
   replySlowEntries,
   SlowCommands,
   slowEntryCount,
   type SlowEntry,
   type StartedCommand,
-} from '../sessions/slow-commands';
-export { TrackingTable, type Tracker } from '../sessions/tracking-table';
-export { trackingHandlers } from '../sessions/tracking-handlers';
-export { waitHandlers } from '../sessions/wait-handlers';
+} from '../parts/sessions/slow-commands';
+export { TrackingTable, type Tracker } from '../parts/sessions/tracking-table';
+export { trackingHandlers } from '../parts/sessions/tracking-handlers';
+export { waitHandlers } from '../parts/sessions/wait-handlers';

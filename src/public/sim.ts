@@ -1,5 +1,5 @@
 /** Simulation: disks, networks, clocks and clusters that a seed decides, and the checks of what they promise. */
-export { DiskCrash, SimulatedDisk, type Deed, type DiskOperation, type DiskOptions } from '../disk';
+export { DiskCrash, SimulatedDisk, type Deed, type DiskOperation, type DiskOptions } from '../sim/disk';
 export { isLinearizable, type RegisterOperation } from '../sim/linearizability';
 export { SimulatedMachine } from '../sim/simulated-machine';
 export { FAIR_WEATHER, SimulatedNetwork, type NetworkWeather } from '../sim/simulated-network';

@@ -1,5 +1,5 @@
-export { type Connect, type Words } from '../views/config-connection';
-export { Lease } from '../views/lease';
+export { type Connect, type Words } from '../parts/views/config-connection';
+export { Lease } from '../parts/views/lease';
 export {
   dutyWord,
   readProxyAnswer,
@@ -9,7 +9,7 @@ export {
   type Duty,
   type ProxyLeaseAnswer,
   type ServerLeaseAnswer,
-} from '../views/lease-answer';
+} from '../parts/views/lease-answer';
 export {
   EXPORT_PHASES,
   EXTERNAL_REACHABLE,
@@ -21,7 +21,7 @@ export {
   type LeftoversReport,
   type MirrorReport,
   type Verification,
-} from '../views/reports';
+} from '../parts/views/reports';
 export {
   connectAsSet,
   credentialsOf,
@@ -30,5 +30,5 @@ export {
   isAddress,
   serverAccessSettings,
   type ServerCredentials,
-} from '../views/settings';
-export { ViewLink, type ViewFollower } from '../views/view-link';
+} from '../parts/views/settings';
+export { ViewLink, type ViewFollower } from '../parts/views/view-link';

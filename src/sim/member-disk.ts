@@ -9,7 +9,7 @@
 import { CacheError, Random } from '../base';
 import { DiskLog, type LogStorage, type NodeId, type SavedLog } from '../raft';
 import { CrashingLog } from './crashing-log';
-import { SimulatedDisk } from '../disk';
+import { SimulatedDisk } from './disk';
 import type { CheckedNode, RaftChecks } from './raft/raft-checks';
 import type { SimulatedMachine } from './simulated-machine';
 import { Violation } from './violation';

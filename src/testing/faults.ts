@@ -14,7 +14,7 @@ import {
   type CommandArguments,
   type CommandSpec,
 } from '../commands';
-import type { Interceptor } from '../server';
+import type { Interceptor } from '../nodes/server';
 import { checkOptions, demand } from './mistakes';
 
 /** Which commands `fail` affects, and what their clients get. */

@@ -1,7 +1,7 @@
 /**
  * The code of clusters and gateways is loaded at their first use, because most tests need only a server.
  */
-import type { GatewayOptions, RunningGateway } from '../proxy';
+import type { GatewayOptions, RunningGateway } from '../nodes/proxy';
 import type { ClusterOptions } from './cluster/formation';
 import type { TestCluster } from './cluster/test-cluster';
 import { demand } from './mistakes';
@@ -25,5 +25,5 @@ export async function startGateway<Server extends GatewayOptions['servers'][numb
   options: GatewayOptions<Server>,
 ): Promise<RunningGateway> {
   demand(Array.isArray(options?.servers), 'startGateway() takes an object such as { servers: [server] }');
-  return (await import('../proxy')).startGateway(options);
+  return (await import('../nodes/proxy')).startGateway(options);
 }

@@ -2,7 +2,7 @@
  * TestBed: what a test can do with a single server and with a cluster alike.
  */
 import { CacheError, disposable, realClock, realTimers, sleep, type Log } from '../base';
-import { LocalClient, type DataNode } from '../server';
+import { LocalClient, type DataNode } from '../nodes/server';
 import { ExpiryCycle } from '../storage';
 import { commandsOf, type Data } from './data';
 import { keepRunning } from './faked-globals';

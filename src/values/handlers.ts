@@ -1,5 +1,5 @@
 /** The handlers of each family. A type without handlers, or handlers of a family that is not listed, do not compile. */
-import type { Handler } from '../call';
+import type { Handler } from '../parts/call';
 import type { Handlers } from '../commands';
 import { bitmapHandlers } from './bitmap/handlers';
 import { bloomHandlers } from './bloom/handlers';

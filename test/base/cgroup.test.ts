@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { HostGauge } from '../../src/agent/metrics';
+import { HostGauge } from '../../src/platform/agent/metrics';
 import { Cgroup, realWorld } from '../../src/base';
 
 function cgroup(own: string, files: Record<string, string | number>): Cgroup {

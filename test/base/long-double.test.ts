@@ -5,9 +5,9 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { addLongDoubles, Bytes, formatLongDouble, isFiniteLongDouble, parseLongDouble } from '../../src/base';
-import { OracleStage } from '../oracle/oracle-stage';
+import { OracleStage } from '../compatibility/oracle/oracle-stage';
 import { rounds } from '../rounds';
-import { command, type StageSession } from '../transcripts/session';
+import { command, type StageSession } from '../compatibility/transcripts/session';
 
 const NO_FLOAT = '(error) ERR value is not a valid float';
 const NOT_FINITE = '(error) ERR increment would produce NaN or Infinity';

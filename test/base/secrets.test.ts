@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { adminSettings } from '../../src/admin/settings';
-import { agentSettings } from '../../src/agent/settings';
+import { adminSettings } from '../../src/platform/admin/settings';
+import { agentSettings } from '../../src/platform/agent/settings';
 import { loadSettings, parseCommandLine, rewriteSettingsFile, settingsFromDisk, type Setting } from '../../src/base';
-import { configSettings } from '../../src/config/settings';
-import { mirrorSettings } from '../../src/mirror/settings';
-import { proxySettings } from '../../src/proxy/settings';
-import { serverSettings } from '../../src/server/settings';
+import { configSettings } from '../../src/nodes/config/settings';
+import { mirrorSettings } from '../../src/nodes/mirror/settings';
+import { proxySettings } from '../../src/nodes/proxy/settings';
+import { serverSettings } from '../../src/nodes/server/settings';
 import { makeFolder, removeFolder } from '../net/authority';
 
 const folder = makeFolder();

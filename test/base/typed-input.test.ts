@@ -3,13 +3,13 @@
  */
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { parseAclFile } from '../../src/acl/acl-file';
-import { adminSettings } from '../../src/admin/settings';
+import { parseAclFile } from '../../src/parts/acl/acl-file';
+import { adminSettings } from '../../src/platform/admin/settings';
 import { decodeText, loadSettings, parseCommandLine, type Settings } from '../../src/base';
-import { configSettings } from '../../src/config/settings';
-import { passwordFrom, passwordReader } from '../../src/ctl/terminal';
-import { proxySettings } from '../../src/proxy/settings';
-import { serverSettings } from '../../src/server';
+import { configSettings } from '../../src/nodes/config/settings';
+import { passwordFrom, passwordReader } from '../../src/programs/ctl/terminal';
+import { proxySettings } from '../../src/nodes/proxy/settings';
+import { serverSettings } from '../../src/nodes/server';
 
 const DAEMONS = { server: serverSettings, proxy: proxySettings, config: configSettings, admin: adminSettings };
 type Row = [daemon: keyof typeof DAEMONS, input: string, ...expected: string[]];

@@ -14,7 +14,7 @@ import {
   type CommandSpec,
   type ReplyTree,
 } from '../../src/public/commands';
-import { isKnownToOracle, OracleStage, oracleVersion } from '../oracle/oracle-stage';
+import { isKnownToOracle, OracleStage, oracleVersion } from '../compatibility/oracle/oracle-stage';
 
 class Oracle extends OracleStage {
   get address(): { host: string; port: number } {

@@ -1,6 +1,6 @@
 /** The alert rules of the chart: those that need only what pods export, limited to one release. */
-import { parsePromql } from '../../src/admin/alerts/promql';
-import { RULES, type Rule } from '../../src/admin/alerts/rules';
+import { parsePromql } from '../../src/platform/admin/alerts/promql';
+import { RULES, type Rule } from '../../src/platform/admin/alerts/rules';
 
 const METRIC_OF_PODS = /^(up$|redis_|process_|slotcache_(server|proxy|config)_)/;
 const COMPONENT_OF_PLATFORM = /component="(agent|balancer|mirror)"|slotcache-admin|_dualwrite_/;

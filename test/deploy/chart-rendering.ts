@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { loadSettings, parseCommandLine, settingsFromDisk, type Settings } from '../../src/base';
-import { configSettings } from '../../src/config';
-import { proxySettings } from '../../src/proxy';
-import { serverSettings } from '../../src/server';
+import { configSettings } from '../../src/nodes/config';
+import { proxySettings } from '../../src/nodes/proxy';
+import { serverSettings } from '../../src/nodes/server';
 
 export const CHART = join(import.meta.dirname, '../../deploy/helm/slotcache');
 

@@ -3,10 +3,10 @@
  * before a pod fails on it. Objects of Kubernetes are left to the API server.
  */
 import type { SettingsTable } from '../../src/base/settings/settings';
-import { configSettings } from '../../src/config';
-import { CLUSTER_SETTINGS } from '../../src/config/state/cluster-settings';
-import { proxySettings } from '../../src/proxy';
-import { IGNORED_SETTINGS, serverSettings } from '../../src/server';
+import { configSettings } from '../../src/nodes/config';
+import { CLUSTER_SETTINGS } from '../../src/nodes/config/state/cluster-settings';
+import { proxySettings } from '../../src/nodes/proxy';
+import { IGNORED_SETTINGS, serverSettings } from '../../src/nodes/server';
 import { DATABASE_MODES, GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../src/slots';
 import { CHART_RULES } from './chart-alerts';
 

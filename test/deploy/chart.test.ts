@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { parsePromql } from '../../src/admin/alerts/promql';
-import { findProgram } from '../../src/agent/processes';
+import { parsePromql } from '../../src/platform/admin/alerts/promql';
+import { findProgram } from '../../src/platform/agent/processes';
 import { VERSION } from '../../src/base';
-import { METRICS } from '../../src/prometheus/catalogue';
+import { METRICS } from '../../src/parts/prometheus/catalogue';
 import { rounds } from '../rounds';
 import { CHART, helm, Rendering, type Manifest } from './chart-rendering';
 

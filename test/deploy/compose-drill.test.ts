@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { build, connectTo, Daemon, endAll, freePort, hasProgram, makeFolder, ROOT } from '../bin/daemon';
+import { build, connectTo, Daemon, endAll, freePort, hasProgram, makeFolder, ROOT } from '../programs/daemon';
 
 interface Service {
   readonly entrypoint: string;

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { AdminClient, AdminRefusal } from '../../src/agent/admin-client';
-import { build, connectTo, Daemon, endAll, freePort, makeFolder, ROOT, runServer } from '../bin/daemon';
+import { AdminClient, AdminRefusal } from '../../src/platform/agent/admin-client';
+import { build, connectTo, Daemon, endAll, freePort, makeFolder, ROOT, runServer } from '../programs/daemon';
 import { Authority, hasOpenssl } from '../net/authority';
 
 const PATIENCE = { timeout: 60_000, interval: 100 };

@@ -17,8 +17,8 @@ import {
   rejoin,
   setUp,
   untilManaged,
-} from '../platform/admin-loss';
-import { Testbed } from '../platform/testbed';
+} from '../platform/daemons/admin-loss';
+import { Testbed } from '../platform/daemons/testbed';
 import { milliseconds, quantile, type Report } from './report';
 
 /** Each prepares the loss, and returns the function that plays it with its recovery. */

@@ -6,7 +6,7 @@
  * Its target can be changed. The replica then follows another master without noticing.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { freePort } from '../bin/daemon';
+import { freePort } from '../programs/daemon';
 
 const HOST = '127.0.0.1';
 

@@ -5,7 +5,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
-import { freePort } from '../bin/daemon';
+import { freePort } from '../programs/daemon';
 import { sleep } from './load';
 import { ServerProcess, type Settings, type Target } from './server-process';
 

@@ -5,7 +5,7 @@
  */
 import { realTimers, realWorld } from '../../src/base';
 import { Client } from '../../src/net';
-import { DataNode, serverSettings } from '../../src/server';
+import { DataNode, serverSettings } from '../../src/nodes/server';
 import { signatureOf } from './dataset';
 import { ServerProcess, type Settings, type Target } from './server-process';
 

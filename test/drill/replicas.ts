@@ -1,9 +1,9 @@
 /**
- * Runs the replication matrix (test/replication/matrix.ts) for longer: each formation with all phases, and with
+ * Runs the replication matrix (test/parts/replication/matrix.ts) for longer: each formation with all phases, and with
  * many writes in each phase. Formations of redis-servers only must pass too, because they verify the checks
  * themselves. `--rounds` is the number of repetitions, each with another seed.
  */
-import { ALL_PHASES, FORMATIONS, JUDGES, playMatrix } from '../replication/matrix';
+import { ALL_PHASES, FORMATIONS, JUDGES, playMatrix } from '../parts/replication/matrix';
 import type { RoundOptions } from './kill';
 import type { Report } from './report';
 import type { Target } from './server-process';

@@ -7,7 +7,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
-import { freePort } from '../bin/daemon';
+import { freePort } from '../programs/daemon';
 
 /** The server under test: a program and the arguments before its settings. */
 export interface Target {

@@ -10,7 +10,7 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { encodeCommand } from '../../src/resp';
-import { freePort } from '../bin/daemon';
+import { freePort } from '../programs/daemon';
 import { Authority, pemOf } from '../net/authority';
 import { Folder } from './folder';
 import { quantile, type Report } from './report';

@@ -1,7 +1,7 @@
 /** What operators and clients see of a group that waits or goes back to older data, with real nodes on virtual time. */
 import { expect, test } from 'vitest';
-import type { StatusReply } from '../../src/config';
-import { play, type VirtualStage } from '../moves/virtual-stage';
+import type { StatusReply } from '../../src/nodes/config';
+import { play, type VirtualStage } from '../cluster/moves/virtual-stage';
 import { rounds } from '../rounds';
 import type { Server } from '../sim/real-nodes/process';
 

@@ -3,7 +3,7 @@
  * Every new exception needs a reason.
  */
 import { tipsOf, type CommandSpec } from '../../src/public/commands';
-import { sortReply } from '../transcripts/reply';
+import { sortReply } from '../compatibility/transcripts/reply';
 import type { Sentence } from './sentences';
 
 /** Families of commands that work on data. */

@@ -1,12 +1,12 @@
 /**
  * A short run of the fuzzer with fixed seeds, on strings, bitmaps, HyperLogLogs and the commands for all keys. The other
- * families have generators of their own in test/oracle. `npm run fuzz` runs longer, with all families and other seeds.
+ * families have generators of their own in test/compatibility/oracle. `npm run fuzz` runs longer, with all families and other seeds.
  *
  * The quick run has the rounds that were needed to find typical mistakes that were planted in the handlers. The full run
  * has three times as many.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { oracleVersion, SEED } from '../oracle/oracle-stage';
+import { oracleVersion, SEED } from '../compatibility/oracle/oracle-stage';
 import { rounds } from '../rounds';
 import { DifferentialFuzzer } from './differential-fuzzer';
 

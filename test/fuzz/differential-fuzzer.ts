@@ -11,11 +11,11 @@
  */
 import { Bytes, Random, realWorld, splitArguments } from '../../src/base';
 import { commands, type CommandSpec } from '../../src/commands';
-import { DataNode, serverSettings } from '../../src/server';
+import { DataNode, serverSettings } from '../../src/nodes/server';
 import { forEachKey } from '../../src/storage';
-import { AS_ORACLE, OracleStage } from '../oracle/oracle-stage';
-import { MemorySession } from '../transcripts/our-stages';
-import { command, type StageSession } from '../transcripts/session';
+import { AS_ORACLE, OracleStage } from '../compatibility/oracle/oracle-stage';
+import { MemorySession } from '../compatibility/transcripts/our-stages';
+import { command, type StageSession } from '../compatibility/transcripts/session';
 import { areSame, comparable, hasNewerOption, isSpoken, mustNotWait } from './comparison';
 import { inspection } from './inspection';
 import { randomSentence, type Sentence } from './sentences';

@@ -9,8 +9,8 @@
 import { commands, FLAG_WRITE } from '../../src/commands';
 import { encodeCommand, replyEnd } from '../../src/resp';
 import type { Connection } from '../../src/net';
-import type { DataNode } from '../../src/server';
-import { Session } from '../../src/server/session';
+import type { DataNode } from '../../src/nodes/server';
+import { Session } from '../../src/nodes/server/session';
 import type { Timers } from '../../src/base';
 import type { Sentence } from './sentences';
 

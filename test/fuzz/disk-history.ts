@@ -10,9 +10,9 @@
  */
 import { createHash } from 'node:crypto';
 import { Bytes } from '../../src/base';
-import type { DataNode } from '../../src/server';
+import type { DataNode } from '../../src/nodes/server';
 import { Digests, forEachKey, NO_EXPIRY, TYPE_STREAM, type Database, type KeyspaceObserver } from '../../src/storage';
-import { DirectClient } from '../server/journaled';
+import { DirectClient } from '../nodes/server/journaled';
 
 /** The new state of one key. */
 interface Change {

@@ -7,7 +7,7 @@
  * ones to the durability model. The next run is checked against both.
  */
 import { CacheError, Random, realWorld } from '../../src/base';
-import { DataNode, serverSettings } from '../../src/server';
+import { DataNode, serverSettings } from '../../src/nodes/server';
 import { DiskCrash, type SimulatedDisk } from '../../src/public/sim';
 import { DiskClient, isError } from './disk-client';
 import { History, Recorder, type State } from './disk-history';

@@ -14,7 +14,7 @@
  * it. The same seed always does the same.
  */
 import { families } from '../../src/public/commands';
-import { oracleVersion } from '../oracle/oracle-stage';
+import { oracleVersion } from '../compatibility/oracle/oracle-stage';
 import { failUsage, readArguments } from '../program-arguments';
 import { SKIPPED } from './comparison';
 import { DiskTrial } from './disk';

@@ -4,7 +4,7 @@
  * commands therefore always has the same result, and runs as fast as possible.
  */
 import { Random, realWorld, type Timers } from '../../src/base';
-import { DataNode, serverSettings } from '../../src/server';
+import { DataNode, serverSettings } from '../../src/nodes/server';
 
 export class StillNode {
   readonly node: DataNode;

@@ -3,7 +3,7 @@
  */
 import { afterAll, expect, test } from 'vitest';
 import { LuaTrial, luaVersion, SUBJECTS } from '../fuzz/lua/trial';
-import { oracleVersion, SEED } from '../oracle/oracle-stage';
+import { oracleVersion, SEED } from '../compatibility/oracle/oracle-stage';
 import { rounds } from '../rounds';
 
 const trial = new LuaTrial();

@@ -1,9 +1,9 @@
 /** Long replies do not wait for the end of the turn unless they must. */
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../src/resp';
-import { NO_CONNECTION } from '../../src/server/replay';
-import { Session } from '../../src/server/session';
-import { JournaledNode } from '../server/journaled';
+import { NO_CONNECTION } from '../../src/nodes/server/replay';
+import { Session } from '../../src/nodes/server/session';
+import { JournaledNode } from '../nodes/server/journaled';
 
 test.each([
   { lines: ['GET long'], other: 'PING', isEarly: true },

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DAY_MS, realWorld, Settings } from '../../src/base';
 import { Listeners, listenerSettings } from '../../src/net';
 import { reloadingClientTls } from '../../src/net/tls-reload';
-import { freePort } from '../bin/daemon';
+import { freePort } from '../programs/daemon';
 import { VirtualTime } from '../sim/virtual-time';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from './authority';
 

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CacheError, type SettingsInput } from '../../src/base';
 import { clientTls } from '../../src/net';
 import { serverTls } from '../../src/net/tls-context';
-import { serverSettings, type ServerSettings } from '../../src/server';
-import { freePort } from '../bin/daemon';
-import { TestNode } from '../server/nodes';
+import { serverSettings, type ServerSettings } from '../../src/nodes/server';
+import { freePort } from '../programs/daemon';
+import { TestNode } from '../nodes/server/nodes';
 import { Authority, hasOpenssl, hashedName, makeFolder, makeParameters, removeFolder } from './authority';
 
 type Input = SettingsInput<ServerSettings['table']>;

@@ -25,8 +25,8 @@ import { realTimers, type SettingsInput } from '../../src/base';
 import { Client, clientTls, currentTransport, useTransport } from '../../src/net';
 import { serverTls } from '../../src/net/tls-context';
 import { TlsGate } from '../../src/net/tls';
-import { serverSettings, type ServerSettings } from '../../src/server';
-import { freePort, hasProgram } from '../bin/daemon';
+import { serverSettings, type ServerSettings } from '../../src/nodes/server';
+import { freePort, hasProgram } from '../programs/daemon';
 import { rounds } from '../rounds';
 import {
   anyServerTls,

@@ -11,7 +11,7 @@ import tls from 'node:tls';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { currentTransport, useTransport } from '../../src/net';
-import { build, connectTo, Daemon, endAll, freePort, ROOT, startServer } from '../bin/daemon';
+import { build, connectTo, Daemon, endAll, freePort, ROOT, startServer } from '../programs/daemon';
 import { Authority, hasOpenssl } from './authority';
 import { CONTRACT } from './contract';
 import { HAS_ADDON } from './transports';

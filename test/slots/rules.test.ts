@@ -2,7 +2,7 @@
  * Slot rules, and how the state of the cluster stores them.
  */
 import { expect, test } from 'vitest';
-import { ConfigState } from '../../src/config';
+import { ConfigState } from '../../src/nodes/config';
 import { JOB_QUEUE_RULES, NEW_CLUSTER_RULES, slotOf, SlotRules } from '../../src/slots';
 
 test.each([

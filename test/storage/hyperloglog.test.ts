@@ -1,6 +1,6 @@
 /**
  * HyperLogLogs without a server: compares the hash with BigInt arithmetic and the two encodings with each other,
- * and tries invalid strings. The transcripts and test/oracle/hyperloglog.test.ts show that the bytes are the same
+ * and tries invalid strings. The transcripts and test/compatibility/oracle/hyperloglog.test.ts show that the bytes are the same
  * as in Redis.
  */
 import fc from 'fast-check';

@@ -1,5 +1,5 @@
 /**
- * Compares intsets with plain sets of BigInts, and tries invalid bytes. test/oracle/packed-encodings.test.ts shows
+ * Compares intsets with plain sets of BigInts, and tries invalid bytes. test/compatibility/oracle/packed-encodings.test.ts shows
  * that the bytes are the same as in Redis.
  */
 import fc from 'fast-check';

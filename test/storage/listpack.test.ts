@@ -1,5 +1,5 @@
 /**
- * Compares listpacks with plain arrays, and tries invalid bytes. test/oracle/packed-encodings.test.ts shows that
+ * Compares listpacks with plain arrays, and tries invalid bytes. test/compatibility/oracle/packed-encodings.test.ts shows that
  * the bytes are the same as in Redis.
  */
 import fc from 'fast-check';

@@ -19,7 +19,7 @@ import {
   type Keyspace,
 } from '../../src/storage';
 import { rounds } from '../rounds';
-import { JournaledNode } from '../server/journaled';
+import { JournaledNode } from '../nodes/server/journaled';
 import { load, save } from './rdb/rdb-files';
 import { Values } from './rdb/values';
 import { Recorder } from './snapshot/recorder';

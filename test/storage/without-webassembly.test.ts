@@ -37,7 +37,7 @@ const COMMANDS = [
 async function play(): Promise<{ replies: string; hasKernels: boolean }> {
   vi.resetModules();
   const { realWorld, silentLog } = await import('../../src/base');
-  const { DataNode, serverSettings } = await import('../../src/server');
+  const { DataNode, serverSettings } = await import('../../src/nodes/server');
   const { Client } = await import('../../src/net');
   const { hasKernels } = await import('../../src/storage/memory/wasm/workspace');
   const settings = serverSettings();

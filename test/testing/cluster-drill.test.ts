@@ -4,8 +4,8 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import { expiring, startCluster, type NodeName } from '../../src/public/testing';
-import { connectTo } from '../bin/daemon';
-import { SEED } from '../oracle/oracle-stage';
+import { connectTo } from '../programs/daemon';
+import { SEED } from '../compatibility/oracle/oracle-stage';
 
 test('a master that is cut off refuses writes, is replaced, and returns as a replica', async () => {
   await using cluster = await startCluster({ groups: 1, data: { a: 1 } });

@@ -6,8 +6,8 @@ import { Redis } from 'ioredis';
 import { Redis as Redis5 } from 'ioredis5';
 import { expect, test } from 'vitest';
 import { expiring, startCluster, startGateway, startServer } from '../../src/public/testing';
-import { connectTo } from '../bin/daemon';
-import { write } from '../peers/workload';
+import { connectTo } from '../programs/daemon';
+import { write } from '../compatibility/peers/workload';
 import { TextClient } from '../net/text-client';
 
 test('mistakes are named', async () => {

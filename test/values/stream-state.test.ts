@@ -1,15 +1,15 @@
 /** Released entries and idempotent producers: their timing, their memory, and the ways on which a stream travels. */
 import { expect, test } from 'vitest';
 import { Bytes, Output } from '../../src/base';
-import { RELEASES } from '../../src/replication';
-import { Downgrader } from '../../src/server/replication/downgrader';
+import { RELEASES } from '../../src/parts/replication';
+import { Downgrader } from '../../src/nodes/server/replication/downgrader';
 import { payloadVersion, RdbFeed, RdbFormat, RdbLoader, SnapshotWalk } from '../../src/storage';
 import { sealPayload } from '../../src/storage/rdb/payload';
 import { CommandFormat } from '../../src/storage/snapshot/command-format';
 import type { SnapshotFormat } from '../../src/storage/snapshot/format';
 import { TransferFormat } from '../../src/storage/snapshot/transfer-format';
 import { Stream } from '../../src/values';
-import { contentsOf, entriesOf, JournaledNode, replayed } from '../server/journaled';
+import { contentsOf, entriesOf, JournaledNode, replayed } from '../nodes/server/journaled';
 
 const MS = 1_700_000_000_000;
 const CLAIM = 'XREADGROUP GROUP g b CLAIM 500 BLOCK 0 STREAMS s >';

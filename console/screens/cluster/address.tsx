@@ -1,8 +1,8 @@
 /**
  * How clients reach a cluster: its name, its load balancers, and what the hook was told.
  */
-import type { AddressDescription } from '../../../src/admin';
-import { api } from '../../../src/api';
+import type { AddressDescription } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
 import { CLUSTER } from '../../actions/action';
 import { changeCluster, moveNodes, SPEC } from '../../actions/clusters';
 import { announceAddresses, releaseBalancer } from '../../actions/hosts';

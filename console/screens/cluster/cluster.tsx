@@ -2,8 +2,8 @@
  * One cluster: its heading and its tabs.
  */
 import type { FunctionComponent } from 'preact';
-import type { TaskDescription } from '../../../src/admin';
-import { api } from '../../../src/api';
+import type { TaskDescription } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
 import { createBackup } from '../../actions/clusters';
 import { useTasks } from '../../core/fleet';
 import { path } from '../../core/paths';

@@ -2,8 +2,8 @@
  * The control plane of a cluster: its config servers, what they have decided, and their settings.
  */
 import type { ComponentChildren } from 'preact';
-import type { StatusReply } from '../../../src/admin';
-import { api, controlRead, type ControlReplies } from '../../../src/api';
+import type { StatusReply } from '../../../src/platform/admin';
+import { api, controlRead, type ControlReplies } from '../../../src/platform/api';
 import { removeProxy, sendWords, setSetting, transferLeadership } from '../../actions/control';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { counted } from '../../core/words';

@@ -1,7 +1,7 @@
 /**
  * The modes of a cluster's databases, and the uses of several slots that stop a plan.
  */
-import { controlRead } from '../../../src/api';
+import { controlRead } from '../../../src/platform/api';
 import { setDatabaseMode } from '../../actions/control';
 import { useResource } from '../../core/resources';
 import { ActionButton } from '../../dialogs/action-button';

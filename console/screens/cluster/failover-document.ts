@@ -1,8 +1,8 @@
 /**
  * A failover as a document, to be kept with the notes on an incident.
  */
-import type { Failover } from '../../../src/admin';
-import { tableOf, type Document } from '../../../src/documents';
+import type { Failover } from '../../../src/platform/admin';
+import { tableOf, type Document } from '../../../src/parts/documents';
 
 export function failoverDocument(cluster: string, failover: Failover): Document {
   const { beganAtMs, candidates, from, group, kind, lostBytes, lostBytesMin, outcome, phases, reason, to, totalMs } =

@@ -1,9 +1,9 @@
 /**
  * The changes of master in a cluster: one of them in detail, and the list of all.
  */
-import type { Failover } from '../../../src/admin';
-import { controlRead } from '../../../src/api';
-import { bytesText, countText, durationText, htmlOf } from '../../../src/documents';
+import type { Failover } from '../../../src/platform/admin';
+import { controlRead } from '../../../src/platform/api';
+import { bytesText, countText, durationText, htmlOf } from '../../../src/parts/documents';
 import { forceFailover, pauseFailover, resumeFailover, switchMaster } from '../../actions/control';
 import { saveFile } from '../../core/api';
 import { path } from '../../core/paths';

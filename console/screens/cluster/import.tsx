@@ -1,9 +1,9 @@
 /**
  * A move in from another Redis, or out to one: its steps, their progress, and the next action.
  */
-import type { DualWriteReply, ImportStatus } from '../../../src/admin';
-import { api } from '../../../src/api';
-import { cellText, countText } from '../../../src/documents';
+import type { DualWriteReply, ImportStatus } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
+import { cellText, countText } from '../../../src/parts/documents';
 import { switchDualWrite, verifyDualWrite } from '../../actions/control';
 import { beginImport, beginMoveOut, cancelImport, finishImport } from '../../actions/imports';
 import { useTasks } from '../../core/fleet';

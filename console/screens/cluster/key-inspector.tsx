@@ -2,9 +2,9 @@
  * The search for keys, and the screen of one key. Each request is in the audit log, so nothing here repeats by itself.
  */
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
-import type { FoundKeys, KeyDescription } from '../../../src/admin';
-import { api } from '../../../src/api';
-import { bytesText, cellText, durationText } from '../../../src/documents';
+import type { FoundKeys, KeyDescription } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
+import { bytesText, cellText, durationText } from '../../../src/parts/documents';
 import { deleteKey, expireKey } from '../../actions/keys';
 import { request } from '../../core/api';
 import { path } from '../../core/paths';

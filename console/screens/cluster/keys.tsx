@@ -1,8 +1,8 @@
 /**
  * The keys of a cluster: the search, its hot keys, its slow commands, and its analyses.
  */
-import type { SlowCommand } from '../../../src/admin';
-import { api } from '../../../src/api';
+import type { SlowCommand } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
 import { runAnalysis } from '../../actions/insight';
 import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';

@@ -1,9 +1,9 @@
 /**
  * The progress of moving slots: how far, how fast, how long, and why it waits.
  */
-import type { Migration } from '../../../src/admin';
-import { api } from '../../../src/api';
-import { bytesText, countText, percentText } from '../../../src/documents';
+import type { Migration } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
+import { bytesText, countText, percentText } from '../../../src/parts/documents';
 import { cancelMoves, pauseMoves, resumeMoves, setSetting } from '../../actions/control';
 import { OFTEN_MS, useResource } from '../../core/resources';
 import { slotsText } from '../../core/slots';

@@ -2,8 +2,8 @@
  * One node: its state, and its charts, log, timeline or INFO.
  */
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { api } from '../../../src/api';
-import { printable } from '../../../src/documents';
+import { api } from '../../../src/platform/api';
+import { printable } from '../../../src/parts/documents';
 import { moveNodes, restartNodes } from '../../actions/clusters';
 import { forceFailover, switchMaster } from '../../actions/control';
 import { useResource } from '../../core/resources';

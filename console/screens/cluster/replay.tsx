@@ -2,8 +2,8 @@
  * Replay: the phases of a failover on one time axis, with a cursor that can be played or moved.
  */
 import { useEffect, useState } from 'preact/hooks';
-import type { Failover } from '../../../src/admin';
-import { countText } from '../../../src/documents';
+import type { Failover } from '../../../src/platform/admin';
+import { countText } from '../../../src/parts/documents';
 import { capitalized } from '../../core/words';
 import { percent } from '../../parts/meters';
 

@@ -2,8 +2,8 @@
  * Scaling a cluster: more groups, or more memory for each. Also its other changes.
  */
 import { useState } from 'preact/hooks';
-import type { Figures } from '../../../src/admin';
-import { bytesText, percentText } from '../../../src/documents';
+import type { Figures } from '../../../src/platform/admin';
+import { bytesText, percentText } from '../../../src/parts/documents';
 import { completed, given, type Values } from '../../actions/action';
 import { changeCluster, deleteCluster, restartNodes, SPEC } from '../../actions/clusters';
 import { useTasks } from '../../core/fleet';

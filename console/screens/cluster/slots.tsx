@@ -1,9 +1,9 @@
 /**
  * The slots of a cluster: their map, the selected ones, the share of each group, and the moves.
  */
-import type { MigrationMove } from '../../../src/admin';
-import { api } from '../../../src/api';
-import { cellText, type Unit } from '../../../src/documents';
+import type { MigrationMove } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
+import { cellText, type Unit } from '../../../src/parts/documents';
 import { drainGroup, moveSlots, rebalance, setSlotRules, weighGroup } from '../../actions/control';
 import { runAnalysis } from '../../actions/insight';
 import { request } from '../../core/api';

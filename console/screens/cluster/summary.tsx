@@ -1,9 +1,9 @@
 /**
  * The summary of a cluster: its score and where the points went, its groups, its load, and how to connect.
  */
-import type { Score } from '../../../src/admin';
-import { api, controlRead } from '../../../src/api';
-import { bytesText, countText, percentText } from '../../../src/documents';
+import type { Score } from '../../../src/platform/admin';
+import { api, controlRead } from '../../../src/platform/api';
+import { bytesText, countText, percentText } from '../../../src/parts/documents';
 import { showUrl } from '../../actions/clusters';
 import { useAlerts } from '../../core/fleet';
 import { path } from '../../core/paths';

@@ -1,8 +1,8 @@
 /**
  * What the tabs of a cluster share.
  */
-import type { ClusterDescription, ClusterHealthDetail } from '../../../src/admin';
-import { api } from '../../../src/api';
+import type { ClusterDescription, ClusterHealthDetail } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
 import { useTasks } from '../../core/fleet';
 import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';

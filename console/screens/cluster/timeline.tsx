@@ -1,9 +1,9 @@
 /**
  * The alerts, failovers, tasks and restarts of a cluster or of one node, newest first.
  */
-import type { TimelineEvent } from '../../../src/admin';
-import { api } from '../../../src/api';
-import { printable } from '../../../src/documents';
+import type { TimelineEvent } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
+import { printable } from '../../../src/parts/documents';
 import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';
 import { capitalized } from '../../core/words';

@@ -1,7 +1,7 @@
 /**
  * The authority of a cluster, and the certificate that its nodes present.
  */
-import { api } from '../../../src/api';
+import { api } from '../../../src/platform/api';
 import { renewCertificate, retireAuthority, showAuthority } from '../../actions/certificates';
 import { changeCluster, SPEC } from '../../actions/clusters';
 import { OFTEN_MS, useResource } from '../../core/resources';

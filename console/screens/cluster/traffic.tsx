@@ -1,7 +1,7 @@
 /**
  * What the clients of a cluster send, which errors they get, and who they are.
  */
-import { api } from '../../../src/api';
+import { api } from '../../../src/platform/api';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { counted, shortNode } from '../../core/words';
 import { Block } from '../../parts/layout';

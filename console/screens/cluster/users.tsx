@@ -1,8 +1,8 @@
 /**
  * Who can log in at a cluster: the URL for applications, the internal secret, and the users of the proxies.
  */
-import type { UserDescription } from '../../../src/admin';
-import { api } from '../../../src/api';
+import type { UserDescription } from '../../../src/platform/admin';
+import { api } from '../../../src/platform/api';
 import { showUrl } from '../../actions/clusters';
 import { addRules, deleteUser, retirePassword, rotatePassword, rotateSecret, setUser } from '../../actions/credentials';
 import { useResource } from '../../core/resources';

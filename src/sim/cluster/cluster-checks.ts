@@ -16,7 +16,7 @@
  *
  * Also, a master that comes back with less data must not remove the data of its replicas (engine slotcache).
  */
-import type { ConfigState } from '../../config';
+import type { ConfigState } from '../../nodes/config';
 import type { SimulatedTime } from '../simulated-time';
 import { demand, Probes } from '../violation';
 import type { ConfigMember } from './config-member';

@@ -13,7 +13,7 @@ import {
   type ConfigMember as ConfigRecord,
   type LinkReply,
   type ServerDialer,
-} from '../../config';
+} from '../../nodes/config';
 import { addressOf } from '../../net';
 import { isJoint, membersOf, votersOf, type NodeId } from '../../raft';
 import { ClusterView } from '../../slots';

@@ -14,9 +14,9 @@ import {
   type PeerMessage,
   type PeerNetwork,
   type ServerDialer,
-} from '../../config';
+} from '../../nodes/config';
 import type { NodeId } from '../../raft';
-import { SimulatedDisk } from '../../disk';
+import { SimulatedDisk } from '../disk';
 import { MemberDisk, type DiskPlan } from '../member-disk';
 import type { CheckedNode, RaftChecks } from '../raft/raft-checks';
 import type { SimulatedSocket, SocketEvents, SocketHost } from '../simulated-tcp';

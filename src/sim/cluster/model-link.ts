@@ -5,11 +5,11 @@
  * It keeps a connection to one config server and receives new views on it. It renews the lease every 100 ms, and when
  * the view in force changes. If the config server is disconnected, silent or without a leader, it connects to another
  * one. The connection to a silent one is kept until a newer one has answered, and its late answers count. The lease is
- * the real one of `src/views`.
+ * the real one of `src/parts/views`.
  */
 import type { Random } from '../../base';
-import type { ConfigState } from '../../config';
-import { Lease } from '../../views';
+import type { ConfigState } from '../../nodes/config';
+import { Lease } from '../../parts/views';
 import type { SimulatedSocket, SocketHost, SimulatedTcp } from '../simulated-tcp';
 import type { FollowerMessage, FollowerRequest } from './config-member';
 

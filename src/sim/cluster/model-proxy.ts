@@ -7,7 +7,7 @@
  * The proxy reports a view as in force only when no request is in flight to a master that this view replaces.
  */
 import { isFailpointOn, type Random } from '../../base';
-import type { ConfigState } from '../../config';
+import type { ConfigState } from '../../nodes/config';
 import { addressOf } from '../../net';
 import type { SimulatedSocket, SocketHost, SimulatedTcp } from '../simulated-tcp';
 import type { SimulatedMachine } from '../simulated-machine';

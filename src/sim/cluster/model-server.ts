@@ -9,7 +9,7 @@
  * checks the lease again.
  */
 import { isFailpointOn, type Random } from '../../base';
-import type { ConfigState } from '../../config';
+import type { ConfigState } from '../../nodes/config';
 import { addressOf } from '../../net';
 import type { Engine } from '../../slots';
 import type { SimulatedSocket, SocketEvents, SocketHost, SimulatedTcp } from '../simulated-tcp';

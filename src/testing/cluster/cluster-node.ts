@@ -2,10 +2,10 @@
  * ClusterNode: one member of a test cluster. It keeps its name, its port and its disk across restarts.
  */
 import { Random, type Log, type World } from '../../base';
-import type { ConfigNode } from '../../config';
-import type { ProxyNode } from '../../proxy';
-import type { DataNode } from '../../server';
-import { SimulatedDisk } from '../../disk';
+import type { ConfigNode } from '../../nodes/config';
+import type { ProxyNode } from '../../nodes/proxy';
+import type { DataNode } from '../../nodes/server';
+import { SimulatedDisk } from '../../sim/disk';
 import { HOST, urlOf } from '../runtime/endpoint';
 import type { TestNetwork } from '../runtime/test-network';
 import { TestProcess } from '../runtime/test-process';

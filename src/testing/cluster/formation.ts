@@ -2,12 +2,12 @@
  * Formation: the nodes of a test cluster, how they are started, and their present roles.
  */
 import { AwakeClock, CacheError, realClock, realTimers, sleep, type SettingsInput, type World } from '../../base';
-import { ConfigNode, configSettings, type ClusterSettings, type ControlAnswer } from '../../config';
+import { ConfigNode, configSettings, type ClusterSettings, type ControlAnswer } from '../../nodes/config';
 import { addressText } from '../../net';
-import { ProxyNode, proxySettings, type ProxySettings } from '../../proxy';
-import { DataNode, serverSettings, type ServerSettings } from '../../server';
+import { ProxyNode, proxySettings, type ProxySettings } from '../../nodes/proxy';
+import { DataNode, serverSettings, type ServerSettings } from '../../nodes/server';
 import type { ClusterView, DatabaseMode, Role } from '../../slots';
-import { requestPatiently } from '../../views';
+import { requestPatiently } from '../../parts/views';
 import type { Faults } from '../faults';
 import { checkSettings, demand, isPlainObject } from '../mistakes';
 import { HOST } from '../runtime/endpoint';

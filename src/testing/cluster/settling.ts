@@ -4,9 +4,9 @@
  * It looks at the faults themselves, not only at what the nodes have noticed. Otherwise a cluster would count as settled
  * in the moment after a fault.
  */
-import type { ConfigNode } from '../../config';
+import type { ConfigNode } from '../../nodes/config';
 import { addressText } from '../../net';
-import type { DataNode } from '../../server';
+import type { DataNode } from '../../nodes/server';
 import type { Group } from '../../slots';
 import type { Formation } from './formation';
 

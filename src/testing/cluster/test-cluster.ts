@@ -2,7 +2,7 @@
  * TestCluster: a whole cluster for a test. `host`, `port` and `url` are those of its first proxy.
  */
 import { CacheError, realTimers, silentLog, sleep } from '../../base';
-import type { DataNode } from '../../server';
+import type { DataNode } from '../../nodes/server';
 import type { DatabaseMode } from '../../slots';
 import { checkOptions, demand } from '../mistakes';
 import type { TestProcess } from '../runtime/test-process';

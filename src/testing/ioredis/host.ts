@@ -7,7 +7,7 @@
 import { realTimers, type Timers } from '../../base';
 import type { Connection, ConnectionHandler } from '../../net';
 import type { CommandArgument, Reply } from '../../resp';
-import { LocalClient } from '../../server';
+import { LocalClient } from '../../nodes/server';
 import { ExpiryCycle } from '../../storage';
 import { afterFakedTime, inMicrotask } from '../faked-globals';
 import { TestServer } from '../test-server';

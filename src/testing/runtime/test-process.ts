@@ -4,7 +4,7 @@
  */
 import { realClock, realFiles, realTimers, realWorld, silentLog, type Log, type Timers, type World } from '../../base';
 import type { Listener, Network } from '../../net';
-import type { SimulatedDisk } from '../../disk';
+import type { SimulatedDisk } from '../../sim/disk';
 import type { TestClock } from '../test-clock';
 import type { Endpoint } from './endpoint';
 import type { TestNetwork } from './test-network';

@@ -4,7 +4,7 @@
  * As in Redis, the encoding of a value becomes "raw" as soon as a command could change it, even if the command is
  * PFCOUNT. If a command finds a corrupt run, changes that it made before are kept.
  */
-import { WRONG, type Call, type Handler } from '../../call';
+import { WRONG, type Call, type Handler } from '../../parts/call';
 import type { Handlers } from '../../commands';
 import { ENCODING_RAW, type Address } from '../../storage';
 import { REGISTER_COUNT } from './cardinality';

@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import { cpuSecondsOf } from '../../../src/agent/metrics/system';
+import { cpuSecondsOf } from '../../../src/platform/agent/metrics/system';
 import { sum } from '../../../src/base';
 import { askOf, within } from '../control/formation';
 import { shuffled, sleep } from '../load';

@@ -6,7 +6,7 @@
  */
 import { basename, join } from 'node:path';
 import type { Random } from '../../../src/base';
-import { LEVEL } from '../../../src/config/state/levels';
+import { LEVEL } from '../../../src/nodes/config/state/levels';
 import { slotOf } from '../../../src/slots';
 import { askOf, infoOf } from '../control/formation';
 import type { RoundOptions } from '../kill';

@@ -11,7 +11,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { realTimers, within as withinOn } from '../../../src/base';
-import { NEW_CLUSTER_SETTINGS } from '../../../src/config/state/cluster-settings';
+import { NEW_CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
 import type { Client } from '../../../src/net';
 import type { CommandArgument, Reply } from '../../../src/resp';
 import { ClusterView } from '../../../src/slots';

@@ -11,7 +11,7 @@ import { Random } from '../../../src/base';
 import { describe, firstOf, LuaState, type LuaFunction } from '../../../src/lua';
 import { VM } from '../../../src/lua/runtime/machine';
 import { encodeCommand } from '../../../src/resp';
-import { OracleStage } from '../../oracle/oracle-stage';
+import { OracleStage } from '../../compatibility/oracle/oracle-stage';
 import { HARNESS } from './harness';
 import { damagedProgram, languageProgram } from './language';
 import { redisLibraryProgram, redisScript, standardLibraryProgram } from './libraries';

@@ -3,9 +3,9 @@
  */
 import { promiseHooks } from 'node:v8';
 import type { Random } from '../../../src/base';
-import { ConfigNode, configSettings, ConfigState, type ControlAnswer } from '../../../src/config';
-import { MirrorNode, mirrorSettings } from '../../../src/mirror';
-import { ProxyNode, proxySettings } from '../../../src/proxy';
+import { ConfigNode, configSettings, ConfigState, type ControlAnswer } from '../../../src/nodes/config';
+import { MirrorNode, mirrorSettings } from '../../../src/nodes/mirror';
+import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { SimulatedTime, Violation, type Verdict } from '../../../src/public/sim';
 import { faultOf } from '../../../src/sim/simulation';
 import { Probes } from '../../../src/sim/violation';

@@ -11,7 +11,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { realWorld } from '../../../src/base';
 import { AofDirectory } from '../../../src/storage/aof/directory';
 import { AofWriter } from '../../../src/storage/aof/writer';
-import { oracleVersion } from '../../oracle/oracle-stage';
+import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
 import { beginRewrite, finishRewrite, load, resp } from './files';
 import { randomPort } from '../../ports';
 

@@ -1,7 +1,7 @@
 /**
  * Loading RDB files into keyspaces: saved data is loaded completely, whatever the size of the reads. Invalid
  * or incomplete files are refused with the position of the error. (For files of real servers see
- * test/oracle/rdb-files.test.ts.)
+ * test/compatibility/oracle/rdb-files.test.ts.)
  */
 import { describe, expect, test } from 'vitest';
 import { Bytes, CacheError } from '../../../src/base';

@@ -1,6 +1,6 @@
 /**
  * LZF: compression and decompression, and bytes that no compressor produced.
- * test/oracle/packed-encodings.test.ts shows that our compressor makes the same decisions as that of Redis. The helpers
+ * test/compatibility/oracle/packed-encodings.test.ts shows that our compressor makes the same decisions as that of Redis. The helpers
  * also run every case in WebAssembly and compare the results.
  */
 import fc from 'fast-check';

@@ -9,11 +9,11 @@ import { Random } from '../../../src/base';
 import { commands } from '../../../src/commands';
 import { isSpoken, mustNotWait } from '../../fuzz/comparison';
 import { randomSentence, type Sentence } from '../../fuzz/sentences';
-import { OracleStage } from '../../oracle/oracle-stage';
-import { openComparedSessions } from '../../oracle/compared-sessions';
-import { contentsOf, entriesOf, replayed } from '../../server/journaled';
-import { InProcessStage } from '../../transcripts/our-stages';
-import { command } from '../../transcripts/session';
+import { OracleStage } from '../../compatibility/oracle/oracle-stage';
+import { openComparedSessions } from '../../compatibility/oracle/compared-sessions';
+import { contentsOf, entriesOf, replayed } from '../../nodes/server/journaled';
+import { InProcessStage } from '../../compatibility/transcripts/our-stages';
+import { command } from '../../compatibility/transcripts/session';
 import { Walked } from './walked';
 
 const SEEDS = Array.from({ length: 12 }, (_, i) => 1 + i);

@@ -16,7 +16,7 @@ import { RdbFormat } from '../../../src/storage/snapshot/rdb-format';
 import { SnapshotWalk } from '../../../src/storage/snapshot/walk';
 import { forEachKey } from '../../../src/storage/walk';
 import { StandardKeyspace } from '../../../src/values/standard';
-import { JournaledNode, type DirectClient } from '../../server/journaled';
+import { JournaledNode, type DirectClient } from '../../nodes/server/journaled';
 import { BORN_MS } from '../store';
 
 /** Low limits, so that small values count as large. */

@@ -10,7 +10,7 @@ import { byteOf, itemHash } from '../../../src/values/bloom/item-hash';
 import { FILTER_BYTES_MAX, newShape, type LayerShape } from '../../../src/values/bloom/shape';
 import { MurmurHash } from '../../../src/values/hyperloglog/murmur-hash';
 import { rounds } from '../../rounds';
-import { entriesOf, replayed } from '../../server/journaled';
+import { entriesOf, replayed } from '../../nodes/server/journaled';
 import { load, Walked } from '../../storage/snapshot/walked';
 import { randomBloomCommand } from './random-commands';
 

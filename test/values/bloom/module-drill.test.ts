@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { Random, realTimers } from '../../../src/base';
 import { Client } from '../../../src/net';
-import { SEED } from '../../oracle/oracle-stage';
-import { follow, OwnPeer, RedisPeer, stopAll, stopLater, type Peer } from '../../server/replicas';
-import { NamedOracleStage, oracleProgram } from '../../transcripts/named-oracle';
-import { ServerStage } from '../../transcripts/our-stages';
+import { SEED } from '../../compatibility/oracle/oracle-stage';
+import { follow, OwnPeer, RedisPeer, stopAll, stopLater, type Peer } from '../../nodes/server/replicas';
+import { NamedOracleStage, oracleProgram } from '../../compatibility/transcripts/named-oracle';
+import { ServerStage } from '../../compatibility/transcripts/our-stages';
 import { FILTER_KEYS, randomBloomCommand } from './random-commands';
 
 const ORACLE = 'redis-8.8 bloom';

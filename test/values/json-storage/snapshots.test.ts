@@ -5,7 +5,7 @@ import { RdbFormat } from '../../../src/storage/snapshot/rdb-format';
 import { SHAPE } from '../../../src/values/json/document/nodes';
 import { ROOT } from '../../../src/values/json/document/reader';
 import { rounds } from '../../rounds';
-import { replayed } from '../../server/journaled';
+import { replayed } from '../../nodes/server/journaled';
 import { load } from '../../storage/snapshot/walked';
 import { Modelled, openIn, randomJson, TINY } from './model';
 

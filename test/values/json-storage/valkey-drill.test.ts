@@ -6,7 +6,7 @@ import { decodeReply, replyEnd } from '../../../src/resp';
 import { NO_EXPIRY, SnapshotWalk, TransferFormat } from '../../../src/storage';
 import { Dumps } from '../../../src/storage/rdb/dumps';
 import { ROOT } from '../../../src/values/json/document/reader';
-import { NamedOracleStage } from '../../transcripts/named-oracle';
+import { NamedOracleStage } from '../../compatibility/transcripts/named-oracle';
 import { KEY, Modelled, openIn, randomJson, TINY } from './model';
 
 const valkey = new NamedOracleStage(2, 'valkey-9.1 json');

@@ -1,4 +1,4 @@
-import type { Handler } from '../../../src/call';
+import type { Handler } from '../../../src/parts/call';
 import type { Handlers } from '../../../src/commands';
 import type { TypeEvent } from '../../../src/values';
 import { ledgerType } from '.';

@@ -6,7 +6,7 @@
  * outside that range, take the slow path with BigInt. Both give the same results.
  */
 import { Bytes, parseInt64, parseIntegerAt, readBits, writeBits } from '../../../base';
-import { BIT_OFFSET_OUT_OF_RANGE, BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../call';
+import { BIT_OFFSET_OUT_OF_RANGE, BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../parts/call';
 import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
 import type { bitmap } from '../commands';

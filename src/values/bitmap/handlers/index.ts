@@ -14,7 +14,7 @@ import {
   WRONG,
   type Call,
   type Handler,
-} from '../../../call';
+} from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { NO_EXPIRY, TYPE_STRING } from '../../../storage';
 import {

@@ -6,7 +6,7 @@
  * are blank, so they take little of the machine's memory until then.
  */
 import { CacheError, sum } from '../../../base';
-import { BRIEF_BYTES_MAX, type Call } from '../../../call';
+import { BRIEF_BYTES_MAX, type Call } from '../../../parts/call';
 import { errorReplyFor } from '../../../commands/errors';
 import { LOADCHUNK } from '..';
 import { filterMemory, type BloomFilter } from '../filter';

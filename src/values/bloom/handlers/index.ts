@@ -1,6 +1,6 @@
 /** The handlers of the Bloom filter commands. Error texts are those of Redis, also where they lack a code. */
 import { ascii, formatGeneral, MIB } from '../../../base';
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { bloomType } from '..';
 import type { bloom } from '../commands';

@@ -5,7 +5,7 @@
  * first items, because a replica may have room for the rest. Redis propagates the whole command even then. So an error
  * that every server would have is left out when a command is replayed: it would stop the replica.
  */
-import { BRIEF_BYTES_MAX, type Call } from '../../../call';
+import { BRIEF_BYTES_MAX, type Call } from '../../../parts/call';
 import { fixedWord } from '../../../storage';
 import { bloomType } from '..';
 import type { BloomFilter } from '../filter';

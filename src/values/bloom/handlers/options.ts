@@ -3,7 +3,7 @@
  * So they must mean the same here, however they are spelled. Each function returns the text of the error if there is one.
  */
 import { parseDouble, parseInt64 } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { wrongArity } from '../../../commands/errors';
 import { CAPACITY_MAX, ERROR_RATE_MAX, ERROR_RATE_RANGE, EXPANSION_MAX, isErrorRate } from '../settings';
 import type { FilterParameters } from '../shape';

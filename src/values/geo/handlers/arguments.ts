@@ -7,7 +7,7 @@
  * the last one counts.
  */
 import { parseDouble, type Bytes } from '../../../base';
-import { NOT_A_FLOAT, type Call } from '../../../call';
+import { NOT_A_FLOAT, type Call } from '../../../parts/call';
 import type { SortedSet } from '../../sorted-set/sorted-set';
 import { Area } from '../area';
 import { quotedDegrees } from '../decimal';

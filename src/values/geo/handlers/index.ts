@@ -1,7 +1,7 @@
 /**
  * Geo commands: coordinates as scores of sorted sets (see geo/geohash.ts). Searches are in search.ts.
  */
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord } from '../../../storage';
 import { ADD_IF_MISSING, ADD_IF_PRESENT, ADDED, UPDATED } from '../../sorted-set/sorted-set';

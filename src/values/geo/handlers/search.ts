@@ -7,7 +7,7 @@
  * destination is changed.
  */
 import { widen } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { propagateStored, withDraft } from '../../sorted-set/handlers/replies';
 import type { SortedSet } from '../../sorted-set/sorted-set';
 import { degreesText, writeDistance } from '../decimal';

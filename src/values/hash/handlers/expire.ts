@@ -8,7 +8,7 @@
  * that got the expiry. For hashes without field expiries it is understood by every Redis.
  */
 import { SECOND_MS, type Bytes } from '../../../base';
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, NumberList, type Numbers } from '../../../storage';
 import { MILLISECOND_MS } from '../../string/handlers/set-options';

@@ -5,7 +5,7 @@
  * got them, and Valkey allows more: XX with GT or LT, repeated options, and later times. So a replay accepts those.
  */
 import { parseInteger, SECOND_MS } from '../../../base';
-import { invalidExpireTime, type Call } from '../../../call';
+import { invalidExpireTime, type Call } from '../../../parts/call';
 import { replyName, SYNTAX_ERROR } from '../../../commands';
 import { KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
 import { isTimeOption, MILLISECOND_MS } from '../../string/handlers/set-options';

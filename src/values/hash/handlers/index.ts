@@ -23,7 +23,7 @@ import {
   WOULD_OVERFLOW,
   type Call,
   type Handler,
-} from '../../../call';
+} from '../../../parts/call';
 import { replyName, wrongArity, type Handlers } from '../../../commands';
 import { NumberList } from '../../../storage';
 import type { hash } from '../commands';

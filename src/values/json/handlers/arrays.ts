@@ -1,6 +1,6 @@
 /** The commands that change arrays. An array inside another is changed before it. */
 import { parseInt64, parseInteger } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { NONE, ROOT } from '../document/reader';
 import { COMMA, DOCUMENT_BYTES_MAX, TOO_LARGE } from '../text/syntax';
 import { BAD_INTEGER, BAD_REPLY_FORMAT, FORMAT_NEEDS_RESP3, NO_ARRAY, TOO_DEEP } from './errors';

@@ -1,6 +1,6 @@
 /** JSON.DEL, JSON.CLEAR, JSON.TOGGLE and JSON.STRAPPEND. */
 import { Bytes } from '../../../base';
-import { propagateDeletion, type Call } from '../../../call';
+import { propagateDeletion, type Call } from '../../../parts/call';
 import { fixedWord } from '../../../storage';
 import { NONE, ROOT } from '../document/reader';
 import { isNumeric } from '../path/comparer';

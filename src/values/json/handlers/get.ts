@@ -1,5 +1,5 @@
 /** JSON.GET and JSON.MGET. With one path and no option, the stored text goes directly into the reply. */
-import { BRIEF_BYTES_MAX, type Call } from '../../../call';
+import { BRIEF_BYTES_MAX, type Call } from '../../../parts/call';
 import { NONE, ROOT } from '../document/reader';
 import type { IntList } from '../path/lists';
 import { isLegacyPath } from '../path/parser';

@@ -1,5 +1,5 @@
 /** The handlers of the JSON commands. workspace.ts describes the stages that they share. */
-import type { Handler } from '../../../call';
+import type { Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import type { json } from '../commands';
 import { append, insert, pop, trim } from './arrays';

@@ -1,6 +1,6 @@
 /** JSON.MERGE (RFC 7396). As in Redis, a patch for a missing key or member is stored as it is, with its nulls. */
 import type { Bytes } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { NONE, ROOT, type JsonReader, type Ref } from '../document/reader';
 import { escapedName } from '../path/comparer';
 import { CLOSE_OBJECT, COLON, COMMA, OPEN_OBJECT } from '../text/syntax';

@@ -1,6 +1,6 @@
 /** The forms in which JSON values are replied: as compact text, as indented text, and as nested RESP. */
 import { Bytes, Output } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { HEAD_BYTES_MAX, replyTypes, writeHead, type ReplyWriter } from '../../../resp';
 import { NONE, type JsonReader, type Ref } from '../document/reader';
 import { BACKSLASH, COLON, COMMA, isCloser, isOpener, QUOTE } from '../text/syntax';

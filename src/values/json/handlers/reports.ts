@@ -2,7 +2,7 @@
  * The commands that report one fact about each match. In Redis each has its own answers to a missing key, a missing value
  * and a value of another type; the rows here list them.
  */
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { NONE, ROOT, type JsonKind, type Ref } from '../document/reader';
 import {
   BAD_INTEGER,

@@ -3,7 +3,7 @@
  * object. As in Redis, a place at which the value would be nested too deeply is left as it is.
  */
 import type { Bytes } from '../../../base';
-import { BRIEF_BYTES_MAX, type Call } from '../../../call';
+import { BRIEF_BYTES_MAX, type Call } from '../../../parts/call';
 import { NAME_FRAME_BYTES, NONE, ROOT, type Ref } from '../document/reader';
 import type { FloatType } from '../text/float-arrays';
 import { DOCUMENT_BYTES_MAX, TOO_LARGE } from '../text/syntax';

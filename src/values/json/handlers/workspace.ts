@@ -7,7 +7,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { Bytes } from '../../../base';
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { JsonDocument } from '../document/document';
 import { JsonReader, NONE, ROOT, type JsonKind, type Ref } from '../document/reader';
 import { jsonType } from '../index';

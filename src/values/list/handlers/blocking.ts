@@ -5,7 +5,7 @@
  * Commands that may not block (in an EXEC) reply at once what they would reply after a timeout. That is a null
  * array, even for commands that return one element. Only BLMOVE and BRPOPLPUSH in an EXEC reply a null.
  */
-import { propagateAs, type Call, type Handler } from '../../../call';
+import { propagateAs, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord, TYPE_LIST } from '../../../storage';
 import type { list } from '../commands';

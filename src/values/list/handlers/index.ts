@@ -5,7 +5,7 @@
  * Replies are copied directly from the list's memory. A list decides itself whether it is packed or large; for that
  * a handler must call `expect` before it adds and `repack` after it removes elements.
  */
-import { NO_SUCH_KEY, type Call, type Handler } from '../../../call';
+import { NO_SUCH_KEY, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import type { list } from '../commands';
 import type { List } from '../list';

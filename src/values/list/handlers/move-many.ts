@@ -4,7 +4,7 @@
  * The block is taken as a whole. OBO pushes its elements in the order in which they would be popped, and BULK so that
  * they keep their order. The move is propagated as pushes and a pop, which Redis 6.2 knows.
  */
-import { COUNT_NOT_POSITIVE, propagateInParts, propagatePop, type Call, type Handler } from '../../../call';
+import { COUNT_NOT_POSITIVE, propagateInParts, propagatePop, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord, TYPE_LIST } from '../../../storage';
 import type { list } from '../commands';

@@ -11,7 +11,7 @@ import {
   propagatePop,
   type Call,
   type Handler,
-} from '../../../call';
+} from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord } from '../../../storage';
 import type { list } from '../commands';

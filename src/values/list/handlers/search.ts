@@ -2,7 +2,7 @@
  * List commands that search for an element by its value: LPOS, LREM, LINSERT.
  */
 import { INT64_MIN } from '../../../base';
-import { NOT_A_COUNT, type Call, type Handler } from '../../../call';
+import { NOT_A_COUNT, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { NumberList } from '../../../storage';
 import type { list } from '../commands';

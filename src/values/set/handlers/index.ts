@@ -12,7 +12,7 @@ import {
   sample,
   type Call,
   type Handler,
-} from '../../../call';
+} from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { ENCODING_INTSET, ENCODING_LISTPACK, fixedWord } from '../../../storage';
 import type { set } from '../commands';

@@ -10,7 +10,7 @@
  * built in a draft.
  */
 import { Bytes, isInt64 } from '../../../base';
-import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
+import { LIMIT_NEGATIVE, NUMKEYS_NOT_POSITIVE, WRONG_TYPE, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { ENCODING_INTSET, ENCODING_LISTPACK, NumberList, TYPE_SET, type Numbers } from '../../../storage';
 import type { set } from '../commands';

@@ -7,7 +7,7 @@
  * valid. A name has the prefix "[", or "(" if it is excluded; "-" is before all names and "+" after all names.
  */
 import { Bytes, readDouble } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import type { SortedSet } from '../sorted-set';
 
 const BAD_SCORE_RANGE = 'ERR min or max is not a float';

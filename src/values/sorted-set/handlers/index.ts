@@ -13,7 +13,7 @@ import {
   replyScan,
   type Call,
   type Handler,
-} from '../../../call';
+} from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import type { sortedSet } from '../commands';
 import {

@@ -11,7 +11,7 @@
  * order, because sums of scores may round differently in another order.
  */
 import { Bytes, parseDouble } from '../../../base';
-import { BRIEF_ELEMENTS_MAX, LIMIT_NEGATIVE, WRONG_TYPE, type Call, type Handler } from '../../../call';
+import { BRIEF_ELEMENTS_MAX, LIMIT_NEGATIVE, WRONG_TYPE, type Call, type Handler } from '../../../parts/call';
 import { replyName, type Handlers } from '../../../commands';
 import { TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
 import { bySize, CURSORS_MAX, ManyOperands, type Operands } from '../../set/operands';

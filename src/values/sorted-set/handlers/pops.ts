@@ -13,7 +13,7 @@ import {
   propagatePop,
   type Call,
   type Handler,
-} from '../../../call';
+} from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord, TYPE_SORTED_SET } from '../../../storage';
 import type { sortedSet } from '../commands';

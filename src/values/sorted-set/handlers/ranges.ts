@@ -6,7 +6,7 @@
  * is replied, and LIMIT skips members without visiting them. Members are copied directly from the set's memory to
  * the reply.
  */
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import type { sortedSet } from '../commands';
 import type { SortedSet } from '../sorted-set';

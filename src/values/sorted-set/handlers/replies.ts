@@ -2,7 +2,7 @@
  * Functions that several sorted-set commands use: replying members in order, and storing a new sorted set.
  */
 import { Bytes } from '../../../base';
-import { BRIEF_ELEMENTS_MAX, propagateDeletion, propagateInParts, type Call } from '../../../call';
+import { BRIEF_ELEMENTS_MAX, propagateDeletion, propagateInParts, type Call } from '../../../parts/call';
 import { doubleText } from '../../../resp';
 import { fixedWord } from '../../../storage';
 import type { SortedSet } from '../sorted-set';

@@ -3,7 +3,7 @@
  * functions write the error reply themselves, in Redis' words, and return whether they succeeded.
  */
 import { Bytes } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { narrowDeliveries, PLAIN_DELIVERIES_MAX } from '../deliveries';
 import type { Trim } from '../stream';
 import { StreamId } from '../stream-id';

@@ -5,7 +5,7 @@
  * If a pending entry has been deleted from the stream in the meantime, both commands remove it from the pending
  * entries.
  */
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
 import type { stream } from '../commands';

@@ -10,7 +10,7 @@
  * references, XDEL or XTRIM for deleted entries.
  */
 import { Bytes } from '../../../base';
-import { EXACTLY, MAXLEN, type Call, type Handler } from '../../../call';
+import { EXACTLY, MAXLEN, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord, NumberList, type Address, type Numbers } from '../../../storage';
 import type { stream } from '../commands';

@@ -8,7 +8,7 @@
  * nothing is propagated too; Redis does that only after NOACK.
  */
 import { Bytes } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { fixedWord, type Address } from '../../../storage';
 import { PLAIN_DELIVERIES_MAX, widenDeliveries } from '../deliveries';
 import type { Stream } from '../stream';

@@ -4,7 +4,7 @@
  * As in Redis, only two of their changes are visible to WATCH: the creation of a key and the deletion of a group.
  */
 import { Bytes } from '../../../base';
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import { containerHelp, unknownSubcommandOrArity, type Handlers } from '../../../commands';
 import { NumberList, type Address } from '../../../storage';
 import type { stream } from '../commands';

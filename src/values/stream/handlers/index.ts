@@ -4,7 +4,7 @@
  * info.ts.
  */
 import { Bytes } from '../../../base';
-import { EXACTLY, MAXLEN, NO_SUCH_KEY, type Call, type Handler } from '../../../call';
+import { EXACTLY, MAXLEN, NO_SUCH_KEY, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord } from '../../../storage';
 import type { stream } from '../commands';

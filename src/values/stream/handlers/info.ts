@@ -5,7 +5,7 @@
  * with entries plus one, which is what Redis reports for a stream with at most one such node.
  */
 import { Bytes } from '../../../base';
-import { NO_SUCH_KEY, type Call, type Handler } from '../../../call';
+import { NO_SUCH_KEY, type Call, type Handler } from '../../../parts/call';
 import { containerHelp, unknownSubcommandOrArity, type Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
 import type { stream } from '../commands';

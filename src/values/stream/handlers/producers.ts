@@ -6,7 +6,7 @@
  * write quorum after it also cover the first attempt. Redis propagates a duplicate as it came, with the id "*".
  */
 import { Bytes } from '../../../base';
-import { NO_SUCH_KEY, type Call, type Handler } from '../../../call';
+import { NO_SUCH_KEY, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord, IDMP_DURATION_SECONDS, IDMP_MAXSIZE, STREAM_NOTE } from '../../../storage';
 import type { stream } from '../commands';

@@ -1,5 +1,5 @@
 /** Parses the options of XREAD and XREADGROUP. */
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { fail } from './arguments';
 
 const GROUP_NOT_FOR_XREAD = 'ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.';

@@ -11,7 +11,7 @@
  * for the last entry.
  */
 import type { Bytes, Output } from '../../../base';
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { TYPE_STREAM, type Address } from '../../../storage';
 import type { stream } from '../commands';

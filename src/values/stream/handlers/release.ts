@@ -4,7 +4,7 @@
  * The mode says what becomes of their number of deliveries. The result does not depend on the time, so the command is
  * propagated as it came.
  */
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import type { stream } from '../commands';
 import { DELIVERIES_MAX } from '../deliveries';

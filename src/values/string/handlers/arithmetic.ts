@@ -10,7 +10,7 @@ import {
   parseInteger,
   parseLongDouble,
 } from '../../../base';
-import type { Call } from '../../../call';
+import type { Call } from '../../../parts/call';
 import { KEEP_EXPIRY, type Address } from '../../../storage';
 
 export interface Arithmetic<T> {

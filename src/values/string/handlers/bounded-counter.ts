@@ -4,7 +4,7 @@
  * The rules are the same for integers and floats (arithmetic.ts). A sum beyond a bound changes nothing, not even the
  * expiry, unless SATURATE makes the bound the result. The result is propagated as SET.
  */
-import { KEEPTTL, propagateDeletion, propagateString, SET, WRONG, type Call } from '../../../call';
+import { KEEPTTL, propagateDeletion, propagateString, SET, WRONG, type Call } from '../../../parts/call';
 import { SYNTAX_ERROR } from '../../../commands';
 import { KEEP_EXPIRY, NO_EXPIRY, type Address } from '../../../storage';
 import { FLOATS, INTEGERS, type Arithmetic } from './arithmetic';

@@ -7,7 +7,7 @@
  * follow.
  */
 import type { Bytes } from '../../../base';
-import { propagateDeletion, WRONG, type Call, type Handler } from '../../../call';
+import { propagateDeletion, WRONG, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { TYPE_STRING, type Address } from '../../../storage';
 import type { string } from '../commands';

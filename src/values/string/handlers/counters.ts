@@ -5,7 +5,16 @@
  * takes the slow path with BigInt, as do all errors.
  */
 import { Bytes, INT64_MAX, INT64_MIN, parseInt64, parseInteger } from '../../../base';
-import { floatSum, KEEPTTL, NOT_A_FLOAT, SET, WOULD_OVERFLOW, WRONG, type Call, type Handler } from '../../../call';
+import {
+  floatSum,
+  KEEPTTL,
+  NOT_A_FLOAT,
+  SET,
+  WOULD_OVERFLOW,
+  WRONG,
+  type Call,
+  type Handler,
+} from '../../../parts/call';
 import { NOT_AN_INTEGER, type Handlers } from '../../../commands';
 import { KEEP_EXPIRY, type Address } from '../../../storage';
 import type { string } from '../commands';

@@ -19,7 +19,7 @@ import {
   WRONG,
   type Call,
   type Handler,
-} from '../../../call';
+} from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { fixedWord, KEEP_EXPIRY, NO_EXPIRY, TYPE_STRING } from '../../../storage';
 import type { string } from '../commands';

@@ -9,7 +9,7 @@
  * Redis: if there is a choice, tracing back shortens the second string.
  */
 import { Bytes } from '../../../base';
-import type { Call, Handler } from '../../../call';
+import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { TYPE_STRING, type Address } from '../../../storage';
 import type { string } from '../commands';

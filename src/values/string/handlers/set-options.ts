@@ -6,7 +6,7 @@
  * One object serves all commands, because they run one after another, so nothing is allocated.
  */
 import { INT64_MAX, parseInt64, parseInteger, SECOND_MS, type Bytes } from '../../../base';
-import { invalidExpireTime, type Call } from '../../../call';
+import { invalidExpireTime, type Call } from '../../../parts/call';
 import { NOT_AN_INTEGER, replyName } from '../../../commands';
 import { KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
 import { comparisonOf, NO_COMPARISON } from './conditions';

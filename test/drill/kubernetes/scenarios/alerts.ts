@@ -1,9 +1,9 @@
 /** Evaluates the alert rules of the chart on what the pods of a healthy release export. */
 import assert from 'node:assert/strict';
-import { readExposition } from '../../../../src/admin/alerts/exposition';
-import { parsePromql } from '../../../../src/admin/alerts/promql';
-import { query } from '../../../../src/admin/alerts/query';
-import { SeriesStore, type Reading } from '../../../../src/admin/alerts/series';
+import { readExposition } from '../../../../src/platform/admin/alerts/exposition';
+import { parsePromql } from '../../../../src/platform/admin/alerts/promql';
+import { query } from '../../../../src/platform/admin/alerts/query';
+import { SeriesStore, type Reading } from '../../../../src/platform/admin/alerts/series';
 import { CHART_RULES } from '../../../deploy/chart-alerts';
 import { until } from '../../availability/cluster';
 import type { Pod } from '../kubernetes';

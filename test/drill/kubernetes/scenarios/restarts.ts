@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
 import { slotOf } from '../../../../src/slots';
-import { NEW_CLUSTER_SETTINGS } from '../../../../src/config/state/cluster-settings';
+import { NEW_CLUSTER_SETTINGS } from '../../../../src/nodes/config/state/cluster-settings';
 import { until } from '../../availability/cluster';
 import type { Pod, Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';

@@ -6,7 +6,7 @@
  * If some were lost for good, it serves within 5 s of the one command that STATUS names. Every request gets a reply.
  */
 import { Random } from '../../../../src/base';
-import type { ControlAnswer, StatusReply } from '../../../../src/config';
+import type { ControlAnswer, StatusReply } from '../../../../src/nodes/config';
 import type { Reply } from '../../../../src/resp';
 import { demand } from '../../../../src/sim/violation';
 import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';

@@ -9,7 +9,7 @@
  * - needless: no failover begins in a healthy group.
  * - F3: a lost master is replaced in time, if nothing else has happened to its group or to the config servers.
  */
-import type { ConfigState } from '../../../../src/config';
+import type { ConfigState } from '../../../../src/nodes/config';
 import { demand } from '../../../../src/sim/violation';
 import { routesOutside } from '../../../../src/slots';
 import { GROUPS, type Cluster } from '../cluster';

@@ -3,7 +3,7 @@
  *
  * The rule `common`: when the cluster is well, no master has a number that an acknowledged request has replaced.
  */
-import type { DataNode } from '../../../../src/server';
+import type { DataNode } from '../../../../src/nodes/server';
 import { anyOf, GROUPS, type Cluster } from '../cluster';
 import { send, type Words } from '../script';
 import type { Action } from './scene';

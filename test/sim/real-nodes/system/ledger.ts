@@ -8,7 +8,7 @@
  * `job` (a job has left its queue, and no consumer has got it or an error).
  */
 import type { Reply } from '../../../../src/resp';
-import type { DataNode } from '../../../../src/server';
+import type { DataNode } from '../../../../src/nodes/server';
 import { demand, type Violation } from '../../../../src/sim/violation';
 import { listAt, valueAt } from '../process';
 

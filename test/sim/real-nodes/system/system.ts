@@ -12,9 +12,9 @@
  * - equal: replicas, and the other side of a dual write, have the data of the primary.
  */
 import { Random } from '../../../../src/base';
-import type { ConfigState } from '../../../../src/config';
+import type { ConfigState } from '../../../../src/nodes/config';
 import type { Reply } from '../../../../src/resp';
-import type { DataNode } from '../../../../src/server';
+import type { DataNode } from '../../../../src/nodes/server';
 import { demand } from '../../../../src/sim/violation';
 import { routesOutside, slotOf } from '../../../../src/slots';
 import type { VirtualConnection } from '../../virtual-network';

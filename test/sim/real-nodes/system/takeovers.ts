@@ -12,8 +12,8 @@
  * - F5: `write-quorum` or WAIT has confirmed it for more replicas than had it.
  * - F6: an undisturbed replica has it, and does not have a worse priority.
  */
-import type { ConfigState } from '../../../../src/config';
-import type { DataNode } from '../../../../src/server';
+import type { ConfigState } from '../../../../src/nodes/config';
+import type { DataNode } from '../../../../src/nodes/server';
 import { demand, Violation } from '../../../../src/sim/violation';
 import { routesOutside, slotOf } from '../../../../src/slots';
 import { GROUPS, type Cluster } from '../cluster';

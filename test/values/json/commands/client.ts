@@ -1,4 +1,4 @@
-import type { JournaledNode } from '../../../server/journaled';
+import type { JournaledNode } from '../../../nodes/server/journaled';
 
 /** A client that sends UTF-8. It returns a bulk string without its frame, and other replies as RESP on one line. */
 export function clientOf(node: JournaledNode): (...words: (string | number)[]) => string {

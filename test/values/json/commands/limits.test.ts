@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../../../src/resp';
 import { rounds } from '../../../rounds';
-import { entriesOf, JournaledNode, replayed } from '../../../server/journaled';
+import { entriesOf, JournaledNode, replayed } from '../../../nodes/server/journaled';
 import { clientOf } from './client';
 
 const repeated = (item: string, count: number): string => `[${`${item},`.repeat(count - 1)}${item}]`;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../../../src/base';
 import { rounds } from '../../../rounds';
-import { JournaledNode, replayed } from '../../../server/journaled';
+import { JournaledNode, replayed } from '../../../nodes/server/journaled';
 import { clientOf } from './client';
 import { areEqual, childrenOf, Generator, textOf, within, type Place } from './model';
 

@@ -5,7 +5,7 @@ import { PathParser } from '../../../../src/values/json/path/parser';
 import { Path } from '../../../../src/values/json/path/path';
 import { Pattern } from '../../../../src/values/json/path/pattern';
 import { rounds } from '../../../rounds';
-import { JournaledNode } from '../../../server/journaled';
+import { JournaledNode } from '../../../nodes/server/journaled';
 import { Generator } from './model';
 
 const generator = new Generator(new Random(Number(process.env.SEED ?? 1)));

@@ -1,0 +1,164 @@
+/**
+ * Descriptions: replies of the commands that list and show the cluster, as plain values with names.
+ *
+ * Names have the style of the settings: lower-case words with hyphens. Points in time end in `at-ms` (Unix time),
+ * durations in `ms`. Unknown values are '' or null.
+ */
+import { clusterCan, type Group } from '../../../slots';
+import { movesOf, weightOf } from '../moves/records';
+import type { FailoverReport, RunningFailover } from '../state/records';
+import type { ReplyValue, ClusterStatus } from './cluster-status';
+import type { ConfigListRow, FailoverListRow, FailoverReportRow, FailoverRow, StatusReply } from './reply-types';
+import type { ConfigState } from '../state/state';
+import { ALL_GROUPS } from '../state/state-parts';
+
+export function describeGroups(state: ConfigState): ReplyValue {
+  return state.view.groups.map((group) => ({
+    id: group.id,
+    engine: group.engine,
+    state: group.state,
+    epoch: group.epoch,
+    slots: state.view.slotsOf(group.id).length,
+    weight: weightOf(movesOf(state), group.id),
+    'automatic-failover': onOff(!state.isPaused(group.id)),
+    members: group.members.map(({ id, role, zone }) => ({ id, role, zone })),
+  }));
+}
+
+export function describeNodes(state: ConfigState, status: ClusterStatus): ReplyValue {
+  return state.view.groups.flatMap((group) =>
+    group.members.map((member) => describeNode(state, status, group, member)),
+  );
+}
+
+function describeNode(
+  state: ConfigState,
+  status: ClusterStatus,
+  group: Group,
+  member: Group['members'][number],
+): ReplyValue {
+  const { id, role, zone } = member;
+  const runId = state.members.get(id)?.runId ?? '';
+  return {
+    id,
+    group: group.id,
+    role,
+    zone,
+    engine: group.engine,
+    'run-id': runId,
+    ...status.health(id),
+    ...(runId !== '' && status.lease(runId)),
+    ...(clusterCan(state, 'in-sync') && { 'in-sync': state.members.get(id)?.gap === undefined ? 'yes' : 'no' }),
+  };
+}
+
+export function describeProxies(state: ConfigState, status: ClusterStatus): ReplyValue {
+  return Array.from(state.proxies.values(), ({ runId, address, zone }) => ({
+    id: address,
+    zone,
+    'run-id': runId,
+    ...status.lease(runId),
+    ...(status.proxyProblem && { problem: status.proxyProblem(runId) }),
+  }));
+}
+
+export function describeFailovers(state: ConfigState, status: ClusterStatus): FailoverListRow[] {
+  return Array.from(state.failovers.values(), (running) => ({
+    ...describeRunning(running),
+    phase: status.phase(running.group),
+  }));
+}
+
+export function describeReports(reports: readonly FailoverReport[]): FailoverReportRow[] {
+  return reports.map((report) => ({
+    ...describeRunning(report),
+    outcome: report.outcome,
+    attested: report.isAttested === true ? 'yes' : 'no',
+    'new-master': report.newMaster,
+    'ended-at-ms': report.endedAtMs,
+    'bytes-lost-at-least': report.bytesLostAtLeast,
+    'bytes-lost-at-most': report.bytesLostAtMost,
+    phases: report.phases.map(({ phase, ms }) => ({ phase, ms })),
+    offsets: report.offsets,
+    ...(report.candidates && { candidates: report.candidates.map((candidate) => ({ ...candidate })) }),
+  }));
+}
+
+function describeRunning(running: RunningFailover): FailoverRow {
+  return {
+    group: running.group,
+    kind: running.kind,
+    epoch: running.epoch,
+    'former-master': running.formerMaster,
+    target: running.target,
+    reason: running.reason,
+    votes: running.votes,
+    'began-at-ms': running.beganAtMs,
+    'detected-after-ms': Math.round(running.detectedAfterMs),
+  };
+}
+
+export function describeConfigs(state: ConfigState, { leader, voters, learners }: ClusterStatus): ConfigListRow[] {
+  return state.configs.map(({ id, peerAddress, address, zone }) => ({
+    id,
+    role: id === leader ? 'leader' : voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'outsider',
+    address,
+    'peer-address': peerAddress,
+    zone,
+  }));
+}
+
+export function describeStatus(state: ConfigState, status: ClusterStatus): StatusReply {
+  const { view } = state;
+  const groupsIn = (each: Group['state']): number => view.groups.filter((group) => group.state === each).length;
+  return {
+    'cluster-id': state.clusterId,
+    level: state.level,
+    'level-waits-for': status.levelObstacles?.() ?? [],
+    id: status.id,
+    leader: status.leader,
+    term: status.term,
+    voters: status.voters,
+    learners: status.learners,
+    version: view.version,
+    groups: view.groups.length,
+    serving: groupsIn('serving'),
+    switching: groupsIn('switching'),
+    'failing-over': groupsIn('failing-over'),
+    members: view.groups.reduce((count, { members }) => count + members.length, 0),
+    slots: view.ranges().reduce((count, [from, to]) => count + to - from + 1, 0),
+    proxies: state.proxies.size,
+    'automatic-failover': onOff(!state.isPaused(ALL_GROUPS)),
+    problems: describeProblems(state, status),
+    followers: Array.from(status.followers, ({ name, version }) => [name, version]),
+  };
+}
+
+/** The groups that take no writes, and the nodes and proxies that answer but cannot do their work. */
+function describeProblems({ proxies, view }: ConfigState, status: ClusterStatus): NonNullable<StatusReply['problems']> {
+  const ofProxies = [...proxies.values()].flatMap(({ address: id, runId }) => {
+    const problem = status.proxyProblem?.(runId);
+    return problem ? [{ group: null, id, role: 'proxy', health: 'wrong-node', problem }] : [];
+  });
+  const ofMembers = view.groups.flatMap(({ id: group, members }) =>
+    members.flatMap(({ id, role }) => {
+      const { health, problem } = status.health(id);
+      return problem ? [{ group, id, role, health: String(health), problem: String(problem) }] : [];
+    }),
+  );
+  const ofApplicants = (status.forming?.waiting() ?? []).map(({ group, id, reason }) => ({
+    group,
+    id,
+    role: 'none',
+    health: 'waiting',
+    problem: `It does not join: ${reason}.`,
+  }));
+  const ofGroups = view.groups.flatMap(
+    ({ id }) => status.groupProblem?.(id, ofApplicants.find(({ group }) => group === id)?.id) ?? [],
+  );
+  return [...ofGroups, ...ofMembers, ...ofProxies, ...ofApplicants];
+}
+
+function onOff(isOn: boolean): 'on' | 'off' {
+  return isOn ? 'on' : 'off';
+}

@@ -1,0 +1,167 @@
+/**
+ * The replies of the commands that show the cluster, as types for the programs that read them. A map is an object here.
+ */
+import type { DatabaseMode } from '../../../slots';
+import type { MirrorReport, Verification } from '../../../parts/views';
+import type { FailoverKind } from '../state/records';
+
+type Numbers<Name extends string> = Readonly<Record<Name, number>>;
+type Texts<Name extends string> = Readonly<Record<Name, string>>;
+
+/** STATUS. `leader` is 0 if there is none. */
+export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'members' | 'slots' | 'proxies'> &
+  Numbers<'groups' | 'serving' | 'switching' | 'failing-over'> &
+  Readonly<{
+    'cluster-id': string;
+    /** These three are missing from older versions. A proxy has no group. */
+    level?: number;
+    'level-waits-for'?: readonly string[];
+    problems?: readonly GroupProblem[];
+    voters: readonly number[];
+    learners: readonly number[];
+    'automatic-failover': 'on' | 'off';
+    followers: readonly (readonly [name: string, version: number])[];
+  }>;
+
+/** A row of `problems`. One about a group without a master also names the awaited members, and the command that ends the wait. */
+export type GroupProblem = Readonly<{ group: number | null; 'waits-for'?: readonly string[]; command?: string }> &
+  Texts<'id' | 'role' | 'health' | 'problem'>;
+
+/** A row of CONFIG LIST. */
+export type ConfigListRow = Texts<'address' | 'peer-address' | 'zone'> &
+  Readonly<{ id: number; role: 'leader' | 'voter' | 'learner' | 'outsider' }>;
+
+/** A row of PROXY LIST. `id` is `host:port`, and `host:port/number` for a worker. `renewed-ms-ago` is -1 for never. */
+export type ProxyListRow = Texts<'id' | 'zone' | 'run-id'> &
+  Numbers<'lease-left-ms' | 'version' | 'renewed-ms-ago'> &
+  Partial<Texts<'problem'>>;
+
+/** A row of EVENTS. */
+export type EventRow = Numbers<'version' | 'at-ms'> & Texts<'by' | 'text'>;
+
+/** What FAILOVER LIST and FAILOVER REPORTS have in common. */
+export type FailoverRow = Numbers<'group' | 'epoch' | 'began-at-ms' | 'detected-after-ms'> &
+  Texts<'former-master' | 'target' | 'reason'> &
+  Readonly<{ kind: FailoverKind; votes: readonly string[] }>;
+
+/** A row of FAILOVER LIST. */
+export type FailoverListRow = FailoverRow & Texts<'phase'>;
+
+/** A row of FAILOVER REPORTS. */
+export type FailoverReportRow = FailoverRow &
+  Numbers<'ended-at-ms' | 'bytes-lost-at-least' | 'bytes-lost-at-most'> &
+  Readonly<{
+    outcome: 'promoted' | 'abandoned';
+    attested: 'yes' | 'no';
+    'new-master': string;
+    phases: readonly Readonly<{ phase: string; ms: number }>[];
+    offsets: readonly string[];
+    /** Missing from older versions, and if the change was abandoned. */
+    candidates?: readonly (Texts<'member' | 'verdict'> & Numbers<'offset' | 'priority'>)[];
+  }>;
+
+/** USER LIST: a line of ACL LIST for each user. */
+export type UserListReply = readonly string[];
+
+/** DUALWRITE SHOW. The numbers are missing while `state` is `unknown`. */
+export type DualWriteReply =
+  | Readonly<{ mode: 'off' }>
+  | (Texts<'source' | 'target' | 'phase' | 'problem'> &
+      Partial<Numbers<'lag-ms' | 'queued' | 'spooled-bytes' | 'scanned' | 'copied' | 'failed' | 'dropped'>> &
+      Readonly<{
+        mode: 'source-first' | 'target-first';
+        state: MirrorReport['state'] | 'unknown';
+        feed?: string;
+        /** It is missing if one address has all keys of the external server. */
+        kind?: 'sentinel' | 'cluster';
+        'master-name'?: string;
+        seeds?: readonly string[];
+        /** It is missing if the settings of proxies and mirror have the password for the external server. */
+        access?: 'stored';
+        /** The number of keys at the primary. */
+        total?: number;
+        /** The keys that are left out, counted by their type. It is missing unless that was requested. */
+        skipped?: Readonly<Record<string, number>>;
+        verification?:
+          | Readonly<{ state: 'waiting' }>
+          | (Readonly<{ state: 'running' | 'complete' }> & Omit<Verification, 'number' | 'isComplete'>);
+      }>);
+
+/** DUALWRITE FACTS. */
+export type DualWriteFactsReply = Readonly<{
+  mirror: 'yes' | 'no';
+  /** Whether the login at the external server of the running dual write may need more than a password. */
+  'needs-url': 'yes' | 'no';
+  'server-username': string;
+  /** Whether the data nodes have a password, and whether it is that of the config servers. */
+  'server-password': 'none' | 'same' | 'other';
+  'tls-servers': 'yes' | 'no';
+  /** `info` has some lines of INFO, and `databases` is that setting. */
+  masters: readonly (Texts<'id' | 'info'> & Readonly<{ databases: number | null }>)[];
+}>;
+
+/** Only a whole database has a `group`, and only when its home slot has an owner. */
+type DatabaseRow = Readonly<{ database: number; mode: DatabaseMode; group: number | null }>;
+
+/** DATABASES SET. */
+export type DatabaseSetReply = DatabaseRow & Numbers<'version'>;
+
+/** A row of DATABASES LIST. `slot` is the home, and `keys` is null if a master does not answer. */
+export type DatabaseListRow = DatabaseRow &
+  Readonly<{
+    slot: number | null;
+    keys: number | null;
+    uses: readonly Texts<'use' | 'example'>[];
+    'may-divide': 'yes' | 'no';
+  }>;
+
+/** A batch of slots. `slots` is written like `0-15,40`, and `bytes` is an estimate. `databases` are the whole ones in it, if any. */
+type Batch = Numbers<'from' | 'to' | 'bytes'> & Texts<'slots'> & Readonly<{ databases?: readonly number[] }>;
+
+/** REBALANCE PLAN. `basis` and `plan` are the arguments of REBALANCE START. */
+export type RebalancePlanReply = Texts<'basis' | 'plan'> &
+  Readonly<{
+    groups: readonly Numbers<
+      'id' | 'weight' | 'slots' | 'slots-after' | 'bytes' | 'bytes-after' | 'load' | 'load-after'
+    >[];
+    moves: readonly Batch[];
+  }>;
+
+export type MoveRow = Batch & Numbers<'id' | 'attempts'>;
+
+/** A move in MOVE LIST. */
+export type MoveListRow = MoveRow &
+  Numbers<'percent' | 'keys' | 'lag-bytes' | 'hold-ms'> &
+  Texts<'phase' | 'why'> &
+  Readonly<{ state: 'queued' | 'copying' | 'held' }>;
+
+/** MOVE LIST. The totals count from the move `first-id` on. */
+export type MoveListReply = Numbers<'first-id' | 'done' | 'failed' | 'cancelled' | 'left' | 'percent'> &
+  Numbers<'keys' | 'bytes' | 'bytes-total' | 'keys-per-second'> &
+  Readonly<{
+    state: 'paused' | 'moving' | 'removing' | 'idle';
+    /** Missing from older versions. */
+    'bytes-per-second'?: number;
+    'eta-ms': number | null;
+    moves: readonly MoveListRow[];
+    leftovers: readonly (Numbers<'group' | 'keys'> & Texts<'slots' | 'why'>)[];
+  }>;
+
+/** A row of MOVE REPORTS. */
+export type MoveReportRow = MoveRow &
+  Numbers<'keys' | 'hold-ms' | 'ended-at-ms'> &
+  Readonly<{ outcome: 'done' | 'cancelled' | 'failed'; reason: string }>;
+
+/** SHAPE GET. A number is null if there is no limit. */
+export type ShapeReply = Readonly<{
+  groups: number | null;
+  replicas: number | null;
+  /** Whether slots have owners. */
+  formed: 'yes' | 'no';
+  /** It is present from a SHAPE SET that adds groups until SHAPE BALANCED. */
+  'needs-rebalance'?: 'yes';
+  /** The nodes that ask to join and are not let in. */
+  waiting: readonly (Numbers<'group'> & Texts<'id' | 'reason'>)[];
+  /** The former members that may not join their groups again. */
+  removed: readonly (Numbers<'group'> & Texts<'id'>)[];
+}>;

@@ -1,0 +1,53 @@
+/**
+ * How the common settings and libraries (slots/common.ts) change in the state.
+ */
+import { COMMON_ENTRIES_MAX, type CommonEntry } from '../../../slots';
+import { COMMON_BYTES_MAX, commonEntryOf, entryValueOf, mayBeCommon } from '../../../parts/views';
+import type { ConfigCommand } from '../state/records';
+import { refuse, type StateParts } from '../state/state-parts';
+
+export type SetCommon = Extract<ConfigCommand, { does: 'set-common' }>;
+
+/** The libraries are in each snapshot of the state, and count as their JSON there. */
+const LIBRARIES_BYTES_MAX = 2 * 1024 * 1024;
+
+/** Returns null for a library whose code was lost with former config servers. */
+export function contentOf({ libraries = [] }: StateParts, { kind, name, value }: CommonEntry): string | null {
+  if (kind === 'setting' || value === '') return value;
+  return libraries.find((library) => library.name === name)?.code ?? null;
+}
+
+export function changesNothing(state: StateParts, command: SetCommon): boolean {
+  const entry = commonEntryOf(state.view, command);
+  if (entry === null) return command.content === null;
+  if (entry.version > (command.unchangedSince ?? Infinity)) return true;
+  return command.content !== null && contentOf(state, entry) === command.content;
+}
+
+export function setCommon(state: StateParts, command: SetCommon): Partial<StateParts> {
+  const { content, kind, name } = command;
+  const { view } = state;
+  if (changesNothing(state, command)) return {};
+  const former = commonEntryOf(view, command);
+  const common = view.common.filter((entry) => entry !== former);
+  const libraries = (state.libraries ?? []).filter((library) => kind !== 'library' || library.name !== name);
+  if (content !== null) {
+    if (!mayBeCommon(command)) refuse(`a ${kind} with this name cannot be kept for all servers`);
+    if (content.length > COMMON_BYTES_MAX[kind]) refuse(`a ${kind} has at most ${COMMON_BYTES_MAX[kind]} bytes`);
+    common.push({ kind, name, value: entryValueOf({ kind, name, content }), version: view.version + 1 });
+    if (kind === 'library' && content !== '') libraries.push({ name, code: content });
+  }
+  if (Buffer.byteLength(JSON.stringify(libraries)) > LIBRARIES_BYTES_MAX)
+    refuse(`all libraries together have at most ${LIBRARIES_BYTES_MAX} bytes; delete one with FUNCTION DELETE`);
+  if (common.length > COMMON_ENTRIES_MAX) {
+    const oldestDeleted = common.findIndex((entry) => entry.kind === 'library' && entry.value === '');
+    if (oldestDeleted < 0) refuse(`a cluster keeps at most ${COMMON_ENTRIES_MAX} settings and libraries`);
+    common.splice(oldestDeleted, 1);
+  }
+  return { view: view.with({ common }), libraries };
+}
+
+export function commonCommandText({ content, kind, name }: SetCommon): string {
+  if (content === null) return `COMMON UNSET ${kind} ${name}`;
+  return `COMMON SET ${kind} ${name} ${JSON.stringify(entryValueOf({ kind, name, content }).slice(0, 100))}`;
+}

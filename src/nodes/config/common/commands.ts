@@ -1,0 +1,49 @@
+/**
+ * The commands for common settings and libraries. api/commands.ts adds them to its table.
+ */
+import { COMMON_KINDS } from '../../../slots';
+import type { Declaration } from '../api/commands';
+import { error, operate, propose, refusalText, value, type ConfigReply } from '../api/config-reply';
+import type { ConfigState } from '../state/state';
+import { changesNothing, type SetCommon } from './changes';
+
+export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
+  'COMMON LIST': {
+    usage: '',
+    does: 'The settings and libraries that all servers get. The value of a library is its digest; empty if it is deleted.',
+    isRead: true,
+    run: ({ state }) => value(state.view.common.map((entry) => ({ ...entry }))),
+  },
+  'COMMON SET': {
+    usage: 'setting|library name content [NEW] [CLUSTER id]',
+    does: 'Keeps what a server has accepted from a proxy, for all servers. NEW: only if that name is not kept yet. CLUSTER: only in this cluster.',
+    run: ({ args: [kind, name, content], options, state }) =>
+      (options.get('CLUSTER') ?? state.clusterId) === state.clusterId
+        ? request(state, kind, { name, content, ...(options.has('NEW') && { unchangedSince: 0 }) })
+        : error('ERR these config servers belong to another cluster'),
+  },
+  'COMMON UNSET': {
+    usage: 'setting|library name',
+    does: 'Forgets a setting or library. The servers keep what they have.',
+    run: ({ args: [kind, name], state }) => request(state, kind, { name, content: null }),
+  },
+  'COMMON AWAIT': {
+    usage: '[host:port]',
+    does: 'Replies when this server, or each reachable one, has the settings and libraries, or after a second.',
+    isRead: true,
+    run: ({ args }) => operate({ does: 'await-common', memberId: args.at(0) ?? null }),
+  },
+};
+
+function request(state: ConfigState, word: string, fields: Omit<SetCommon, 'does' | 'kind'>): ConfigReply {
+  const kind = COMMON_KINDS.find((each) => each === word.toLowerCase());
+  if (kind === undefined) return error(`ERR the kind is ${COMMON_KINDS.join(' or ')}`);
+  return proposeIfNeeded(state, { does: 'set-common', kind, ...fields });
+}
+
+/** Applications repeat their requests at each start, so those that are needless or refused do not enter the log. */
+export function proposeIfNeeded(state: ConfigState, command: SetCommon): ConfigReply {
+  if (changesNothing(state, command)) return value(state.view.version);
+  const outcome = state.apply(command, { atMs: 0, by: '' });
+  return outcome.accepted ? propose(command) : error(refusalText(outcome));
+}

@@ -1,0 +1,205 @@
+/**
+ * Supplier: gives one member the common settings, and the libraries if it is a master.
+ *
+ * A *visit* reads what the server has, and sends what it lacks. It has connections of its own, because a write may have
+ * to wait, and the pings of the monitor must not. Each version of an entry is given once to a process in an epoch. What
+ * differs after that was changed on purpose, and keeper.ts decides about it.
+ */
+import { backOffMs } from '../../../base';
+import { routesOutside, type CommonEntry, type Group, type Member } from '../../../slots';
+import { commandToGive, commonKeyOf, expectationOf, Inventory, type CommonValue } from '../../../parts/views';
+import { printable } from '../api/config-reply';
+import { askServer } from '../ask-server';
+import type { ControlHost, LinkReply, ServerDialer } from '../control-host';
+import type { Monitor } from '../failover/monitor';
+import { contentOf } from './changes';
+
+const RETRY_MS_MIN = 20;
+const RETRY_MS_MAX = 5000;
+/** It is useless to wait for a server that gives one of these errors. */
+const LASTING_ERROR = /^(?:ERR|NOPERM|OOM|MISCONF) /;
+
+type Replies = readonly (LinkReply | Error)[];
+type Due = CommonEntry & CommonValue;
+
+export class Supplier {
+  /** What the last visit has found; null while one runs, or if it has failed. */
+  inventory: Inventory | null = null;
+  /** The entries that the server has got, and how it showed them then: it may write a value in its own way. */
+  private readonly given = new Map<string, { readonly version: number; readonly shown: string | null }>();
+  /** The process and the epoch for which `given` holds. */
+  private tenure = '';
+  private occasion = '';
+  private readonly waiting = new Set<() => void>();
+  private isVisiting = false;
+  private isDue = false;
+  private isStopped = false;
+  private failures = 0;
+  private lastRefusal = '';
+  private cancelRetry: (() => void) | null = null;
+
+  constructor(
+    private readonly host: ControlHost,
+    private readonly monitor: Monitor,
+    public group: Group,
+    readonly member: Member,
+  ) {}
+
+  get isMaster(): boolean {
+    return this.group.master?.id === this.member.id;
+  }
+
+  get isReachable(): boolean {
+    return this.monitor.status(this.member.id).isReachable;
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.cancelRetry?.();
+  }
+
+  /** Visits the server if it, its group or the entries have changed. */
+  review(): void {
+    const { members, view } = this.host.state;
+    if (view.common.length === 0) return;
+    const { epoch, state } = this.group;
+    const { report, isReachable } = this.monitor.status(this.member.id);
+    const observed = [report?.runId, report?.isLoading, members.get(this.member.id)?.runId, isReachable];
+    const occasion = [...observed, epoch, state, view.common.at(-1)!.version].join();
+    if (occasion === this.occasion) return;
+    this.occasion = occasion;
+    this.visitSoon();
+  }
+
+  /** Calls `done` after a complete visit that has begun after this call. Returns a function that ends the wait. */
+  awaitVisit(done: () => void): () => void {
+    this.waiting.add(done);
+    this.visitSoon();
+    return () => void this.waiting.delete(done);
+  }
+
+  /** Whether the server had this entry, and has something else. */
+  hasChanged(entry: CommonEntry): boolean {
+    const given = this.given.get(commonKeyOf(entry));
+    const found = this.inventory?.contentOf(entry) ?? null;
+    return given?.version === entry.version && found !== null && found !== given.shown;
+  }
+
+  giveAgain(entry: CommonEntry): void {
+    this.given.delete(commonKeyOf(entry));
+    this.visitSoon();
+  }
+
+  private visitSoon(): void {
+    this.failures = 0;
+    this.visit();
+  }
+
+  private visit(): void {
+    this.isDue = this.isVisiting;
+    if (this.isVisiting || this.isStopped) return;
+    const served = [...this.waiting];
+    this.cancelRetry?.();
+    this.isVisiting = true;
+    this.inventory = null;
+    this.supply((isComplete) => {
+      this.isVisiting = false;
+      if (this.isStopped) return;
+      for (const done of isComplete ? served : []) {
+        this.waiting.delete(done);
+        done();
+      }
+      if (this.isDue) return this.visit();
+      if (isComplete) return;
+      const pauseMs = backOffMs(RETRY_MS_MIN, RETRY_MS_MAX, this.failures++);
+      this.cancelRetry = this.host.world.timers.after(pauseMs, () => this.visit());
+    });
+  }
+
+  private supply(done: (isComplete: boolean) => void): void {
+    const { host, member, monitor } = this;
+    if (!this.isReachable) return done(false);
+    this.ask(Inventory.questions(host.state.view.common), (replies) => {
+      const inventory = new Inventory(replies ?? []);
+      const { report } = monitor.status(member.id);
+      if (replies === null || inventory.runId !== report?.runId || replies.some(isPassingError)) return done(false);
+      // A replaced leader must not hand out old entries.
+      host.confirm((isConfirmed) => (isConfirmed && !this.isStopped ? this.complete(inventory, done) : done(false)));
+    });
+  }
+
+  private complete(inventory: Inventory, done: (isComplete: boolean) => void): void {
+    // A write would make a restarted master seem to have more data than it has.
+    const isAccepted = this.host.state.members.get(this.member.id)?.runId === inventory.runId;
+    const takesLibraries = this.isMaster && isAccepted && this.group.state === 'serving';
+    const isComplete = takesLibraries || !this.isMaster;
+    const due = this.dueEntries(inventory, takesLibraries);
+    if (due.length === 0) {
+      this.inventory = inventory;
+      return done(isComplete);
+    }
+    // A function may have gone from one library to another, and the old version of the first is in its way.
+    const obstacles = this.isConflict ? due.filter(({ kind }) => kind === 'library') : [];
+    const changes = [...obstacles.map((entry) => ({ ...entry, content: '' })), ...due].map(commandToGive);
+    this.ask([...changes, ...Inventory.questions(this.host.state.view.common)], (replies) => {
+      if (replies === null) return done(false);
+      const outcomes = replies.slice(obstacles.length, changes.length);
+      const after = new Inventory(replies.slice(changes.length));
+      if (after.runId !== inventory.runId) return done(false);
+      this.inventory = after;
+      for (const [i, entry] of due.entries()) {
+        const shown = entry.kind === 'setting' ? after.contentOf(entry) : entry.content;
+        if (!(outcomes[i] instanceof Error)) this.given.set(commonKeyOf(entry), { version: entry.version, shown });
+      }
+      this.noteRefusal(due, outcomes);
+      done(isComplete && !outcomes.some(isPassingError) && !(this.isConflict && obstacles.length === 0));
+    });
+  }
+
+  private get isConflict(): boolean {
+    return this.lastRefusal.endsWith('already exists');
+  }
+
+  /** Returns the entries that must be sent, and counts the others as given. */
+  private dueEntries(inventory: Inventory, takesLibraries: boolean): Due[] {
+    const { state } = this.host;
+    const tenure = `${inventory.runId} ${this.group.epoch}`;
+    const known = new Map(tenure === this.tenure ? this.given : []);
+    const due: Due[] = [];
+    this.tenure = tenure;
+    this.given.clear();
+    for (const entry of state.view.common) {
+      const key = commonKeyOf(entry);
+      const content = contentOf(state, entry);
+      if (known.get(key)?.version === entry.version) {
+        this.given.set(key, known.get(key)!);
+      } else if (entry.kind === 'setting' || takesLibraries) {
+        const isMirrored = entry.kind === 'library' && routesOutside(state.view.dualWrite);
+        if (content !== null && !isMirrored && content !== inventory.contentOf(entry)) due.push({ ...entry, content });
+        else this.given.set(key, { version: entry.version, shown: content });
+      }
+    }
+    return due;
+  }
+
+  private noteRefusal(due: readonly Due[], outcomes: Replies): void {
+    const at = outcomes.findIndex((outcome) => outcome instanceof Error && !isPassingError(outcome));
+    const refusal = at < 0 ? '' : `${commonKeyOf(due[at])}: ${printable((outcomes[at] as Error).message)}`;
+    if (refusal !== '' && refusal !== this.lastRefusal)
+      this.host.world.log('warning', `${this.member.id} refuses the ${refusal}`);
+    this.lastRefusal = refusal;
+  }
+
+  private ask(commands: readonly string[][], done: (replies: Replies | null) => void): void {
+    const { host, member } = this;
+    const dial: ServerDialer = (address, events) => host.dial(address, events, 'latin1');
+    const [first = ['INFO', 'server']] = expectationOf(host.state.view, member.id);
+    askServer({ dial, world: host.world }, member, [first, ...commands], (replies) =>
+      done(typeof replies === 'string' ? null : replies.slice(1)),
+    );
+  }
+}
+
+function isPassingError(reply: LinkReply | Error): boolean {
+  return reply instanceof Error && !LASTING_ERROR.test(reply.message);
+}

@@ -1,0 +1,207 @@
+/**
+ * ControlHost: the interface between a config server and its parts, and the ports by which it reaches the outside.
+ *
+ * The parts (monitor, lease manager, failover driver, reconciler) get a host, which notifies them of changes. So each
+ * part can be tested with a fake host, and the simulator runs all of them with ports of its own.
+ */
+import type { World } from '../../base';
+import type { Message, NodeId } from '../../raft';
+import type { ClusterView } from '../../slots';
+import type { GroupProblem } from './api/reply-types';
+import type { ModeDriver } from './databases/driver';
+import type { DualWriteDriver } from './dual-write/driver';
+import type { NodeInfo } from './failover/info-reader';
+import type { MoveDriver } from './moves/driver';
+import type { ConfigCommand, FailoverKind } from './state/records';
+import type { Acceptance, ConfigState, Refusal } from './state/state';
+
+/**
+ * The opinion of one config server on the health of the data nodes. It is sent to all others regularly, and when it
+ * changes.
+ */
+export interface Opinions {
+  /** This opinion does not count now, because the config server noticed that its own process had stalled. */
+  readonly isWithdrawn: boolean;
+  /** Members that it considers down: `host:port`, for how many ms (on its own clock, when sent), and the reason. */
+  readonly down: readonly { readonly memberId: string; readonly forMs: number; readonly why: 'silent' | 'refused' }[];
+}
+
+/**
+ * A request that a config server forwards to the leader: the words of a command (commands.ts), and the client that sent
+ * it.
+ */
+export interface ForwardedRequest {
+  readonly words: readonly string[];
+  readonly by: string;
+  /** Identifies the request, so that it is carried out only once, however often it is sent. */
+  readonly requestId: string;
+}
+
+/** A message between config servers. All kinds use the same connection. */
+export type PeerMessage =
+  | { readonly kind: 'raft'; readonly message: Message }
+  | { readonly kind: 'opinions'; readonly opinions: Opinions }
+  | { readonly kind: 'request'; readonly number: number; readonly request: ForwardedRequest }
+  /** `answer` is a `Verdict` as JSON (request-forwarder.ts). */
+  | { readonly kind: 'answer'; readonly number: number; readonly answer: string };
+
+/**
+ * The connections to the other config servers. Sent messages may be lost. The sender of a received message is
+ * authenticated.
+ */
+export interface PeerNetwork {
+  /** @internal The peers that have a connection now. */
+  readonly connected?: readonly NodeId[];
+  send(to: NodeId, message: PeerMessage): void;
+  onMessage: (from: NodeId, message: PeerMessage) => void;
+  /** A peer's process is probably gone: its machine refused or closed a connection. */
+  onGone: (node: NodeId) => void;
+  /**
+   * Keeps connections to these peers from now on, and accepts no others.
+   * @param peers those without an address are accepted but not dialled; `incarnation` is '' if unknown
+   * @param letsInUnknown whether peers with other numbers are accepted too, if they prove that they know the secret
+   */
+  follow(
+    peers: readonly { readonly id: NodeId; readonly address: string; readonly incarnation: string }[],
+    letsInUnknown: boolean,
+  ): void;
+}
+
+/** A connection to a data node, in RESP. Replies come in the order of the commands. */
+export interface ServerLink {
+  /**
+   * Sends a command. `done` gets the reply: strings as text, integers as text, and nested arrays of these. For an error
+   * reply it gets a CacheError REPLY, and CLOSED if the connection was lost.
+   */
+  command(words: readonly string[], done: (reply: LinkReply | Error) => void): void;
+  /** Closes the connection. Pending commands get CLOSED; the event `closed` is not called. */
+  close(): void;
+}
+
+export type LinkReply = string | null | readonly LinkReply[];
+
+export interface ServerLinkEvents {
+  /** The connection is open, and a password was sent if there is one. */
+  opened(): void;
+  /**
+   * The connection was lost or could not be opened. `isRefused`: the machine answers, but no process listens on that
+   * port.
+   */
+  closed(isRefused: boolean, reason: string): void;
+}
+
+/** Opens connections to data nodes. */
+export type ServerDialer = (
+  address: { readonly host: string; readonly port: number },
+  events: ServerLinkEvents,
+  /** With `latin1`, the texts of commands and replies have one character per byte. */
+  encoding?: 'latin1',
+) => ServerLink;
+
+export interface ControlHost {
+  readonly world: World;
+  readonly id: NodeId;
+  /** The state as this node has applied it. Other nodes may have a newer one; see `confirm`. */
+  readonly state: ConfigState;
+  readonly isLeader: boolean;
+  /** Monotonic ms when this node was elected leader; NaN if it does not lead. */
+  readonly leaderSinceMs: number;
+  /** The config servers whose opinions on health count: the voters of Raft. */
+  readonly voters: readonly NodeId[];
+  readonly dial: ServerDialer;
+  /** Proposes a change. `done` gets null if the outcome is unknown. */
+  propose(command: ConfigCommand, by: string, done: (outcome: Acceptance | Refusal | null) => void): void;
+  /**
+   * A linearizable read. `done(true)`: a majority has confirmed that this node still leads, and `state` has every
+   * change that was acknowledged before this call. `done(false)`: this node does not lead, or no majority answers.
+   */
+  confirm(done: (isConfirmed: boolean) => void): void;
+  /** Sends a message to all other config servers. */
+  tellPeers(message: PeerMessage): void;
+}
+
+/** A part of a config server, with the events that it is notified of. */
+export interface ControlPart {
+  start(): void;
+  stop(): void;
+  /** The state has changed. */
+  stateChanged?(view: ClusterView): void;
+  /** This node has become leader, or has stopped being leader. */
+  leadershipChanged?(): void;
+}
+
+/** Values that NODE LIST and PROXY LIST show for a node, by name. */
+export type Figures = Readonly<Record<string, string | number | null>>;
+
+/** The answer to a lease renewal: the values (views/lease-answer.ts), or the text of an error reply (without '-'). */
+export type LeaseAnswer = { readonly values: readonly (string | number)[] } | { readonly error: string };
+
+/** The outcome of a change of master that an operator requested. */
+export type SwitchOutcome =
+  /** `newMaster` is master now; `text` is a summary in one line. */
+  | { readonly isDone: true; readonly newMaster: string; readonly text: string }
+  /** The former master remains master. `code` is the first word of the error reply. */
+  | { readonly isDone: false; readonly code: string; readonly message: string };
+
+/** Watches the data nodes. It works on every config server. */
+export interface MonitorPart extends ControlPart {
+  opinionsCame(from: NodeId, opinions: Opinions): void;
+  /** An agent reports that the process with this run id has ended. Run ids that are not in the state are ignored. */
+  attested?(runId: string): void;
+  /** The watchdog of a data node reports that its main thread has been in one command for so long. */
+  busy?(runId: string, busyMs: number): void;
+  /** @internal Another process than the accepted one says that it has the address of this member. */
+  addressClaimed?(memberId: string): void;
+  /** @internal The newest INFO of a member; null before the first. */
+  info?(memberId: string): NodeInfo | null;
+  /** The health and last report of a member; '' and −1 for unknown values. */
+  describe(memberId: string): Figures;
+}
+
+/** Grants leases. It is only called on the leader, after a majority has confirmed that it leads. */
+export interface LeaseManagerPart extends ControlPart {
+  renewServer(runId: string, version: number): LeaseAnswer;
+  renewProxy(runId: string, version: number): LeaseAnswer;
+  /** The lease and view version of a proxy or data node. */
+  describe(runId: string): Figures;
+}
+
+/** Changes masters. It works on the leader only. */
+export interface FailoverDriverPart extends ControlPart {
+  /**
+   * Begins a change of master that an operator requests. `done` is called once, when it has ended.
+   * @param target the member that is to be master; '' for the best one
+   * @param refusesLoss a failover waits for newer data as an automatic one does
+   */
+  request(
+    kind: Exclude<FailoverKind, 'automatic'>,
+    group: number,
+    target: string,
+    by: string,
+    done: (outcome: SwitchOutcome) => void,
+    refusesLoss?: boolean,
+  ): void;
+  /** @internal Why a group takes no writes; else null. `spare` is a node that asks to join it. */
+  problemOf?(group: number, spare?: string): GroupProblem | null;
+  /** The phase of the change of master in a group; '' if none runs here. */
+  phase(group: number): string;
+}
+
+export interface ControlParts {
+  readonly monitor: MonitorPart;
+  readonly leases: LeaseManagerPart;
+  readonly driver: FailoverDriverPart;
+  /** Without it, dual write is refused. */
+  readonly dualWrite?: DualWriteDriver;
+  /** Without it, moves are refused. */
+  readonly moves?: MoveDriver;
+  /** @internal Without it, the modes of databases are refused. */
+  readonly modes?: ModeDriver;
+  /** Without it, no server gets the common settings and libraries. */
+  readonly common?: { awaitSupply(memberId: string | null, done: () => void): void };
+  /** All parts, in the order in which they are started and notified. */
+  readonly all: readonly ControlPart[];
+}
+
+/** Creates the parts for a host, which starts them later. */
+export type PartsMaker = (host: ControlHost) => ControlParts;

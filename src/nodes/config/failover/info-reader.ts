@@ -1,0 +1,133 @@
+/**
+ * Reads from a data node's INFO the fields that a change of master depends on.
+ *
+ * Stock Redis 5 to 7, Valkey and our servers use the same names. A missing field gets the value that promises least.
+ * Only the few needed fields are searched for among some two hundred lines, because INFO comes four times a second from
+ * every data node.
+ */
+import type { MemberReport } from '../../../failover';
+import { infoField } from '../../../parts/metrics';
+import { serverCan } from '../../../slots';
+
+/** Replication ids and run ids have 40 characters; hosts may have more. */
+const PRINTABLE = /^[ -~]{0,255}$/;
+
+/** The parsed INFO. */
+export interface NodeInfo {
+  readonly report: MemberReport;
+  /** The id of the node; '' if it has none. */
+  readonly node: string;
+  /** It is missing if the node lists none. */
+  readonly capabilities?: readonly string[] | undefined;
+  /** The cluster and the group to which its data belong; '' and −1 if it does not say. */
+  readonly cluster: string;
+  readonly dataGroup: number;
+  /** Why it takes no role; '' if nothing keeps it from that. */
+  readonly identityError: string;
+  /** No master of a lower epoch has or gets a grant of this node. It is Infinity for a server that never grants. */
+  readonly fencedEpoch: number;
+  /** Who gives it its lease: `config`, `group` or `none`; '' if it does not say. */
+  readonly leaseSource: string;
+  /** Milliseconds since the config servers answered it: Infinity if they never did, and 0 if it does not say. */
+  readonly renewedMsAgo: number;
+  /** The role that the node has from its lease (`slotcache_duty`); '' for stock servers. */
+  readonly duty: string;
+  /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
+  readonly replicationError: string;
+  readonly hasLibraries: boolean;
+  /** As a master, it takes no writes with fewer replicas than this. */
+  readonly replicasNeeded?: number;
+  /** Whether it keeps files; null if only its setting `save` can tell. */
+  readonly keepsFiles?: boolean | null;
+  readonly writeQuorum?: number;
+  /** Whether too few replicas confirm the writes of this master. */
+  readonly lacksQuorum?: boolean;
+  /** Whether this master has paused writes in order to stop. */
+  readonly isStopping?: boolean;
+  /** The seconds since this master heard each replica that is online; null if it does not say. */
+  readonly replicaLags?: readonly number[] | null;
+  /** Whether its policy also evicts keys that have no expiry. */
+  readonly evictsAnyKey?: boolean;
+  /** `maxBytes` is 0 without a limit. */
+  readonly memory: { readonly usedBytes: number; readonly maxBytes: number; readonly evicts: boolean };
+}
+
+/** Parses the text of an INFO reply. Returns null if it has no role, because then it is not an INFO reply. */
+export function readInfo(text: string): NodeInfo | null {
+  const word = (name: string): string => printable(infoField(text, name) ?? '');
+  const role = word('role');
+  if (role !== 'master' && role !== 'slave') return null;
+  const number = (name: string, otherwise: number): number => wholeNumber(word(name), otherwise);
+  const isReplica = role === 'slave';
+  const formerEnd = number('second_repl_offset', -1);
+  const capabilities = infoField(text, 'slotcache_capabilities')?.split(' ');
+  const hasSyncReport = serverCan({ capabilities }, 'sync-report');
+  // Writes that an older cache-server could not store count in its offset, but are not in its backlog.
+  const backlogEnd = number('repl_backlog_first_byte_offset', 0) + number('repl_backlog_histlen', 0) - 1;
+  const acknowledgedOffset = number('slotcache_acknowledged_offset', word('slotcache_duty') === '' ? -1 : backlogEnd);
+  const report: MemberReport = {
+    runId: word('run_id'),
+    role: isReplica ? 'replica' : 'master',
+    stream: word('master_replid'),
+    offset: number(isReplica ? 'slave_repl_offset' : 'master_repl_offset', -1),
+    formerStream: formerEnd > 0 ? word('master_replid2') : '',
+    // `second_repl_offset` is the offset of the first byte after the former stream.
+    formerOffset: formerEnd > 0 ? formerEnd - 1 : -1,
+    priority: number('slave_priority', 100),
+    masterHost: isReplica ? word('master_host') : '',
+    masterPort: isReplica ? number('master_port', 0) : 0,
+    isLinkUp: word('master_link_status') === 'up',
+    linkDownSeconds: word('master_link_status') === 'up' ? 0 : number('master_link_down_since_seconds', -1),
+    isSyncing: word('master_sync_in_progress') === '1',
+    isLoading: word('loading') === '1' || word('async_loading') === '1',
+    isPending: word('slotcache_pending') === '1',
+    hasKeys: /^db\d+:keys=[1-9]/m.test(text),
+    ...(!isReplica && acknowledgedOffset >= 0 && { acknowledgedOffset }),
+    ...(hasSyncReport && {
+      isLeftBehind: word('slotcache_left_behind') === '1',
+      cleanRunIds: word('slotcache_clean_runs').split(' ').filter(Boolean),
+    }),
+    ...(word('aof_enabled') === '1' && word('slotcache_duty') === '' && { hasUnpositionedLog: true }),
+  };
+  // A cache-server counts only its data against maxmemory, and not the heap of V8.
+  const usedField = word('slotcache_duty') === '' ? 'used_memory' : 'used_memory_dataset';
+  const evicts = word('maxmemory_policy') !== 'noeviction';
+  const memory = { usedBytes: number(usedField, 0), maxBytes: number('maxmemory', 0), evicts };
+  const renewedMsAgo = number('slotcache_renewed_ms_ago', 0);
+  return {
+    report,
+    node: word('slotcache_node'),
+    capabilities,
+    cluster: word('slotcache_cluster'),
+    dataGroup: number('slotcache_data_group', -1),
+    identityError: word('slotcache_identity_error'),
+    fencedEpoch: infoField(text, 'slotcache_fenced_epoch') === null ? Infinity : number('slotcache_fenced_epoch', -1),
+    leaseSource: word('slotcache_lease_source') || (word('slotcache_lease_ms') === '0' ? 'none' : ''),
+    renewedMsAgo: renewedMsAgo < 0 ? Infinity : renewedMsAgo,
+    duty: word('slotcache_duty'),
+    replicationError: word('slotcache_replication_error'),
+    hasLibraries: number('number_of_libraries', 0) > 0,
+    replicasNeeded: number('slotcache_replicas_needed', 0),
+    keepsFiles: hasSyncReport ? word('slotcache_keeps_files') !== '0' : word('aof_enabled') !== '0' || null,
+    writeQuorum: number('slotcache_write_quorum', 0),
+    lacksQuorum: word('slotcache_lacks_quorum') === '1',
+    isStopping: word('slotcache_stopping') === '1',
+    replicaLags: isReplica ? null : replicaLagsOf(text),
+    evictsAnyKey: word('maxmemory_policy').startsWith('allkeys-'),
+    memory,
+  };
+}
+
+function replicaLagsOf(text: string): number[] | null {
+  if (infoField(text, 'connected_slaves') === null) return null;
+  return Array.from(text.matchAll(/\nslave\d+:.*?,state=online,.*?lag=(\d+)/g), ([, seconds]) => Number(seconds));
+}
+
+/** The values are stored, shown and logged, so only short printable text is accepted. */
+export function printable(text: string): string {
+  return PRINTABLE.test(text) ? text : '';
+}
+
+function wholeNumber(text: string, otherwise: number): number {
+  return /^-?\d{1,16}$/.test(text) ? Number(text) : otherwise;
+}

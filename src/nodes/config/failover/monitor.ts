@@ -1,0 +1,469 @@
+/**
+ * Monitor: watches the health of the data nodes, and counts the opinions of all config servers.
+ *
+ * Every config server has its own connection to every member of every group, because a node that one config server
+ * cannot reach may be healthy. Each sends its opinions to the others when they change, and again at the interval of the
+ * pings while it considers any node down. So a lost message costs at most 100 ms. An opinion counts for three tenths
+ * of `down-after-ms`. Therefore the majority is reached within some milliseconds of the last necessary opinion, and
+ * the opinion of a config server that is cut off soon stops counting.
+ *
+ * A member at whose address a wrong node answers (wrong-node.ts) is gone. The opinion on it is `refused`, which all
+ * versions can read. A member whose watchdog reports a long command is alive until `busy-limit-ms`.
+ *
+ * The monitor decides nothing and stores nothing: other parts ask it, and its data ends with the process.
+ */
+import { isIP } from 'node:net';
+import { isFailpointOn } from '../../../base';
+import {
+  Detector,
+  LocalHealth,
+  type DownReason,
+  type LastSeenPosition,
+  type MemberReport,
+  type MemberStatus,
+  type Trouble,
+} from '../../../failover';
+import type { NodeId } from '../../../raft';
+import { clusterCan } from '../../../slots';
+import { isDeathConfirmed } from './attestation';
+import { MemberConnection } from './member-connection';
+import { MemberIndex, type IndexedMember } from '../leases/member-index';
+import type { ControlHost, Figures, LinkReply, MonitorPart, Opinions } from '../control-host';
+import type { NodeInfo } from './info-reader';
+import { whyWrong } from './wrong-node';
+
+/** Why a member that answers could not take writes, as a word and as a sentence. */
+export interface Impairment {
+  readonly health: Trouble;
+  readonly problem: string;
+}
+
+const NO_LEASE: Impairment = {
+  health: 'no-lease',
+  problem: 'It gets no lease from the config servers. Check its config-servers, config-password and network.',
+};
+const NO_QUORUM: Impairment = {
+  health: 'no-quorum',
+  problem:
+    'Fewer replicas confirm its writes than its write-quorum. Start them, or check their masterauth and network.',
+};
+
+/** Pings per `down-after-ms`, and ticks per ping. */
+const PINGS_PER_DOWN_AFTER = 10;
+const TICKS_PER_PING = 2;
+/** A crash and a restart must be noticed quickly, however long a silence is tolerated. */
+const PING_INTERVAL_MS_MAX = 100;
+/** A node may lack its lease for so long after a pause or a change of leader. */
+const NO_LEASE_AFTER_MS = 1000;
+/** The most that a starved config server adds to `down-after-ms`, as a multiple of it. */
+const STARVED_FACTOR_MAX = 2;
+/** How long an opinion counts, in tenths of `down-after-ms`. Older versions send theirs only once per tenth. */
+const FRESH_INTERVALS = 3;
+/** Interval at which opinions are sent while no node is considered down, ms. */
+const CALM_SEND_MS = 1000;
+/** How long a silent connection is kept, as a multiple of `down-after-ms`. */
+const SILENCE_FACTOR = 1.5;
+
+export class Monitor implements MonitorPart {
+  /** Called in order when a member's report or health has changed. */
+  readonly listeners: ((memberId: string) => void)[] = [];
+  private readonly connections = new Map<string, MemberConnection>();
+  private readonly detector: Detector;
+  private readonly localHealth: LocalHealth;
+  /** The last opinions of each other config server, and when they came. */
+  private readonly peerOpinions = new Map<NodeId, Opinions & { readonly atMs: number }>();
+  private readonly memberIndex = new MemberIndex();
+  private readonly mastersByGroup = new Map<number, string>();
+  private sentDown = '';
+  private sentMs = -Infinity;
+  private pingIntervalMs = 0;
+  private cancelTick: (() => void) | null = null;
+
+  constructor(private readonly host: ControlHost) {
+    const nowMs = host.world.clock.monotonicMs();
+    this.localHealth = new LocalHealth(nowMs);
+    this.detector = new Detector(host.id, this.rules, nowMs);
+  }
+
+  start(): void {
+    this.stateChanged();
+  }
+
+  stop(): void {
+    this.cancelTick?.();
+    this.cancelTick = null;
+    this.pingIntervalMs = 0;
+    for (const connection of this.connections.values()) connection.end();
+    this.connections.clear();
+  }
+
+  stateChanged(): void {
+    this.setPingInterval();
+    const { members: records, view } = this.host.state;
+    const ids = new Set<string>();
+    for (const { id: group, members, master } of view.groups) {
+      for (const { id, host, port } of members) {
+        ids.add(id);
+        // Only the leader hears a new process ask to join. The others learn of it here.
+        const seenRunId = this.info(id)?.report.runId;
+        if (seenRunId !== undefined && seenRunId !== records.get(id)?.runId && isIP(host) === 0)
+          this.addressClaimed(id);
+        if (this.connections.has(id)) continue;
+        this.detector.watch(id, this.nowMs);
+        this.connect(id, { host, port });
+      }
+      const before = this.mastersByGroup.get(group);
+      if (master === null) this.mastersByGroup.delete(group);
+      else this.mastersByGroup.set(group, master.id);
+      if (master !== null && before !== undefined && before !== master.id)
+        this.detector.promoted(master.id, this.nowMs);
+    }
+    for (const [id, connection] of this.connections) {
+      if (ids.has(id)) continue;
+      connection.end();
+      this.connections.delete(id);
+      this.detector.forget(id);
+    }
+  }
+
+  opinionsCame(from: NodeId, opinions: Opinions): void {
+    this.detector.heard(from, opinions, this.observe());
+    this.peerOpinions.set(from, { ...opinions, atMs: this.nowMs });
+    for (const { memberId } of opinions.down) this.notifyListeners(memberId);
+  }
+
+  attested(runId: string): void {
+    const connection = this.connections.get(this.memberIndex.of(this.host.state, runId)?.id ?? '');
+    if (connection === undefined) return;
+    connection.attestation = { runId, atMs: this.nowMs };
+    connection.check();
+  }
+
+  busy(runId: string, busyMs: number): void {
+    const { state } = this.host;
+    const connection = this.connections.get(this.memberIndex.of(state, runId)?.id ?? '');
+    if (connection === undefined || isFailpointOn('busy-taken-for-down')) return;
+    const nowMs = this.observe();
+    connection.calledMs = nowMs;
+    // The report may have been sent just before the process ended.
+    const isGone = this.detector.opinion(connection.memberId, nowMs)?.why === 'refused';
+    if (isGone || busyMs >= state.settings['busy-limit-ms']) return;
+    connection.isBusy = true;
+    connection.excuseSilence(nowMs);
+    this.alive(connection);
+  }
+
+  addressClaimed(memberId: string): void {
+    this.connections.get(memberId)?.redialIfSilent();
+  }
+
+  /** Whether the member is alive, but in a long command. */
+  isBusy(memberId: string): boolean {
+    return this.connections.get(memberId)?.isBusy === true && !this.status(memberId).isDown;
+  }
+
+  busyMembers(): string[] {
+    return [...this.connections.keys()].filter((id) => this.isBusy(id));
+  }
+
+  /** The member has asked this leader for its lease or duty. */
+  renewed(memberId: string): void {
+    const connection = this.connections.get(memberId);
+    if (connection !== undefined) connection.calledMs = this.nowMs;
+  }
+
+  /** Milliseconds since the member itself called this config server, with a renewal or by its watchdog. */
+  unheardMs(memberId: string): number {
+    return this.nowMs - (this.connections.get(memberId)?.calledMs ?? -Infinity);
+  }
+
+  /** Whether the member is not merely slow: it answers no config server that is heard here, and calls none. */
+  isLost(memberId: string): boolean {
+    if (Math.min(this.silentMs(memberId), this.unheardMs(memberId)) < this.longSilenceMs) return false;
+    return [...this.peerOpinions.values()].every(
+      ({ atMs, isWithdrawn, down }) =>
+        isWithdrawn || this.nowMs - atMs > 2 * CALM_SEND_MS || down.some((each) => each.memberId === memberId),
+    );
+  }
+
+  /**
+   * Whether a member answers while another one is silent. If both were silent and the first is back, as when a partition
+   * ends, that counts only after the other has been dialled again.
+   */
+  answersWithout(memberId: string, silentId: string): boolean {
+    if (!this.status(memberId).isReachable || this.silentMs(memberId) >= this.longSilenceMs) return false;
+    const { returnedMs, isVerified, isBusy } = this.connections.get(memberId)!;
+    if (!isVerified && !isBusy) return false;
+    const backForMs = this.nowMs - returnedMs;
+    // If the other is back too, the opinions of the other config servers may still say that it is down.
+    const areBothBack = this.nowMs - this.connections.get(silentId)!.returnedMs < this.longSilenceMs;
+    const wereBothSilent = areBothBack || this.silentMs(silentId) - backForMs >= this.longSilenceMs;
+    return !wereBothSilent || backForMs > this.silenceMsMax + 2 * this.pingIntervalMs;
+  }
+
+  /** @param afterMs for how long the member must have reported that it lacks a lease or its quorum */
+  impairment(memberId: string, afterMs = NO_LEASE_AFTER_MS): Impairment | null {
+    const connection = this.connections.get(memberId);
+    if (connection === undefined) return null;
+    const { diskError, noLeaseSinceMs, noQuorumSinceMs } = connection;
+    if (diskError !== null) return { health: 'disk-error', problem: `It cannot write to its disk: ${diskError}.` };
+    if (this.nowMs - noLeaseSinceMs >= afterMs) return NO_LEASE;
+    return this.nowMs - noQuorumSinceMs >= afterMs ? NO_QUORUM : null;
+  }
+
+  /** Whether the end of this process was attested, and the observations confirm it (attestation.ts). */
+  hasEnded(memberId: string, runId: string): boolean {
+    const connection = this.connections.get(memberId);
+    if (connection?.attestation?.runId !== runId) return false;
+    if (isFailpointOn('attestation-trusted')) return true;
+    // The address leads elsewhere, so it says nothing about the attested process.
+    if (connection.wrongNode !== null) return false;
+    return isDeathConfirmed(connection.attestation, {
+      ...this.status(memberId),
+      refusedDialMs: connection.refusedDialMs,
+      votes: this.votes(memberId),
+      voterCount: this.host.voters.length,
+    });
+  }
+
+  /** The newest INFO of a member; null before the first. */
+  info(memberId: string): NodeInfo | null {
+    return this.connections.get(memberId)?.info ?? null;
+  }
+
+  /** The status of a member, as a change of master needs it. */
+  status(memberId: string): MemberStatus {
+    const connection = this.connections.get(memberId);
+    if (connection === undefined) return { isReachable: false, isDown: true, report: null, askedMs: -Infinity };
+    const { info, askedMs, isOpen, wrongNode } = connection;
+    const isDown = wrongNode !== null || this.detector.opinion(memberId, this.observe()) !== null;
+    const isImpaired = ![null, NO_QUORUM].includes(this.impairment(memberId));
+    return { isReachable: isOpen && !isDown, isDown, isImpaired, report: info?.report ?? null, askedMs };
+  }
+
+  /**
+   * The last known stream and offset of a process while it was a master; null if this config server never saw it as
+   * one.
+   *
+   * Its replicas may know a newer stream than the master reported itself, because a master begins a new stream with its
+   * first replica. A replica's report is used if it was connected to the master's address and its offset is not lower
+   * than the one known so far. A report with another stream must also be newer. These conditions exclude data that a
+   * replica got from a restarted process at the same address.
+   */
+  lastSeenAsMaster(memberId: string, runId: string, replicas: readonly string[]): LastSeenPosition | null {
+    let seen = this.ownReport(memberId, runId);
+    for (const id of replicas) {
+      const attached = this.connections.get(id)?.attached ?? null;
+      if (attached === null || `${attached.report.masterHost}:${attached.report.masterPort}` !== memberId) continue;
+      const { stream, offset } = attached.report;
+      const isNewer = seen === null || attached.askedMs > seen.askedMs;
+      if (seen !== null && (offset < seen.offset || (stream !== seen.stream && !isNewer))) continue;
+      seen = { stream, offset, askedMs: isNewer ? attached.askedMs : seen!.askedMs };
+    }
+    return seen;
+  }
+
+  /** What the process itself last reported as a master. */
+  private ownReport(memberId: string, runId: string): LastSeenPosition | null {
+    const connection = this.connections.get(memberId);
+    if (connection === undefined) return null;
+    const { info, askedMs, formerReport, formerAskedMs } = connection;
+    const isIt = (report: MemberReport | undefined | null): report is MemberReport =>
+      report !== null && report !== undefined && report.role === 'master' && report.runId === runId;
+    if (isIt(info?.report)) return { stream: info.report.stream, offset: info.report.offset, askedMs };
+    if (!isIt(formerReport)) return null;
+    return { stream: formerReport.stream, offset: formerReport.offset, askedMs: formerAskedMs };
+  }
+
+  /** When the current process at that address was first asked for INFO, monotonic ms. */
+  runSinceMs(memberId: string): number {
+    return this.connections.get(memberId)?.runSinceMs ?? -Infinity;
+  }
+
+  /** Whether a majority of the config servers considers the member down. */
+  isObjectivelyDown(memberId: string): boolean {
+    return this.detector.isObjectivelyDown(memberId, this.host.voters, this.observe());
+  }
+
+  /** The config servers that consider the member down, with their reasons. */
+  votes(memberId: string): readonly { readonly voter: NodeId; readonly why: DownReason }[] {
+    return this.detector.votes(memberId, this.host.voters, this.observe());
+  }
+
+  /** Milliseconds since this config server got the last reply from the member. */
+  silentMs(memberId: string): number {
+    return this.nowMs - (this.detector.answeredMs(memberId) ?? this.nowMs);
+  }
+
+  /** Asks a member for INFO now. The listeners are called when it arrives. */
+  ask(memberId: string): void {
+    this.connections.get(memberId)?.ask();
+  }
+
+  /** Like `ask`, but a request that is unanswered now does not replace this one. */
+  check(memberId: string): void {
+    this.connections.get(memberId)?.check();
+  }
+
+  /** Sends a command. `done` gets an error if the member is unknown or no reply can arrive. */
+  command(memberId: string, words: readonly string[], done: (reply: LinkReply | Error) => void): void {
+    const connection = this.connections.get(memberId);
+    if (connection === undefined) done(new Error(`${memberId} is in no group`));
+    else connection.command(words, done);
+  }
+
+  describe(memberId: string): Figures {
+    const info = this.info(memberId);
+    const report = info?.report;
+    return {
+      ...this.healthOf(memberId),
+      'last-answer-ms': Math.round(this.silentMs(memberId)),
+      votes: this.votes(memberId)
+        .map(({ voter, why }) => `${voter}:${why}`)
+        .join(' '),
+      'reported-role': report?.role ?? '',
+      stream: report?.stream ?? '',
+      offset: report?.offset ?? -1,
+      link: report === undefined || report.role === 'master' ? '' : report.isLinkUp ? 'up' : 'down',
+      priority: report?.priority ?? -1,
+      duty: info?.duty ?? '',
+      'replication-error': info?.replicationError ?? '',
+      ...(info?.replicasNeeded ? { 'replicas-needed': info.replicasNeeded } : {}),
+    };
+  }
+
+  private healthOf(memberId: string): { readonly health: string; readonly problem: string } {
+    const wrongNode = this.connections.get(memberId)?.wrongNode ?? null;
+    if (wrongNode !== null) return { health: 'wrong-node', problem: wrongNode };
+    if (this.isObjectivelyDown(memberId)) return { health: 'down', problem: '' };
+    const opinion = this.detector.opinion(memberId, this.nowMs);
+    if (opinion !== null) return { health: `seems-down (${opinion.why})`, problem: '' };
+    if (this.isBusy(memberId)) return { health: 'busy', problem: '' };
+    const identityError = this.info(memberId)?.identityError ?? '';
+    if (identityError !== '') return { health: 'wrong-node', problem: identityError };
+    const impairment = this.impairment(memberId);
+    // The fault may be that of the replicas, and the tools that replace them need a master that is up.
+    return impairment === null || impairment === NO_QUORUM ? { health: 'up', problem: '' } : impairment;
+  }
+
+  private whyWrong(connection: MemberConnection, info: NodeInfo): string | null {
+    const { state } = this.host;
+    const member = this.memberIndex.at(state, connection.memberId);
+    if (!clusterCan(state, 'identity') || member === null || isFailpointOn('identity-ignored')) return null;
+    const twin = this.twinOf(member, info);
+    // The stale name may be that of the other member.
+    if (twin !== null) this.connections.get(twin)?.doubtAddress();
+    const last = connection.info?.report ?? null;
+    const predecessor = last?.runId === info.report.runId ? connection.formerReport : last;
+    return whyWrong(state, member, { info, twin, predecessor });
+  }
+
+  /** The other member that this process is: by the state, or else because it has answered there first. */
+  private twinOf({ id, group }: IndexedMember, { node, report: { runId } }: NodeInfo): string | null {
+    const recorded = this.memberIndex.of(this.host.state, runId);
+    if (recorded !== null) return recorded.id === id ? null : recorded.id;
+    if (runId === '' || group.members.some((each) => each.id === id && each.node === node)) return null;
+    for (const { memberId, isVerified, info } of this.connections.values()) {
+      if (memberId !== id && isVerified && info?.report.runId === runId) return memberId;
+    }
+    return null;
+  }
+
+  private alive(connection: MemberConnection): void {
+    const { memberId } = connection;
+    const nowMs = this.observe();
+    const wasGone = this.detector.opinion(memberId, nowMs)?.why === 'refused';
+    if (!wasGone && this.silentMs(memberId) >= this.longSilenceMs) connection.returnedMs = nowMs;
+    this.detector.answered(memberId, nowMs);
+    // A reply can only end the opinion that a node is down. The start of such an opinion is noticed by `tick`.
+    if (this.sentDown !== '') this.sendIfChanged();
+  }
+
+  private connect(memberId: string, address: { readonly host: string; readonly port: number }): void {
+    const connection: MemberConnection = new MemberConnection(this.host, memberId, address, {
+      alive: () => this.alive(connection),
+      whyWrong: (info) => this.whyWrong(connection, info),
+      refused: () => {
+        this.detector.refused(memberId, this.observe());
+        this.sendIfChanged();
+      },
+      informed: () => this.notifyListeners(memberId),
+    });
+    this.connections.set(memberId, connection);
+    connection.tick(this.nowMs, this.pingIntervalMs, this.silenceMsMax);
+  }
+
+  /**
+   * Returns the time, after a check whether this process has stalled. Each judgement begins with it, because after a
+   * pause any timer may be the first to run.
+   */
+  private observe(): number {
+    const { nowMs } = this;
+    if (this.detector.tick(nowMs)) {
+      this.host.world.log(
+        'warning',
+        'This process was stalled for a while; its opinions on health do not count until it has new ones.',
+      );
+      for (const connection of this.connections.values()) connection.excuseSilence(nowMs);
+    }
+    return nowMs;
+  }
+
+  private tick(): void {
+    const nowMs = this.observe();
+    const extraMsMax = STARVED_FACTOR_MAX * this.host.state.settings['down-after-ms'];
+    this.localHealth.tick(nowMs, this.pingIntervalMs / TICKS_PER_PING, extraMsMax);
+    this.detector.rules = this.rules;
+    for (const connection of this.connections.values()) connection.tick(nowMs, this.pingIntervalMs, this.silenceMsMax);
+    this.sendIfChanged();
+    const isCalm = this.sentDown === '';
+    if (nowMs - this.sentMs >= (isCalm ? CALM_SEND_MS : this.pingIntervalMs)) this.sendOpinions();
+  }
+
+  private sendIfChanged(): void {
+    const { isWithdrawn, down } = this.detector.opinions(this.nowMs);
+    const text = `${isWithdrawn ? 'withdrawn ' : ''}${down.map(({ memberId, why }) => `${memberId}=${why}`).join(' ')}`;
+    if (text === this.sentDown) return;
+    this.sentDown = text;
+    this.sendOpinions();
+    for (const { memberId } of down) this.notifyListeners(memberId);
+  }
+
+  private notifyListeners(memberId: string): void {
+    for (const listener of this.listeners) listener(memberId);
+  }
+
+  private sendOpinions(): void {
+    this.sentMs = this.nowMs;
+    this.host.tellPeers({ kind: 'opinions', opinions: this.detector.opinions(this.nowMs) });
+  }
+
+  /** Derives the interval of the pings from the setting `down-after-ms`. */
+  private setPingInterval(): void {
+    const pingMs = Math.min(PING_INTERVAL_MS_MAX, this.host.state.settings['down-after-ms'] / PINGS_PER_DOWN_AFTER);
+    if (pingMs === this.pingIntervalMs) return;
+    this.pingIntervalMs = pingMs;
+    this.detector.rules = this.rules;
+    this.cancelTick?.();
+    this.cancelTick = this.host.world.timers.every(pingMs / TICKS_PER_PING, () => this.tick());
+  }
+
+  private get rules(): Detector['rules'] {
+    const downAfterMs = this.host.state.settings['down-after-ms'];
+    const { extraSilenceMs } = this.localHealth;
+    return { downAfterMs, extraSilenceMs, freshMs: (FRESH_INTERVALS * downAfterMs) / PINGS_PER_DOWN_AFTER };
+  }
+
+  /** A node that is silent for so long has missed several pings or renewals. */
+  private get longSilenceMs(): number {
+    return this.host.state.settings['down-after-ms'] / 2;
+  }
+
+  private get silenceMsMax(): number {
+    return SILENCE_FACTOR * this.host.state.settings['down-after-ms'] + this.localHealth.extraSilenceMs;
+  }
+
+  private get nowMs(): number {
+    return this.host.world.clock.monotonicMs();
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Explains why a group has no master, for `cachectl status`, the log, and the reply to a request that cannot end.
+ */
+import { timeText } from '../../../parts/documents';
+import { knownLossBytes, successionOf, type Copy, type GroupEvidence } from '../../../failover';
+import type { ConfigState } from '../state/state';
+
+export interface Outage {
+  /** The absent members that may have newer data. */
+  readonly awaited: readonly string[];
+  /** Whole sentences: the cause, what the command would lose, and the command. */
+  readonly problem: string;
+  /** The command that ends the outage. If no node is left, it has a placeholder for a new one. */
+  readonly command: string;
+}
+
+/**
+ * @param cause a sentence without its full stop; null if it is the choice of a successor
+ * @param spare a node that asks to join the group
+ */
+export function outageOf(
+  state: ConfigState,
+  group: number,
+  evidence: GroupEvidence,
+  cause: string | null,
+  spare = '<host:port>',
+): Outage {
+  const { awaited, copies, successor } = successionOf(evidence, { sinceMs: -Infinity });
+  const best = successor ?? copies.all.at(0);
+  const command = `cachectl groups failover ${group} --to ${best?.memberId ?? spare} --force`;
+  const isLoading = (id: string): boolean =>
+    copies.absent.some((each) => each.id === id && each.isReachable && each.report?.isLoading);
+  const names = awaited.map((id) => (isLoading(id) ? `${id} (loading)` : id)).join(' and ');
+  const waits = awaited.length === 0 ? null : `The group waits for ${names}, which may have newer data`;
+  const causes = [cause, waits].filter((each) => each !== null);
+  const choice =
+    best === undefined
+      ? 'A new node would begin without any of the keys'
+      : `Promoting ${best.memberId} would lose ${lossOf(state, evidence, best)}`;
+  const { master, replicas } = evidence;
+  const canBeFenced =
+    master.isReachable || master.isGone || replicas.some((each) => each.isReachable && each.isConfirmed);
+  const caution = canBeFenced ? '' : `make sure that ${master.id} has stopped and `;
+  const remedy = `Start the missing members, or ${caution}accept the loss with '${command}'`;
+  const sentences = [...(causes.length > 0 ? causes : [whyNotPromoted(evidence, best, successor)]), choice, remedy];
+  return { awaited, command, problem: `${sentences.join('. ')}.` };
+}
+
+function whyNotPromoted({ master }: GroupEvidence, best: Copy | undefined, successor: Copy | null): string {
+  if (best === undefined) return 'No member answers';
+  if (successor !== null) return `No replica confirms that ${master.id} has lost the lease of its group`;
+  return `${best.memberId} has the newest data, but ${best.priority === 0 ? 'the priority 0' : 'exceeds lag-limit-bytes'}`;
+}
+
+function lossOf({ members }: ConfigState, { lastSeen, master }: GroupEvidence, copy: Copy): string {
+  const { gap } = members.get(copy.memberId)!;
+  const bytes = knownLossBytes(lastSeen ?? gap?.goal ?? null, copy);
+  const amount = bytes > 0 ? `at least ${bytes} bytes of writes` : 'an unknown number of writes';
+  if (copy.memberId === master.id || gap === undefined) return amount;
+  return `${amount}, among them all since ${timeText(gap.sinceMs)}`;
+}

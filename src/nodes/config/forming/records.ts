@@ -1,0 +1,123 @@
+/**
+ * What the state and the log have about nodes that join by themselves. The commands need level 1.
+ */
+import type { DatabaseMode, MemberParts } from '../../../slots';
+import type { ClusterSettings } from '../state/cluster-settings';
+import type { JsonFields } from '../state/json-fields';
+
+/** The wanted size of the cluster. It limits who may join, and removes nobody. */
+export interface Shape {
+  /** The groups are numbered from 1 to this. */
+  readonly groups: number;
+  /** The replicas of each group; null for any number. */
+  readonly replicas: number | null;
+  /** Whether groups were added that may not have their share of the slots yet. */
+  readonly needsRebalance?: true;
+}
+
+/** A cache-server that was removed from its group. */
+export interface FormerMember {
+  /** `host:port`, as it was in the view. */
+  readonly id: string;
+  readonly group: number;
+  /** The id of the node, which stays with its directory; '' if it was not known. */
+  readonly node: string;
+  /** The keys of a replica were only a copy. */
+  readonly wasReplica: boolean;
+  /** Whether this address may join the group again, because the shape has grown since or an operator has said so. */
+  readonly mayReturn: boolean;
+}
+
+export interface Joiner {
+  readonly group: number;
+  readonly member: MemberParts;
+  readonly runId: string;
+}
+
+/** What the settings of a config server say about a new cluster. */
+export interface InitialCluster {
+  /** Null if the slots are left to an operator. */
+  readonly shape: Shape | null;
+  readonly modes: readonly { readonly database: number; readonly mode: DatabaseMode }[];
+  readonly settings: Partial<ClusterSettings>;
+}
+
+export type FormingCommand =
+  | { readonly does: 'set-shape'; readonly shape: Shape; readonly isInitial?: true }
+  | { readonly does: 'note-balance'; readonly groups: number }
+  | { readonly does: 'drop-group'; readonly group: number }
+  /** Adds members, and their groups if those do not exist. */
+  | { readonly does: 'join-members'; readonly joiners: readonly Joiner[] }
+  /** Does the same, and spreads the slots over `owners`. It is one command, so that no write comes before the modes. */
+  | (InitialCluster & {
+      readonly does: 'form-cluster';
+      readonly shape: Shape;
+      readonly joiners: readonly Joiner[];
+      readonly owners: readonly number[];
+    })
+  | { readonly does: 'readmit'; readonly memberId: string }
+  | { readonly does: 'set-zone'; readonly memberId: string; readonly zone: string };
+
+/** A record, so that the compiler finds a missing command. */
+export const FORMING_COMMAND_NAMES: Readonly<Record<FormingCommand['does'], true>> = {
+  'set-shape': true,
+  'note-balance': true,
+  'drop-group': true,
+  'join-members': true,
+  'form-cluster': true,
+  readmit: true,
+  'set-zone': true,
+};
+
+export function isFormingCommand(command: { readonly does: string }): command is FormingCommand {
+  return Object.hasOwn(FORMING_COMMAND_NAMES, command.does);
+}
+
+/** The command as the event log shows it. */
+export function formingCommandText(command: FormingCommand): string {
+  switch (command.does) {
+    case 'set-shape':
+      return `SHAPE SET ${shapeText(command.shape)}`;
+    case 'note-balance':
+      return `SHAPE BALANCED ${command.groups}`;
+    case 'drop-group':
+      return `SHAPE DROP ${command.group}`;
+    case 'join-members':
+      return command.joiners
+        .map(({ group, member }) => `GROUP JOIN ${group} ${member.host}:${member.port} ROLE ${member.role}`)
+        .join(', ');
+    case 'form-cluster':
+      return `CLUSTER FORM ${shapeText(command.shape)} (slots to ${command.owners.join(' ')})`;
+    case 'readmit':
+      return `NODE ADMIT ${command.memberId}`;
+    case 'set-zone':
+      return `NODE ZONE ${command.memberId} ${command.zone}`;
+  }
+}
+
+function shapeText({ groups, replicas }: Shape): string {
+  return replicas === null ? String(groups) : `${groups} REPLICAS ${replicas}`;
+}
+
+export function isSameShape(one: Shape, other: Shape): boolean {
+  return one.groups === other.groups && one.replicas === other.replicas;
+}
+
+export function readShape(fields: JsonFields): Shape {
+  const replicas = fields.any('replicas') === null ? null : fields.number('replicas');
+  return {
+    groups: fields.number('groups'),
+    replicas,
+    ...(fields.any('needsRebalance') === true && { needsRebalance: true }),
+  };
+}
+
+export function readFormerMember(fields: JsonFields): FormerMember {
+  return {
+    id: fields.text('id'),
+    group: fields.number('group'),
+    node: fields.text('node'),
+    wasReplica: fields.any('wasReplica') === true,
+    mayReturn: fields.any('mayReturn') === true,
+  };
+}

@@ -1,0 +1,91 @@
+/**
+ * MoveContext: what the leader knows about the servers and proxies that moves depend on, and how it reaches them.
+ */
+import { addressOf } from '../../../net';
+import type { ControlHost, LinkReply } from '../control-host';
+import type { NodeInfo } from '../failover/info-reader';
+import type { LeaseManager } from '../leases/lease-manager';
+import { MemberConnection } from '../failover/member-connection';
+import type { Monitor } from '../failover/monitor';
+import type { MoveCommand } from './records';
+
+/** For so many times `down-after-ms` after a failover, the replicas of a group may be busy with their new master. */
+const CALM_FACTOR = 3;
+const RELAY_PING_MS = 100;
+
+export class MoveContext {
+  /** The run ids of the proxies that can hold slots back. */
+  readonly capableProxies = new Set<string>();
+  /** How often the limit of a hold has been doubled. The next move inherits it, because the machines are as slow. */
+  holdDoublings = 0;
+  /** The connections to relays, by address. A relay is in no group, so the monitor does not watch it. */
+  private readonly relays = new Map<string, MemberConnection>();
+
+  constructor(
+    readonly host: ControlHost,
+    readonly monitor: Monitor,
+    readonly leases: LeaseManager,
+  ) {}
+
+  get nowMs(): number {
+    return this.host.world.clock.monotonicMs();
+  }
+
+  /** Keeps connections to these relays. Must be called regularly. */
+  keepRelaysConnected(addresses: readonly string[]): void {
+    const { host, relays } = this;
+    const ignore = (): void => undefined;
+    for (const [address, connection] of relays)
+      if (!addresses.includes(address) && relays.delete(address)) connection.end();
+    for (const address of addresses) {
+      if (!relays.has(address))
+        relays.set(
+          address,
+          new MemberConnection(host, address, addressOf(address), { alive: ignore, refused: ignore, informed: ignore }),
+        );
+      relays.get(address)!.tick(this.nowMs, RELAY_PING_MS, host.state.settings['down-after-ms']);
+    }
+  }
+
+  /** Returns null if the relay does not answer. */
+  relayInfo(address: string): NodeInfo | null {
+    const connection = this.relays.get(address);
+    return connection?.isOpen === true ? connection.info : null;
+  }
+
+  /** Sends a command to a member or a relay. */
+  ask(address: string, words: readonly (string | number)[], done: (reply: LinkReply | Error) => void): void {
+    const relay = this.relays.get(address);
+    if (relay === undefined) this.monitor.command(address, words.map(String), done);
+    else relay.command(words.map(String), done);
+  }
+
+  propose(command: MoveCommand, done: () => void): void {
+    this.host.propose(command, `config server ${this.host.id}`, done);
+  }
+
+  /** Why nothing may begin or be held in this group, because failovers come first; else ''. */
+  groupBlocker(id: number): string {
+    const { state, world } = this.host;
+    const group = state.view.group(id)!;
+    const endedAtMs = state.reports.filter((report) => report.group === id).at(-1)?.endedAtMs ?? 0;
+    if (group.state !== 'serving') return `group ${id} is ${group.state}`;
+    if (!this.monitor.status(group.master!.id).isReachable) return `the master of group ${id} does not answer`;
+    const isRecent = Math.abs(world.clock.wallMs() - endedAtMs) < CALM_FACTOR * state.settings['down-after-ms'];
+    return isRecent ? `group ${id} has just changed its master` : '';
+  }
+
+  /** Why not all proxies act by this version of the view; else ''. */
+  proxyBlocker(version: number): string {
+    const { capableProxies, host, leases } = this;
+    const live = [...host.state.proxies.values()].filter(
+      ({ runId }) => Number(leases.describe(runId)['lease-left-ms']) > 0,
+    );
+    if (leases.proxiesBehind(version) > 0) {
+      const late = live.find(({ runId }) => Number(leases.describe(runId)['version']) < version);
+      return late ? `proxy ${late.address} has not taken the view` : 'a proxy may still have an older view';
+    }
+    const old = live.find(({ runId }) => !capableProxies.has(runId));
+    return old ? `proxy ${old.address} is too old to hold slots back; update it` : '';
+  }
+}

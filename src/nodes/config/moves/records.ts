@@ -1,0 +1,138 @@
+/**
+ * The moves of slots in the replicated state, and the commands of the log that change them.
+ *
+ *     queued → copying ⇄ held → done
+ *
+ * A move is in `queue` until it ends. While it copies or is held, the view has a SlotMove with its id too.
+ */
+import type { Position } from '../../../failover';
+
+export interface PlannedMove {
+  /** See slots/slot-list.ts. */
+  readonly slots: string;
+  readonly source: number;
+  readonly target: number;
+  /** An estimate; 0 if unknown. */
+  readonly bytes: number;
+}
+
+export interface QueuedMove extends PlannedMove {
+  readonly id: number;
+  /** `host:port` of the relay for a source of stock servers; else ''. */
+  readonly via: string;
+  /** How often it has begun. */
+  readonly attempts: number;
+  /** Why the last attempt or hold has ended; else ''. */
+  readonly reason: string;
+}
+
+export const MOVE_OUTCOMES = ['done', 'cancelled', 'failed'] as const;
+
+export interface MoveReport extends QueuedMove {
+  readonly outcome: (typeof MOVE_OUTCOMES)[number];
+  readonly keys: number;
+  /** The time from the proposal of the last hold to that of the change of owner. */
+  readonly holdMs: number;
+  readonly endedAtMs: number;
+}
+
+export interface MoveState {
+  readonly queue: readonly QueuedMove[];
+  /** The oldest comes first. */
+  readonly reports: readonly MoveReport[];
+  readonly nextId: number;
+  /** The first move that was queued when the queue was last empty. Progress is counted from there. */
+  readonly firstId: number;
+  /** Only the weights that differ from {@link WEIGHT_DEFAULT} are listed. */
+  readonly weights: readonly { readonly group: number; readonly weight: number }[];
+  readonly isPaused: boolean;
+  /** The last relay that was named. It also removes the leftovers of stock servers. */
+  readonly relay: string;
+  /** See {@link floorOf}. It is missing below level 1. */
+  readonly floors?: readonly (Position & { readonly group: number })[];
+}
+
+export const WEIGHT_DEFAULT = 100;
+export const WEIGHT_MAX = 1000;
+export const MOVE_REPORTS_MAX = 1024;
+
+const NO_MOVES: MoveState = { queue: [], reports: [], nextId: 1, firstId: 1, weights: [], isPaused: false, relay: '' };
+
+export function movesOf({ moves }: { readonly moves?: MoveState | undefined }): MoveState {
+  return moves ?? NO_MOVES;
+}
+
+/**
+ * The position in a group's stream at which it had all keys of the last move to it; null if none is known. A member below
+ * it lacks keys that their former group has deleted. It stays after a change of master, so its stream may be a former one.
+ */
+export function floorOf(state: { readonly moves?: MoveState | undefined }, group: number): Position | null {
+  return movesOf(state).floors?.find((each) => each.group === group) ?? null;
+}
+
+export function weightOf({ weights }: MoveState, group: number): number {
+  return weights.find((each) => each.group === group)?.weight ?? WEIGHT_DEFAULT;
+}
+
+export type MoveCommand =
+  /** Queues all moves or none. Their ids are consecutive. */
+  | {
+      readonly does: 'queue-moves';
+      /** The result of `basisOf` when the plan was made; '' for any state. */
+      readonly basis: string;
+      readonly moves: readonly PlannedMove[];
+      readonly via: string;
+      /** The targets first remove what they have in these slots. */
+      readonly clears: boolean;
+      /** A group whose weight becomes 0. */
+      readonly drained: number | null;
+    }
+  /** Refused unless both groups serve. `exporter` and `importer` are run ids. */
+  | { readonly does: 'begin-move'; readonly id: number; readonly exporter: string; readonly importer: string }
+  | { readonly does: 'allow-copy'; readonly attempt: number }
+  /** @param halves whether it becomes two moves */
+  | { readonly does: 'requeue-move'; readonly attempt: number; readonly reason: string; readonly halves: boolean }
+  | { readonly does: 'hold-slots'; readonly attempt: number }
+  | { readonly does: 'release-slots'; readonly hold: number; readonly reason: string }
+  /** The only change of owner. Refused unless that hold is in force. */
+  | {
+      readonly does: 'give-slots';
+      readonly hold: number;
+      readonly keys: number;
+      readonly holdMs: number;
+      /** The new floor of the target. Level 1. */
+      readonly floor?: Position;
+    }
+  /** @param ids null for all */
+  | {
+      readonly does: 'cancel-moves';
+      readonly ids: readonly number[] | null;
+      readonly outcome: 'cancelled' | 'failed';
+      readonly reason: string;
+    }
+  /** Refused unless the group serves at that epoch. */
+  | { readonly does: 'clear-leftovers'; readonly group: number; readonly epoch: number; readonly slots: string }
+  /** @param isAtOnce running moves go back into the queue */
+  | { readonly does: 'pause-moves'; readonly isAtOnce: boolean }
+  | { readonly does: 'resume-moves' }
+  | { readonly does: 'set-weight'; readonly group: number; readonly weight: number };
+
+/** A record, so that the compiler finds a missing command. */
+export const MOVE_COMMAND_NAMES: Readonly<Record<MoveCommand['does'], true>> = {
+  'queue-moves': true,
+  'begin-move': true,
+  'allow-copy': true,
+  'requeue-move': true,
+  'hold-slots': true,
+  'release-slots': true,
+  'give-slots': true,
+  'cancel-moves': true,
+  'clear-leftovers': true,
+  'pause-moves': true,
+  'resume-moves': true,
+  'set-weight': true,
+};
+
+export function isMoveCommand(command: { readonly does: string }): command is MoveCommand {
+  return Object.hasOwn(MOVE_COMMAND_NAMES, command.does);
+}

@@ -1,0 +1,126 @@
+/**
+ * LevelKeeper: names a new cluster, and raises its level (state/levels.ts) when all config servers know that level. It
+ * works on the leader only.
+ *
+ * It asks the others until the level is raised, and later each server that is added. It waits for a server that is
+ * down, because that one must be able to return with its version. It does not wait for one that has never been seen,
+ * such as a founder that starts late. Each step depends only on the state, so any leader can continue.
+ *
+ * There is no way back from a level. So an older state keeps its level until a member answers or a request needs the new
+ * one, and a config server can read a copy of a log without changing it.
+ */
+import type { NodeId } from '../../../raft';
+import { JOB_QUEUE_RULES } from '../../../slots';
+import type { RequestForwarder } from '../api/request-forwarder';
+import type { ControlHost, ControlPart, ControlParts } from '../control-host';
+import { NEW_CLUSTER_SETTINGS } from '../state/cluster-settings';
+import { FOUNDERS, LEVEL } from '../state/levels';
+import type { ConfigCommand } from '../state/records';
+
+/** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
+export const KNOWS_LEVEL = 'CONFIG KNOWS level';
+const ASK_AGAIN_MS = 250;
+
+export class LevelKeeper implements ControlPart {
+  /** The level that each peer has last named, or null if it has never answered. */
+  private readonly levels = new Map<NodeId, number | null>();
+  private isRequested = false;
+  private isProposing = false;
+  private cancelTick: (() => void) | null = null;
+
+  constructor(
+    private readonly host: ControlHost & { readonly parts: ControlParts },
+    private readonly forwarder: RequestForwarder,
+  ) {}
+
+  start(): void {
+    if (!this.host.isLeader) return;
+    this.cancelTick = this.host.world.timers.every(ASK_AGAIN_MS, () => this.ask());
+    this.ask();
+  }
+
+  stop(): void {
+    this.cancelTick?.();
+    this.cancelTick = null;
+    this.levels.clear();
+  }
+
+  leadershipChanged(): void {
+    this.stop();
+    this.start();
+  }
+
+  stateChanged(): void {
+    const { configs } = this.host.state;
+    for (const id of this.levels.keys()) if (!configs.some((config) => config.id === id)) this.levels.delete(id);
+  }
+
+  /** The config servers that keep the level from rising, each with the remedy. */
+  get obstacles(): string[] {
+    const { configs, level } = this.host.state;
+    if (level >= LEVEL) return [];
+    return configs.flatMap(({ id, incarnation }) => {
+      const known = this.levels.get(id);
+      if (known === null && incarnation !== '') return `config server ${id} does not answer (start or remove it)`;
+      return (known ?? LEVEL) < LEVEL ? `config server ${id} has an older version (upgrade it)` : [];
+    });
+  }
+
+  /** Whether the level is as high as it can get without an operator. */
+  get isSettled(): boolean {
+    return this.host.state.level >= LEVEL || this.obstacles.length > 0;
+  }
+
+  /** A request waits until the level is settled. */
+  request(): void {
+    this.isRequested = true;
+    this.advance();
+  }
+
+  /** Whether this config server would stop at the log of the cluster. */
+  isTooOld(id: NodeId): boolean {
+    return (this.levels.get(id) ?? LEVEL) < this.host.state.level;
+  }
+
+  /** Whether a config server that was added may get the log. */
+  mayJoin(id: NodeId): boolean {
+    return this.levels.has(id) && !this.isTooOld(id);
+  }
+
+  private ask(): void {
+    const { host, levels } = this;
+    for (const { id } of host.state.configs) {
+      if (id === host.id || (host.state.level >= LEVEL && host.voters.includes(id))) continue;
+      this.forwarder.askPeer(id, KNOWS_LEVEL.split(' '), (verdict) => {
+        // An older version takes the question for a request, and answers that it does not lead.
+        if (verdict !== null) levels.set(id, verdict.kind === 'value' ? Number(verdict.value) : 0);
+        else if (!levels.has(id)) levels.set(id, null);
+        this.advance();
+      });
+    }
+    this.advance();
+  }
+
+  private advance(): void {
+    if (this.cancelTick === null || this.isProposing) return;
+    const { id: self, state, world } = this.host;
+    const by = `config server ${self}`;
+    if (state.clusterId === '') {
+      const command = { does: 'name-cluster', clusterId: world.random.identifier(), rules: JOB_QUEUE_RULES } as const;
+      return this.propose(command, state.view.groups.length === 0 ? FOUNDERS : by);
+    }
+    if (this.isSettled || !state.configs.every(({ id }) => id === self || this.levels.has(id))) return;
+    const isNew = state.level === 0 && state.events.some((event) => event.by === FOUNDERS);
+    const hasAnswered = (id: string): boolean => Boolean(this.host.parts.monitor.describe(id)['reported-role']);
+    if (!isNew && !this.isRequested && ![...state.members.keys()].some(hasAnswered)) return;
+    this.propose({ does: 'raise-level', level: LEVEL, ...(isNew && { settings: NEW_CLUSTER_SETTINGS }) }, by);
+  }
+
+  private propose(command: ConfigCommand, by: string): void {
+    this.isProposing = true;
+    this.host.propose(command, by, (outcome) => {
+      this.isProposing = false;
+      if (outcome?.accepted === true) this.advance();
+    });
+  }
+}

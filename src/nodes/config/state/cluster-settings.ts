@@ -1,0 +1,185 @@
+/**
+ * The settings of the cluster, which operators change with `cachectl settings set`: one table with default, limits and
+ * description.
+ *
+ * The type, the checks and the table in docs/reference/settings.md are derived from it. A new setting is one more entry here.
+ * Snapshots of the state that were written before it existed get its default.
+ */
+import { CacheError } from '../../../base';
+
+interface ClusterSetting {
+  readonly initial: number;
+  readonly least: number;
+  readonly most: number;
+  readonly does: string;
+}
+
+export const CLUSTER_SETTINGS = {
+  'down-after-ms': {
+    initial: 1000,
+    least: 300,
+    most: 600_000,
+    does: 'Silence in milliseconds after which a config server considers a server down.',
+  },
+  'lease-ms': {
+    initial: 800,
+    least: 100,
+    most: 480_000,
+    does: 'How long a lease lasts, in milliseconds from the sending of its renewal; at most 0.8 × `down-after-ms`.',
+  },
+  'busy-limit-ms': {
+    initial: 30_000,
+    least: 0,
+    most: 3_600_000,
+    does: 'Milliseconds for which one command may keep a cache-server from answering before it is considered down.',
+  },
+  'unwritable-after-ms': {
+    initial: 5000,
+    least: 0,
+    most: 3_600_000,
+    does: 'Milliseconds after which a master that answers but cannot write is replaced by a healthy replica; 0: never.',
+  },
+  'strict-slots': {
+    initial: 0,
+    least: 0,
+    most: 1,
+    does: '1: a cache-server refuses keys of other groups from direct clients too, and not only from proxies.',
+  },
+  'strict-scripts': {
+    initial: 0,
+    least: 0,
+    most: 1,
+    does: '1: a script gets an error for an undeclared key of another group. 0: that is only counted and logged.',
+  },
+  'lag-limit-bytes': {
+    initial: 0,
+    least: 0,
+    most: Number.MAX_SAFE_INTEGER,
+    does: 'A replica that is known to lack more bytes than this is not promoted automatically; 0: no limit.',
+  },
+  'failover-wait-ms': {
+    initial: 0,
+    least: 0,
+    most: 86_400_000,
+    does: 'Milliseconds after which a group without `write-quorum` stops waiting for members with newer data, and goes on with older data; 0: never.',
+  },
+  'failover-interval-ms': {
+    initial: 60_000,
+    least: 0,
+    most: 86_400_000,
+    does: 'Milliseconds between automatic failovers of one group, unless the process of the new master is gone.',
+  },
+  'failovers-at-once-percent': {
+    initial: 50,
+    least: 1,
+    most: 100,
+    does: 'Percentage of the groups that may fail over at the same time.',
+  },
+  'switch-timeout-ms': {
+    initial: 2000,
+    least: 10,
+    most: 60_000,
+    does: 'Milliseconds after which a planned switch is given up; commands are held back for as long.',
+  },
+  'moves-at-once': {
+    initial: 4,
+    least: 1,
+    most: 64,
+    does: 'How many batches of slots may be copied at the same time.',
+  },
+  'move-batch-slots': {
+    initial: 64,
+    least: 1,
+    most: 1024,
+    does: 'The most slots that move together.',
+  },
+  'move-batch-mb': {
+    initial: 256,
+    least: 1,
+    most: 1_048_576,
+    does: 'The most megabytes that move together, unless one slot has more.',
+  },
+  'move-hold-ms': {
+    initial: 200,
+    least: 10,
+    most: 5000,
+    does: 'Milliseconds after which a hand-over is put off at first; commands for its slots are held back for as long.',
+  },
+  'move-may-evict': {
+    initial: 1,
+    least: 0,
+    most: 1,
+    does: '1: slots also move to a group that must evict keys to take them.',
+  },
+  'move-latency-percent': {
+    initial: 150,
+    least: 101,
+    most: 10_000,
+    does: 'A move slows down if the latency of a master exceeds this percentage of what it was before.',
+  },
+  'move-pending-mb': {
+    initial: 256,
+    least: 1,
+    most: 65_536,
+    does: 'Megabytes of changes that may wait at the source of a move. Above that, the batch is halved.',
+  },
+} as const satisfies Record<string, ClusterSetting>;
+
+export type ClusterSettingName = keyof typeof CLUSTER_SETTINGS;
+export type ClusterSettings = { readonly [Name in ClusterSettingName]: number };
+
+export const CLUSTER_SETTING_NAMES = Object.keys(CLUSTER_SETTINGS) as ClusterSettingName[];
+
+export const DEFAULT_CLUSTER_SETTINGS = Object.fromEntries(
+  CLUSTER_SETTING_NAMES.map((name) => [name, CLUSTER_SETTINGS[name].initial]),
+) as ClusterSettings;
+
+/** The defaults of a cluster that this version forms, where they differ. Older clusters keep their values. */
+export const NEW_CLUSTER_SETTINGS = {
+  'down-after-ms': 3000,
+  'strict-slots': 1,
+  'strict-scripts': 1,
+  'move-may-evict': 0,
+} satisfies Partial<ClusterSettings>;
+
+/** As a share of `down-after-ms`: a lease must have lapsed before a replica is promoted. */
+const LEASE_SHARE_MAX = 0.8;
+
+/**
+ * The settings with one of them changed. `lease-ms` follows `down-after-ms`: if it was as long as allowed, it stays so.
+ * @throws CacheError BAD_VIEW: there is no such setting, or the value is out of range
+ */
+export function withSetting(settings: ClusterSettings, name: ClusterSettingName, value: number): ClusterSettings {
+  if (!Object.hasOwn(CLUSTER_SETTINGS, name)) throw new CacheError('BAD_VIEW', `there is no setting '${String(name)}'`);
+  const { least, most } = CLUSTER_SETTINGS[name];
+  if (!Number.isSafeInteger(value) || value < least || value > most) {
+    throw new CacheError('BAD_VIEW', `${name} is ${least} to ${most}`);
+  }
+  const leaseMsMax = longestLeaseMs(name === 'down-after-ms' ? value : settings['down-after-ms']);
+  if (name === 'lease-ms' && value > leaseMsMax) {
+    throw new CacheError('BAD_VIEW', `lease-ms is at most 0.8 times down-after-ms, ${leaseMsMax}`);
+  }
+  if (name !== 'down-after-ms') return { ...settings, [name]: value };
+  const wasLongest = settings['lease-ms'] === longestLeaseMs(settings['down-after-ms']);
+  const leaseMs = wasLongest ? leaseMsMax : Math.min(settings['lease-ms'], leaseMsMax);
+  return { ...settings, 'down-after-ms': value, 'lease-ms': leaseMs };
+}
+
+/** Changes several settings. `lease-ms` comes last, because its limit depends on another. @throws CacheError BAD_VIEW */
+export function withSettings(settings: ClusterSettings, changes: Partial<ClusterSettings>): ClusterSettings {
+  const { 'lease-ms': leaseMs, ...others } = changes;
+  const changed = Object.entries(others).reduce(
+    (each, [name, value]) => withSetting(each, name as ClusterSettingName, value),
+    settings,
+  );
+  return leaseMs === undefined ? changed : withSetting(changed, 'lease-ms', leaseMs);
+}
+
+/** Older config servers do not know these. */
+export function isMoveSetting(name: string): boolean {
+  return Object.hasOwn(CLUSTER_SETTINGS, name) && name.startsWith('move');
+}
+
+function longestLeaseMs(downAfterMs: number): number {
+  return Math.floor(LEASE_SHARE_MAX * downAfterMs);
+}

@@ -1,0 +1,158 @@
+/**
+ * ConfigMachine: the state machine that applies the entries of the Raft log.
+ *
+ * An entry is JSON, `{ v, command, atMs, by, requestId }`. It has the time and the client, because applying it must not
+ * read a clock. An entry with a newer format or an unknown command stops the node: if it skipped the entry, its state
+ * would differ from the others for ever. So new commands are used only when all config servers know them (levels.ts).
+ *
+ * A request whose id already has an outcome gets that outcome again, and nothing is done. So a client that got no
+ * answer may repeat its request (promise C2).
+ */
+import { CacheError } from '../../../base';
+import type { Entry, StateMachine } from '../../../raft';
+import { JsonFields } from './json-fields';
+import { knownLevel } from './levels';
+import { DATABASE_COMMAND_NAMES } from '../databases/records';
+import { FORMING_COMMAND_NAMES } from '../forming/records';
+import { MOVE_COMMAND_NAMES } from '../moves/records';
+import type { ConfigCommand } from './records';
+import { ConfigState, type Acceptance, type Refusal } from './state';
+import type { ConfigEvent, Stamp } from './state-parts';
+
+/** The state keeps many answers, and a refusal may repeat a long word. It is copied, because a slice keeps the whole. */
+const ANSWER_CHARS_MAX = 4096;
+
+/** A command as it is stored in the log. */
+export interface LoggedCommand extends Stamp {
+  readonly command: ConfigCommand;
+  /** '' for a request without an id. */
+  readonly requestId: string;
+}
+
+/** The result of an entry, for the node that proposed it. */
+export interface Applied {
+  /** Null if the request was carried out earlier. */
+  readonly outcome: Acceptance | Refusal | null;
+  /** The outcome as the text of a reply: `:17` or `-REFUSED …`. */
+  readonly answer: string;
+}
+
+const FORM = 1;
+
+/**
+ * The commands that this version can apply. It is a record, because the compiler then finds a missing one, which would
+ * stop every config server.
+ */
+const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
+  'create-group': true,
+  'delete-group': true,
+  'add-member': true,
+  'remove-member': true,
+  'identify-member': true,
+  'confirm-members': true,
+  'raise-level': true,
+  'note-stream': true,
+  'note-member': true,
+  'assign-slots': true,
+  'spread-slots': true,
+  'register-proxy': true,
+  'deregister-proxy': true,
+  'begin-failover': true,
+  'end-failover': true,
+  'abandon-failover': true,
+  'pause-failover': true,
+  'resume-failover': true,
+  set: true,
+  recover: true,
+  'set-slot-rules': true,
+  'set-user': true,
+  'set-common': true,
+  'set-dual-write': true,
+  'register-worker': true,
+  'name-cluster': true,
+  'add-config': true,
+  'remove-config': true,
+  ...MOVE_COMMAND_NAMES,
+  ...DATABASE_COMMAND_NAMES,
+  ...FORMING_COMMAND_NAMES,
+};
+
+export class ConfigMachine implements StateMachine {
+  private current = ConfigState.empty;
+
+  /**
+   * @param changed called after each change; with null if the whole state was replaced
+   * @param failed called once, if an entry cannot be understood; nothing is applied after that
+   */
+  constructor(
+    private readonly changed: (event: ConfigEvent | null) => void,
+    private readonly failed: (error: CacheError) => void,
+  ) {}
+
+  private isFailed = false;
+
+  get state(): ConfigState {
+    return this.current;
+  }
+
+  apply(entry: Entry): Applied {
+    const notApplied: Applied = { outcome: null, answer: '-ERR this node has stopped' };
+    if (this.isFailed) return notApplied;
+    let logged: LoggedCommand;
+    try {
+      logged = decodeCommand(entry.data);
+    } catch (error) {
+      if (!(error instanceof CacheError)) throw error;
+      this.isFailed = true;
+      this.failed(new CacheError('BAD_LOG', `entry ${entry.index} of the log: ${error.message}`, { cause: error }));
+      return notApplied;
+    }
+    return this.carryOut(logged);
+  }
+
+  snapshot(): Uint8Array {
+    return Buffer.from(JSON.stringify(this.current));
+  }
+
+  /** @throws CacheError BAD_VIEW, BAD_MESSAGE */
+  restore(data: Uint8Array): void {
+    this.current = ConfigState.parse(Buffer.from(data.buffer, data.byteOffset, data.length).toString());
+    this.changed(null);
+  }
+
+  private carryOut({ command, requestId, atMs, by }: LoggedCommand): Applied {
+    const former = this.current.outcomeOf(requestId);
+    if (former !== null) return { outcome: null, answer: former };
+    const outcome = this.current.apply(command, { atMs, by });
+    const answer = outcome.accepted
+      ? `:${outcome.event.version}`
+      : `-${outcome.code} ${Buffer.from(outcome.message.slice(0, ANSWER_CHARS_MAX)).toString()}`;
+    if (outcome.accepted) this.current = outcome.state;
+    if (requestId !== '') this.current = this.current.withOutcome(requestId, answer);
+    if (outcome.accepted) this.changed(outcome.event);
+    return { outcome, answer };
+  }
+}
+
+export function encodeCommand({ command, atMs, by, requestId }: LoggedCommand): Uint8Array {
+  return Buffer.from(JSON.stringify({ v: FORM, command, atMs, by, requestId }));
+}
+
+/** @throws CacheError BAD_MESSAGE */
+function decodeCommand(data: Uint8Array): LoggedCommand {
+  const text = Buffer.from(data.buffer, data.byteOffset, data.length).toString();
+  const fields = JsonFields.parse(text, 'the command');
+  const form = fields.number('v');
+  if (form !== FORM) throw new CacheError('BAD_MESSAGE', `it has the form ${form}; this version knows ${FORM}`);
+  const does = fields.fields('command').text('does');
+  if (!Object.hasOwn(KNOWN, does))
+    throw new CacheError('BAD_MESSAGE', `this version does not know the command '${does}'`);
+  if (does === 'raise-level') knownLevel(fields.fields('command').number('level'));
+  return {
+    // Only config servers write to the log, and the command is a known one, so it has this type.
+    command: fields.any('command') as ConfigCommand,
+    atMs: fields.number('atMs'),
+    by: fields.text('by'),
+    requestId: fields.text('requestId'),
+  };
+}

@@ -1,0 +1,69 @@
+/**
+ * How the state keeps the set of members that are in sync (failover/in-sync.ts), from level 2 on.
+ *
+ * Only an observation of the leader brings a member into the set. But it leaves the set in the same entry of the log that
+ * adds it, accepts its new process or deposes it, so no loss of the leader can come between the two.
+ */
+import { withFork } from '../../../failover';
+import { clusterCan, type GroupParts } from '../../../slots';
+import type { ConfigCommand, MemberRecord } from './records';
+import { refuse, requireGroup, type StateParts } from './state-parts';
+
+export function noteMember(
+  state: StateParts,
+  command: Extract<ConfigCommand, { does: 'note-member' }>,
+  atMs: number,
+): Partial<StateParts> {
+  const { epoch, gap, isVolatile, memberId, runId, writeQuorum } = command;
+  const group = requireGroup(state.view, command.group);
+  const record = state.members.get(memberId);
+  if (group.state !== 'serving' || group.epoch !== epoch || record?.runId !== runId)
+    refuse(`${memberId} or its master has changed meanwhile`);
+  const { gap: before, isVolatile: _isVolatile, writeQuorum: _writeQuorum, ...rest } = record;
+  const noted = {
+    ...rest,
+    ...(gap !== null && { gap: { ...gap, sinceMs: before?.sinceMs ?? atMs } }),
+    ...(isVolatile && { isVolatile }),
+    ...(writeQuorum > 0 && { writeQuorum }),
+  };
+  return { members: new Map(state.members).set(memberId, noted) };
+}
+
+/** What follows from a command for the members of its group. */
+export function withGaps(
+  before: StateParts,
+  after: StateParts,
+  command: ConfigCommand,
+  atMs: number,
+): Partial<StateParts> {
+  const group = 'group' in command ? after.view.group(command.group ?? -1) : null;
+  if (!clusterCan(after, 'in-sync') || group?.master == null || before.members === after.members) return {};
+  const isNew = (id: string): boolean => before.members.get(id)?.runId !== after.members.get(id)!.runId;
+  const change = command.does === 'end-failover' ? before.failovers.get(group.id) : undefined;
+  const members = new Map(after.members);
+  for (const { id, role } of group.members) {
+    const record = after.members.get(id)!;
+    const isDeposed = id === change?.formerMaster && change.kind !== 'planned';
+    if (role === 'master') members.set(id, command.does === 'note-member' ? record : withSettingsOf(before, record));
+    else if (isNew(id) || isDeposed) members.set(id, { ...record, gap: { sinceMs: record.gap?.sinceMs ?? atMs } });
+  }
+  return { members };
+}
+
+/** The end of a change of master replaces its record. What was noted of its settings holds until the next note. */
+function withSettingsOf(before: StateParts, record: MemberRecord): MemberRecord {
+  const { isVolatile, writeQuorum } = before.members.get(record.id) ?? {};
+  return { ...record, ...(isVolatile && { isVolatile }), ...(writeQuorum !== undefined && { writeQuorum }) };
+}
+
+/** Records where a new master goes on, so that each member can learn how much of its data the group has kept. */
+export function withForkOf(state: StateParts, command: ConfigCommand): StateParts {
+  if (!clusterCan(state, 'in-sync') || !('parting' in command) || !command.parting) return state;
+  const history = withFork(state.lineages.get(command.group) ?? [], command.parting);
+  return { ...state, lineages: new Map(state.lineages).set(command.group, history) };
+}
+
+/** The groups of the view, each with the run id of its master. */
+export function groupsWithRunIds({ members, view }: StateParts): GroupParts[] {
+  return view.groups.map((group) => ({ ...group, masterRunId: members.get(group.master?.id ?? '')?.runId }));
+}

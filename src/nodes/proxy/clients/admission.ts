@@ -1,0 +1,35 @@
+/**
+ * Admission: `accept-rate-max`. A connection beyond that rate is not refused, because its client would try again at
+ * once. It is not read from until its turn.
+ */
+import { refusalOf, type Connection } from '../../../net';
+import { TOO_MANY_NEW_CLIENTS } from '../error-replies';
+import type { ProxyNode } from '../proxy-node';
+
+/** So much of the rate may be used at once. */
+const BURST_MS = 100;
+/** A client that would wait longer is refused. */
+const WAIT_MS_MAX = 10_000;
+
+export class Admission {
+  /** When the next connection may begin, monotonic ms. */
+  private nextMs = -Infinity;
+
+  constructor(private readonly node: ProxyNode) {}
+
+  /** Returns the error for a connection that is refused; else null. */
+  admit(connection: Connection): string | null {
+    const { sessions, settings, users, world } = this.node;
+    const refusal = refusalOf(connection, settings.values, 'cache-proxy', sessions.size, users.requiresPassword);
+    const rate = settings.values['accept-rate-max'];
+    if (refusal !== null || rate === 0) return refusal;
+    const nowMs = world.clock.monotonicMs();
+    const waitMs = Math.max(-BURST_MS, this.nextMs - nowMs);
+    if (waitMs > WAIT_MS_MAX) return TOO_MANY_NEW_CLIENTS;
+    this.nextMs = nowMs + waitMs + 1000 / rate;
+    if (waitMs <= 0) return null;
+    connection.pauseReading();
+    world.timers.after(Math.ceil(waitMs), () => connection.resumeReading());
+    return null;
+  }
+}

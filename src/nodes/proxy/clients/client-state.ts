@@ -1,0 +1,114 @@
+/**
+ * ClientState: the properties and modes that a client has chosen with its commands. A Session has them.
+ */
+import type { User } from '../../../parts/acl';
+import { clientLine } from '../../../commands';
+import type { Subscriptions, Tracker } from '../../../parts/sessions';
+import type { Transaction, Watch } from '../commands/transaction';
+import type { CacheReader } from '../reads/local-cache';
+import type { ReplicaReader } from '../reads/replica-reader';
+import { ReplyQueue } from './reply-queue';
+import type { Session } from './session';
+
+/** `skip`: the next command gets no reply. `skipped`: that command has begun. */
+export type ReplyMode = 'on' | 'off' | 'skip' | 'skipped';
+
+export abstract class ClientState extends ReplyQueue {
+  user: User = this.node.users.defaultUser;
+  authenticated = false;
+  database = 0;
+  name = '';
+  libraryName = '';
+  libraryVersion = '';
+  replyMode: ReplyMode = 'on';
+  transaction: Transaction | null = null;
+  watch: Watch | null = null;
+  /** Its subscriptions; null if there are none. */
+  subscriptions: Subscriptions | null = null;
+  tracker: Tracker | null = null;
+  isMonitor = false;
+  /** It is null unless the client may read from replicas, or has chosen not to. */
+  reader: ReplicaReader | null = null;
+  /** It is null unless the local cache is on. */
+  cacheReader: CacheReader | null = null;
+  /**
+   * For WAIT, as masks of `Backend.groupBit`: the groups that it has written to, and those of them whose master
+   * was lost since.
+   */
+  writtenGroups = 0;
+  lostGroups = 0;
+  /** Commands in flight may have to be repeated, so the next one must wait for their replies. */
+  needsBarrier = false;
+
+  get isSubscriber(): boolean {
+    return this.subscriptions !== null;
+  }
+
+  /** Whether no mode changes what happens to a command with a key. */
+  get isPlain(): boolean {
+    return (
+      this.authenticated &&
+      !this.needsBarrier &&
+      this.transaction === null &&
+      this.subscriptions === null &&
+      this.tracker === null &&
+      this.reader === null &&
+      this.replyMode === 'on'
+    );
+  }
+
+  /** No reply may be outstanding. */
+  setReplyMode(mode: ReplyMode): void {
+    this.replyMode = mode;
+    this.reply.out = this.out = mode === 'on' ? this.wire : this.node.discardedReplies;
+  }
+
+  endTransaction(): void {
+    this.transaction = null;
+    this.watch?.end();
+    this.watch = null;
+  }
+}
+
+/** Returns a session's reply to CLIENT INFO. It has only Redis' fields, because go-redis refuses any other. */
+export function clientInfoLine(session: Session, nowMs: number): string {
+  const { connection } = session;
+  return clientLine({
+    id: session.id,
+    connection,
+    name: session.name,
+    nowMs,
+    createdMs: session.createdMs,
+    lastActiveMs: session.lastActiveMs,
+    flags: flagsOf(session),
+    database: session.database,
+    parser: session.parser,
+    replyBytes: session.out.length,
+    waitingCount: session.tickets.length,
+    waitingBytes: session.keptBytes + connection.unsentBytes,
+    transaction: session.transaction,
+    subscriptions: session.subscriptions,
+    redirect: session.tracker?.redirect ?? -1,
+    user: session.user.name,
+    lastSpec: session.lastSpec,
+    protocol: session.reply.protocol,
+    libraryName: session.libraryName,
+    libraryVersion: session.libraryVersion,
+  });
+}
+
+function flagsOf(session: Session): string {
+  const flags = {
+    O: session.isMonitor,
+    P: session.isSubscriber,
+    x: session.transaction !== null,
+    b: session.parkedCommand !== null || session.blocked !== null,
+    t: session.tracker !== null,
+    c: session.closing,
+    U: session.connection.localAddress.startsWith('/'),
+    r: session.reader?.policy === 'nearest',
+  };
+  return Object.entries(flags)
+    .map(([letter, isSet]) => (isSet ? letter : ''))
+    .join('');
+}

@@ -1,0 +1,229 @@
+/**
+ * ReplyQueue: the replies of one client, in the order of its commands. A Session is one.
+ *
+ * Replies for the first ticket (ticket.ts) go straight to `out`; those for later tickets are kept until their turn.
+ * What the proxy writes itself, including pushes, takes a ticket too if other replies must go before it. When a client
+ * disconnects, its tickets stay in the queues of the servers without a session, and their replies are dropped.
+ *
+ * Programs that were written for one Redis connect again when it is lost, but end at an error that they do not know. So
+ * in a whole database, and with `unknown-outcome close`, the end of the connection takes the place of an error that
+ * reports a lost server. All earlier replies leave first, and no later one does.
+ */
+import Denque from 'denque';
+import { Output, stringOfBytes } from '../../../base';
+import type { Flushable } from '../../../net';
+import { replyTypes, ReplyWriter } from '../../../resp';
+import type { Split } from '../commands/split';
+import type { ProxyNode } from '../proxy-node';
+import { releaseTicket, takeTicket, type Ticket, type TicketQueue } from './ticket';
+
+const SERVER_LOST = /^(?:UNKNOWNOUTCOME |(?:EXECABORT .*?[.:] )?CLUSTERDOWN |ERR server \S+ is busy: )/;
+const ERROR_BYTES_MAX = 512;
+
+export abstract class ReplyQueue implements Flushable {
+  abstract database: number;
+  abstract closing: boolean;
+  inTurn = false;
+  /** What is sent at the end of the turn. */
+  protected readonly wire = new Output();
+  /** Where replies go: `wire`, unless CLIENT REPLY has turned them off. */
+  out = this.wire;
+  readonly reply = new ReplyWriter(this.out);
+  /** The ticket whose replies go straight to `out`; null if no reply is outstanding. */
+  head: Ticket | null = null;
+  readonly tickets: TicketQueue = new Denque<Ticket>();
+  /** The number of tickets that have left the queue. */
+  finishedTickets = 0;
+  /** Outstanding replies. */
+  owed = 0;
+  /** Bytes of replies that must wait for earlier ones. */
+  keptBytes = 0;
+
+  constructor(protected readonly node: ProxyNode) {}
+
+  abstract flush(): void;
+  abstract checkOutput(): void;
+
+  protected enqueue(ticket: Ticket): Ticket {
+    ticket.database = this.database;
+    this.tickets.push(ticket);
+    this.head ??= ticket;
+    return ticket;
+  }
+
+  // ── what the proxy writes itself ─────────────────────────────────────────────────────────────────────────────
+
+  /** Must be called before `reply` is used, and `endReply` after it. */
+  beginReply(): void {
+    if (this.head !== null) this.reply.out = this.node.scratch;
+  }
+
+  endReply(): void {
+    if (this.reply.out === this.out) return;
+    this.keepLast(this.reply.out);
+    this.reply.out = this.out;
+  }
+
+  refuse(text: string): void {
+    this.node.statistics.errors.count(text);
+    if (this.closesFor(text)) return;
+    this.beginReply();
+    this.reply.error(text);
+    this.endReply();
+  }
+
+  /** Writes the reply of a task, before which no reply is outstanding. */
+  protected writeResult(result: Uint8Array | ((writer: ReplyWriter) => void)): void {
+    const { node, reply } = this;
+    const { out } = reply;
+    if (typeof result !== 'function') {
+      if (!this.closesForReply(result, 0, result.length, this.database)) reply.raw(result);
+      return;
+    }
+    if (!this.closesOnLoss(this.database)) return result(reply);
+    reply.out = node.scratch;
+    result(reply);
+    reply.out = out;
+    if (!this.closesForScratch(this.database)) out.append(node.scratch);
+  }
+
+  /**
+   * Returns the writer for a push; `endPush` must follow. An invalidation must not overtake the reply that it is about.
+   */
+  beginPush(): ReplyWriter {
+    const { pushWriter, scratch } = this.node;
+    pushWriter.protocol = this.reply.protocol;
+    pushWriter.out = this.head === null || this.out !== this.wire ? this.wire : scratch;
+    return pushWriter;
+  }
+
+  endPush(): void {
+    const { pushWriter, turn } = this.node;
+    if (pushWriter.out !== this.wire) this.keepLast(pushWriter.out);
+    turn.join(this);
+  }
+
+  private keepLast(bytes: Output): void {
+    if (bytes.length === 0) return;
+    const last = this.tickets.peekBack()!;
+    this.keep(last.owed === 0 ? last : this.enqueue(takeTicket(null)), bytes);
+  }
+
+  private keep(ticket: Ticket, bytes: Output): void {
+    const { length } = bytes;
+    bytes.flush(ticket);
+    this.addBufferedBytes(length);
+  }
+
+  // ── replies of servers ───────────────────────────────────────────────────────────────────────────────────────
+
+  /** Takes a reply for one of the tickets. */
+  take(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
+    this.owed--;
+    if (this.closesForReply(buffer, start, end, ticket.database)) return this.dropFrom(ticket);
+    if (ticket === this.head) {
+      this.out.bytes(buffer, start, end);
+      this.node.turn.join(this);
+      return;
+    }
+    ticket.keep(buffer, start, end);
+    this.addBufferedBytes(end - start);
+  }
+
+  /** More bytes must wait for earlier replies. */
+  addBufferedBytes(bytes: number): void {
+    this.keptBytes += bytes;
+    if (this.keptBytes > this.node.outputBytesMax) this.checkOutput();
+  }
+
+  /** All parts of a divided command are answered. */
+  completed(parent: Ticket, split: Split): void {
+    const { node, reply } = this;
+    const { out } = reply;
+    this.keptBytes -= split.keptBytes;
+    this.owed--;
+    const isDirect = parent === this.head && !this.closesOnLoss(parent.database);
+    reply.out = isDirect ? this.out : node.scratch;
+    split.writeReply(reply);
+    reply.out = out;
+    if (!isDirect && this.closesForScratch(parent.database)) return this.dropFrom(parent);
+    if (parent !== this.head) this.keep(parent, node.scratch);
+    else if (!isDirect) this.out.append(node.scratch);
+    this.settled(parent);
+  }
+
+  /** One of the tickets has all its replies. */
+  settled(ticket: Ticket): void {
+    if (ticket !== this.head) return;
+    this.advance();
+    this.drain();
+    this.node.turn.join(this);
+  }
+
+  /** Releases the first ticket, which has all its replies. */
+  advance(): void {
+    releaseTicket(this.tickets.shift()!);
+    this.finishedTickets++;
+    this.head = this.tickets.peekFront() ?? null;
+  }
+
+  /** Sends kept replies, up to the first one that has not come. */
+  drain(): void {
+    for (let { head } = this; head !== null && head.keptLength > 0; head = this.head) {
+      this.out.bytes(head.kept, head.keptStart, head.keptStart + head.keptLength);
+      this.keptBytes -= head.keptLength;
+      head.keptLength = 0;
+      if (head.owed > 0) return;
+      this.advance();
+    }
+  }
+
+  // ── the end of the connection in place of an error ───────────────────────────────────────────────────────────
+
+  closesOnLoss(database: number): boolean {
+    const { router, settings } = this.node;
+    return settings.values['unknown-outcome'] === 'close' || router.view.databases.modeOf(database) === 'whole';
+  }
+
+  /** Begins to close the connection if that takes the place of this error, and returns whether it does. */
+  private closesFor(error: string, database = this.database): boolean {
+    if (!this.closesOnLoss(database) || !SERVER_LOST.test(error)) return false;
+    this.node.world.log('verbose', `A client is closed in place of the error ${JSON.stringify(error)}`);
+    this.closing = true;
+    this.node.turn.join(this);
+    return true;
+  }
+
+  private closesForReply(buffer: Uint8Array, start: number, end: number, database: number): boolean {
+    if (start === end || buffer[start] !== replyTypes.ERROR) return false;
+    return this.closesFor(stringOfBytes(buffer, start + 1, Math.min(end - 2, start + ERROR_BYTES_MAX)), database);
+  }
+
+  private closesForScratch(database: number): boolean {
+    const { scratch } = this.node;
+    const { buffer, length, position } = scratch;
+    if (length !== position || !this.closesForReply(buffer, 0, position, database)) return false;
+    scratch.clear();
+    return true;
+  }
+
+  /** Drops the outstanding replies of a ticket, and all later tickets. */
+  private dropFrom(first: Ticket): void {
+    for (let ticket; ticket !== first;) {
+      ticket = this.tickets.pop()!;
+      ticket.session = null;
+      this.owed -= ticket.owed;
+    }
+    if (first === this.head) this.head = null;
+    else if (first.keptLength > 0)
+      this.enqueue(takeTicket(null)).keep(first.kept, first.keptStart, first.keptStart + first.keptLength);
+  }
+
+  protected dropTickets(): void {
+    for (let ticket = this.tickets.shift(); ticket !== undefined; ticket = this.tickets.shift()) {
+      ticket.session = null;
+      if (ticket.owed === 0) releaseTicket(ticket);
+    }
+    this.head = null;
+  }
+}

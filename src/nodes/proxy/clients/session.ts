@@ -1,0 +1,435 @@
+/**
+ * Session: one client of the proxy, from its first byte to its last.
+ *
+ * Commands are parsed in the buffer in which they arrive, and are sent to servers as they are. Consecutive commands for
+ * one backend, a *run*, are copied as one piece and share one ticket. Replies leave in one write at the end of the
+ * turn.
+ *
+ * A session can wait in two ways, and all later commands of the client wait with it:
+ *
+ *   parked   Its next command cannot begin, and is dispatched again after `wake`. It waits for a server
+ *            (parked-sessions.ts), for a pause, for the local cache, or at a *barrier* for all earlier replies.
+ *   task     A command has begun after a barrier, and writes its reply later. It needs several steps or a pinned connection.
+ *
+ * A client that waits, or sends faster than servers answer, is not read from. So it cannot fill the queues that it
+ * shares with others. A client that does not read its replies is closed at a limit; see also large-replies.ts.
+ */
+import { EMPTY_BUFFER } from '../../../base';
+import type { CommandSpec } from '../../../commands';
+import type { Connection, ConnectionHandler } from '../../../net';
+import {
+  BatchedCommand,
+  COMMAND,
+  CommandParser,
+  NEED_MORE,
+  type CommandBatch,
+  type ReceivedCommand,
+  type ReplyWriter,
+} from '../../../resp';
+import type { Split } from '../commands/split';
+import type { ProxyNode } from '../proxy-node';
+import type { Backend } from '../servers/backend';
+import { RETRIES_MAX } from '../servers/retries';
+import { clientInfoLine, ClientState } from './client-state';
+import { LARGE_BYTES_MIN, LARGE_FRACTION, LargeReplies } from './large-replies';
+import { takeTicket, type Ticket } from './ticket';
+import { isWellFormed, reencode } from './well-formed';
+
+/** A client with more outstanding replies is not read from until half of them have come. */
+const OWED_MAX = 16 * 1024;
+/** A blocked client is read from, so that the proxy notices if it leaves; but only so much is kept. */
+const BLOCKED_INPUT_BYTES_MAX = 1024 * 1024;
+const UNAUTHENTICATED_OUTPUT_BYTES_MAX = 64 * 1024;
+/** The output limit is checked within a turn too from this size on: one read can ask for gigabytes. */
+const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
+
+/** A command that may wait without a limit. */
+export interface BlockingTask {
+  /** Whether a server has the command. */
+  readonly isSent: boolean;
+  /** CLIENT UNBLOCK. Without an error, the reply is that for a timeout. */
+  unblock(error: string | null): void;
+  /** The client has disconnected. */
+  abandon(): void;
+}
+
+export class Session extends ClientState implements ConnectionHandler {
+  readonly parser: CommandParser;
+  /** No more commands are read: after QUIT, a protocol error or CLIENT KILL. */
+  closing = false;
+  isClosed = false;
+  /** Its output waits for a lease (lease-fence.ts). */
+  isWithheld = false;
+  lastSpec: CommandSpec | null = null;
+  readonly createdMs: number;
+  /** When the last bytes arrived, monotonic ms. If it began as undefined, V8 would allocate each later value. */
+  lastActiveMs = 0;
+  /** The command that is being dispatched, unless it only extends a run. */
+  command: ReceivedCommand;
+  /** Later commands are in `parser`. */
+  parkedCommand: ReceivedCommand | null = null;
+  hasTask = false;
+  blocked: BlockingTask | null = null;
+  /** The server that owes all outstanding replies; null if there are several. */
+  soleBackend: Backend | null = null;
+  /** @internal Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
+  mayGather = false;
+
+  private readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
+  private largeReplies: LargeReplies | null = null;
+  private isAtBarrier = false;
+  private isWoken = false;
+  /** The client is not read from. */
+  private isPaused = false;
+  /** The buffer that is being read. A run is a range of it. */
+  private chunk: Uint8Array = EMPTY_BUFFER;
+  /** The backend of the run [runStart, runEnd) of `chunk`; null if there is no run. */
+  private runBackend: Backend | null = null;
+  private runTicket: Ticket | null = null;
+  private runStart = 0;
+  private runEnd = 0;
+
+  constructor(
+    readonly id: number,
+    node: ProxyNode,
+    readonly connection: Connection,
+    readonly mode: 'sentinel' | null = null,
+  ) {
+    super(node);
+    this.dispatch = mode === null ? node.dispatch : node.sentinelPort;
+    this.command = this.parser = new CommandParser(node.limits);
+    this.setAuthenticated(!node.requiresPassword());
+    this.lastActiveMs = this.createdMs = node.world.clock.monotonicMs();
+  }
+
+  // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  received(buffer: Uint8Array, start: number, end: number): void {
+    const { node } = this;
+    this.lastActiveMs = node.beginTurn();
+    if (this.closing) return;
+    node.statistics.inputBytes += end - start;
+    node.statistics.reads++;
+    if (this.cacheReader !== null) node.localCache.received(this.cacheReader);
+    this.mayGather = this.head === null;
+    this.parser.feed(buffer, start, end);
+    this.chunk = buffer;
+    this.performAll();
+    this.chunk = EMPTY_BUFFER;
+  }
+
+  private performAll(): void {
+    const { parser, node } = this;
+    while (!this.closing && !this.isWaiting) {
+      const bytesBefore = this.out.length;
+      const count = parser.nextBatch(node.batch);
+      if (count > 0) this.performBatch(node.batch, count);
+      else if (!this.performNext()) break;
+      if (this.out.length <= TURN_OUTPUT_BYTES_UNCHECKED) continue;
+      this.sawReply((this.out.length - bytesBefore) / Math.max(1, count));
+      this.checkOutput();
+    }
+    this.endRun();
+    if (this.isWaiting) parser.retain();
+    if (this.parkedCommand !== null) node.parkedSessions.countBytes(this);
+    if (this.out.length > 0 || this.closing) node.turn.join(this);
+    this.regulateReading();
+  }
+
+  private performBatch(batch: CommandBatch, count: number): void {
+    for (let i = 0; i < count && !this.closing; i++) {
+      this.dispatch.perform(this, batch[i]);
+      // After RESET, the next command must be parsed with the limits before authentication.
+      if (this.isWaiting || !this.authenticated) return this.parser.rewind(batch[i].commandEnd);
+    }
+  }
+
+  /** Returns false if there is no complete command. */
+  private performNext(): boolean {
+    const { parser } = this;
+    const answer = parser.next();
+    if (answer === COMMAND) this.dispatch.perform(this, parser);
+    else if (answer !== NEED_MORE) this.refuseProtocol(parser.errorText);
+    return answer === COMMAND;
+  }
+
+  /** Whether this server takes the command now. If not, the command has been parked or refused. */
+  admits(backend: Backend | null): backend is Backend {
+    this.endRun();
+    if (backend === null) this.refuse(this.node.noOwner);
+    else if (backend.takesCommands) return true;
+    else if (backend.isParking) this.node.parkedSessions.add(this, backend);
+    else this.refuse(backend.refusal());
+    return false;
+  }
+
+  /** Sends the command to a server as it is, unless it must be parked or refused. */
+  forward(backend: Backend | null, command: ReceivedCommand): void {
+    const isInChunk = command.buffer === this.chunk;
+    const isValid = isWellFormed(command);
+    // Most commands of a pipeline for one group take this path.
+    if (
+      backend === this.runBackend &&
+      backend?.takesCommands === true &&
+      command.commandStart === this.runEnd &&
+      isInChunk &&
+      isValid
+    ) {
+      this.runEnd = command.commandEnd;
+      this.owed++;
+      backend.expect(this.runTicket!);
+      return;
+    }
+    this.send(backend, command, isValid);
+  }
+
+  private send(backend: Backend | null, command: ReceivedCommand, isValid: boolean): void {
+    this.command = command;
+    if (!this.admits(backend)) return;
+    const ticket = this.expectFrom(backend);
+    if (!isValid) return backend.out.constant(reencode(command));
+    if (command.buffer !== this.chunk)
+      return backend.out.bytes(command.buffer, command.commandStart, command.commandEnd);
+    this.runBackend = backend;
+    this.runTicket = ticket;
+    this.runStart = command.commandStart;
+    this.runEnd = command.commandEnd;
+  }
+
+  private expectFrom(backend: Backend): Ticket {
+    backend.beginFor(this);
+    this.soleBackend = this.head === null || this.soleBackend === backend ? backend : null;
+    let ticket = this.tickets.peekBack();
+    if (ticket === undefined || ticket !== backend.unwrittenTicket()) {
+      ticket = this.enqueue(takeTicket(this));
+      backend.enqueue(ticket, this.lastActiveMs, RETRIES_MAX);
+    }
+    this.owed++;
+    backend.expect(ticket);
+    return ticket;
+  }
+
+  /** Copies the run to its backend. Must be called before anything else is appended there. */
+  endRun(): void {
+    if (this.runBackend === null) return;
+    this.runBackend.out.bytes(this.chunk, this.runStart, this.runEnd);
+    this.runBackend = null;
+    this.runTicket = null;
+  }
+
+  /** Returns the ticket that a divided command has in the client's order of replies. */
+  openParent(soleBackend: Backend | null = null): Ticket {
+    this.soleBackend = this.head === null || this.soleBackend === soleBackend ? soleBackend : null;
+    const parent = this.enqueue(takeTicket(this));
+    parent.owed = 1;
+    this.owed++;
+    return parent;
+  }
+
+  setAuthenticated(authenticated: boolean): void {
+    this.authenticated = authenticated;
+    this.parser.authenticated = authenticated;
+  }
+
+  /** RESET: the same state as after connecting. */
+  reset(): void {
+    this.endModes();
+    this.setReplyMode('on');
+    this.user = this.node.users.defaultUser;
+    this.setAuthenticated(!this.node.requiresPassword());
+    this.database = 0;
+    this.name = '';
+    this.reader = null;
+    this.reply.protocol = 2;
+  }
+
+  private endModes(): void {
+    const { broker, tracing } = this.node;
+    this.endTransaction();
+    if (this.mode === 'sentinel') this.subscriptions = null;
+    else broker.forget(this);
+    tracing.tracking.stop(this);
+    if (this.isMonitor) tracing.monitors.set(this, false);
+  }
+
+  private refuseProtocol(errorText: string): void {
+    const { node } = this;
+    if (errorText === '') return this.closeForInput();
+    this.refuse(`ERR ${errorText}`);
+    node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describe()}`);
+    this.closing = true;
+  }
+
+  closeForInput(): void {
+    this.node.statistics.queryLimitDisconnects++;
+    this.node.world.log('warning', `Closing client that reached max query buffer length: ${this.describe()}`);
+    this.closing = true;
+  }
+
+  // ── waiting ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+  get isWaiting(): boolean {
+    return this.parkedCommand !== null || this.hasTask || this.isWoken;
+  }
+
+  park(command = this.command): void {
+    this.parkedCommand = BatchedCommand.copyOf(command);
+  }
+
+  /** Whether all earlier commands are answered. If not, the command is parked until they are. */
+  passesBarrier(): boolean {
+    if (this.head === null) return true;
+    this.isAtBarrier = true;
+    this.park();
+    return false;
+  }
+
+  /** Continues at the end of the turn. */
+  wake(): void {
+    this.isWoken = true;
+    this.node.beginTurn();
+    this.node.turn.join(this);
+  }
+
+  /** A task may begin only after a barrier. */
+  beginTask(blocked: BlockingTask | null = null): void {
+    this.hasTask = true;
+    this.blocked = blocked;
+  }
+
+  /** @param reply its bytes, or a function that writes it */
+  endTask(reply: Uint8Array | ((writer: ReplyWriter) => void)): void {
+    if (this.isClosed) return;
+    this.hasTask = false;
+    this.blocked = null;
+    const bytesBefore = this.out.length;
+    this.writeResult(reply);
+    this.sawReply(this.out.length - bytesBefore);
+    if (this.transaction === null) this.node.tracing.tracking.afterReply(this);
+    this.wake();
+  }
+
+  unblock(error: string | null): boolean {
+    const { blocked } = this;
+    blocked?.unblock(error);
+    return blocked !== null;
+  }
+
+  /** Dispatches the parked command again, and then the commands after it. Not while a command is being dispatched. */
+  resume(): void {
+    const { parkedCommand, node } = this;
+    node.beginTurn();
+    this.parkedCommand = null;
+    this.isAtBarrier = this.isWoken = false;
+    node.parkedSessions.remove(this);
+    if (parkedCommand !== null && !this.closing) this.dispatch.perform(this, parkedCommand);
+    this.performAll();
+  }
+
+  /** Pauses or resumes reading from the client. */
+  private regulateReading(): void {
+    const mustPause =
+      this.parkedCommand !== null ||
+      this.owed > (this.isPaused ? OWED_MAX / 2 : OWED_MAX) ||
+      (this.hasTask && this.parser.bufferedBytes > (this.blocked === null ? 0 : BLOCKED_INPUT_BYTES_MAX));
+    if (mustPause === this.isPaused) return;
+    this.isPaused = mustPause;
+    if (mustPause) this.connection.pauseReading();
+    else this.connection.resumeReading();
+  }
+
+  // ── output, and the end ──────────────────────────────────────────────────────────────────────────────────────
+
+  flush(): void {
+    const { connection, node, wire } = this;
+    if (this.isClosed) return wire.clear();
+    if (this.isWithheld) return this.checkOutput();
+    if (this.isWoken || (this.isAtBarrier && this.head === null)) this.resume();
+    if (this.head !== null && this.out === wire && node.partialReplies.holds(this, wire.length)) return;
+    node.statistics.outputBytes += wire.length;
+    node.statistics.writes++;
+    wire.flush(connection);
+    node.dispatch.hooks?.flushed(this);
+    if (this.closing && this.head === null && !this.hasTask) return connection.end();
+    if (connection.unsentBytes > 0) this.checkOutput();
+    this.regulateReading();
+  }
+
+  /** Whether replies were read that have not been sent. */
+  get hasReplies(): boolean {
+    return this.wire.length > 0 || this.keptBytes > 0;
+  }
+
+  /** Bytes of replies that the client has not taken. */
+  get unsentBytes(): number {
+    return this.wire.length + this.keptBytes + this.connection.unsentBytes;
+  }
+
+  private get outputBytesMax(): number {
+    const { outputBytesMax, settings } = this.node;
+    if (!this.authenticated) return UNAUTHENTICATED_OUTPUT_BYTES_MAX;
+    return this.isSubscriber || this.isMonitor
+      ? Math.min(outputBytesMax, settings.values['subscriber-output-limit'])
+      : outputBytesMax;
+  }
+
+  override take(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
+    this.sawReply(end - start);
+    super.take(ticket, buffer, start, end);
+  }
+
+  override addBufferedBytes(bytes: number): void {
+    // With one ticket, all that is kept are parts of one reply.
+    this.sawReply(this.owed === 1 && this.tickets.length === 1 ? this.keptBytes + bytes : bytes);
+    super.addBufferedBytes(bytes);
+  }
+
+  override completed(parent: Ticket, split: Split): void {
+    this.sawReply(split.keptBytes);
+    super.completed(parent, split);
+  }
+
+  private sawReply(bytes: number): void {
+    if (bytes >= LARGE_BYTES_MIN && this.authenticated && bytes >= this.outputBytesMax * LARGE_FRACTION)
+      (this.largeReplies ??= new LargeReplies()).add(bytes);
+  }
+
+  /** Must be called every CHECK_EVERY_MS. The room for large replies ends when they are sent, or are not read. */
+  checkReading(): void {
+    if (this.largeReplies !== null && (this.unsentBytes === 0 || this.largeReplies.checkStalled(this.connection)))
+      this.largeReplies = null;
+    this.checkOutput();
+  }
+
+  /** Closes the client if too many bytes of replies wait for it. */
+  checkOutput(): void {
+    if (this.isClosed || this.unsentBytes <= this.outputBytesMax + (this.largeReplies?.roomBytes ?? 0)) return;
+    this.node.statistics.outputLimitDisconnects++;
+    this.node.world.log('warning', `Client ${this.describe()} closed for overcoming of output buffer limits.`);
+    this.kill();
+  }
+
+  /** Closes at once, without sending waiting replies. */
+  kill(): void {
+    this.closing = this.isClosed = true;
+    this.wire.clear();
+    this.connection.destroy();
+  }
+
+  closed(): void {
+    this.closing = this.isClosed = true;
+    this.parser.stop();
+    this.wire.clear();
+    this.parkedCommand = null;
+    this.node.parkedSessions.remove(this);
+    this.blocked?.abandon();
+    this.endModes();
+    this.dropTickets();
+    this.node.sessionClosed(this);
+  }
+
+  /** Returns the line of CLIENT LIST. */
+  describe(): string {
+    return `${clientInfoLine(this, this.node.world.clock.monotonicMs())} owed=${this.owed}`;
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Sends one command to several servers: either its keys are divided among their owners, or each gets the whole command.
+ *
+ * In the client's order of replies the command has one ticket, the parent of the split (split.ts). Before the first
+ * byte is written, each server is asked whether it takes commands.
+ */
+import type { CommandSpec, Merge } from '../../../commands';
+import type { SlotId } from '../../../slots';
+import type { Session } from '../clients/session';
+import { reencode } from '../clients/well-formed';
+import type { ProxyNode } from '../proxy-node';
+import type { Backend } from '../servers/backend';
+import { isError } from '../servers/replies';
+import type { LocalCall, LocalCommand } from './local-call';
+import { Division, NO_OWNERS, Split, type Merger } from './split';
+
+/** Divides the session's command among the owners of its keys. */
+export function divide(session: Session, { hotKeys, noOwner, replicas, route }: ProxyNode): void {
+  const division = new Division(route.keys.count);
+  for (let i = 0; i < route.keys.count; i++) {
+    const backend = replicas.serverFor(session, route.slots[i] as SlotId);
+    if (backend === null) return session.refuse(noOwner);
+    division.give(i, backend);
+  }
+  const { backends, owners } = division;
+  if (!admitsAll(session, backends, route.spec)) return;
+  if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, 0);
+  if (backends.length === 1) return session.forward(backends[0], session.command);
+  new Split(session.openParent(), route.spec.merge!, backends.length, owners, route.spec.isWrite).expectFrom(backends);
+  division.write(route, session.command);
+}
+
+/** Sends the session's command to all groups. */
+export function askAll(session: Session, { backends }: ProxyNode, merge: Merge | Merger): void {
+  ask(session, backends.owners(session.reply.protocol), merge);
+}
+
+/** Sends a command to these servers, and merges their replies. */
+export function ask(
+  session: Session,
+  servers: readonly (Backend | null)[],
+  merge: Merge | Merger,
+  message = reencode(session.command),
+): void {
+  if (!admitsAll(session, servers, session.lastSpec!)) return;
+  const parent = session.openParent(servers.length === 1 ? servers[0] : null);
+  new Split(parent, merge, servers.length, NO_OWNERS, session.lastSpec!.isWrite).expectFrom(servers);
+  for (const { out } of servers) out.constant(message);
+}
+
+/** Whether all servers take the command now. If not, it has been parked or refused. */
+export function admitsAll(
+  session: Session,
+  servers: readonly (Backend | null)[],
+  spec: CommandSpec,
+): servers is readonly Backend[] {
+  if (servers.length === 0) return session.admits(null);
+  for (const server of servers) {
+    if (!session.admits(server)) return false;
+    if (spec.isWrite) session.writtenGroups |= server.groupBit;
+  }
+  return true;
+}
+
+/** A handler for a command that any server answers alike. */
+export function toAnyGroup({ args, node, reply, session }: LocalCall): void {
+  session.forward(node.backends.any(reply.protocol), args);
+}
+
+export function toAllGroups(merge: Merge | Merger): LocalCommand {
+  return ({ node, session }) => askAll(session, node, merge);
+}
+
+/** The first error becomes the reply. */
+export function unlessError(merge: Merger): Merger {
+  return (parts, reply) => {
+    const error = parts.find(isError);
+    if (error === undefined) merge(parts, reply);
+    else reply.raw(error);
+  };
+}

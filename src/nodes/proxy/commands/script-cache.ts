@@ -1,0 +1,66 @@
+/**
+ * ScriptCache: the scripts that clients have sent, so that the proxy can load them into a server that lacks them.
+ * The one that was used longest ago is dropped first.
+ */
+import { createHash } from 'node:crypto';
+import { stringOfBytes } from '../../../base';
+import type { CommandArguments, CommandSpec } from '../../../commands';
+import type { Pipeline } from '../servers/pipeline';
+import { isError } from '../servers/replies';
+
+const BYTES_MAX = 16 * 1024 * 1024;
+const BYTES_PER_SCRIPT = 1024;
+const DIGEST_LENGTH = 40;
+const LOADED_MAX = 10_000;
+
+export function digestIn({ buffer, starts, ends }: CommandArguments, i: number): string {
+  return ends[i] - starts[i] === DIGEST_LENGTH ? stringOfBytes(buffer, starts[i], ends[i]).toLowerCase() : '';
+}
+
+export class ScriptCache {
+  private readonly bodies = new Map<string, Buffer>();
+  private bytes = 0;
+
+  /** Learns the script of a command. Returns the script that it names by its digest, if that is known. */
+  bodyFor({ name }: CommandSpec, args: CommandArguments): Buffer | undefined {
+    const at = name === 'EVAL' || name === 'EVAL_RO' ? 1 : name === 'SCRIPT LOAD' ? 2 : 0;
+    if (at > 0) this.add(args.buffer.subarray(args.starts[at], args.ends[at]));
+    return name.startsWith('EVALSHA') ? this.use(digestIn(args, 1)) : undefined;
+  }
+
+  /**
+   * Appends SCRIPT LOAD, once per connection. After a NOSCRIPT it would be too late: the next commands would have run.
+   */
+  load(digest: string, server: Pipeline): void {
+    const body = this.use(digest);
+    if (body === undefined || server.scripts.has(digest)) return;
+    if (server.scripts.size >= LOADED_MAX) server.scripts.clear();
+    server.scripts.add(digest);
+    server.request(['SCRIPT', 'LOAD', body], (reply) => isError(reply) && server.scripts.delete(digest));
+  }
+
+  clear(): void {
+    this.bodies.clear();
+    this.bytes = 0;
+  }
+
+  private use(digest: string): Buffer | undefined {
+    const body = this.bodies.get(digest);
+    // The order matters only in a cache that is filling up.
+    if (body !== undefined && this.bytes > BYTES_MAX / 2 && this.bodies.delete(digest)) this.bodies.set(digest, body);
+    return body;
+  }
+
+  private add(body: Uint8Array): void {
+    if (body.length > BYTES_MAX / 2) return;
+    const digest = createHash('sha1').update(body).digest('hex');
+    if (this.use(digest) !== undefined) return;
+    this.bodies.set(digest, Buffer.from(new Uint8Array(body).buffer));
+    this.bytes += body.length + BYTES_PER_SCRIPT;
+    for (const [oldest, { length }] of this.bodies) {
+      if (this.bytes <= BYTES_MAX) break;
+      this.bodies.delete(oldest);
+      this.bytes -= length + BYTES_PER_SCRIPT;
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * Scripts and functions. A call runs where its keys are. Loading and deleting goes to all masters.
+ */
+import type { ReplyWriter } from '../../../resp';
+import { reencode } from '../clients/well-formed';
+import type { ProxyNode } from '../proxy-node';
+import { errorTextOf, integerOf, isError } from '../servers/replies';
+import { eachElement, elementCount } from './elements';
+import { admitsAll, ask, askAll, unlessError } from './fan-out';
+import { functionCommands } from './functions';
+import { afterBarrier, type LocalCall, type LocalCommands } from './local-call';
+import type { PartReplies } from './merge';
+import { digestIn } from './script-cache';
+
+export function runScript(call: LocalCall): void {
+  const { args, node, session, spec } = call;
+  const master = call.masterOfKeys();
+  if (master === null || !session.admits(master)) return;
+  if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(args, 1), master);
+  else node.scripts.bodyFor(spec, args);
+  node.dispatch.forward(session, master);
+}
+
+/** The shared connection waits for the script, so these take the control links. One success is enough. */
+const toBusyServer = afterBarrier(({ args, node, session }) => {
+  session.beginTask();
+  node.sideLinks.askEach(node.backends.masters, reencode(args), (replies) => {
+    session.endTask(
+      replies.find((reply) => !isError(reply)) ??
+        replies.find((reply) => !errorTextOf(reply).startsWith('NOTBUSY')) ??
+        replies[0],
+    );
+  });
+});
+
+export const scriptCommands: LocalCommands = {
+  ...functionCommands,
+  'FUNCTION KILL': toBusyServer,
+  'SCRIPT KILL': toBusyServer,
+
+  'SCRIPT EXISTS'({ args, node, reply, session, spec }) {
+    const masters = node.backends.ownersOf(session.database, reply.protocol);
+    if (!admitsAll(session, masters, spec)) return;
+    for (const master of masters) for (let i = 2; i < args.argc; i++) node.scripts.load(digestIn(args, i), master);
+    ask(session, masters, unlessError(mergeExistence));
+  },
+
+  'SCRIPT FLUSH'({ node, session }) {
+    forgetScriptsInAllWorkers(node);
+    askAll(session, node, 'all ok');
+  },
+
+  'SCRIPT LOAD'({ args, node, reply, session, spec }) {
+    const masters = node.backends.owners(reply.protocol);
+    // A group that is away gets the script when it is needed.
+    const present = masters.filter(({ isAway }) => !isAway);
+    node.scripts.bodyFor(spec, args);
+    ask(session, present.length > 0 ? present : masters, (parts, writer) =>
+      writer.raw(parts.find((part) => !isError(part)) ?? parts[0]),
+    );
+  },
+};
+
+export function forgetScriptsInAllWorkers(node: ProxyNode): void {
+  forgetScripts(node);
+  node.workers.ask('forgetScripts', undefined);
+}
+
+export function forgetScripts({ backends, scripts }: ProxyNode): void {
+  scripts.clear();
+  for (const backend of backends.all) backend.scripts.clear();
+}
+
+function mergeExistence(parts: PartReplies, reply: ReplyWriter): void {
+  const lists = parts.map((part) => eachElement(part));
+  const count = elementCount(parts[0]);
+  reply.array(count);
+  for (let i = 0; i < count; i++)
+    reply.integer(Number(lists.map((list) => integerOf(list.next().value)).every((exists) => exists === 1)));
+}

@@ -1,0 +1,82 @@
+/**
+ * A *card* is what a proxy tells its siblings about itself: the reply to PROXY CARD, as JSON. Later versions may add
+ * fields. A proxy believes only the cards that it has asked for, so no client can make it name another address.
+ */
+import { createHash } from 'node:crypto';
+import { addressOf } from '../../../net';
+import type { ProxyNode } from '../proxy-node';
+
+const PORT_KINDS = ['plain', 'tls', 'sentinel', 'sentinelTls'] as const;
+export type PortKind = (typeof PORT_KINDS)[number];
+/** A port that the proxy does not have is absent or 0. */
+export type Ports = Readonly<Partial<Record<PortKind, number>>>;
+
+/** Health falls by one with each check at which a proxy is not ready, down to 0, and rises with each other check. */
+export const HEALTHY = 8;
+/** The health of a proxy that drains or does not answer. */
+export const GONE = -1;
+
+/** The proxy that is named as the master. Each change has a higher term. */
+export interface Choice {
+  readonly term: number;
+  readonly id: string;
+}
+
+/** What proxies, and the workers of one, must agree on. */
+export interface Opinion {
+  readonly choice: Choice | null;
+  /** The names under which clients have asked for the master. */
+  readonly names: readonly string[];
+}
+
+export interface Card extends Opinion {
+  /** Identifies this run of the proxy, under whichever address it is reached. */
+  readonly id: string;
+  readonly health: number;
+  readonly ports: Ports;
+  /** Whether it has neither config servers nor `siblings`, so that it could not hand its clients on. */
+  readonly isAlone: boolean;
+  /** The host by which the proxy knows the one that has asked; null if it does not know it yet. */
+  readonly askerHost: string | null;
+}
+
+/** Whether the text can be a word of a message of Sentinel. */
+export function isWord(text: unknown): text is string {
+  return typeof text === 'string' && /^[!-~\x80-\xff]{1,255}$/.test(text);
+}
+
+/** Returns null for anything that is not a card. */
+export function parseCard(text: string): Card | null {
+  try {
+    const { askerHost, choice, health, id, isAlone, names, ports } = JSON.parse(text) as Card;
+    const numbers = [health, choice === null ? 0 : choice.term, ...PORT_KINDS.map((kind) => ports[kind] ?? 0)];
+    const words = [id, askerHost ?? id, choice === null ? id : choice.id];
+    if (!numbers.every(Number.isSafeInteger) || !words.every(isWord)) return null;
+    return { askerHost, choice, health, id, isAlone: isAlone === true, names: names.filter(isWord), ports };
+  } catch {
+    return null;
+  }
+}
+
+/** The ports at which clients reach this proxy. */
+export function ownPorts({ addresses, settings: { values } }: ProxyNode): Ports {
+  const tls = values['tls-port'];
+  const listening = addresses.flatMap((address) => ('port' in address && address.port !== tls ? address.port : []));
+  const ports = {
+    plain: values['port'] || (listening[0] ?? 0),
+    tls,
+    sentinel: values['sentinel-port'],
+    sentinelTls: values['sentinel-tls-port'],
+  };
+  if (values['announce'] !== '') {
+    const { port } = addressOf(values['announce']);
+    ports[tls !== 0 && (ports.plain === 0 || port === tls) ? 'tls' : 'plain'] = port;
+  }
+  return { ...ports, tls: values['announce-tls-port'] || ports.tls };
+}
+
+/** Shows that a proxy is a sibling. Proxies cannot log in at each other, because they know no password of a user. */
+export function siblingProof({ router, settings }: ProxyNode): string {
+  const secret = router.view.cluster || settings.values['requirepass'];
+  return createHash('sha256').update(`sibling ${secret}`).digest('hex');
+}

@@ -1,0 +1,498 @@
+/**
+ * ProxyNode: the gateway as an object: `new ProxyNode(world, settings)`, `await node.start()`.
+ *
+ * It owns the clients, the connections to servers and the view. It does not depend on a process of its own:
+ * bin/cache-proxy passes the settings and stops it, and a test or an embedding program connects through
+ * `connectInMemory`. It keeps no data: if it is lost, its clients only lose their connections.
+ *
+ * The path of a command: clients/ reads it, dispatch.ts checks it, routing/ finds its slot, and servers/ sends it.
+ * commands/ has the handlers for all that is not simply forwarded.
+ */
+import { AccessControl, Users } from '../../parts/acl';
+import { Output, ProcessGauge, Settings, type World } from '../../base';
+import { commands, type CommandSpec } from '../../commands';
+import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
+import {
+  Listeners,
+  protocolLimitsOf,
+  rejectConnection,
+  Turn,
+  type Address,
+  type Connection,
+  type ConnectionHandler,
+  type MemoryEnd,
+} from '../../net';
+import { makeBatch, ReplyWriter, type CommandBatch, type CommandParser, type ProtocolLimits } from '../../resp';
+import { SlotRouter, type ClusterView } from '../../slots';
+import type { Connect } from '../../parts/views';
+import { Admission } from './clients/admission';
+import { Drain } from './clients/drain';
+import { ParkedSessions } from './clients/parked-sessions';
+import { PartialReplies } from './clients/partial-replies';
+import { Pause } from './clients/pause';
+import { Session } from './clients/session';
+import { HANDLING_BY_NAME } from './commands/handlers';
+import { ScriptCache } from './commands/script-cache';
+import { commonStoreOf, type CommonStore } from './common/store';
+import { ControlPlaneClient } from './control-plane-client';
+import { DeprecatedProxyNode } from './deprecated';
+import { Sentinel } from './discovery/sentinel';
+import { SentinelPort } from './discovery/sentinel-port';
+import { Dispatch } from './dispatch';
+import { ExternalServer, routingViewOf } from './dual-write';
+import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
+import { followView } from './follow-view';
+import { HeldSlots } from './held-slots';
+import { LeaseFence } from './lease-fence';
+import { Broker } from './pushes/broker';
+import { Monitors } from './pushes/monitors';
+import { Tracking } from './pushes/tracking';
+import { HOT_WINDOW_MS, HotKeys } from './reads/hot-keys';
+import { LocalCache } from './reads/local-cache';
+import { Replicas } from './reads/replicas';
+import { SlowLog } from './reports/slow-log';
+import { ProxyStatistics } from './reports/statistics';
+import { FixedModes } from './routing/fixed-modes';
+import { Route } from './routing/route';
+import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
+import { AbandonedConnections } from './servers/abandoned';
+import type { Backend } from './servers/backend';
+import { Backends } from './servers/backends';
+import { dialAsSet, type Dial } from './servers/link';
+import { CHECK_EVERY_MS } from './servers/patience';
+import { PinnedPool } from './servers/pinned-pool';
+import { Retries } from './servers/retries';
+import { SideLinks } from './servers/side-link';
+import { staticView, type ProxySettings } from './settings';
+import { Workers } from './workers/workers';
+
+export interface ProxyNodeEvents {
+  /** All listeners are open. */
+  ready: (addresses: readonly Address[]) => void;
+  /** New commands are routed by this view. */
+  view: (view: ClusterView) => void;
+  /** A drain is over. The listener should stop the node. */
+  shutdown: () => void;
+  /** Everything is closed. */
+  stopped: () => void;
+}
+
+const BATCH_MAX = 16;
+/** How long `start` waits for the first view before it opens the listeners. */
+const FIRST_VIEW_TIMEOUT_MS = 2000;
+
+/** A proxy, as cache-proxy runs it. It sends each command to the group that owns the slot of its keys. */
+export class ProxyNode extends DeprecatedProxyNode {
+  /** @internal */ readonly statistics = new ProxyStatistics(commands.all.length);
+  /** @internal */ readonly processGauge = new ProcessGauge();
+  /** @internal */ readonly serverSockets: Listeners;
+  /** @internal */ readonly turn: Turn;
+  /** @internal */ readonly route = new Route(commands, new Set(HANDLING_BY_NAME.keys()));
+  readonly router = new SlotRouter();
+  /** @internal */ readonly backends = new Backends(this);
+  /** @internal */ readonly dispatch: Dispatch = new Dispatch(this);
+  /** @internal */ readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
+  /** @internal */ readonly partialReplies: PartialReplies = new PartialReplies(this);
+  /** @internal */ readonly retries: Retries = new Retries(this);
+  /** @internal */ readonly fence: LeaseFence = new LeaseFence(this);
+  /** @internal */ readonly abandoned: AbandonedConnections = new AbandonedConnections(this);
+  /** @internal */ readonly heldSlots: HeldSlots = new HeldSlots(this);
+  /** @internal */ readonly sideLinks: SideLinks = new SideLinks(this);
+  /** @internal */ readonly pinned: PinnedPool = new PinnedPool(this);
+  /** @internal */ readonly replicas: Replicas = new Replicas(this);
+  /** @internal */ readonly localCache: LocalCache = new LocalCache(this);
+  /** @internal */ readonly broker: Broker = new Broker(this);
+  /** @internal */ readonly siblings: Siblings = new Siblings(this);
+  /** @internal */ readonly sentinel: Sentinel = new Sentinel(this);
+  /** @internal */ readonly sentinelPort: SentinelPort = new SentinelPort(this);
+  /** @internal */ readonly fixedModes: FixedModes = new FixedModes(this);
+  /** @internal */ readonly workers: Workers = new Workers(this);
+  /** @internal */ readonly clientPause: Pause = new Pause(this);
+  /** @internal */ readonly drain: Drain = new Drain(this);
+  /** @internal */ readonly access: AccessControl = new AccessControl(this);
+  /** @internal */ readonly external: ExternalServer;
+  /** @internal */ readonly dial: Dial;
+  /** @internal */ readonly scripts = new ScriptCache();
+  /** @internal */ readonly common: CommonStore;
+  /** @internal */ readonly users: Users;
+  /** @internal */ readonly hotKeys: HotKeys;
+  /** @internal */ readonly tracing: {
+    readonly monitors: Monitors;
+    readonly slowLog: SlowLog;
+    readonly tracking: Tracking;
+  };
+  /** The absolute path of the settings file, which CONFIG REWRITE writes; null if there is none. */
+  configFile: string | null = null;
+  /** @internal */ readonly limits: ProtocolLimits;
+  /** @internal */ readonly sessions = new Map<number, Session>();
+  /** Collects replies that must wait for earlier ones. @internal */
+  readonly scratch = new Output();
+  /** @internal */ readonly discardedReplies = new Output();
+  /** @internal */ readonly pushWriter = new ReplyWriter(this.scratch);
+  /** The commands that were parsed together and are being dispatched. @internal */
+  readonly batch: CommandBatch = makeBatch(BATCH_MAX);
+  /** Identifies this run of the process, as Redis' run_id: forty hexadecimal digits. */
+  readonly runId: string;
+  /** @internal */ readonly startedMs: number;
+  /** Bytes of replies that may wait for one client. @internal */
+  outputBytesMax: number;
+  /** The connection to the config servers; null if the proxy follows none. @internal */
+  readonly controlPlane: ControlPlaneClient | null;
+
+  private readonly sentinelSockets: Listeners;
+  private nextSessionId = 1;
+  private hasView = false;
+  private turnStartMs = 0;
+  private readonly admission = new Admission(this);
+  private readonly cancelBackground: (() => void)[] = [];
+  private isStopping = false;
+  private readonly endOfTurn = new EndOfTurn(this);
+
+  /**
+   * @param dial opens connections to servers; replaced by simulations and tests
+   * @param dialConfig opens connections to config servers; null for what the settings say
+   */
+  constructor(
+    readonly world: World,
+    readonly settings: ProxySettings,
+    dial?: Dial,
+    dialConfig: Connect | null = null,
+  ) {
+    super();
+    this.external = new ExternalServer(this, dial);
+    const inside = dial ?? dialAsSet(this);
+    this.dial = (address, ...rest) =>
+      (this.external.isAt(address) ? this.external.route!.dial : inside)(address, ...rest);
+    this.startedMs = world.clock.monotonicMs();
+    this.runId = world.random.identifier();
+    this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
+    this.sentinelSockets = new Listeners(world, (connection) => this.accept(connection, 'sentinel'));
+    this.turn = new Turn(world.timers);
+    this.limits = protocolLimitsOf(settings);
+    this.controlPlane = settings.values['config-servers'].length > 0 ? new ControlPlaneClient(this, dialConfig) : null;
+    this.outputBytesMax = settings.values['client-output-limit'];
+    settings.onChange('client-output-limit', (bytes) => (this.outputBytesMax = bytes));
+    this.common = commonStoreOf(this, dialConfig);
+    this.users = new Users(this);
+    Settings.hideSecrets(settings, () => this.hasAdminUser);
+    settings.guard('admin-user', (isOn) => (isOn || !this.hasAdminUser ? null : 'turning it off needs a restart'));
+    settings.onChange('admin-user', () => this.users.applyPasswords());
+    this.hotKeys = new HotKeys(this);
+    this.tracing = { monitors: new Monitors(this), slowLog: new SlowLog(this), tracking: new Tracking(this) };
+    settings.guard('workers', (count) =>
+      (count === 0) === (this.workers.channel === null) ? null : 'a change from or to 0 needs a restart',
+    );
+    for (const name of [
+      'zone',
+      'read-from',
+      'read-nearest-keys',
+      'local-cache',
+      'local-cache-bytes',
+      'in-flight-max',
+    ] as const)
+      settings.onChange(name, () => this.configure());
+    for (const name of ['zone', 'announce'] as const) settings.onChange(name, () => this.controlPlane?.registerAgain());
+    settings.onChange('serve-without-lease', () => this.leaseChanged());
+    this.configure();
+  }
+
+  private configure(): void {
+    this.replicas.configure();
+    this.localCache.clear();
+    this.dispatch.review();
+    for (const backend of this.backends.all) backend.updateReadiness();
+  }
+
+  /** The mode that HELLO and INFO report. */
+  get mode(): 'standalone' | 'cluster' {
+    return this.settings.values['cluster-protocol'] ? 'cluster' : 'standalone';
+  }
+
+  /**
+   * Uses the static view or follows the config servers, and opens the listeners. Waits a short time for the first
+   * view.
+   * @throws CacheError BAD_VIEW (rejects) if `group` lines contradict each other, LISTEN_FAILED
+   */
+  async start(): Promise<void> {
+    const { values } = this.settings;
+    this.users.loadAtStart();
+    if (this.workers.channel !== null) await this.workers.channel.join(this);
+    const view = staticView(values['group'], values['zone'], values['slot-rules']);
+    if (values['database-mode'].length > 0) await this.fixedModes.start(view, values['database-mode']);
+    else if (view !== null) this.acceptView(view);
+    if (this.controlPlane !== null) {
+      this.controlPlane.start();
+      await this.viewKnownWithin(FIRST_VIEW_TIMEOUT_MS);
+    }
+    await this.openListeners();
+    this.startBackground();
+    this.emit('ready', this.addresses);
+  }
+
+  private async openListeners(): Promise<void> {
+    const { settings } = this;
+    const { 'sentinel-port': port, 'sentinel-tls-port': tlsPort } = settings.values;
+    await this.serverSockets.open(settings);
+    if (port === 0 && tlsPort === 0) return;
+    try {
+      await this.sentinelSockets.open(settings, { port, 'tls-port': tlsPort, unixsocket: '' });
+    } catch (error) {
+      void this.serverSockets.close();
+      throw error;
+    }
+  }
+
+  /** @internal */ async stopListening(): Promise<void> {
+    await Promise.all([this.serverSockets.close(), this.sentinelSockets.close()]);
+  }
+
+  /** Listens on one more address and returns it. With port 0 the system chooses the port. */
+  listen(address: Address): Promise<Address> {
+    return this.serverSockets.add(address);
+  }
+
+  /** The addresses on which the proxy listens. */
+  get addresses(): readonly Address[] {
+    return this.serverSockets.addresses;
+  }
+
+  /** Opens a connection without a network. The other end is connected to this node. */
+  connectInMemory(): MemoryEnd {
+    this.startBackground();
+    return this.serverSockets.connectInMemory();
+  }
+
+  /** Lets the commands in flight finish, and then emits `shutdown`. @internal */
+  prepareToStop(): void {
+    this.drain.finish();
+  }
+
+  /** @internal */ get isShuttingDown(): boolean {
+    return this.drain.isFinishing;
+  }
+
+  /** Stops accepting clients, sends what is written, closes everything, and deregisters from the config servers. */
+  async stop(): Promise<void> {
+    if (this.isStopping) return;
+    this.isStopping = true;
+    for (const cancel of this.cancelBackground) cancel();
+    this.turn.flush();
+    const closed = [this.stopListening()];
+    this.siblings.stop();
+    for (const session of this.sessions.values()) session.kill();
+    this.broker.upstream.setWanted(false);
+    this.tracing.tracking.broadcastLinks.setWanted(false);
+    this.fixedModes.stop();
+    this.replicas.stop();
+    this.external.stop();
+    this.common.stop();
+    this.backends.close();
+    for (const link of [...this.pinned.all, ...this.sideLinks.all]) link.close();
+    const { controlPlane } = this;
+    if (controlPlane !== null) closed.push(new Promise((resolve) => controlPlane.stop(resolve)));
+    await Promise.all(closed);
+    this.emit('stopped');
+  }
+
+  // ── the view ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /**
+   * Routes new commands by `view` if it is newer than the known one; returns whether it is. Commands in flight finish
+   * at their server, unless the view replaces it.
+   */
+  acceptView(view: ClusterView): boolean {
+    const isFirst = !this.hasView;
+    const before = this.router.view;
+    this.hasView = true;
+    if (!this.router.accept(routingViewOf(view)) && !isFirst) return false;
+    this.beginTurn();
+    followView(this, view, before, isFirst);
+    this.resumeParked();
+    this.emit('view', this.router.view);
+    return true;
+  }
+
+  /** The version of the newest view; -1 for none. */
+  get knownVersion(): number {
+    return this.hasView ? this.router.view.version : -1;
+  }
+
+  /** Resolves when there is a view; at once if there is one already. */
+  viewKnown(): Promise<void> {
+    if (this.hasView) return Promise.resolve();
+    return new Promise((resolve) => this.once('view', () => resolve()));
+  }
+
+  /**
+   * The first client should find a view. But if the config servers are down, clients must get an error, not silence.
+   */
+  private async viewKnownWithin(waitMs: number): Promise<void> {
+    let cancel = (): void => undefined;
+    const timeout = new Promise<void>((resolve) => (cancel = this.world.timers.after(waitMs, resolve, true)));
+    await Promise.race([this.viewKnown(), timeout]);
+    cancel();
+    if (!this.hasView) this.controlPlane!.useStoredView();
+    if (!this.hasView)
+      this.world.log('warning', 'No config server has sent a view yet: clients get -CLUSTERDOWN until then');
+  }
+
+  /** The error for a command whose slot has no server. @internal */
+  get noOwner(): string {
+    return this.hasView ? SLOT_NOT_SERVED : VIEW_UNKNOWN + (this.controlPlane?.outageNote ?? '');
+  }
+
+  // ── the lease ────────────────────────────────────────────────────────────────────────────────────────────────
+
+  get isFollower(): boolean {
+    return this.controlPlane !== null;
+  }
+
+  get mayServe(): boolean {
+    return this.controlPlane === null || this.controlPlane.mayServe;
+  }
+
+  /** The proxy has got a lease, or its lease is about to end. @internal */
+  leaseChanged(): void {
+    this.backends.leaseChanged();
+    this.fence.release();
+    this.pinned.review();
+    this.localCache.clear();
+  }
+
+  /** @internal */ leaseLapsed(): void {
+    this.world.log('warning', 'The lease of the config servers has lapsed: groups that rely on it wait for a new one');
+    this.fence.lapse();
+  }
+
+  /** @internal */ resumeParked(): void {
+    this.retries.review();
+    this.turn.join(this.parkedSessions);
+  }
+
+  /** @internal */ backendClosed(backend: Backend): void {
+    this.backends.forget(backend);
+  }
+
+  // ── clients ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+  private accept(connection: Connection, mode: Session['mode'] = null): ConnectionHandler {
+    this.statistics.connectionsReceived++;
+    const refusal = this.admission.admit(connection);
+    if (refusal !== null) {
+      this.statistics.countRejection(refusal);
+      return rejectConnection(connection, refusal);
+    }
+    const session = new Session(this.workers.firstClientId + this.nextSessionId++, this, connection, mode);
+    this.sessions.set(session.id, session);
+    return session;
+  }
+
+  /** @internal */ sessionClosed(session: Session): void {
+    this.sessions.delete(session.id);
+  }
+
+  /** @internal */ requiresPassword(): boolean {
+    return this.users.requiresPassword;
+  }
+
+  /** @internal */ get hasAdminUser(): boolean {
+    return this.settings.values['admin-user'];
+  }
+
+  /** @internal */ get loginError(): string | null {
+    return this.hasAdminUser && !this.hasView ? this.noOwner : null;
+  }
+
+  /** Runs a command that has a handler in the proxy. @internal */
+  answer(session: Session, spec: CommandSpec, args: CommandParser): void {
+    this.dispatch.answer(session, spec, args);
+  }
+
+  pause(mode: 'writes' | 'all', durationMs: number): void {
+    this.clientPause.begin(mode, durationMs);
+  }
+
+  unpause(): void {
+    this.clientPause.end();
+  }
+
+  private startBackground(): void {
+    if (this.cancelBackground.length > 0) return;
+    const { timers, clock } = this.world;
+    this.cancelBackground.push(
+      timers.every(CHECK_EVERY_MS, () => this.checkTimeouts(clock.monotonicMs())),
+      timers.every(SIBLINGS_EVERY_MS, () => this.siblings.refresh()),
+      timers.every(HOT_WINDOW_MS, () => {
+        this.hotKeys.rotate();
+        this.localCache.choose();
+      }),
+      timers.every(RATE_SAMPLE_EVERY_MS, () => this.statistics.sampleRates(clock.monotonicMs())),
+    );
+  }
+
+  private checkTimeouts(nowMs: number): void {
+    this.controlPlane?.checkLease(nowMs);
+    const timeoutMs = this.settings.values['timeout'] * 1000;
+    for (const session of this.sessions.values()) {
+      session.checkReading();
+      const isIdle = session.owed === 0 && !session.isWaiting && !session.isSubscriber && !session.isMonitor;
+      if (timeoutMs > 0 && isIdle && nowMs - session.lastActiveMs > timeoutMs) session.kill();
+    }
+    for (const link of this.sideLinks.all) link.checkTimeout(nowMs);
+    this.pinned.closeIdle(nowMs);
+    this.backends.checkTimeouts(nowMs);
+  }
+
+  // ── turns ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** @internal */ beginTurn(): number {
+    if (!this.endOfTurn.inTurn) {
+      this.turnStartMs = this.world.clock.monotonicMs();
+      this.turn.join(this.endOfTurn);
+      this.controlPlane?.checkLease(this.turnStartMs);
+    }
+    return this.turnStartMs;
+  }
+
+  /**
+   * Called when everything is read and nothing is sent yet. If the process was stopped during the turn, the lease may
+   * have ended, and the replies that were read may have to wait. @internal
+   */
+  beforeSending(): void {
+    this.controlPlane?.checkLease(this.world.clock.monotonicMs());
+  }
+
+  /** @internal */ endTurn(): void {
+    const { controlPlane, knownVersion } = this;
+    if (controlPlane !== null && controlPlane.versionInForce < knownVersion)
+      controlPlane.viewInForce(
+        knownVersion,
+        this.backends.isSettled && this.pinned.isSettled && this.heldSlots.isSettled,
+      );
+    const nowMs = this.world.clock.monotonicMs();
+    this.statistics.sawTurn(nowMs - this.turnStartMs);
+    this.tracing.slowLog.endTurn(this.turnStartMs, nowMs);
+    if (this.discardedReplies.length > 0) this.discardedReplies.clear();
+  }
+}
+
+/**
+ * Runs first when a turn is flushed, and again last: at the first call it joins the turn again, behind all other
+ * writes.
+ */
+class EndOfTurn {
+  inTurn = false;
+  private isLast = false;
+
+  constructor(private readonly node: ProxyNode) {}
+
+  flush(): void {
+    this.isLast = !this.isLast;
+    if (this.isLast) {
+      this.node.beforeSending();
+      this.node.turn.join(this);
+    } else {
+      this.node.endTurn();
+    }
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * PushLinks: one RESP3 connection to each master, for messages or invalidations. They follow the view and reconnect.
+ * They need no lease, because a push acknowledges nothing.
+ */
+import type { ReplyParser } from '../../../resp';
+import type { Member } from '../../../slots';
+import type { ProxyNode } from '../proxy-node';
+import { loginOf } from './link';
+import { afterAwake } from './patience';
+import { SideLink } from './side-link';
+
+const RECONNECT_MS = 100;
+/** One frozen server must not stop all subscriptions. */
+const SYNC_MS_MAX = 1000;
+
+export interface PushUser {
+  /** Sends the first requests over a new link. */
+  prepare(link: SideLink): void;
+  pushed(parser: ReplyParser): boolean;
+  /** Pushes of one server may have been missed. Called when its link is lost, and again when it is replaced. */
+  interrupted(isOver: boolean): void;
+}
+
+export class PushLinks {
+  /** The link to each master, by its id. */
+  readonly links = new Map<string, SideLink>();
+  private readonly prepared = new WeakSet<SideLink>();
+  private isWanted = false;
+
+  constructor(
+    private readonly node: ProxyNode,
+    private readonly user: PushUser,
+  ) {}
+
+  setWanted(isWanted: boolean): void {
+    if (isWanted === this.isWanted) return;
+    this.isWanted = isWanted;
+    this.follow(false);
+  }
+
+  /** @param isLate whether clients already rely on the links that are missing */
+  follow(isLate = true): void {
+    const { backends, router } = this.node;
+    // Another proxy may publish at a new owner before this one has the view that says so.
+    const future = router.view.moves
+      .filter(({ target }) => backends.ofGroup(target, 2) === null)
+      .map(({ target }) => router.view.group(target)!.master!);
+    const masters = this.isWanted ? [...backends.masters, ...future] : [];
+    for (const [id, link] of this.links) if (!masters.some((master) => master.id === id)) link.close();
+    for (const master of masters) if (!this.links.has(master.id)) this.open(master, isLate && !future.includes(master));
+  }
+
+  /** Whether the link to this server is new, and will probably be ready soon. */
+  isPreparing(id: string): boolean {
+    const link = this.links.get(id);
+    return link !== undefined && !this.prepared.has(link) && link.silentMs < SYNC_MS_MAX;
+  }
+
+  /** Calls `done` when the servers have run all requests so far. Servers that are down or frozen are not waited for. */
+  sync(done: () => void): void {
+    const links = [...this.links.values()].filter(({ silentMs }) => silentMs < SYNC_MS_MAX);
+    let missing = links.length;
+    if (missing === 0) return done();
+    const end = (): void => {
+      missing = 0;
+      cancel();
+      done();
+    };
+    const cancel = afterAwake(this.node.world.timers, SYNC_MS_MAX, end);
+    for (const link of links) link.request(['PING'], () => --missing === 0 && end());
+  }
+
+  private open(master: Member, isLate: boolean): void {
+    const { links, node, prepared, user } = this;
+    const closed = (): void => {
+      links.delete(master.id);
+      if (!this.isWanted) return;
+      if (prepared.has(link)) user.interrupted(false);
+      node.world.timers.after(RECONNECT_MS, () => this.follow());
+    };
+    const link = new SideLink(node, master, {
+      greeting: loginOf(node, 3, master),
+      hasHeartbeat: true,
+      pushed: (parser) => user.pushed(parser),
+      closed,
+    });
+    links.set(master.id, link);
+    user.prepare(link);
+    link.request(['PING'], () => {
+      prepared.add(link);
+      if (isLate && !link.isClosed) user.interrupted(true);
+    });
+  }
+}

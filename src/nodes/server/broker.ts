@@ -1,0 +1,83 @@
+/**
+ * Broker: the subscribers of each channel and pattern, and the delivery of messages.
+ *
+ * A message is encoded once and copied to each subscriber. Each pattern is matched against each message, as in Redis.
+ */
+import { Bytes, globMatch, NameMap, stringOfBytes } from '../../base';
+import { replyBulk } from '../../commands';
+import type { Pushes } from './replies/pushes';
+import type { Session } from './session';
+import { NAME_BYTES_MAX, Subscriptions, TOPIC_KINDS, type TopicKind } from '../../parts/sessions';
+
+interface Topic {
+  readonly subscribers: Set<Session>;
+  /** Null for a channel. */
+  readonly pattern: Bytes | null;
+}
+
+export class Broker {
+  readonly topics = {
+    channel: new NameMap<string, Topic>(),
+    pattern: new NameMap<string, Topic>(),
+    shard: new NameMap<string, Topic>(),
+  };
+
+  constructor(private readonly pushes: Pushes) {}
+
+  get hasSubscribers(): boolean {
+    return this.topics.channel.size + this.topics.pattern.size > 0;
+  }
+
+  subscribe(session: Session, kind: TopicKind, name: string): void {
+    this.pushes.flush();
+    let topic = this.topics[kind].get(name);
+    if (topic === undefined) {
+      topic = { subscribers: new Set(), pattern: kind === 'pattern' ? new Bytes(Buffer.from(name, 'latin1')) : null };
+      this.topics[kind].set(name, topic);
+    }
+    topic.subscribers.add(session);
+    (session.subscriptions ??= new Subscriptions())[kind].add(name);
+  }
+
+  unsubscribe(session: Session, kind: TopicKind, name: string): void {
+    if (session.subscriptions?.[kind].delete(name) !== true) return;
+    this.pushes.flush();
+    if (session.subscriptions.isEmpty) session.subscriptions = null;
+    const { subscribers } = this.topics[kind].get(name)!;
+    subscribers.delete(session);
+    if (subscribers.size === 0) this.topics[kind].delete(name);
+  }
+
+  forget(session: Session): void {
+    for (const kind of TOPIC_KINDS) {
+      for (const name of session.subscriptions?.[kind] ?? []) this.unsubscribe(session, kind, name);
+    }
+  }
+
+  /** Returns the number of deliveries. */
+  publish(kind: 'channel' | 'shard', channel: Bytes, message: Bytes): number {
+    const { buffer, start, end } = channel;
+    const topics = this.topics[kind];
+    const topic =
+      topics.size === 0 || channel.length > NAME_BYTES_MAX ? undefined : topics.get(stringOfBytes(buffer, start, end));
+    let count =
+      topic === undefined ? 0 : this.deliver(topic, kind === 'shard' ? 'smessage' : 'message', channel, message);
+    if (kind === 'shard') return count;
+    for (const other of this.topics.pattern.values()) {
+      const pattern = other.pattern!;
+      if (globMatch(pattern.buffer, 0, pattern.end, buffer, start, end, false))
+        count += this.deliver(other, 'pmessage', channel, message);
+    }
+    return count;
+  }
+
+  private deliver({ pattern, subscribers }: Topic, type: string, channel: Bytes, message: Bytes): number {
+    const encoder = this.pushes.toAll(subscribers);
+    encoder.array(pattern === null ? 3 : 4);
+    replyBulk(encoder, type);
+    if (pattern !== null) encoder.bulk(pattern);
+    encoder.bulk(channel);
+    encoder.bulk(message);
+    return subscribers.size;
+  }
+}

@@ -1,0 +1,47 @@
+/**
+ * Fields of the section "replication" of INFO that show the duty, group and lease of a managed node. Config servers
+ * and operators read them.
+ */
+import type { Fields } from '../../../parts/metrics';
+import { SERVER_CAPABILITIES } from '../../../slots';
+import { dutyWord } from '../../../parts/views';
+import type { DataNode } from '../data-node';
+
+/** A node without config servers has none of these fields, so that it looks like a Redis. */
+export function controlPlaneFields(node: DataNode): Fields {
+  const { controlPlane, gracefulShutdown, persistence, replication, states, world } = node;
+  const { values } = node.settings;
+  if (controlPlane === null) return {};
+  const { configServer, duty, epoch, group, guard, isPending, lastDemotion, viewVersion } = controlPlane;
+  const { answeredMs, grants, identity } = controlPlane;
+  const nowMs = world.clock.monotonicMs();
+  return {
+    slotcache_managed: 1,
+    slotcache_capabilities: SERVER_CAPABILITIES.join(' '),
+    slotcache_node: identity.node,
+    slotcache_cluster: controlPlane.knownCluster(),
+    slotcache_data_group: identity.group,
+    slotcache_identity_error: controlPlane.identityError,
+    slotcache_duty: duty === 'pending' || (isPending && duty !== 'unassigned') ? 'pending' : dutyWord(duty),
+    slotcache_pending: isPending ? 1 : 0,
+    slotcache_group: group,
+    slotcache_epoch: epoch,
+    slotcache_lease_ms: guard.isHeld(nowMs) ? Math.floor(guard.lease.leftMs(nowMs)) : 0,
+    slotcache_lease_source: guard.source(nowMs),
+    slotcache_fenced_epoch: grants.fencedEpoch(nowMs),
+    slotcache_renewed_ms_ago: answeredMs === null ? -1 : Math.round(nowMs - answeredMs),
+    slotcache_replicas_needed: Math.max(values['write-quorum'], values['min-replicas-to-write']),
+    slotcache_write_quorum: values['write-quorum'],
+    slotcache_lacks_quorum: Number(duty === 'serve' && node.quorum?.isLacking === true),
+    slotcache_acknowledged_offset: replication.acknowledgedOffset,
+    slotcache_left_behind: Number(replication.isReplica && replication.replicaRole.isLeftBehind),
+    slotcache_keeps_files: Number(persistence.keepsFiles),
+    slotcache_clean_runs: isPending ? controlPlane.cleanStop.runIds.join(' ') : '',
+    slotcache_stopping: Number(gracefulShutdown.awaitsReplicas),
+    slotcache_write_error: states.misconfiguration ?? '',
+    slotcache_view: viewVersion,
+    slotcache_config_server: configServer ?? '',
+    last_demotion_discarded_bytes: lastDemotion?.discardedBytes ?? 0,
+    last_demotion_file: lastDemotion?.file ?? '',
+  };
+}

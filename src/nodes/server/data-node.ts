@@ -1,0 +1,468 @@
+/**
+ * DataNode: a Redis-compatible data node as an object: `new DataNode(world, settings)`, `await node.start()`.
+ *
+ * It owns the keyspace, the sessions and the timers, and is independent of the process: bin/cache-server passes it
+ * settings and stops it. A test or an embedding program connects through `connectInMemory` and needs no port.
+ *
+ * At the end of each turn, in this order: the journal is written to the append-only file (`commit`), then sent to
+ * replicas, and then the replies that ReplyGate permits leave.
+ */
+import { AccessControl, Users } from '../../parts/acl';
+import { CacheError, Output, ProcessGauge, type World } from '../../base';
+import { Blocking, KeyEvents } from '../../parts/call';
+import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../../commands';
+import {
+  Listeners,
+  protocolLimitsOf,
+  refusalOf,
+  rejectConnection,
+  Turn,
+  type Address,
+  type Connection,
+  type ConnectionHandler,
+  type MemoryEnd,
+} from '../../net';
+import { makeBatch, type CommandBatch, type ProtocolLimits } from '../../resp';
+import { Journal, LOOKAHEAD_MAX, Strings, type Keyspace } from '../../storage';
+import { StandardKeyspace } from '../../values';
+import { BackgroundTasks } from './background-tasks';
+import { Broker } from './broker';
+import { ControlPlaneClient } from './control/control-plane-client';
+import { ProxySessions } from './control/proxy-sessions';
+import { DeprecatedDataNode } from './deprecated';
+import { Dispatch } from './dispatch';
+import { Gate } from './gate';
+import { MemoryGauge } from './memory-gauge';
+import type { SlotGate } from './moves/slot-gate';
+import { SlotMoves } from './moves/slot-moves';
+import { Pauses } from './pauses';
+import { PeriodicWork } from './periodic-work';
+import { Persistence } from './persistence/persistence';
+import { SkippedData } from './persistence/skipped-data';
+import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
+import { Removals } from './removals';
+import type { Downgrader } from './replication/downgrader';
+import { Replication } from './replication/replication';
+import type { WriteQuorum } from './replication/write-quorum';
+import { DiskHold } from './replies/disk-hold';
+import { Pushes } from './replies/pushes';
+import { ReplyGate } from './replies/reply-gate';
+import { Scripting } from './scripts/scripting';
+import { Suspension } from './scripts/suspension';
+import { isOverOutputLimit, Session } from './session';
+import type { ServerSettings } from './settings';
+import { bindEviction, bindPacking } from './settings/keyspace';
+import { bindAutoMemory } from './settings/memory-limit';
+import { HitEstimator } from './sizing/hit-estimator';
+import { Statistics } from './statistics';
+import { KeySizes } from './tracing/key-sizes';
+import { Tracing } from './tracing/tracing';
+import { Watches } from './watch';
+
+export interface DataNodeEvents {
+  /** The listeners of the settings are open. Clients get -LOADING until the data are loaded. */
+  listening: () => void;
+  /** All listeners are open. */
+  ready: (addresses: readonly Address[]) => void;
+  /** The node is prepared for its end, and the data are stored. The listener must end the process. */
+  shutdown: () => void;
+  /**
+   * Acknowledged writes may be lost from now on, because the disk has failed under `appendfsync always`. The process
+   * must end.
+   */
+  failed: (error: Error) => void;
+  /** Everything is closed. */
+  stopped: () => void;
+}
+
+/** How long one write may evict keys. Later writes continue if memory is still over the limit. */
+const EVICTION_MS_MAX = 0.5;
+const KEY_BYTES_MIN = 16;
+
+/** A Redis-compatible server, as cache-server runs it. `startServer` makes and starts one in a single call. */
+export class DataNode extends DeprecatedDataNode {
+  readonly keyspace: Keyspace;
+  readonly strings: Strings;
+  /** All changes of the keyspace as a stream of commands, for the append-only file and replicas. */
+  readonly journal = new Journal();
+  /** @internal */ readonly watches: Watches;
+  /** @internal */ readonly blocking: Blocking;
+  readonly statistics = new Statistics(commands);
+  /** @internal */ readonly turn: Turn;
+  /** @internal Sessions whose replies wait for the disk. */
+  readonly diskHold: DiskHold;
+  /** @internal Decides when replies may leave. */
+  readonly replyGate: ReplyGate;
+  /** @internal */ readonly dispatch: Dispatch;
+  /** @internal */ readonly limits: ProtocolLimits;
+  /** @internal */ readonly memory: MemoryGauge;
+  /** @internal */ readonly hitEstimator: HitEstimator;
+  /** @internal Runs internal work between two commands. */
+  readonly tasks: BackgroundTasks;
+  /** Files on disk. */
+  readonly persistence: Persistence;
+  /** @internal */ readonly skippedData: SkippedData = new SkippedData(this);
+  /** The role of this node, and its replicas. */
+  readonly replication: Replication;
+  /** @internal Holds replies for `write-quorum`; null while that is 0. */
+  quorum: WriteQuorum | null = null;
+  /** @internal Rewrites what commands propagate for older replicas; null if there are none. */
+  downgrader: Downgrader | null = null;
+  /** @internal The connection to the config servers; null if the node has none. */
+  readonly controlPlane: ControlPlaneClient | null;
+  /** @internal Null without config servers. */
+  readonly moves: SlotMoves | null;
+  /** @internal Prepares the end of the node. */
+  readonly gracefulShutdown: Shutdown;
+  /** @internal The states in which commands are refused. Call `statesChanged` after changing one. */
+  readonly states = new Gate();
+  /** @internal `states` if commands are refused at present; else null. */
+  gate: Gate | null = null;
+  /** @internal Null unless slots of this node are moving or have just left. */
+  slotGate: SlotGate | null = null;
+  /** @internal */ readonly processGauge = new ProcessGauge();
+  /** @internal */ readonly serverSockets: Listeners;
+  readonly sessions = new Map<number, Session>();
+  readonly users: Users;
+  /** @internal */ readonly access: AccessControl = new AccessControl(this);
+  /** @internal */ readonly proxySessions: ProxySessions = new ProxySessions(this);
+  /** @internal */ readonly pushes: Pushes = new Pushes(this);
+  /** @internal */ readonly broker: Broker = new Broker(this.pushes);
+  /** @internal */ readonly keyEvents: KeyEvents;
+  /** @internal */ readonly tracing: Tracing;
+  /** @internal */ readonly keySizes: KeySizes = new KeySizes(this);
+  /** @internal */ readonly scripting: Scripting;
+  /** @internal */ readonly suspension: Suspension = new Suspension(this);
+  /** @internal */ readonly pauses: Pauses = new Pauses(this);
+  /** @internal Sessions with a command that a pause holds back. */
+  readonly paused = this.pauses.sessions;
+  /** @internal The commands that were parsed together and are running now. */
+  readonly batch: CommandBatch = makeBatch(LOOKAHEAD_MAX);
+  /** @internal Receives replies that are not sent. */
+  readonly discardedReplies = new Output();
+  /** Forty hexadecimal digits that identify this run of the process (Redis' run_id). */
+  readonly runId: string;
+  readonly startedMs: number;
+  /** Changes to the keyspace since the start. */
+  changes = 0;
+  /** @internal DEBUG SET-ACTIVE-EXPIRE. */
+  activeExpiry = true;
+  /** @internal When the first command of this turn began (monotonic ms). */
+  turnStartMs = 0;
+  /** @internal */ nextSessionId = 1;
+
+  private readonly periodicWork: PeriodicWork;
+  /** A copy of the setting `maxmemory`. Every write reads it, and a field is faster than a setting. */
+  private memoryBytesMax: number;
+  /** This is 0 until a write needs a second victim. Most need one, and do not read the clock. */
+  private evictionEndMs = 0;
+  private readonly isEvictionOver = (): boolean => {
+    const nowMs = this.world.clock.monotonicMs();
+    this.evictionEndMs ||= nowMs + EVICTION_MS_MAX;
+    return nowMs >= this.evictionEndMs;
+  };
+  private isStopping = false;
+  /** Sessions that continue at the end of the turn. */
+  private resuming: Session[] = [];
+  private readonly resumption = { inTurn: false, flush: (): void => this.resumeSessions() };
+  private readonly endOfTurn = { inTurn: false, flush: (): void => this.measureTurn() };
+
+  constructor(
+    readonly world: World,
+    readonly settings: ServerSettings,
+    /** The absolute path of the settings file, which CONFIG REWRITE writes; null if there is none. */
+    readonly configFile: string | null = null,
+  ) {
+    super();
+    const { values } = settings;
+    this.startedMs = world.clock.monotonicMs();
+    this.runId = world.random.identifier();
+    this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
+    this.keyspace = new StandardKeyspace({ databases: values['databases'], random: world.random });
+    this.keyspace.setTime(world.clock.wallMs());
+    bindPacking(settings, this.keyspace);
+    this.strings = new Strings(this.keyspace);
+    this.watches = new Watches(this.keyspace);
+    this.blocking = new Blocking(
+      this.keyspace,
+      world.timers.commandTimeout ?? ((delayMs, task) => world.timers.after(delayMs, task)),
+    );
+    this.turn = new Turn(world.timers, () => this.commit());
+    this.tasks = new BackgroundTasks(world.clock, this.turn, this.statistics);
+    this.diskHold = new DiskHold(this.turn);
+    this.memory = new MemoryGauge(this.keyspace);
+    this.limits = protocolLimitsOf(settings);
+    bindAutoMemory(settings, world.log);
+    this.memoryBytesMax = values['maxmemory'];
+    bindEviction(settings, this.keyspace);
+    settings.onChange('maxmemory', (bytes) => (this.memoryBytesMax = bytes));
+    this.users = new Users(this);
+    this.persistence = new Persistence(this);
+    this.replication = new Replication(this);
+    this.controlPlane = values['config-servers'].length > 0 ? new ControlPlaneClient(this) : null;
+    this.moves = this.controlPlane === null ? null : new SlotMoves(this);
+    this.replyGate = new ReplyGate(this.controlPlane?.guard ?? null);
+    this.gracefulShutdown = new Shutdown(this);
+    this.keyEvents = new KeyEvents(this);
+    this.tracing = new Tracing(this);
+    this.keyspace.removals = new Removals(settings, this.journal, this.keyEvents, this.tracing.tracking);
+    this.scripting = new Scripting(this, this.suspension);
+    this.dispatch = new Dispatch(this);
+    this.hitEstimator = new HitEstimator(this);
+    this.periodicWork = new PeriodicWork(this);
+  }
+
+  /**
+   * Opens the listeners and loads the data from disk. Until that is done, clients get -LOADING.
+   * @throws CacheError (rejects; then everything is closed) LISTEN_FAILED: a required listener cannot be opened.
+   * FILE_FAILED: the directory belongs to another process, or cannot be written. BAD_RDB, BAD_AOF: the files are
+   * damaged. BAD_SETTING: the ACL file is invalid
+   */
+  async start(): Promise<void> {
+    try {
+      if (this.settings.values['group'] > 0 && this.controlPlane === null)
+        throw new CacheError('BAD_SETTING', "'group' needs the setting 'config-servers'");
+      this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
+      this.users.loadAtStart();
+      this.persistence.lockDirectoryAtStart();
+      this.controlPlane?.readFiles();
+      this.persistence.beginLoading();
+      await this.serverSockets.open(this.settings);
+      this.emit('listening');
+      await this.persistence.start();
+      this.controlPlane?.start();
+      this.replication.start();
+      this.hitEstimator.restart();
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
+    this.periodicWork.start();
+    this.emit('ready', this.addresses);
+  }
+
+  get isReplica(): boolean {
+    return this.replication.isReplica;
+  }
+
+  get masterClient(): Session | null {
+    return this.replication.replicaRole.client;
+  }
+
+  /** M for a master, S for a replica: for the log, as in Redis. */
+  get roleMark(): 'M' | 'S' {
+    return this.replication.isReplica ? 'S' : 'M';
+  }
+
+  /** The addresses on which the node listens. */
+  get addresses(): readonly Address[] {
+    return this.serverSockets.addresses;
+  }
+
+  /** Opens one more listener. Port 0 lets the system choose. Returns the actual address. */
+  listen(address: Address): Promise<Address> {
+    return this.serverSockets.add(address);
+  }
+
+  /** Connects to this node without a network. */
+  connectInMemory(): MemoryEnd {
+    if (!this.persistence.isLoading) this.periodicWork.start();
+    return this.serverSockets.connectInMemory();
+  }
+
+  /**
+   * Prepares the end of the node as SHUTDOWN does: waits for replicas that lag (`shutdown-timeout`), and saves if
+   * there are save points. Emits `shutdown` when that is done, now or later. If it fails, the log says why and the
+   * node continues.
+   */
+  shutdown(options: ShutdownOptions = {}): ShutdownAnswer {
+    return this.gracefulShutdown.begin(options);
+  }
+
+  /** The same after a signal, with the options of `shutdown-on-sigterm` or `shutdown-on-sigint`. */
+  prepareToStop(signal: 'SIGTERM' | 'SIGINT'): void {
+    const { values } = this.settings;
+    const words = values[signal === 'SIGTERM' ? 'shutdown-on-sigterm' : 'shutdown-on-sigint'];
+    // Data that are not completely loaded must not replace the files.
+    if (this.persistence.hasStarted) this.gracefulShutdown.begin(optionsOfWords(words));
+    else this.emit('shutdown');
+  }
+
+  /** Whether a shutdown waits for replicas. */
+  get isShuttingDown(): boolean {
+    return this.gracefulShutdown.isWaiting;
+  }
+
+  /**
+   * Closes all listeners and connections after sending the finished replies. Replicas have a second to receive the
+   * rest of the stream. The append-only file is written and synced. No RDB file is saved: see `shutdown`.
+   */
+  async stop(): Promise<void> {
+    if (this.isStopping) return;
+    this.isStopping = true;
+    this.suspension.abandon();
+    this.controlPlane?.stop();
+    this.keySizes.stop();
+    this.periodicWork.stop();
+    this.unpause();
+    this.turn.flush();
+    const haveReplicasLeft = this.replication.stop();
+    this.persistence.stop();
+    const closed = this.serverSockets.close();
+    for (const session of this.sessions.values()) if (!session.isReplica) session.connection.destroy();
+    await haveReplicasLeft;
+    await closed;
+    this.emit('stopped');
+  }
+
+  // ── sessions ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  private accept(connection: Connection): ConnectionHandler {
+    this.statistics.connectionsReceived++;
+    const refusal = refusalOf(
+      connection,
+      this.settings.values,
+      'cache-server',
+      this.sessions.size,
+      this.requiresPassword(),
+    );
+    if (refusal !== null) {
+      this.statistics.connectionsRejected++;
+      return rejectConnection(connection, refusal);
+    }
+    const session = new Session(this.nextSessionId++, this, connection);
+    this.sessions.set(session.id, session);
+    return session;
+  }
+
+  /** @internal */ sessionClosed(session: Session): void {
+    this.sessions.delete(session.id);
+    this.endPushes(session);
+  }
+
+  /** @internal Ends the subscriptions, the tracking and the MONITOR of a client. */
+  endPushes(session: Session): void {
+    this.broker.forget(session);
+    this.tracing.forget(session);
+  }
+
+  requiresPassword(): boolean {
+    return this.users.requiresPassword;
+  }
+
+  /** @internal Closes a session if its client reads too slowly, by the limits of client-output-buffer-limit. */
+  checkOutputLimit(session: Session): void {
+    if (!isOverOutputLimit(session, this.settings, this.world.clock.monotonicMs())) return;
+    this.statistics.outputLimitDisconnects++;
+    this.world.log('warning', `Client ${session.describe()} closed for overcoming of output buffer limits.`);
+    session.kill();
+  }
+
+  /** @internal Must be called after a change of `states`. */
+  statesChanged(): void {
+    this.gate = this.states.isOpen ? null : this.states;
+  }
+
+  // ── pausing ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** @internal */ isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
+    if (this.suspension.isActive) return this.suspension.holds(session, spec);
+    const { slotGate } = this;
+    const isChecked = slotGate !== null && (session.routedVersion ?? -1) < slotGate.trustedVersion;
+    if (isChecked && args !== undefined && slotGate.holds(session, spec, args)) return true;
+    if (this.pauses.mode === 'none') return false;
+    const runsScript = (spec.flags & FLAG_RUNS_SCRIPT) !== 0 && args !== undefined;
+    return this.pauses.holds(session, spec, runsScript ? this.scripting.flagsOf(spec, args) : spec.flags);
+  }
+
+  /**
+   * Pauses commands for `durationMs`. Clients' later commands wait too. A pause never shortens or weakens an earlier
+   * one.
+   */
+  pause(mode: 'writes' | 'all', durationMs: number): void {
+    this.pauses.begin(mode, durationMs);
+  }
+
+  unpause(): void {
+    this.pauses.end();
+  }
+
+  /** @internal Begins or ends a pause of writes for an internal operation, independent of CLIENT PAUSE. */
+  setWritePause(owner: object, isPaused: boolean): void {
+    this.pauses.setInternal(owner, isPaused);
+  }
+
+  /** Whether an internal operation pauses writes. Then the node itself adds nothing to the stream either. */
+  get areWritesPaused(): boolean {
+    return this.pauses.owners.size > 0;
+  }
+
+  /**
+   * Whether no key may expire or be evicted: during a pause, because stream offsets are compared; without a lease;
+   * and between the slices of a script.
+   */
+  get isKeyspaceFrozen(): boolean {
+    return this.pauses.mode !== 'none' || this.states.leaseRefusal !== null || this.suspension.isActive;
+  }
+
+  /** @internal Continues a session after its wait, at the end of the turn, because a command may be running now. */
+  resumeLater(session: Session): void {
+    this.resuming.push(session);
+    this.turn.join(this.resumption);
+  }
+
+  private resumeSessions(): void {
+    const sessions = this.resuming;
+    this.resuming = [];
+    for (const session of sessions) session.resume();
+  }
+
+  // ── time and memory ──────────────────────────────────────────────────────────────────────────────────────────
+
+  /** @internal Called before the commands of one read run. Returns the monotonic time. */
+  beginBatch(): number {
+    const nowMs = this.world.clock.monotonicMs();
+    this.keyspace.setTime(this.world.clock.wallMs());
+    this.statistics.beginBatch(nowMs);
+    if (this.controlPlane !== null) this.controlPlane.guard.checkLease(nowMs);
+    if (!this.endOfTurn.inTurn) {
+      this.turnStartMs = nowMs;
+      this.turn.join(this.endOfTurn);
+    }
+    return nowMs;
+  }
+
+  /** @internal */ endBatch(): void {
+    this.statistics.endBatch(this.world.clock.monotonicMs());
+  }
+
+  /** Called before replies leave: writes changes to the disk first, and then sends them to replicas. */
+  private commit(): void {
+    this.persistence.commit();
+    this.replication.commit();
+  }
+
+  private measureTurn(): void {
+    const durationMs = this.world.clock.monotonicMs() - this.turnStartMs;
+    this.statistics.sawTurn(durationMs);
+    this.moves?.meter.sawTurn(durationMs, this.statistics.commands, this.dispatch.lastSession);
+  }
+
+  /**
+   * @internal Evicts keys until memory is within its limit or time is up. Returns false if the policy permits no more evictions.
+   */
+  makeRoom(isTimeUp: () => boolean): boolean {
+    if (this.isKeyspaceFrozen || this.replication.leavesEvictionToMaster) return true;
+    return this.memoryBytesMax === 0 || this.keyspace.eviction.makeRoom(this.memoryBytesMax, isTimeUp);
+  }
+
+  /** Whether writes that need memory must be refused, because memory is short and no key may be evicted. */
+  isOutOfMemory(): boolean {
+    if (this.memoryBytesMax === 0) return false;
+    // Tests of applications set `maxmemory 1` to get OOM, also from an empty server.
+    if (this.memoryBytesMax < KEY_BYTES_MIN && this.memory.usedBytes() === 0) return true;
+    if (this.memory.usedBytes() <= this.memoryBytesMax) return false;
+    this.evictionEndMs = 0;
+    return !this.makeRoom(this.isEvictionOver);
+  }
+}

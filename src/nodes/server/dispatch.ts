@@ -1,0 +1,452 @@
+/**
+ * Dispatch: the only path from a parsed command to its handler.
+ *
+ * Commands of clients, of a file that is loaded, and of the master's stream all take this path. The checks come in
+ * Redis' order: the command exists, arity, permission, authentication, ACL, state of the node, slot, memory. A command that
+ * passes runs, or is queued after MULTI. EXEC runs the queued commands after only the check of the ACL. Commands from a
+ * file or from the master (`replay`, see replay.ts) passed them where they first ran.
+ *
+ * Only this class appends commands to the journal. A command that changed something propagates itself, unless its
+ * handler has propagated something else (`Call.propagate`). Everything that one call of `perform` propagates is one
+ * unit of the stream: for EXEC, that is the whole transaction, and for EVAL all writes of the script.
+ *
+ * After a command that changed a key, blocked commands that wait for that key run. BackgroundTasks describes what else
+ * runs between two commands.
+ */
+import { assert, isFailpointOn, Output } from '../../base';
+import type { Parked } from '../../parts/call';
+import {
+  commands,
+  FLAG_DENYOOM,
+  FLAG_FAST,
+  FLAG_MAY_REPLICATE,
+  FLAG_NO_AUTH,
+  FLAG_NO_MULTI,
+  FLAG_PROTECTED,
+  FLAG_READONLY,
+  FLAG_RUNS_SCRIPT,
+  FLAG_WRITE,
+  errorReplyFor,
+  LimitReached,
+  NO_AUTH,
+  replyName,
+  unknownCommand,
+  unknownSubcommand,
+  unknownSubcommandOrArity,
+  wrongArity,
+  type CommandArguments,
+  type CommandSpec,
+} from '../../commands';
+import type { ReceivedCommand } from '../../resp';
+import {
+  DEBUG_NOT_ALLOWED,
+  execAborted,
+  FOR_SUBSCRIBERS,
+  NOT_IN_TRANSACTION,
+  notForSubscribers,
+} from '../../parts/sessions';
+import { MONITOR_CLIENT_NAME } from '../../parts/views';
+import type { DataNode } from './data-node';
+import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, READ_ONLY, RULES_CHANGED } from './error-replies';
+import { handlers } from './handlers';
+import { takeNote } from './moves/notes';
+import { NodeCall, type NodeHandler } from './node-call';
+import { REPLY_OFF, TURN_OUTPUT_BYTES_UNCHECKED, type Session } from './session';
+import type { Transaction } from './transaction';
+
+const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
+/** The flags of a script that does not declare whether it writes. */
+const WRITING_SCRIPT = FLAG_RUNS_SCRIPT | FLAG_MAY_REPLICATE;
+/** The keys that these commands find expired are unrelated, so their DELs need no MULTI. */
+const FINDS_ANY_KEYS = commands.all.map(({ name }) => name === 'SCAN' || name === 'RANDOMKEY');
+const LISTS_KEYS: ReadonlySet<string> = new Set(['DBSIZE', 'KEYS', 'RANDOMKEY', 'SCAN']);
+/** In place of the position of a reply: `write-quorum` was 0 when the command began. */
+const NO_QUORUM = -1;
+
+export type Interceptor = (spec: CommandSpec, args: CommandArguments, client: { kill(): void }) => string | null;
+
+export class Dispatch {
+  /** Returns an error with which the command of a client is refused, or null. For faults in tests. */
+  interceptor: Interceptor | null = null;
+  private readonly call: NodeCall;
+  private readonly handlerOf: (NodeHandler | null)[];
+  private readonly nowMs: () => number;
+
+  constructor(private readonly node: DataNode) {
+    this.call = new NodeCall(node);
+    this.nowMs = node.world.clock.monotonicMs;
+    this.handlerOf = commands.all.map((spec) => handlerFor(spec));
+  }
+
+  /** The client whose command is running, or ran last. */
+  get lastSession(): Session | undefined {
+    return this.call.session;
+  }
+
+  /** Finds the command and checks its arity. Returns null after an error reply. */
+  resolve(session: Session, args: CommandArguments): CommandSpec | null {
+    const root = commands.find(args.buffer, args.starts[0], args.ends[0]);
+    let spec = root;
+    if (root !== null && root.subcommands !== null && args.argc > 1) {
+      spec = root.subcommands.find(args.buffer, args.starts[1], args.ends[1]);
+    }
+    if (spec !== null && args.argc >= spec.argcMin && args.argc <= spec.argcMax) return spec;
+    this.reject(session, spec, this.reasonAgainst(session, root, spec, args));
+    return null;
+  }
+
+  /**
+   * Why `args` are invalid. `root` is the command that the first word names, `spec` the subcommand, if there is one.
+   */
+  private reasonAgainst(
+    session: Session,
+    root: CommandSpec | null,
+    spec: CommandSpec | null,
+    args: CommandArguments,
+  ): string {
+    if (root === null) return unknownCommand(args);
+    if (root.family === 'module' && root.container !== null)
+      return spec === null ? `ERR unknown subcommand - try \`${root.name} HELP\`` : wrongArity(replyName(root));
+    if (root.container?.hidesSubcommands === true && args.argc > 1) {
+      return this.mayDebug(session) ? unknownSubcommandOrArity(args, root.name) : DEBUG_NOT_ALLOWED;
+    }
+    return spec === null ? unknownSubcommand(args, root.name) : wrongArity(replyName(spec));
+  }
+
+  private mayDebug(session: Session): boolean {
+    return session.isPermitted(this.node.settings.values['enable-debug-command']);
+  }
+
+  /** Runs or queues a command of a client, or replies why it is refused. */
+  execute(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    const { node } = this;
+    const { transaction } = session;
+    if ((spec.flags & FLAG_PROTECTED) !== 0 && !this.mayDebug(session)) {
+      this.reject(session, spec, DEBUG_NOT_ALLOWED);
+      return;
+    }
+    if (!session.authenticated && (spec.flags & FLAG_NO_AUTH) === 0) {
+      this.reject(session, spec, NO_AUTH);
+      return;
+    }
+    if (transaction !== null && (spec.flags & FLAG_NO_MULTI) !== 0) {
+      this.reject(session, spec, NOT_IN_TRANSACTION);
+      return;
+    }
+    const injected =
+      this.interceptor === null || session.isReplica || session.name === MONITOR_CLIENT_NAME
+        ? null
+        : this.interceptor(spec, args, session);
+    if (injected !== null) return this.reject(session, spec, injected);
+    if (!session.user.allows(spec, args) && this.isDenied(session, spec, args)) return;
+    if (session.subscriptions !== null && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name)) {
+      this.reject(session, spec, notForSubscribers(replyName(spec)));
+      return;
+    }
+    if ((session.isReplica || session.isMonitor) && (spec.flags & TOUCHES_KEYS) !== 0) {
+      this.reject(session, spec, KEYSPACE_OF_REPLICA);
+      return;
+    }
+    const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(spec, args, transaction);
+    if (node.gate !== null) {
+      const refusal = node.gate.reasonAgainst(spec, transaction, flags);
+      if (refusal !== null) {
+        this.reject(session, spec, session.followsRedirects ? this.asRedirect(refusal) : refusal);
+        return;
+      }
+    }
+    if (session.routedVersion !== null && session.routedVersion < node.proxySessions.versionMin) {
+      const refusal = node.proxySessions.reasonAgainst(session, spec);
+      if (refusal !== null) return this.reject(session, spec, refusal);
+    }
+    if (node.slotGate !== null && node.slotGate.hasObstacle && this.isMisplaced(session, spec, args)) return;
+    const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
+    if (needsMemory && node.isOutOfMemory()) {
+      this.reject(session, spec, OUT_OF_MEMORY);
+      return;
+    }
+    const handler = this.handlerOf[spec.id];
+    if (handler === null) {
+      this.reject(session, spec, wrongArity(replyName(spec)));
+      return;
+    }
+    if (transaction !== null && transaction.queues(spec)) {
+      session.queue(transaction, spec, args, flags);
+      return;
+    }
+    if (node.quorum === null) this.perform(session, spec, handler, args);
+    else this.performWithQuorum(session, spec, handler, args);
+    if (node.blocking.isAnyReady && !node.suspension.isActive) this.serveBlocked();
+  }
+
+  /** A write that changes nothing says that the data were as wanted already. So it waits until those are confirmed. */
+  private performWithQuorum(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const { lastWriteOffset, repliedBytes, reply } = session;
+    const { errors } = reply;
+    const mayWrite = this.mayWrite(session, spec, args);
+    this.perform(session, spec, handler, args);
+    if (!mayWrite || session.lastWriteOffset !== lastWriteOffset || reply.errors !== errors) return;
+    const { journal, quorum } = this.node;
+    if (quorum === null || quorum.isAllConfirmed || isFailpointOn('unchanged-write-not-held')) return;
+    session.lastWriteOffset = journal.offset;
+    if (!session.isSuspended) quorum.hold(session, repliedBytes);
+  }
+
+  private mayWrite({ transaction }: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
+    if ((spec.flags & FLAG_RUNS_SCRIPT) === 0) return (spec.flags & FLAG_WRITE) !== 0;
+    const flags = spec.name === 'EXEC' ? (transaction?.flags ?? 0) : this.node.scripting.flagsOf(spec, args);
+    return (flags & FLAG_WRITE) !== 0 || (flags & WRITING_SCRIPT) === WRITING_SCRIPT;
+  }
+
+  /** A replica names its master instead of refusing a write, as in Valkey. */
+  private asRedirect(refusal: string): string {
+    const { master } = this.node.replication;
+    return refusal === READ_ONLY && master !== null ? `REDIRECT ${master.host}:${master.port}` : refusal;
+  }
+
+  private serveBlocked(): void {
+    const { blocking, keyspace, world } = this.node;
+    // A key may have expired during the command that created it.
+    keyspace.setTime(world.clock.wallMs());
+    blocking.serve();
+  }
+
+  /**
+   * Refuses a command that the client's user may not run. Queued and blocked commands are checked again when they run.
+   */
+  private isDenied(session: Session, spec: CommandSpec, args: ReceivedCommand, prefix = 'NOPERM'): boolean {
+    const reason = this.node.access.reasonAgainst(session, spec, args);
+    if (reason !== null) this.reject(session, spec, `${prefix} ${reason}`);
+    return reason !== null;
+  }
+
+  /** Refuses a command for a slot that is moving, or is not of this group. */
+  private isMisplaced(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
+    const reason = this.node.slotGate?.reasonAgainst(session, spec, args) ?? null;
+    if (reason !== null) this.reject(session, spec, reason);
+    return reason !== null;
+  }
+
+  /** Evicts keys, because a script cannot. Returns the flags by which the command must be checked. */
+  private prepareForScript(spec: CommandSpec, args: ReceivedCommand, transaction: Transaction | null): number {
+    const { node } = this;
+    const isExec = spec.name === 'EXEC';
+    if (node.suspension.isActive || (isExec && ((transaction?.flags ?? 0) & FLAG_RUNS_SCRIPT) === 0)) return spec.flags;
+    const isOutOfMemory = (node.scripting.runner.bridge.isOutOfMemory = node.isOutOfMemory());
+    const isChecked = isOutOfMemory || node.gate !== null || transaction !== null;
+    return isChecked && !isExec ? node.scripting.flagsOf(spec, args) : spec.flags;
+  }
+
+  /** Runs or queues a command of a file or of the master's stream. It is not checked again, and never blocks. */
+  replay(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    const { transaction } = session;
+    const handler = this.handlerOf[spec.id];
+    if (handler === null) {
+      this.reject(session, spec, wrongArity(replyName(spec)));
+    } else if (transaction !== null && transaction.queues(spec)) {
+      transaction.add(spec, args);
+    } else {
+      this.call.mayBlock = false;
+      this.call.isReplay = true;
+      this.perform(session, spec, handler, args);
+      this.call.mayBlock = true;
+      this.call.isReplay = false;
+    }
+  }
+
+  /**
+   * Runs the queued commands for EXEC, even if one of them closes the client. If a script is suspended, Suspension
+   * calls this again for the rest.
+   */
+  runQueued(session: Session, { queue }: Transaction): void {
+    const { node } = this;
+    const { out, reply } = session;
+    const { errors } = reply;
+    for (let spec; !session.isSuspended && (spec = queue.shift()) !== null;) {
+      // A CLIENT REPLY OFF or CLIENT KILL in the queue applies to the replies after it.
+      if (session.replyMode === REPLY_OFF || session.closing) reply.out = node.discardedReplies;
+      if (!this.isDenied(session, spec, queue.args, RULES_CHANGED)) this.executeNested(session, spec, queue.args);
+      node.discardedReplies.clear();
+      if (reply.out === out && out.length > TURN_OUTPUT_BYTES_UNCHECKED) node.checkOutputLimit(session);
+    }
+    // The queued commands have already counted their errors. They are not errors of EXEC.
+    reply.errors = errors;
+  }
+
+  executeForScript(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    this.call.isInScript = true;
+    this.executeNested(session, spec, args);
+    this.call.isInScript = false;
+  }
+
+  /** Runs a command within another one, or for the embedding program. It is not checked, and never blocks. */
+  executeNested(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    const { mayBlock } = this.call;
+    this.call.mayBlock = false;
+    this.perform(session, spec, this.handlerOf[spec.id]!, args);
+    this.call.mayBlock = mayBlock;
+  }
+
+  /** Runs a blocked command again. If it blocks again, `session.parked` is still set afterwards. */
+  retry(session: Session, parked: Parked): void {
+    const { spec, args } = parked;
+    this.node.pushes.flush();
+    if (this.isDenied(session, spec, args) || this.isMisplaced(session, spec, args)) return;
+    if ((spec.flags & FLAG_DENYOOM) !== 0 && this.node.isOutOfMemory()) {
+      this.reject(session, spec, OUT_OF_MEMORY);
+      return;
+    }
+    this.call.retried = parked;
+    this.perform(session, spec, this.handlerOf[spec.id]!, args);
+    this.call.retried = null;
+  }
+
+  private perform(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const { node } = this;
+    const { reply } = session;
+    const errorsBefore = reply.errors;
+    const changesBefore = node.changes;
+    const { journal, downgrader, quorum } = node;
+    const { isActive } = journal;
+    const journalBefore = isActive ? journal.offset : 0;
+    const { lastWriteOffset } = session;
+    const repliesBefore = quorum === null ? NO_QUORUM : session.repliedBytes;
+    if (isActive) {
+      journal.beginUnit();
+      downgrader?.begin(spec);
+      this.call.propagatesItself = true;
+    }
+    this.call.begin(session, spec, args);
+    if (node.tracing.isActive) this.runTraced(session, spec, handler, args);
+    else if (args.argc <= spec.briefArgcMax) this.runBrief(session, spec, handler, args);
+    else this.runTimed(session, spec, handler, args);
+    if (node.controlPlane !== null && (spec.flags & FLAG_WRITE) !== 0) session.holdReplies().awaitsLease = true;
+    if (reply.errors !== errorsBefore) {
+      node.statistics.failedCalls[spec.id]++;
+      node.statistics.errors.count(reply.lastError);
+    }
+    if (isActive) {
+      const hasChanged = node.changes !== changesBefore && spec.effect !== 'never';
+      if (hasChanged && this.call.propagatesItself) this.propagateUnchanged(session, spec, args);
+      downgrader?.end();
+      const hasPropagated = journal.offset !== journalBefore && (spec.flags & FLAG_WRITE) !== 0;
+      journal.endUnit(!FINDS_ANY_KEYS[spec.id]);
+      // EXEC and EVAL are not writes by their own flags. A changed `lastWriteOffset` shows that a command in them wrote.
+      if ((hasPropagated || session.lastWriteOffset !== lastWriteOffset) && !this.call.isReplay) {
+        this.holdReply(session, repliesBefore);
+      }
+    }
+  }
+
+  private runBrief(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const { statistics } = this.node;
+    this.run(handler, session);
+    if (this.call.isTimedAlone) this.endTimed(session, spec, args, statistics.measuredMs);
+    else if (session.parked === null) statistics.ranBriefly(spec, this.nowMs);
+  }
+
+  private runTimed(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const startMs = this.node.statistics.beginTimed(this.nowMs);
+    this.run(handler, session);
+    this.endTimed(session, spec, args, startMs);
+  }
+
+  private endTimed(session: Session, spec: CommandSpec, args: ReceivedCommand, startMs: number): void {
+    const { statistics } = this.node;
+    const { latency, slowLog } = this.node.tracing;
+    this.call.isTimedAlone = false;
+    const endMs = this.nowMs();
+    statistics.ranTimed(spec, startMs, endMs, session.parked === null);
+    latency.observe((spec.flags & FLAG_FAST) === 0 ? 'command' : 'fast-command', endMs - startMs);
+    if (endMs - startMs < slowLog.thresholdMs && !session.isSuspended) return;
+    // The time of a command in a script or a file includes the work before it.
+    if (!this.call.isInScript && (!this.call.isReplay || session.isFromMaster))
+      slowLog.record(session, spec, args, startMs, endMs);
+  }
+
+  private runTraced(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
+    const { tracing } = this.node;
+    tracing.before(this.call, session, spec, args);
+    if (args.argc <= spec.briefArgcMax && !tracing.timesAllCommands) this.runBrief(session, spec, handler, args);
+    else this.runTimed(session, spec, handler, args);
+    tracing.after(this.call, session, spec, args);
+  }
+
+  /** Lets the reply to a write, from this position of the session's output on, wait for the disk and for replicas. */
+  holdReply(session: Session, replyStart: number): void {
+    const { diskHold, journal, quorum } = this.node;
+    session.lastWriteOffset = journal.offset;
+    diskHold.add(session);
+    if (replyStart !== NO_QUORUM && !journal.isInUnit && !session.isSuspended) quorum?.hold(session, replyStart);
+  }
+
+  private propagateUnchanged(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    assert(
+      spec.isInRedis || spec.family === 'module',
+      'the handler of a write that Redis does not have must propagate other commands',
+    );
+    this.node.journal.append(session.database.index, args);
+  }
+
+  /** If a command reaches a limit, the process continues and the client gets an error. */
+  private run(handler: NodeHandler, session: Session): void {
+    const written = session.out.length;
+    const { out } = session.reply;
+    try {
+      handler(this.call);
+    } catch (error) {
+      const text = errorReplyFor(error);
+      if (text === null) throw error;
+      // The handler may have redirected its output.
+      if (session.reply.out !== out && session.reply.out !== session.out) session.reply.out.clear();
+      session.reply.out = out;
+      if (this.call.isInScript) out.clear();
+      this.node.world.log('warning', `${this.call.spec.name} has failed: ${(error as Error).message}`);
+      if (error instanceof LimitReached && session.out.length > written) this.takeReplyBack(session, written);
+      if (session.closing && out === session.out) return;
+      // The client could not parse an error after a part of the reply.
+      if (session.out.length === written) session.reply.error(text);
+      else session.kill();
+    }
+  }
+
+  /** Keeps the first bytes of the output. Closing the connection instead would fail all clients of a proxy. */
+  private takeReplyBack(session: Session, keptBytes: number): void {
+    const { out } = session;
+    this.node.checkOutputLimit(session);
+    if (session.closing) return;
+    const kept = new Output();
+    const write = (bytes: Uint8Array): boolean => {
+      kept.constant(bytes);
+      return true;
+    };
+    out.flushFirst({ write }, keptBytes);
+    out.clear();
+    out.append(kept);
+    kept.clear();
+  }
+
+  private reject(session: Session, spec: CommandSpec | null, error: string): void {
+    if (spec !== null) this.node.statistics.rejectedCalls[spec.id]++;
+    if (session.transaction !== null) session.transaction.isFailed = true;
+    if (spec?.name === 'EXEC') {
+      error = execAborted(error);
+      session.endTransaction();
+    }
+    session.reply.error(error);
+    this.node.statistics.errors.count(error);
+  }
+}
+
+/** The few commands that moves concern get their extra step here, so that the others pay nothing for it. */
+function handlerFor({ name }: CommandSpec): NodeHandler | null {
+  const handler = handlers[name] ?? null;
+  if (handler === null) return null;
+  if (name === 'ECHO') return (call) => (call.isReplay ? takeNote(call) : handler(call));
+  if (!LISTS_KEYS.has(name)) return handler;
+  return (call) => {
+    const { slotGate } = call.node;
+    if (slotGate === null || call.isInScript) handler(call);
+    else slotGate.withoutStrays(handler, call);
+  };
+}

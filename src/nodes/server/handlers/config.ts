@@ -1,0 +1,70 @@
+/**
+ * CONFIG subcommands that change something: settings, their file, statistics.
+ *
+ * `Settings` knows which settings exist, which values they accept and how the file is rewritten; the handlers turn
+ * its results into replies. CONFIG GET is in src/commands/common-connection.ts.
+ */
+import { changeFailed, rewriteSettingsFile } from '../../../base';
+import { NO_KEYS } from '../../../parts/call';
+import type { Handlers, server } from '../../../commands';
+import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../../net';
+import type { NodeCall, NodeHandler } from '../node-call';
+
+type ServerHandlers = Handlers<typeof server, NodeHandler>;
+
+export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG REWRITE' | 'CONFIG SET'> = {
+  'CONFIG RESETSTAT'(call) {
+    const { eviction, expiredFields, expiredKeys } = call.keyspace;
+    call.node.statistics.reset(expiredKeys, eviction.evictedKeys, expiredFields);
+    call.node.hitEstimator.resetCounts();
+    call.node.scripting.cache.evictions = 0;
+    call.keyspace.lazyFrees.freed = 0;
+    call.node.replication.feeds.sentBytes = 0;
+    call.reply.ok();
+  },
+
+  'CONFIG REWRITE'(call) {
+    const { node } = call;
+    node.users.updateSettings();
+    const error = rewriteSettingsFile(node.settings, node.configFile);
+    if (error === null) {
+      node.world.log('notice', 'CONFIG REWRITE executed with success.');
+      call.reply.ok();
+    } else {
+      node.world.log('warning', `CONFIG REWRITE failed: ${error}`);
+      call.reply.error(error);
+    }
+  },
+
+  'CONFIG SET'(call) {
+    const { settings } = call.node;
+    const mayChangeProtected = call.session.isPermitted(settings.values['enable-protected-configs']);
+    const pairs = call.textsFrom(2);
+    const listener = changedListenerSetting(call.node, pairs);
+    if (listener !== undefined) return changeListeners(call, listener, pairs, mayChangeProtected);
+    const error = settings.change(pairs, mayChangeProtected, LISTENER_SETTINGS);
+    if (error === null) call.reply.ok();
+    else call.reply.error(error);
+  },
+};
+
+/**
+ * CONFIG SET of the settings that say where the node listens. A port opens asynchronously, so the command blocks until
+ * the result is known.
+ */
+export function changeListeners(
+  call: NodeCall,
+  name: string,
+  pairs: readonly string[],
+  mayChangeProtected: boolean,
+): void {
+  const { node, reply, session } = call;
+  if (node.controlPlane !== null)
+    return reply.error(changeFailed(name, 'the config servers know this node by its address'));
+  if (!call.mayBlock) return reply.error(changeFailed(name, 'it cannot be changed in a transaction'));
+  const result = applyListenerSettings(node, pairs, mayChangeProtected);
+  if (typeof result === 'string') return reply.error(result);
+  call.block({ ...NO_KEYS, timeoutMs: 0, replyTimeout: (writer) => writer.ok() });
+  const { parked } = session;
+  void result.then((error) => session.parked === parked && session.unblock(error));
+}

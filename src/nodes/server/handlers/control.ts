@@ -1,0 +1,182 @@
+/**
+ * SLOTCACHE: commands that the control plane and the proxies send to a data node that the control plane manages.
+ * They belong to the server family; server.ts adds them to its handlers.
+ *
+ * On each connection a proxy reports the epoch of the group by which it routes. So a proxy or a master that missed
+ * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
+ * proxy.
+ *
+ * ABANDON, EXPECT, GRANT, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short list of commands
+ * need no new ones. Their handlers check the login.
+ */
+import { asBuffer } from '../../../base';
+import { commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../../commands';
+import type { ControlPlaneClient } from '../control/control-plane-client';
+import { GRANT_MS_MAX } from '../control/grants';
+import { NOT_MANAGED, READ_ONLY } from '../error-replies';
+import type { NodeCall, NodeHandler } from '../node-call';
+import type { Session } from '../session';
+
+const NOT_A_MASTER = 'ERR This server is not a master.';
+const NOT_A_MEMBER = 'NOPERM Only a user that may run PSYNC can get a lease.';
+const NOT_A_PROXY = 'NOPERM Only a proxy that has sent SLOTCACHE EPOCH can ask this.';
+const PSYNC = commands.all.find(({ name }) => name === 'PSYNC')!;
+const HOLD_MS_MAX = 600_000;
+
+/** The user with which each session has sent EPOCH. That command is subject to ACL rules, so it shows who is a proxy. */
+const proxyUsers = new WeakMap<Session, Session['user']>();
+
+type ServerHandlers = Handlers<typeof server, NodeHandler>;
+type Names =
+  `SLOTCACHE ${'ABANDON' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
+
+export const controlHandlers: Pick<ServerHandlers, Names> = {
+  'SLOTCACHE ABANDON'(call) {
+    if (!call.session.authenticated) return call.reply.error(NO_AUTH);
+    const id = call.integer(2);
+    if (Number.isNaN(id)) return;
+    call.node.proxySessions.abandon(call.session, id, call.shortText(3));
+    call.reply.ok();
+  },
+
+  'SLOTCACHE EPOCH'(call) {
+    const group = call.integer(2);
+    if (Number.isNaN(group)) return;
+    const epoch = call.integer(3);
+    if (Number.isNaN(epoch)) return;
+    const { controlPlane } = call.node;
+    if (controlPlane !== null && isStale(call, controlPlane, group, epoch)) return;
+    call.session.routedVersion ??= -1;
+    proxyUsers.set(call.session, call.session.user);
+    call.reply.ok();
+  },
+
+  'SLOTCACHE EXPECT'(call) {
+    if (!call.session.authenticated) return call.reply.error(NO_AUTH);
+    const identity = call.node.controlPlane?.identity;
+    const mismatch = identity?.mismatch(call.shortText(2), Number(call.shortText(3)), call.shortText(4));
+    if (mismatch === null) return call.reply.ok();
+    call.reply.error(`WRONGNODE ${mismatch ?? 'this server has no config servers'}`);
+    call.session.closing = true;
+  },
+
+  'SLOTCACHE FORGET'({ node, reply }) {
+    if (node.controlPlane === null) return reply.error(NOT_MANAGED);
+    node.controlPlane.forget();
+    reply.ok();
+  },
+
+  'SLOTCACHE GRANT'(call) {
+    const { node, reply, session } = call;
+    const { controlPlane } = node;
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (!session.user.allows(PSYNC, call.args)) return reply.error(NOT_A_MEMBER);
+    if (controlPlane === null) return reply.error(NOT_MANAGED);
+    const epoch = call.integer(2);
+    if (Number.isNaN(epoch)) return;
+    const durationMs = Math.min(call.integer(3), GRANT_MS_MAX);
+    if (Number.isNaN(durationMs)) return;
+    const forkOffset = call.integer(6);
+    if (Number.isNaN(forkOffset)) return;
+    const refusal = controlPlane.grants.grant(epoch, durationMs);
+    if (refusal !== null) return reply.error(`STALEEPOCH ${refusal}`);
+    const masterNode = call.shortText(4);
+    const fork = { epoch, forkOffset, forkStream: call.shortText(5) };
+    node.tasks.betweenCommands(() => controlPlane.grantedTo(masterNode, fork));
+    reply.integer(durationMs);
+  },
+
+  'SLOTCACHE NUMBER'({ node, reply, session }) {
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (proxyUsers.get(session) !== session.user) return reply.error(NOT_A_PROXY);
+    const name = node.replication.marks.number(session);
+    if (name === null) reply.null();
+    else reply.text(name);
+  },
+
+  'SLOTCACHE OUTCOMES'(call) {
+    const { node, reply, session } = call;
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (proxyUsers.get(session) !== session.user) return reply.error(NOT_A_PROXY);
+    const from = call.integer(3);
+    if (Number.isNaN(from)) return;
+    const refusal = node.isReplica ? READ_ONLY : (node.states.leaseRefusal ?? node.states.quorumRefusal);
+    if (refusal !== null) return reply.error(refusal);
+    const effects = node.replication.marks.settle(call.shortText(2), from);
+    if (effects === null) return reply.null();
+    reply.array(1 + effects.length);
+    // A proxy sees the text of scripts, but not that of functions.
+    reply.integer(
+      Number(node.persistence.functions.some((code) => /publish/i.test(asBuffer(code).toString('latin1')))),
+    );
+    for (const { end, first, replies } of effects) {
+      reply.array(3);
+      reply.integer(first);
+      reply.integer(end);
+      reply.bulkAt(replies, 0, replies.length);
+    }
+    // The answer acknowledges writes. If this offset changes, Dispatch sets it, and waits for the disk and the quorum.
+    if (node.journal.isActive && effects.length > 0) session.lastWriteOffset = -1;
+    if (node.controlPlane !== null) session.holdReplies().awaitsLease = true;
+  },
+
+  'SLOTCACHE VIEW'({ node, reply }) {
+    if (node.controlPlane === null) return reply.error(NOT_MANAGED);
+    const view = node.controlPlane.lastView;
+    if (view === null) reply.null();
+    else reply.text(JSON.stringify(view));
+  },
+
+  'SLOTCACHE ROUTED'(call) {
+    if (!call.session.authenticated) return call.reply.error(NO_AUTH);
+    const version = call.integer(2);
+    if (Number.isNaN(version)) return;
+    call.session.routedVersion = version;
+    call.reply.ok();
+  },
+
+  'SLOTCACHE WRITTEN'({ node, reply, session }) {
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (node.isReplica) return reply.error(READ_ONLY);
+    session.lastWriteOffset = node.journal.offset;
+    reply.ok();
+  },
+
+  'SLOTCACHE HELP': containerHelp,
+
+  'SLOTCACHE HOLD'(call) {
+    const epoch = call.integer(2);
+    if (Number.isNaN(epoch)) return;
+    const durationMs = call.integer(3);
+    if (Number.isNaN(durationMs)) return;
+    if (durationMs < 1 || durationMs > HOLD_MS_MAX) {
+      return call.reply.error(`ERR the time must be 1 to ${HOLD_MS_MAX} milliseconds`);
+    }
+    const { controlPlane, replication } = call.node;
+    if (controlPlane === null) return call.reply.error(NOT_MANAGED);
+    if (isStale(call, controlPlane, controlPlane.group, epoch)) return;
+    if (replication.isReplica) return call.reply.error(NOT_A_MASTER);
+    controlPlane.writeFreeze.begin(call, epoch, durationMs);
+  },
+
+  'SLOTCACHE RELEASE'(call) {
+    const { controlPlane } = call.node;
+    if (controlPlane === null) return call.reply.error(NOT_MANAGED);
+    controlPlane.writeFreeze.end();
+    call.reply.ok();
+  },
+};
+
+/** Whether the client's epoch is older than this node's. If so, replies an error and closes the connection. */
+function isStale(
+  { reply, session }: NodeCall,
+  controlPlane: ControlPlaneClient,
+  group: number,
+  epoch: number,
+): boolean {
+  const reason = controlPlane.checkEpoch(group, epoch);
+  if (reason === null) return false;
+  reply.error(`STALEEPOCH ${reason}`);
+  session.closing = true;
+  return true;
+}

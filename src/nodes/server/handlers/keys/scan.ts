@@ -1,0 +1,87 @@
+/**
+ * KEYS, SCAN and RANDOMKEY: find keys without knowing their names.
+ *
+ * A reply begins with the number of its keys. So the iteration first collects the addresses of the records, and the
+ * keys are written from these addresses afterwards. No record moves in between. Keys are copied only into the
+ * reply.
+ */
+import { Bytes } from '../../../../base';
+import { NamePattern, parseCursor, ScanOptions, type Call, type Handler } from '../../../../parts/call';
+import type { generic, Handlers } from '../../../../commands';
+import { NO_HOME, SLOT_COUNT } from '../../../../slots';
+import { forEachKey, NumberList, scan, type Address } from '../../../../storage';
+import { TYPE_NAMES } from '../../../../values';
+
+/** Type filter if SCAN has no TYPE. */
+const ANY_TYPE = -1;
+/** Type filter if TYPE names an unknown type, which matches no key. */
+const UNKNOWN_TYPE = -2;
+const ALL_HIDDEN = new Uint8Array(SLOT_COUNT).fill(1);
+
+export const scanHandlers = {
+  KEYS(call) {
+    const pattern = new NamePattern();
+    pattern.set(call.arg(1));
+    const filter = new KeyFilter(call, pattern);
+    forEachKey(call.database, (record) => filter.visit(record), hiddenTables(call));
+    filter.reply();
+  },
+
+  RANDOMKEY(call) {
+    const record = call.database.randomRecord();
+    if (record === 0) call.reply.null();
+    else call.reply.bulk(call.keyspace.records.key(record, call.value));
+  },
+
+  SCAN(call) {
+    const cursor = parseCursor(call, 1);
+    if (Number.isNaN(cursor)) return;
+    const options = new ScanOptions();
+    if (!options.parse(call, 2)) return;
+    const filter = new KeyFilter(call, options.pattern);
+    if (options.typeAt !== 0) {
+      const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name.toLowerCase()));
+      filter.type = type < 0 ? UNKNOWN_TYPE : type;
+    }
+    const next = scan(call.database, cursor, options.count, (record) => filter.visit(record), hiddenTables(call));
+    call.reply.array(2);
+    call.reply.bulkInteger(next);
+    filter.reply();
+  },
+} satisfies Partial<Handlers<typeof generic, Handler>>;
+
+function hiddenTables({ database, keyspace }: Call): Uint8Array | null {
+  const home = keyspace.placement.modes.homeOf(database.index);
+  if (home === NO_HOME) return keyspace.hidden;
+  return keyspace.isHidden(home) ? ALL_HIDDEN : null;
+}
+
+/** Collects the matching keys and replies them. */
+class KeyFilter {
+  type = ANY_TYPE;
+  private readonly key = new Bytes();
+  private readonly found = new NumberList();
+
+  constructor(
+    private readonly call: Call,
+    private readonly pattern: NamePattern,
+  ) {}
+
+  /** V8 would put a function in a field into the old generation, and keep each filter until a full collection. */
+  visit(record: Address): void {
+    if (this.matches(record)) this.found.push(record);
+  }
+
+  private matches(record: Address): boolean {
+    const { pattern, type } = this;
+    const { records } = this.call.keyspace;
+    if (type !== ANY_TYPE && records.type(record) !== type) return false;
+    return pattern.matchesAll || pattern.matches(records.key(record, this.key));
+  }
+
+  reply(): void {
+    const { reply, keyspace } = this.call;
+    reply.array(this.found.length);
+    for (let i = 0; i < this.found.length; i++) reply.bulk(keyspace.records.key(this.found.at(i), this.key));
+  }
+}

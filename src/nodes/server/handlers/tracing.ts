@@ -1,0 +1,28 @@
+/**
+ * MONITOR and SLOWLOG; see ../tracing/.
+ */
+import { containerHelp, type Handlers, type server } from '../../../commands';
+import { replySlowEntries, slowEntryCount } from '../../../parts/sessions';
+import type { NodeHandler } from '../node-call';
+
+export const tracingHandlers = {
+  MONITOR({ mayBlock, node, reply, session }) {
+    if (!mayBlock) return reply.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
+    if (session.isMonitor || session.isReplica) return;
+    node.tracing.addMonitor(session);
+    reply.ok();
+  },
+
+  'SLOWLOG GET'(call) {
+    const count = slowEntryCount(call);
+    if (!Number.isNaN(count)) replySlowEntries(call.reply, call.node.tracing.slowLog.last(count));
+  },
+
+  'SLOWLOG HELP': containerHelp,
+  'SLOWLOG LEN': ({ node, reply }) => reply.integer(node.tracing.slowLog.entries.size),
+
+  'SLOWLOG RESET'({ node, reply }) {
+    node.tracing.slowLog.entries.clear();
+    reply.ok();
+  },
+} satisfies Partial<Handlers<typeof server, NodeHandler>>;

@@ -1,0 +1,35 @@
+/**
+ * Writes notes (storage/notes.ts) to the journal, and applies those of a file, a master or a move.
+ */
+import { Bytes } from '../../../base';
+import { CONSUMER_ACTIVE, noteOf, SWEEP_MARK, TYPE_STREAM, type Journal } from '../../../storage';
+import type { NodeCall } from '../node-call';
+
+export function writeNote(journal: Journal, database: number, name: string, text: string): void {
+  if (!journal.isActive) return;
+  const words = noteOf(name, text);
+  journal.begin(database, words.length);
+  for (const word of words) journal.word(Bytes.of(word));
+}
+
+/** The handler of an ECHO that is replayed. */
+export function takeNote(call: NodeCall): void {
+  const { database, node } = call;
+  const [name, ...words] = call.arg(1).toLatin1().split(' ');
+  call.reply.ok();
+  if (name === SWEEP_MARK) node.persistence.sweepMark = words.join(' ');
+  else if (name === CONSUMER_ACTIVE && words.length === 4) setActive(call, words);
+  else return;
+  writeNote(node.journal, database.index, name, words.join(' '));
+}
+
+function setActive({ database, keyspace, stream }: NodeCall, words: readonly string[]): void {
+  const [key, groupName, consumerName] = words.map((word) => new Bytes(Buffer.from(word, 'hex')));
+  const activeMs = Number(words[3]);
+  const record = database.peek(key);
+  if (record === 0 || keyspace.records.type(record) !== TYPE_STREAM || !Number.isSafeInteger(activeMs)) return;
+  stream.open(database, key, record);
+  const group = stream.findGroup(groupName);
+  const consumer = group === 0 ? 0 : stream.groups.findConsumer(group, consumerName);
+  if (consumer !== 0) stream.groups.setActive(consumer, activeMs);
+}

@@ -1,0 +1,152 @@
+/**
+ * ScriptKeys: watches the keys that a script uses without having declared them.
+ *
+ * A script runs at the owner of its declared keys. A key of another slot is there only by chance, and a move would
+ * separate the two, so the config servers are told of such a use. If the slot belongs to another group already, the
+ * script would miss the key or write a stray. With `strict-scripts` that is an error; without, it is counted and logged.
+ * KEYS, FLUSHDB and the like use all slots, unless a pattern confines them to one.
+ *
+ * The error begins with the words of Redis Cluster. Some frameworks catch it, and then send the command themselves.
+ */
+import { isFailpointOn, quote } from '../../../base';
+import type { CommandArguments, CommandSpec } from '../../../commands';
+import { GROUP_NONE, NO_HOME, SLOT_COUNT, type ClusterView } from '../../../slots';
+import { CrossSlotUses } from '../../../parts/views';
+import type { DataNode } from '../data-node';
+import type { Session } from '../session';
+import { ALL_SLOTS, CommandSlots, UNDECLARED, type SlotTest } from './command-slots';
+
+const NON_LOCAL_KEY = 'ERR Script attempted to access a non local key in a cluster node';
+const LOG_EVERY_MS = 60_000;
+const SHOWN_BYTES_MAX = 64;
+
+export class ScriptKeys implements SlotTest {
+  /** The commands of scripts that have used keys of other groups, and those that were refused for it. */
+  readonly totals = { run: 0, refused: 0 };
+  readonly uses: CrossSlotUses;
+  private readonly slots = new CommandSlots(this, true);
+  private isInGroup = false;
+  /** By slot: 1 if another group owns it. */
+  private readonly foreign = new Uint8Array(SLOT_COUNT);
+  private isAnyForeign = false;
+  private logAtMs = -Infinity;
+
+  /** The number of the running script. A slot that it has declared has this number in `declaredBy`. */
+  private number = 0;
+  private readonly declaredBy = new Float64Array(SLOT_COUNT);
+  private name = '';
+  private firstKey: string | null = null;
+  private firstDatabase = 0;
+  /** A proxy has sent the script by owners that this node does not know yet, so its keys cannot be judged. */
+  private isViewOutdated = false;
+  private declaresForeign = false;
+  /** The command that is being looked at. Its arguments are null while the script declares its keys. */
+  private spec!: CommandSpec;
+  private args: CommandArguments | null = null;
+  /** Where `stopsAt` has found a key of another group. */
+  private readonly found = { database: 0, at: 0 };
+
+  constructor(private readonly node: Pick<DataNode, 'controlPlane' | 'keyspace' | 'slotGate' | 'world'>) {
+    this.uses = new CrossSlotUses((words) => node.controlPlane!.ask(words, () => undefined));
+  }
+
+  /** Not while a script runs. */
+  follow(view: ClusterView, group: number): void {
+    this.slots.view = view;
+    this.uses.follow(view);
+    this.isInGroup = group !== GROUP_NONE;
+    this.foreign.fill(0);
+    for (const [from, to, owner] of view.ranges()) if (owner !== group) this.foreign.fill(1, from, to + 1);
+    this.isAnyForeign = this.foreign.includes(1);
+  }
+
+  /** Must be called with the EVAL or FCALL before its script starts. */
+  begin(session: Session, spec: CommandSpec, args: CommandArguments, name: string, firstKey: string | null): void {
+    this.number++;
+    this.name = name;
+    this.firstKey = firstKey;
+    this.firstDatabase = session.database.index;
+    this.declaresForeign = false;
+    this.args = null;
+    this.slots.some(this.firstDatabase, spec, args);
+    this.isViewOutdated = this.declaresForeign && this.node.slotGate?.isAhead(session) === true;
+  }
+
+  /** The error reply for a command of the script; null if it may run. */
+  reasonAgainst(session: Session, database: number, spec: CommandSpec, args: CommandArguments): string | null {
+    const { node, slots, totals } = this;
+    this.spec = spec;
+    this.args = args;
+    const isForeign = this.isInGroup && !this.isViewOutdated && slots.some(database, spec, args);
+    const ofGate = node.slotGate?.reasonInScript(session, database, spec, args) ?? null;
+    if (!isForeign) return ofGate;
+    if (slots.view.settings['strict-scripts'] === 1) {
+      totals.refused++;
+      return `${NON_LOCAL_KEY}: ${this.commandText(this.found.at)} needs another group; ${this.remedy}.`;
+    }
+    totals[ofGate === null ? 'run' : 'refused']++;
+    this.logSometimes();
+    return ofGate;
+  }
+
+  stopsAt(database: number, slot: number, at: number): boolean {
+    if (this.args === null) return this.declare(slot);
+    if (slot !== ALL_SLOTS && this.declaredBy[slot] === this.number) return false;
+    if (isFailpointOn('script-keys-unchecked')) return false;
+    const divided = this.isDivided(database) ? database : this.firstDatabase;
+    const isForeign = slot === ALL_SLOTS ? this.isAnyForeign : this.foreign[slot] === 1;
+    // No move can break a use that is refused already, so such a use must not prevent one.
+    const isRefused = isForeign && this.slots.view.settings['strict-scripts'] === 1;
+    if (!isRefused && this.isDivided(divided) && this.uses.isNew(divided, 'script'))
+      this.uses.note(divided, 'script', this.example(at));
+    this.found.database = divided;
+    this.found.at = at;
+    return isForeign;
+  }
+
+  private declare(slot: number): false {
+    if (slot === UNDECLARED) return false;
+    this.declaredBy[slot] = this.number;
+    this.declaresForeign ||= this.foreign[slot] === 1;
+    return false;
+  }
+
+  private isDivided(database: number): boolean {
+    return this.node.keyspace.isDatabaseIndex(database) && this.slots.view.databases.homeOf(database) === NO_HOME;
+  }
+
+  private get remedy(): string {
+    const { database } = this.found;
+    return this.isDivided(database)
+      ? `'cachectl databases set ${database} whole' keeps all keys together`
+      : `'cachectl databases move' brings whole databases together`;
+  }
+
+  private logSometimes(): void {
+    const { clock, log } = this.node.world;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.logAtMs) return;
+    this.logAtMs = nowMs + LOG_EVERY_MS;
+    log(
+      'warning',
+      `The ${this.example(this.found.at)}, which needs another group, so it misses or misplaces data. ` +
+        `${this.remedy}; 'cachectl settings set strict-scripts 1' makes this an error`,
+    );
+  }
+
+  private example(at: number): string {
+    const { firstKey, name } = this;
+    const declared =
+      firstKey === null ? 'no key' : shown(Buffer.from(firstKey.slice(0, SHOWN_BYTES_MAX + 1), 'latin1'));
+    return `script ${name.slice(0, SHOWN_BYTES_MAX)} declares ${declared} and calls ${this.commandText(at)}`;
+  }
+
+  private commandText(at: number): string {
+    const { buffer, ends, starts } = this.args!;
+    return at === 0 ? this.spec.name : `${this.spec.name} ${shown(buffer.subarray(starts[at], ends[at]))}`;
+  }
+}
+
+function shown(key: Uint8Array): string {
+  return quote(key.subarray(0, SHOWN_BYTES_MAX)) + (key.length > SHOWN_BYTES_MAX ? '...' : '');
+}

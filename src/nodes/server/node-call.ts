@@ -1,0 +1,16 @@
+/**
+ * NodeCall: the Call of commands that act on the node or on sessions, such as CONFIG, REPLICAOF or EXEC.
+ *
+ * It is the same object as the Call that data commands see; only its type shows the whole node. So the handlers of
+ * data commands depend on the keyspace, and not on replication, persistence and control.
+ */
+import { Call } from '../../parts/call';
+import type { DataNode } from './data-node';
+import type { Session } from './session';
+
+export class NodeCall extends Call {
+  declare readonly node: DataNode;
+  declare session: Session;
+}
+
+export type NodeHandler = (call: NodeCall) => void;

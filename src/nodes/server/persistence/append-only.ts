@@ -1,0 +1,454 @@
+/**
+ * AppendOnly: writes the journal of a running node to the append-only file.
+ *
+ * All promises about persistence rest on this order: at the end of a turn, the journal is written (`commit`, called by
+ * Turn) before any reply of the turn leaves. So the death of the process alone loses no acknowledged write, whatever
+ * `appendfsync` says. Under `always`, the file is also synced, once for all clients of the turn. Under `everysec`,
+ * another thread syncs it. If that takes so long that more than two seconds of writes would be at risk, replies wait
+ * for the sync.
+ *
+ * A rewrite ends the current file and begins another. Only the last file may have an incomplete end, so the ended one
+ * must be synced before the next is used. No thread blocks for that sync: meanwhile the journal keeps its new
+ * commands, and DiskHold their replies (`beginSwitch`, `endSwitch`).
+ *
+ * A failed write is never acknowledged. Its batch stays in the journal, the sessions whose commands are in it are
+ * closed without replies, and further writes are refused until the batch is written. A failed sync is not tried again
+ * (append-health.ts). A start does not rely on the syncs of the former process either: it makes the end of the file
+ * durable again before it appends (`AofDirectory.renewLast`).
+ */
+import { assert, CacheError, EMPTY_BUFFER, type LogLevel } from '../../../base';
+import { AofDirectory, AofWriter, type FileOperation, type JournalSink } from '../../../storage';
+import type { DataNode } from '../data-node';
+import { AppendHealth } from './append-health';
+import { LogFile } from './log-file';
+import { reasonOf } from './paths';
+
+/** Under `everysec`, older bytes at risk are synced on another thread, and still older ones make replies wait. */
+const SYNC_AT_RISK_MS = 800;
+const WAIT_AT_RISK_MS = 1500;
+
+/** Value of `writtenStreamOffset` if the file does not end with a stream offset. */
+const NO_OFFSET = -1;
+
+/** `starting`: switched on while the node runs, and the earlier data are not in the files yet. */
+export type AppendOnlyState = 'off' | 'starting' | 'on';
+
+export class AppendOnly implements JournalSink {
+  state: AppendOnlyState = 'off';
+  /** Failures of writes and syncs. */
+  readonly health: AppendHealth;
+  /** Size of all files after the last rewrite, or when they were loaded. */
+  baseBytes = 0;
+  /** Number of commits that had to wait for a sync. */
+  delayedSyncs = 0;
+  /** Whether syncs are suspended, because a snapshot is being written and `no-appendfsync-on-rewrite` is set. */
+  isSyncSuspended: () => boolean = () => false;
+  /** Called when `syncedOffset` has grown. */
+  onSynced: () => void = () => undefined;
+
+  private current: LogFile | null = null;
+  private openDirectory: AofDirectory | null = null;
+  /** Size of all files except the current one. */
+  private formerBytes = 0;
+  private stampedSeconds = 0;
+  /** Something was written under `always` and is not synced yet. */
+  private needsSync = false;
+  /** The replication offset at the end of the file. */
+  private writtenStreamOffset = NO_OFFSET;
+  /** The next increment, during the change to it; see `beginSwitch`. */
+  private next: LogFile | null = null;
+
+  constructor(private readonly node: DataNode) {
+    this.health = new AppendHealth(node.settings, node.world.log, (error) => node.emit('failed', error));
+  }
+
+  /** The set of files on disk, opened at first use. @throws CacheError BAD_AOF, FILE_FAILED */
+  get directory(): AofDirectory {
+    if (this.openDirectory !== null) return this.openDirectory;
+    const { settings, world } = this.node;
+    const directory = new AofDirectory(world.files, {
+      directory: settings.values['dir'],
+      dirname: settings.values['appenddirname'],
+      filename: settings.values['appendfilename'],
+      log: world.log,
+      run: (task) => this.node.tasks.timed(task),
+    });
+    directory.open();
+    return (this.openDirectory = directory);
+  }
+
+  /** `dir` has changed. */
+  forgetDirectory(): void {
+    this.openDirectory?.close();
+    this.openDirectory = null;
+  }
+
+  /** The node stops: finishes the pending operations of the directory and closes it. */
+  closeDirectory(): void {
+    this.openDirectory?.hurry(() => false);
+    this.forgetDirectory();
+  }
+
+  get currentBytes(): number {
+    return this.formerBytes + (this.current?.bytes ?? 0);
+  }
+
+  /** Bytes of the journal that are not written yet. */
+  get pendingBytes(): number {
+    return this.state === 'off' ? 0 : this.node.journal.pendingBytes;
+  }
+
+  /** Journal offset up to which everything is synced; −1 if there is no file, or it cannot be trusted. */
+  get syncedOffset(): number {
+    const { current, node } = this;
+    if (current === null || this.state !== 'on' || this.health.syncFailure !== null) return -1;
+    if (current.riskMs >= 0) return current.syncedOffset;
+    // The stream may contain more, such as pings, which no file needs.
+    return node.journal.isPending ? current.writtenOffset : node.journal.offset;
+  }
+
+  /** Whether the files would give this offset of the stream after a loss of power. If not, a sync begins, under any policy. */
+  secure(offset: number): boolean {
+    const { current, node } = this;
+    if (current === null || this.syncedOffset < 0 || this.isSwitching) return false;
+    if (node.replication.streamPosition !== null && this.writtenStreamOffset < offset) {
+      this.writePosition();
+      if (this.writtenStreamOffset < offset) return false;
+    }
+    if (this.syncedOffset < offset) current.syncLater();
+    return this.syncedOffset >= offset;
+  }
+
+  get isSyncUnderWay(): boolean {
+    return this.current?.isSyncUnderWay === true;
+  }
+
+  /** Begins to write to the last of the newly created files. @throws CacheError FILE_FAILED */
+  begin(): void {
+    this.appendTo(this.directory.parts.at(-1)!.path, 'on');
+    this.baseBytes = this.currentBytes;
+  }
+
+  /**
+   * Continues the last loaded file, or begins a new one if it does not end as ours do.
+   * @throws CacheError FILE_FAILED
+   */
+  resume(endsWithBatch: boolean, sealStart: number | null): void {
+    const { directory } = this;
+    const last = directory.parts.at(-1);
+    if (last?.kind === 'incremental' && endsWithBatch) {
+      this.resumeIn(last.path, sealStart);
+    } else {
+      // The process that wrote it may have died before the sync.
+      if (last !== undefined) this.syncFile(last.path);
+      this.appendTo(directory.startIncrement(), 'on');
+    }
+    this.baseBytes = this.currentBytes;
+  }
+
+  /**
+   * Continues in the last file. It can be read, and may still not be durable, so it is made durable first. If that
+   * fails, writes are refused until a rewrite.
+   */
+  private resumeIn(path: string, sealStart: number | null): void {
+    let doubt = failureOf(() => this.directory.renewLast(sealStart));
+    this.appendTo(path, 'on');
+    doubt ??= failureOf(() => this.current?.seal());
+    if (doubt !== null) this.health.doubt(doubt);
+  }
+
+  private syncFile(path: string): void {
+    const file = this.node.world.files.append(path);
+    try {
+      file.sync();
+    } finally {
+      file.close();
+    }
+  }
+
+  /**
+   * Writes the journal to this increment from now on. The files before it must be durable, or no longer needed.
+   * @throws CacheError FILE_FAILED
+   */
+  appendTo(increment: string, state: 'starting' | 'on'): void {
+    const { journal } = this.node;
+    const file = this.openFile(increment);
+    this.current?.close();
+    this.current = file;
+    this.state = state;
+    this.measure(increment);
+    // The snapshot before this increment already contains the pending changes.
+    journal.setFile(null);
+    journal.commit();
+    journal.setFile(this);
+    journal.forgetDatabase();
+  }
+
+  private openFile(increment: string): LogFile {
+    const { clock, files } = this.node.world;
+    const writer = new AofWriter(files.append(increment));
+    return new LogFile(
+      writer,
+      clock.monotonicMs,
+      (error) => this.health.syncFailed(error),
+      () => this.onSynced(),
+      this.node.journal.offset,
+    );
+  }
+
+  // ── change to the next increment ─────────────────────────────────────────────────────────────────────────────
+
+  /** Syncs on another thread first, so that the sync during the change is short. Then calls `ready`. */
+  prepareSwitch(ready: () => void): void {
+    if (this.current === null || this.health.syncFailure !== null) ready();
+    else this.current.syncThen(ready);
+  }
+
+  /**
+   * Ends the current file between two commands. Nothing is written until `endSwitch`: the journal keeps new commands,
+   * and DiskHold their replies, because they must not be acknowledged before the ended file is synced and `increment`
+   * belongs to the set of files.
+   * @throws CacheError FILE_FAILED: nothing has changed
+   */
+  beginSwitch(increment: string): void {
+    const { journal } = this.node;
+    if (this.health.syncFailure !== null || !this.tryCommit()) {
+      throw new CacheError('FILE_FAILED', this.health.failure ?? 'the append-only file has failed');
+    }
+    this.next = this.openFile(increment);
+    journal.isHeld = true;
+    journal.forgetDatabase();
+  }
+
+  get isSwitching(): boolean {
+    return this.next !== null;
+  }
+
+  /** Syncs the ended file. */
+  readonly formerFileSync: FileOperation = {
+    now: () => this.syncNow(),
+    later: (done) => this.current!.syncAllThen(done),
+  };
+
+  /** Ends the change, and writes the journal again: to the next file, or to the former one if `increment` is null. */
+  endSwitch(increment: string | null): void {
+    const { current, next } = this;
+    assert(next !== null, 'a change of files is under way');
+    this.next = null;
+    this.node.journal.isHeld = false;
+    if (increment === null) {
+      next.close();
+    } else {
+      current?.close();
+      this.current = next;
+      this.measure(increment);
+    }
+    this.commit();
+  }
+
+  /** Completes the change at once, and blocks until that is done. */
+  private finishSwitchNow(): void {
+    this.directory.hurry(() => !this.isSwitching);
+  }
+
+  /** Writes and syncs everything. @throws CacheError FILE_FAILED */
+  syncAll(): void {
+    if (this.isSwitching) this.finishSwitchNow();
+    if (!this.tryCommit())
+      throw new CacheError('FILE_FAILED', this.health.failure ?? 'the append-only file has failed');
+    this.syncNow();
+    // Earlier writes may be lost, and no rewrite has replaced the files yet.
+    if (this.health.syncFailure !== null) throw new CacheError('FILE_FAILED', this.health.syncFailure);
+  }
+
+  private syncNow(): void {
+    try {
+      this.current?.sync();
+    } catch (error) {
+      this.health.syncFailed(error);
+      throw error;
+    }
+  }
+
+  /** A rewrite has put everything into new files. Failed syncs of the former ones no longer matter. */
+  rewritten(syncFailuresBefore: number): void {
+    // A BGREWRITEAOF while `appendonly` is off does not switch it on.
+    if (this.state === 'starting') this.state = 'on';
+    this.measure(null);
+    this.baseBytes = this.currentBytes;
+    this.health.renewed(syncFailuresBefore);
+    this.onSynced();
+  }
+
+  /**
+   * Adds up the sizes of the files.
+   * @param increment the current file; null if it is the last one
+   */
+  private measure(increment: string | null): void {
+    const { parts } = this.directory;
+    const last = increment ?? parts.at(-1)?.path;
+    this.formerBytes = 0;
+    for (const { path } of parts) {
+      if (path !== last || this.current === null) this.formerBytes += this.sizeOf(path);
+    }
+  }
+
+  /** The size is needed only for INFO and automatic rewrites, so an error is not fatal. */
+  private sizeOf(path: string): number {
+    try {
+      return this.node.world.files.size(path) ?? 0;
+    } catch (error) {
+      this.log('verbose', reasonOf(error));
+      return 0;
+    }
+  }
+
+  // ── writing and syncing ──────────────────────────────────────────────────────────────────────────────────────
+
+  /** Called by the journal, whose sink this is. */
+  write(buffer: Uint8Array, start: number, end: number): void {
+    const { settings, world } = this.node;
+    const { values } = settings;
+    let stamp: number | null = null;
+    if (values['aof-timestamp-enabled']) {
+      const seconds = Math.floor(world.clock.wallMs() / 1000);
+      if (seconds !== this.stampedSeconds) stamp = this.stampedSeconds = seconds;
+    }
+    const { streamPosition } = this.node.replication;
+    this.current!.write(buffer, start, end, stamp, streamPosition);
+    this.writtenStreamOffset = streamPosition?.offset ?? NO_OFFSET;
+    this.current!.writtenOffset = this.node.journal.offset;
+    this.needsSync = values['appendfsync'] === 'always';
+  }
+
+  /**
+   * Called before replies leave: writes the journal, and syncs it if the policy says so. Fast if there is nothing to
+   * do.
+   */
+  commit(): void {
+    const { diskHold, journal } = this.node;
+    if ((!journal.isPending && !this.needsSync && diskHold.isEmpty) || this.isSwitching) return;
+    // After a failure, `tick` tries again, and not every turn.
+    if (this.health.writeFailure !== null || this.health.hasFailed) diskHold.closeAll();
+    else this.tryCommit();
+  }
+
+  /**
+   * Commits at once, even during a change of files. Returns whether nothing is pending afterwards. Called between two
+   * commands.
+   */
+  commitNow(): boolean {
+    if (this.isSwitching) this.finishSwitchNow();
+    return this.tryCommit();
+  }
+
+  /** Commits, and returns whether nothing is pending afterwards. */
+  tryCommit(): boolean {
+    const { diskHold, journal } = this.node;
+    if (this.current === null) {
+      journal.commit();
+      diskHold.release();
+      return true;
+    }
+    try {
+      journal.commit();
+    } catch (error) {
+      this.health.writeFailed(error);
+      diskHold.closeAll();
+      return false;
+    }
+    if (!this.syncAsPromised()) return false;
+    this.needsSync = false;
+    diskHold.release();
+    this.health.writeSucceeded();
+    return true;
+  }
+
+  /** Syncs if the policy requires it now. Returns whether the written data are as safe as the policy promises. */
+  private syncAsPromised(): boolean {
+    const policy = this.node.settings.values['appendfsync'];
+    if (policy === 'no' || this.health.syncFailure !== null || this.isSyncSuspended()) return true;
+    if (policy === 'everysec') {
+      if (this.current === null || this.current.riskMs <= WAIT_AT_RISK_MS) return true;
+      this.delayedSyncs++;
+      this.log('notice', 'Asynchronous AOF fsync is taking too long (disk is busy?). Replies wait for it.');
+    }
+    try {
+      this.current?.sync();
+      return true;
+    } catch (error) {
+      this.health.syncFailed(error);
+      this.node.diskHold.closeAll();
+      return false;
+    }
+  }
+
+  /** Called several times a second: repeats failed writes, and syncs under `everysec`. */
+  tick(): void {
+    if (this.current === null || this.health.hasFailed || this.isSwitching) return;
+    if (this.health.writeFailure !== null) this.tryCommit();
+    this.writePosition();
+    // Under `always` too: something may have been written before that policy was set, and is not synced yet.
+    const policy = this.node.settings.values['appendfsync'];
+    if (policy === 'no' || this.health.syncFailure !== null || this.isSyncSuspended()) return;
+    if (this.current.riskMs >= SYNC_AT_RISK_MS) this.current.syncLater();
+  }
+
+  /**
+   * Records the position in the replication stream if only pings have moved it. A restarted replica continues from
+   * there.
+   */
+  private writePosition(): void {
+    const { journal, replication } = this.node;
+    if (journal.isPending || this.health.writeFailure !== null || this.health.syncFailure !== null) return;
+    const { streamPosition } = replication;
+    if (streamPosition === null || streamPosition.offset === this.writtenStreamOffset) return;
+    try {
+      this.current?.write(EMPTY_BUFFER, 0, 0, null, streamPosition);
+      this.writtenStreamOffset = streamPosition.offset;
+    } catch {
+      // The next write records the position again, or reports the error.
+    }
+  }
+
+  /**
+   * Writes and syncs everything, and closes the file: for CONFIG SET appendonly no, and when the node stops.
+   * @throws CacheError FILE_FAILED
+   */
+  close(): void {
+    const { node } = this;
+    if (this.isSwitching) this.finishSwitchNow();
+    const { current } = this;
+    if (current === null) return;
+    try {
+      node.journal.commit();
+      if (this.health.syncFailure === null) current.seal(node.replication.streamPosition);
+      node.diskHold.release();
+    } finally {
+      this.node.diskHold.closeAll();
+      node.journal.setFile(null);
+      // Drops what could not be written, so that it is not written to later files.
+      node.journal.commit();
+      current.close();
+      this.current = null;
+      this.state = 'off';
+      this.needsSync = false;
+      this.health.forget();
+    }
+  }
+
+  private log(level: LogLevel, message: string): void {
+    this.node.world.log(level, message);
+  }
+}
+
+/** Runs a disk operation. Returns why it has failed; null if it has not. */
+function failureOf(operation: () => void): string | null {
+  try {
+    operation();
+    return null;
+  } catch (error) {
+    if (error instanceof CacheError) return reasonOf(error);
+    throw error;
+  }
+}

@@ -1,0 +1,275 @@
+/**
+ * BackgroundSave: writes the RDB file for SAVE, BGSAVE and the `save` points, and knows the result of the last save.
+ *
+ * A save writes a temporary file, `temp-<pid>-<n>.rdb`, and renames it over the former RDB file when it is complete
+ * and synced. So there is one good file at any time. After a failed save, the save points try again after 5 s at the
+ * earliest. Until then writes are refused (`stop-writes-on-bgsave-error`), because a save that fails unnoticed leads
+ * to data loss. Texts, conditions and times are Redis'.
+ */
+import { CacheError } from '../../../base';
+import { SnapshotFile } from '../../../storage';
+import type { DataNode } from '../data-node';
+import { pathIn, reasonOf } from './paths';
+import { rdbOptions } from './snapshot-options';
+import { SnapshotRun } from './snapshot-run';
+
+const RETRY_AFTER_SECONDS = 5;
+
+export class BackgroundSave {
+  /** The save that is under way; null if none is. */
+  running: SnapshotRun | null = null;
+  /** BGSAVE SCHEDULE, or BGSAVE in a transaction: a save begins as soon as possible. */
+  isScheduled = false;
+  hasFailed = false;
+  /** Unix seconds. */
+  lastSavedAt: number;
+  /** Duration of the last background save; −1 if there was none. */
+  lastSeconds = -1;
+  lastPreImageBytes = 0;
+  /** Number of saves that were begun since the start. */
+  count = 0;
+
+  /** The node's count of changes at the last successful save, and at the beginning of the running one. */
+  private savedChanges = 0;
+  private runningChanges = 0;
+  private lastTriedAt = 0;
+  private filesMade = 0;
+  /** The file that another thread is renaming. */
+  private pathBeingRenamed: string | null = null;
+
+  constructor(
+    private readonly node: DataNode,
+    /** Locks the directory, or throws. */
+    private readonly lockDirectory: () => void,
+    private readonly ended: () => void,
+  ) {
+    this.lastSavedAt = this.unixSeconds();
+  }
+
+  get unsavedChanges(): number {
+    return this.node.changes - this.savedChanges;
+  }
+
+  /** The keyspace counts as saved, because its data were just loaded. */
+  noteLoaded(): void {
+    this.savedChanges = this.node.changes;
+    this.lastSavedAt = this.unixSeconds();
+  }
+
+  /** Saves at once and blocks the event loop. Returns null, or the reason of a failure in the system's words. */
+  save(): string | null {
+    const { node } = this;
+    this.count++;
+    const changes = node.changes;
+    try {
+      this.putInPlace(this.writeNow());
+    } catch (error) {
+      const reason = reasonOf(error);
+      node.world.log('warning', `Error saving DB on disk: ${reason}`);
+      return reason;
+    }
+    node.world.log('notice', 'DB saved on disk');
+    node.persistence.tail.saved(false);
+    this.succeeded(changes);
+    return null;
+  }
+
+  /** Like `save`, but to a file that no start loads. */
+  saveCopy(path: string): string | null {
+    const { settings, world } = this.node;
+    try {
+      world.files.rename(this.writeNow(), path);
+      world.files.syncDirectory(settings.values['dir']);
+      return null;
+    } catch (error) {
+      return reasonOf(error);
+    }
+  }
+
+  /** Writes a temporary file, and returns its path. */
+  private writeNow(): string {
+    const { node } = this;
+    this.lockDirectory();
+    const path = this.temporaryPath();
+    new SnapshotFile(node.keyspace, node.world.files, path, rdbOptions(node, 'rdb', false), never).runToEnd();
+    return path;
+  }
+
+  /**
+   * Begins a background save. Returns whether it has begun. Must not be called while a command runs, unless that
+   * command changes nothing.
+   */
+  begin(): boolean {
+    const { node } = this;
+    let beganMs: number;
+    this.isScheduled = false;
+    this.count++;
+    this.lastTriedAt = this.unixSeconds();
+    try {
+      this.lockDirectory();
+      beganMs = node.world.clock.monotonicMs();
+      const path = this.temporaryPath();
+      this.runningChanges = node.changes;
+      const general = rdbOptions(node, 'rdb', false);
+      const options = { ...general, aux: [...general.aux, ...node.persistence.tail.saveBegins()] };
+      const run = new SnapshotRun(
+        node,
+        (done) => new SnapshotFile(node.keyspace, node.world.files, path, options, done),
+        (error) => this.snapshotWritten(run, path, error),
+      );
+      this.running = run;
+    } catch (error) {
+      node.persistence.tail.saveFailed(false);
+      this.failed(error);
+      return false;
+    }
+    node.persistence.snapshotBegan(beganMs);
+    node.world.log('notice', 'Background saving started');
+    return true;
+  }
+
+  /**
+   * The temporary file is complete and synced. Other threads rename it, because deleting a large former file takes
+   * time.
+   */
+  private snapshotWritten(run: SnapshotRun, path: string, error: Error | null): void {
+    const { settings, world } = this.node;
+    const { dir, dbfilename } = settings.values;
+    if (error !== null) return this.finish(run, error);
+    this.pathBeingRenamed = path;
+    world.files.renameLater(path, pathIn(dir, dbfilename), (cannotRename) => {
+      if (this.running !== run) return;
+      this.pathBeingRenamed = null;
+      if (cannotRename === null) {
+        world.files.syncDirectoryLater(dir, (failure) => this.finish(run, failure, true));
+      } else {
+        world.files.removeLater(path, ignore);
+        this.finish(run, cannotRename);
+      }
+    });
+  }
+
+  private finish(run: SnapshotRun, error: Error | null, isRenamed = false): void {
+    const { node } = this;
+    if (this.running !== run) return;
+    this.running = null;
+    this.lastSeconds = Math.floor((node.world.clock.monotonicMs() - run.beganMs) / 1000);
+    this.lastPreImageBytes = run.preImageBytes;
+    node.tasks.timed(() => {
+      if (error === null) {
+        node.world.log('notice', 'Background saving terminated with success');
+        node.persistence.tail.saved(true);
+        this.succeeded(this.runningChanges);
+      } else {
+        node.persistence.tail.saveFailed(isRenamed);
+        this.failed(error);
+      }
+      this.ended();
+    });
+  }
+
+  /** Abandons the running save, because its data were deleted or the node stops. */
+  abandon(): void {
+    const { running, pathBeingRenamed } = this;
+    if (running === null) return;
+    this.running = null;
+    this.pathBeingRenamed = null;
+    running.abandon();
+    this.node.persistence.tail.saveFailed(true);
+    if (pathBeingRenamed !== null) this.undoRename(pathBeingRenamed);
+    this.node.world.log('notice', 'Background saving abandoned');
+    this.ended();
+  }
+
+  /**
+   * Makes sure that a rename on another thread is either done or can no longer happen: renames the file to another
+   * name first. That is fast, because it replaces nothing.
+   */
+  private undoRename(path: string): void {
+    const { files } = this.node.world;
+    const elsewhere = this.temporaryPath();
+    try {
+      files.rename(path, elsewhere);
+    } catch {
+      // The rename is done already.
+      return;
+    }
+    files.removeLater(elsewhere, ignore);
+  }
+
+  /** Begins a save if a save point is reached. */
+  tick(): void {
+    const { node } = this;
+    const nowSeconds = this.unixSeconds();
+    if (this.hasFailed && nowSeconds - this.lastTriedAt <= RETRY_AFTER_SECONDS) return;
+    for (const { seconds, changes } of node.settings.values['save']) {
+      if (this.unsavedChanges < changes || nowSeconds - this.lastSavedAt <= seconds) continue;
+      node.world.log('notice', `${changes} changes in ${seconds} seconds. Saving...`);
+      this.begin();
+      return;
+    }
+  }
+
+  /** A path for a temporary file. The next start removes leftovers. */
+  temporaryPath(): string {
+    const { processGauge, settings } = this.node;
+    return pathIn(settings.values['dir'], `temp-${processGauge.id}-${++this.filesMade}.rdb`);
+  }
+
+  private putInPlace(path: string): void {
+    const { settings, world } = this.node;
+    const { dir, dbfilename } = settings.values;
+    try {
+      world.files.rename(path, pathIn(dir, dbfilename));
+      world.files.syncDirectory(dir);
+    } catch (error) {
+      this.removeQuietly(path);
+      throw error;
+    }
+  }
+
+  /** Removes temporary files of saves and full syncs that an earlier process left. The directory must be locked. */
+  removeLeftovers(): void {
+    const { settings, world } = this.node;
+    const { dir } = settings.values;
+    for (const name of world.files.list(dir)) {
+      if (/^temp-(repl-)?\d+(-\d+)?\.rdb$/.test(name)) this.removeQuietly(pathIn(dir, name));
+    }
+  }
+
+  private removeQuietly(path: string): void {
+    try {
+      this.node.world.files.remove(path);
+    } catch (error) {
+      this.node.world.log('warning', (error as CacheError).message);
+    }
+  }
+
+  private succeeded(changes: number): void {
+    this.savedChanges = changes;
+    this.lastSavedAt = this.unixSeconds();
+    this.setFailed(false);
+  }
+
+  private failed(error: unknown): void {
+    this.node.world.log('warning', `Background saving error: ${reasonOf(error)}`);
+    this.setFailed(true);
+  }
+
+  private setFailed(hasFailed: boolean): void {
+    this.hasFailed = hasFailed;
+    this.node.persistence.updateGate();
+  }
+
+  private unixSeconds(): number {
+    return Math.floor(this.node.world.clock.wallMs() / 1000);
+  }
+}
+
+function never(): void {
+  // A save that blocks throws its errors, and does not call this.
+}
+
+function ignore(): void {
+  // The next start removes the file.
+}

@@ -1,0 +1,120 @@
+/**
+ * SnapshotRun: makes one snapshot, for a file or for replicas, in slices between the turns of the event loop.
+ *
+ * A slice takes about a quarter of a millisecond, after the replies of a turn have left. While no client sends commands,
+ * slices follow each other without a pause. While clients are busy, a pause of 1 ms follows every second slice.
+ * Without the pause, clients compete with the snapshot for CPU: with 20,000 operations a second on two cores, half of
+ * them waited 1.3 ms instead of 0.3 (measured).
+ *
+ * If clients write faster than the snapshot proceeds, memory fills with pre-images. Then slices get longer and follow
+ * each other without a pause until the snapshot ends, which slows the clients down and limits the memory.
+ */
+import type { Snapshot } from '../../../storage';
+import type { World } from '../../../base';
+import type { Turn } from '../../../net';
+import type { Statistics } from '../statistics';
+
+const SLICE_MS = 0.25;
+/** While clients are busy, a pause follows so much work. */
+const WORK_MS = 0.5;
+const PAUSE_MS = 1;
+/** Duration of a slice after the pre-images have exceeded this size. */
+const PRESSED_SLICE_MS = 2;
+const PRE_IMAGE_BYTES_EASY = 64 * 1024 * 1024;
+/**
+ * A shorter slice means that the snapshot waits for the disk or for a replica. Then the next slice comes after
+ * WAIT_MS.
+ */
+const IDLE_SLICE_MS = 0.05;
+const WAIT_MS = 1;
+
+/** What a snapshot run uses of the node. */
+export interface SnapshotHost {
+  readonly world: World;
+  readonly turn: Turn;
+  readonly statistics: Statistics;
+}
+
+export class SnapshotRun {
+  readonly beganMs: number;
+  private readonly snapshot: Snapshot;
+  private isOver = false;
+  private sliceEndMs = 0;
+  /** The count of commands when a pause was last considered. */
+  private commandsSeen = 0;
+  /** The time of the slices since the count was read. */
+  private workedMs = 0;
+  private readonly isTimeUp = (): boolean => this.node.world.clock.monotonicMs() >= this.sliceEndMs;
+  private readonly runSlice = (): void => this.slice();
+
+  /**
+   * Begins a snapshot at once. Must not be called while a command runs.
+   * @param begin makes the snapshot, which calls the given function when it is stored completely, or with the error if
+   * it fails
+   * @param done called after that
+   * @throws what `begin` throws
+   */
+  constructor(
+    private readonly node: SnapshotHost,
+    begin: (done: (error: Error | null) => void) => Snapshot,
+    done: (error: Error | null) => void,
+  ) {
+    const { clock, timers } = node.world;
+    this.beganMs = clock.monotonicMs();
+    this.snapshot = begin((error) => {
+      if (this.isOver) return;
+      this.isOver = true;
+      done(error);
+    });
+    timers.endOfTurn(this.runSlice);
+  }
+
+  get keysDone(): number {
+    return this.snapshot.keysDone;
+  }
+
+  get keysTotal(): number {
+    return this.snapshot.keysTotal;
+  }
+
+  /** The most memory that pre-images have needed. */
+  get preImageBytes(): number {
+    return this.snapshot.preImageBytes;
+  }
+
+  /** Gives up, and does not call `done`. */
+  abandon(): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.snapshot.abandon();
+  }
+
+  private slice(): void {
+    if (this.isOver || !this.snapshot.isWalking) return;
+    const { node, snapshot } = this;
+    const { clock, timers } = node.world;
+    // Replies leave first.
+    node.turn.flush();
+    const startMs = clock.monotonicMs();
+    const isPressed = snapshot.preImageBytes > PRE_IMAGE_BYTES_EASY;
+    this.sliceEndMs = startMs + (isPressed ? PRESSED_SLICE_MS : SLICE_MS);
+    snapshot.run(this.isTimeUp);
+    const durationMs = clock.monotonicMs() - startMs;
+    node.statistics.sawTurn(durationMs);
+    if (this.isOver || !snapshot.isWalking) return;
+    this.workedMs += durationMs;
+    if (durationMs < IDLE_SLICE_MS) timers.after(WAIT_MS, this.runSlice, true);
+    else if (!isPressed && this.takePause()) timers.after(PAUSE_MS, this.runSlice, true);
+    else timers.endOfTurn(this.runSlice);
+  }
+
+  /** Returns whether a pause is due, and then counts the work anew. */
+  private takePause(): boolean {
+    if (this.workedMs < WORK_MS) return false;
+    const { commands } = this.node.statistics;
+    const isBusy = commands !== this.commandsSeen;
+    this.commandsSeen = commands;
+    this.workedMs = 0;
+    return isBusy;
+  }
+}

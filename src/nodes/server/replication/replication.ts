@@ -1,0 +1,365 @@
+/**
+ * Replication: the role of a data node (master, or replica of another node), and the replicas that it serves.
+ *
+ * There is one replication stream, and each node has an offset in it. On a master, the stream is its journal, which
+ * `feeds` sends to the replicas. On a replica, `replicaRole` receives the master's stream, applies it, and passes the
+ * same bytes to `feeds` for the replica's own replicas. So they have the master's stream at the master's offsets. The
+ * journal of a replica is used only for its append-only file. `history` identifies the stream (Redis' replid).
+ *
+ * A role changes only between two commands. What a demoted master does with writes that the new master lacks: it keeps
+ * its data until the new master has answered its PSYNC. If the new master can continue the stream, nothing is lost.
+ * Otherwise it sends a snapshot, which replaces the data, and those writes are gone. A node that is managed by config
+ * servers saves them to a file first (control/rollback.ts).
+ *
+ * A replica that becomes a master gives the stream a new id and remembers the former one, so that other replicas of
+ * the former master need only what they lack. Whenever the id changes, the node disconnects its own replicas; they
+ * reconnect and learn the new id.
+ */
+import { Output } from '../../../base';
+import type { CommandArguments } from '../../../commands';
+import { Feeds, History } from '../../../parts/replication';
+import { ReplyWriter } from '../../../resp';
+import type { StreamPosition } from '../../../storage';
+import type { DataNode } from '../data-node';
+import { ROLE_CHANGED } from '../error-replies';
+import { ReplicaRole } from './replica-role';
+import { ManualFailover } from './manual-failover';
+import { Marks } from './marks';
+import { WriteQuorum } from './write-quorum';
+import { AcknowledgementWaits } from './acknowledgement-waits';
+import { ReplicaSyncs } from './replica-syncs';
+import { OlderReplicas } from './older-replicas';
+
+const TICK_MS = 100;
+/** More published messages do not reach the replicas while the stream cannot advance. */
+const WAITING_MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Address of a master. */
+export interface MasterAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+export class Replication {
+  readonly history: History;
+  /** The replicas of this node, and the backlog. */
+  readonly feeds: Feeds;
+  /** Synchronizes replicas that connect. */
+  readonly syncs: ReplicaSyncs;
+  /** Serves replicas that cannot read everything. */
+  readonly older: OlderReplicas;
+  /** The work of this node as a replica. */
+  readonly replicaRole: ReplicaRole;
+  /** The command FAILOVER. */
+  readonly manualFailover: ManualFailover;
+  /** WAIT and WAITAOF. */
+  readonly waits: AcknowledgementWaits;
+  /** @internal Tells proxies which commands of a lost connection are in the data. */
+  readonly marks: Marks;
+  /** Holds replies for `write-quorum`. */
+  private readonly quorum: WriteQuorum;
+  /** The master of this node; null if this node is a master. */
+  master: MasterAddress | null = null;
+  /** @internal The role that the node takes after the transaction that has asked for it; else null. */
+  requestedRole: { readonly master: MasterAddress | null } | null = null;
+  /** The PUBLISH commands of this turn. */
+  private readonly messages = new ReplyWriter(new Output());
+  private cancelTick: (() => void) | null = null;
+  private isStopped = false;
+  private lastChange = { offset: 0, seenMs: -Infinity };
+  private readonly checkFailover = (): void => this.manualFailover.check();
+  private readonly checkSyncs = (): void => this.syncs.tick();
+
+  constructor(private readonly node: DataNode) {
+    const { settings, world } = node;
+    this.history = new History(world.random);
+    this.feeds = new Feeds(node.journal, this.history, world, settings.values, () => this.commitPending());
+    this.marks = new Marks(node, this.feeds);
+    this.syncs = new ReplicaSyncs(node, this);
+    this.older = new OlderReplicas(node, this);
+    this.replicaRole = new ReplicaRole(node, this);
+    this.manualFailover = new ManualFailover(node, this);
+    this.waits = new AcknowledgementWaits(this.feeds, settings, node.persistence.appendOnly);
+    this.quorum = new WriteQuorum(node, this.feeds);
+    const update = (): void => this.updateStates();
+    this.feeds.onChange = () => {
+      this.marks.isAnnouncementDue = true;
+      update();
+    };
+    this.feeds.onAcknowledged = () => this.acknowledged();
+    this.replicaRole.onChange = update;
+    this.replicaRole.onPsyncAnswered = (isAccepted) => this.manualFailover.psyncAnswered(isAccepted);
+    settings.onChange('replica-read-only', update);
+    settings.onChange('replica-serve-stale-data', update);
+    settings.onChange('min-replicas-to-write', update);
+    settings.onChange('min-replicas-max-lag', update);
+    settings.onChange('write-quorum', update);
+    settings.onChange('repl-backlog-size', (bytes) => this.feeds.resizeBacklog(bytes));
+    this.updateStates();
+  }
+
+  /** Follows the master that the settings name, if any. Called after the data were loaded from disk. */
+  start(): void {
+    const [host, port] = this.node.settings.values['replicaof'];
+    if (host !== undefined) this.follow({ host, port: Number(port) });
+    this.startTicking();
+  }
+
+  /**
+   * Disconnects from the master and from the replicas. Resolves when the replicas have received everything, or after a
+   * timeout.
+   */
+  stop(): Promise<void> {
+    this.isStopped = true;
+    this.cancelTick?.();
+    this.replicaRole.disconnect();
+    this.feeds.stopReading();
+    this.quorum.stop();
+    this.older.stop();
+    return this.syncs.disconnectAll();
+  }
+
+  /** Starts the periodic work. A node that was not started needs it only from its first replica or master on. */
+  startTicking(): void {
+    if (this.isStopped) return;
+    this.cancelTick ??= this.node.world.timers.every(TICK_MS, () => this.tick());
+  }
+
+  private tick(): void {
+    const { node } = this;
+    node.tasks.timed(() => {
+      // Without its backlog, a master has no position by which it could be compared with a member that returns.
+      const awaitsMember = this.feeds.all.length === 0 && (node.controlPlane?.replicaCount ?? 0) > 0;
+      if (this.master === null && !node.areWritesPaused && !awaitsMember) this.feeds.tendStream();
+      if (this.lastChange.offset !== this.feeds.changedOffset)
+        this.lastChange = { offset: this.feeds.changedOffset, seenMs: node.world.clock.monotonicMs() };
+      node.tasks.outsideScripts(this.checkFailover);
+      this.feeds.tick();
+      node.tasks.outsideScripts(this.checkSyncs);
+      this.replicaRole.tick();
+      this.updateStates();
+      node.gracefulShutdown.check();
+    });
+  }
+
+  get isReplica(): boolean {
+    return this.master !== null;
+  }
+
+  /** The stream offset of the data of this node. */
+  get offset(): number {
+    return this.master === null ? this.node.journal.offset : this.replicaRole.offset;
+  }
+
+  /** @internal Like `offset`, but on a master without the messages after its last committed change. */
+  get changedOffset(): number {
+    return this.feeds.isMasterStream ? this.feeds.changedOffset : this.offset;
+  }
+
+  /** @internal No write beyond this offset was acknowledged, by this master or by the one before it. */
+  get acknowledgedOffset(): number {
+    const confirmed = this.node.quorum?.confirmedOffset ?? Infinity;
+    return Math.min(this.changedOffset, Math.max(confirmed, this.history.formerEnd));
+  }
+
+  /** @internal For how long the data of this master have not changed, at least. */
+  get unchangedMs(): number {
+    const { offset, seenMs } = this.lastChange;
+    const { journal, world } = this.node;
+    return journal.isPending || offset !== this.feeds.changedOffset ? 0 : world.clock.monotonicMs() - seenMs;
+  }
+
+  /** Whether this node evicts no keys, because its master sends the deletions. */
+  get leavesEvictionToMaster(): boolean {
+    return this.master !== null && this.node.settings.values['replica-ignore-maxmemory'];
+  }
+
+  /**
+   * Called at the end of a turn, after the append-only file was written. Sends new bytes to the replicas, and asks
+   * them to acknowledge if a reply or a client waits for that.
+   */
+  commit(): void {
+    const { feeds, node, quorum, waits } = this;
+    this.marks.commit();
+    if (this.messages.out.length > 0 && !node.journal.isPending && !node.areWritesPaused && !node.suspension.isActive) {
+      feeds.insert(this.messages.out.take());
+    }
+    if (quorum.isHolding && quorum.closeTurn()) waits.needsRequest = true;
+    if (waits.needsRequest && !node.journal.isPending && !node.areWritesPaused) {
+      waits.needsRequest = false;
+      feeds.requestAcknowledgements();
+    }
+    feeds.send();
+  }
+
+  /** Sends a PUBLISH to the replicas, after the writes of this turn. It bypasses the journal, and so the file. */
+  forwardMessage({ argc, buffer, starts, ends }: CommandArguments): void {
+    const { messages } = this;
+    this.marks.messages++;
+    if (this.isReplica || !this.feeds.hasBacklog || messages.out.length > WAITING_MESSAGE_BYTES_MAX) return;
+    messages.array(argc);
+    for (let i = 0; i < argc; i++) messages.bulkAt(buffer, starts[i], ends[i]);
+  }
+
+  private acknowledged(): void {
+    this.quorum.acknowledged();
+    this.waits.check();
+    this.node.moves?.importer?.flush();
+    this.node.tasks.outsideScripts(this.checkFailover);
+    this.node.gracefulShutdown.check();
+  }
+
+  /**
+   * Commits the pending part of the journal. Returns whether nothing is pending afterwards. Must not be called while a
+   * command runs.
+   */
+  commitPending(): boolean {
+    const { journal, persistence } = this.node;
+    if (journal.isPending) persistence.commit();
+    return !journal.isPending;
+  }
+
+  // ── roles ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /**
+   * Becomes a replica of another master. Called between two commands, or within REPLICAOF.
+   * @param isFailover the other node is still a replica, and is asked to become the master (FAILOVER)
+   * @param knownPosition the position of the data in the new master's stream, if it differs from that in our own
+   */
+  follow(master: MasterAddress, isFailover = false, knownPosition: StreamPosition | null = null): void {
+    const { feeds, replicaRole, node } = this;
+    let position = knownPosition ?? this.streamPosition ?? replicaRole.streamPosition;
+    if (this.master === null) {
+      // The data contain changes that could not be committed, so they match no position in a stream.
+      if (!node.persistence.appendOnly.commitNow()) position = null;
+      feeds.stopReading();
+      this.marks.demoted();
+      this.quorum.failAll();
+      for (const session of node.sessions.values()) {
+        if (!node.gracefulShutdown.sessions.has(session)) session.unblock(ROLE_CHANGED);
+        // The new master may lack this write, and its offsets are not ours. So WAIT must not count it as acknowledged.
+        if (session.lastWriteOffset > 0) session.lastWriteOffset = Infinity;
+      }
+    }
+    this.master = master;
+    this.saveMasterSetting(master.host, String(master.port));
+    node.world.log('notice', `Connecting to MASTER ${master.host}:${master.port}`);
+    replicaRole.start(master, position, isFailover);
+    this.startTicking();
+    this.updateStates();
+    node.controlPlane?.roleChanged();
+  }
+
+  /** Becomes a master. The data stay, and the stream continues under a new id. */
+  promote(): void {
+    const { feeds, replicaRole, history, node } = this;
+    if (this.master === null) return;
+    const { offset } = this;
+    const hadPosition = replicaRole.streamPosition !== null;
+    replicaRole.stop();
+    this.marks.promoted(hadPosition);
+    this.master = null;
+    this.saveMasterSetting('no', 'one');
+    const { journal, persistence } = node;
+    const isCommitted = persistence.appendOnly.commitNow();
+    if (hadPosition) journal.alignOffset(offset);
+    // Replicas that continue from here have selected a database by the master's stream. So the journal begins with a
+    // SELECT.
+    journal.forgetDatabase();
+    feeds.dropAll();
+    if (hadPosition && isCommitted) {
+      // A demoted master may have gone back before its last pings, which are still in its backlog.
+      if (feeds.backlog?.end !== offset) feeds.startOver(offset);
+      history.part(offset);
+      node.world.log(
+        'notice',
+        `Setting secondary replication ID to ${history.formerId}, valid up to offset: ${offset + 1}. New replication ID is ${history.id}`,
+      );
+    } else {
+      // The data match no position in a stream that another node knows.
+      history.begin();
+      feeds.startOver(journal.offset - journal.pendingBytes);
+    }
+    feeds.startReading();
+    persistence.resume();
+    this.updateStates();
+    node.controlPlane?.roleChanged();
+  }
+
+  /** A managed node that waited for its role is a master. The stream of its data continues under a new id. */
+  resumeAsMaster(): void {
+    const { streamPosition: position } = this.replicaRole;
+    if (this.master !== null || position === null) return;
+    this.replicaRole.stop();
+    this.history.part(position.offset);
+    this.feeds.startReading();
+  }
+
+  /**
+   * The data of this master are about to be deleted outside the stream. It begins a new one at offset 0, because a failover
+   * takes a node with a higher offset for one with data. The append-only file must be closed.
+   */
+  leaveStream(): void {
+    const { feeds, history, node, replicaRole } = this;
+    replicaRole.stop();
+    node.journal.commit();
+    history.begin();
+    node.journal.moveTo(0);
+    node.journal.forgetDatabase();
+    feeds.startOver(0);
+    feeds.startReading();
+  }
+
+  /** Keeps the setting `replicaof` up to date, for CONFIG REWRITE. */
+  private saveMasterSetting(...words: readonly string[]): void {
+    this.node.settings.set('replicaof', words, 'client');
+  }
+
+  /**
+   * The position of the current data in the stream; null if no replica could continue from it. Valid only between two
+   * commands.
+   */
+  get streamPosition(): StreamPosition | null {
+    const { feeds, replicaRole, history, node } = this;
+    // A managed node that waits for its role keeps the position that it loaded.
+    if (this.master !== null || replicaRole.streamPosition !== null) return replicaRole.streamPosition;
+    // Within a transaction there is no such position. This happens if FLUSHALL saves at once.
+    if (!feeds.hasBacklog || node.journal.hasPartialUnit) return null;
+    return { id: history.id, offset: this.offset, database: node.journal.selectedDatabase };
+  }
+
+  /**
+   * The data loaded from disk have this position in a stream. As a replica, this node needs only what came after it.
+   */
+  resumeAt(position: StreamPosition): void {
+    const { feeds, replicaRole, history, node } = this;
+    node.journal.moveTo(position.offset);
+    history.follow(position.id);
+    // A restarted master continues under a new id, because it may have lost the end of what it had sent.
+    if (node.settings.values['replicaof'].length > 0 || node.controlPlane !== null) {
+      replicaRole.resumeAt(position);
+      return;
+    }
+    history.part(position.offset);
+    feeds.startReading();
+  }
+
+  // ── what clients may do ──────────────────────────────────────────────────────────────────────────────────────
+
+  updateStates(): void {
+    const { feeds, replicaRole, node } = this;
+    const { keyspace, states } = node;
+    const { values } = node.settings;
+    const isReplica = this.master !== null;
+    const replicasNeeded = isReplica ? 0 : values['min-replicas-to-write'];
+    states.isReadOnly = isReplica && values['replica-read-only'];
+    states.isStale = isReplica && !values['replica-serve-stale-data'] && !replicaRole.isConnected;
+    this.quorum.require(isReplica ? 0 : values['write-quorum']);
+    states.quorumRefusal = this.quorum.refusal;
+    states.lacksReplicas = replicasNeeded > 0 && feeds.countGood(values['min-replicas-max-lag']) < replicasNeeded;
+    this.older.update();
+    // A writable replica deletes the expired keys that its clients find.
+    keyspace.expiredKeyPolicy = states.isReadOnly || node.isKeyspaceFrozen ? 'hide' : 'delete';
+    node.statesChanged();
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * ReplyGate: decides how many bytes of a client's replies may leave.
+ *
+ * A reply to a write must not leave before the write is as safe as the settings promise. Three parts decide that, in
+ * this order:
+ *
+ *   disk       the journal is written, and synced as `appendfsync` says (DiskHold)
+ *   lease      this node still holds its lease as master, if it is managed by config servers (LeaseGuard)
+ *   replicas   as many replicas as `write-quorum` says have acknowledged the write (WriteQuorum)
+ *
+ * Disk and lease hold back all replies of a session; replicas hold back the replies from the first unacknowledged
+ * write on. The lease is checked here, immediately before the bytes leave, because the process may have been paused
+ * since the command ran.
+ *
+ * A session that has not written has no ReplyHold, and its replies leave without a check.
+ */
+import { ascii, type Output } from '../../../base';
+import type { Session } from '../session';
+
+/** The answer of `sendableBytes` if nothing is held back. */
+export const ALL_BYTES = Infinity;
+
+/** What the replies of one session wait for. */
+export class ReplyHold {
+  /** The last write is not on disk yet. Set by DiskHold. */
+  awaitsDisk = false;
+  /** The session tried to send replies while it waited for the disk. */
+  wantsFlush = false;
+  /** There are replies to writes that have not left yet; they may leave only under a lease. */
+  awaitsLease = false;
+  /** The replies that wait for replicas. Set by WriteQuorum. */
+  readonly byReplicas = new HeldReplies();
+}
+
+export class ReplyGate {
+  /** @param lease null if this node needs no lease */
+  constructor(private readonly lease: { mayAcknowledge(session: Session): boolean } | null) {}
+
+  /** How many bytes at the start of the session's output may leave now; ALL_BYTES if nothing is held back. */
+  sendableBytes(session: Session, hold: ReplyHold): number {
+    if (hold.awaitsDisk) {
+      hold.wantsFlush = true;
+      return 0;
+    }
+    if (hold.awaitsLease && !this.lease!.mayAcknowledge(session)) return 0;
+    if (!hold.byReplicas.isEmpty) return hold.byReplicas.start - session.outputBytes;
+    hold.awaitsLease = false;
+    return ALL_BYTES;
+  }
+}
+
+/** Numbers per reply: its start, its end, and the stream offset that replicas must acknowledge. */
+const WIDTH = 3;
+/** When so many numbers belong to released replies, they are removed together. */
+const CUT_FROM = 1024 * WIDTH;
+
+/**
+ * Which replies of a session wait for replicas, as positions in its output.
+ *
+ * The bytes of the replies stay in the session's output. This list has three numbers per reply. Positions count from
+ * the first byte that was ever written for the session, so they stay valid when earlier bytes are sent. Replies are
+ * added in the order of their stream offsets, and are released, or replaced by errors, up to an offset: always from
+ * the first one on.
+ */
+class HeldReplies {
+  private readonly numbers: number[] = [];
+  /** Index of the first number that belongs to a reply that is still held. */
+  private first = 0;
+
+  get isEmpty(): boolean {
+    return this.first === this.numbers.length;
+  }
+
+  /** The position of the first held reply. Everything before it may leave. */
+  get start(): number {
+    return this.numbers[this.first];
+  }
+
+  /** The reply in the output from `start` to `end` waits until replicas have the stream up to `offset`. */
+  add(start: number, end: number, offset: number): void {
+    this.numbers.push(start, end, offset);
+  }
+
+  /** Releases the replies to writes up to `offset`. Returns whether there were any. */
+  release(offset: number): boolean {
+    const before = this.first;
+    while (this.reaches(offset)) this.first += WIDTH;
+    const hasReleased = this.first > before;
+    this.compact();
+    return hasReleased;
+  }
+
+  /**
+   * Releases the replies to writes up to `offset`, and replaces each one by an error if `errorAt` returns one for its
+   * offset. Returns whether there were any.
+   * @param out contains all held replies
+   * @param flushedBytes how many bytes were sent before the first byte of `out`
+   */
+  fail(offset: number, out: Output, flushedBytes: number, errorAt: (offset: number) => string | null): boolean {
+    if (!this.reaches(offset)) return false;
+    const { numbers } = this;
+    const bytes = out.take();
+    let copiedTo = 0;
+    for (; this.reaches(offset); this.first += WIDTH) {
+      const error = errorAt(numbers[this.first + 2]);
+      if (error === null) continue;
+      out.bytes(bytes, copiedTo, numbers[this.first] - flushedBytes);
+      out.constant(ascii(`-${error}\r\n`));
+      copiedTo = numbers[this.first + 1] - flushedBytes;
+    }
+    out.bytes(bytes, copiedTo, bytes.length);
+    const growth = out.length - bytes.length;
+    for (let i = this.first; i < numbers.length; i += WIDTH) {
+      numbers[i] += growth;
+      numbers[i + 1] += growth;
+    }
+    this.compact();
+    return true;
+  }
+
+  /** The session has dropped its output. */
+  clear(): void {
+    this.numbers.length = 0;
+    this.first = 0;
+  }
+
+  /** Whether the first held reply belongs to a write up to `offset`. */
+  private reaches(offset: number): boolean {
+    return this.first < this.numbers.length && this.numbers[this.first + 2] <= offset;
+  }
+
+  private compact(): void {
+    if (this.isEmpty) {
+      this.clear();
+    } else if (this.first >= CUT_FROM) {
+      this.numbers.splice(0, this.first);
+      this.first = 0;
+    }
+  }
+}

@@ -1,0 +1,591 @@
+/**
+ * Session: one client of a data node, from its first byte to its last.
+ *
+ * A command is parsed where its bytes arrived, and runs at once. Replies are collected in `out` and sent in one write
+ * at the end of the turn, or at once if they are long; ReplyGate decides how many of them may leave. While a command waits
+ * (CLIENT PAUSE, or blocked: see blocking.ts), the session still reads, because otherwise it would not notice that the
+ * client disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
+ */
+import type { User } from '../../parts/acl';
+import { decodeUtf8, Output, storeAsDoubles } from '../../base';
+import { FETCHED_KEYS_MIN, type DataSession, type Parked } from '../../parts/call';
+import { commands, type CommandArguments, clientLine, replyName, type CommandSpec } from '../../commands';
+import type { Connection, ConnectionHandler, Flushable } from '../../net';
+import { ReplicaFeed } from '../../parts/replication';
+import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../../resp';
+import type { Subscriptions, Tracker } from '../../parts/sessions';
+import type { Database } from '../../storage';
+import type { Numbering } from './replication/marks';
+import { ALL_BYTES, ReplyHold } from './replies/reply-gate';
+import type { SessionHost } from './session-host';
+import type { ServerSettings } from './settings';
+import type { Transaction } from './transaction';
+import type { Watcher } from './watch';
+
+/** The properties and modes that a client has chosen with its commands. A Session has them. */
+export class ClientState {
+  name = '';
+  libraryName = '';
+  libraryVersion = '';
+  /** @internal */
+  followsRedirects = false;
+  noEvict = false;
+  noTouch = false;
+  /** The commands queued since MULTI; null outside a transaction. */
+  transaction: Transaction | null = null;
+  /** The keys of WATCH; null if there was no WATCH since the last EXEC, DISCARD or UNWATCH. */
+  watcher: Watcher | null = null;
+  /** Null if there are none. */
+  subscriptions: Subscriptions | null = null;
+  tracker: Tracker | null = null;
+  isMonitor = false;
+  /** The version of the view by which a proxy routes, or −1 if it has not told. It is null for other clients. */
+  routedVersion: number | null = null;
+  /** @internal Null unless a proxy has asked for numbers for its commands. */
+  numbering: Numbering | null = null;
+  /** Gets all further bytes, because slots arrive over this connection; see Importer. */
+  diverted: ConnectionHandler['received'] | null = null;
+
+  constructor(public user: User) {}
+
+  get isSubscriber(): boolean {
+    return this.subscriptions !== null;
+  }
+}
+
+/** Modes of CLIENT REPLY. */
+export const REPLY_ON = 0;
+export const REPLY_OFF = 1;
+/** No reply to the next command. */
+export const REPLY_SKIP_NEXT = 2;
+/** No reply to the current command; then REPLY_ON again. */
+export const REPLY_SKIP_THIS = 3;
+
+/** Output limits are checked within a turn too from this size on: one read can ask for gigabytes. */
+export const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
+
+/**
+ * Replies of this length leave while they are in the processor's cache, and the next client uses the same memory. At the
+ * end of the turn, those of all clients would have passed through main memory.
+ */
+const EARLY_OUTPUT_BYTES_MIN = 8 * 1024;
+
+export class Session extends ClientState implements ConnectionHandler, DataSession, Flushable {
+  inTurn = false;
+  readonly out = new Output();
+  readonly reply = new ReplyWriter(this.out);
+  /** Pushes that must follow the current reply; see Pushes. */
+  heldPushes: Output | null = null;
+  readonly parser: CommandParser;
+
+  database: Database;
+  authenticated: boolean;
+  /** Runs the stream of this node's master; see Replayer. */
+  isFromMaster = false;
+  /** The state of this client as a replica; null until it sends its first REPLCONF, PSYNC or SYNC. */
+  feed: ReplicaFeed | null = null;
+  replyMode = REPLY_ON;
+  /** What the replies wait for; null before the first write whose reply may be held back. */
+  replyHold: ReplyHold | null = null;
+  /**
+   * Stream offset after the client's last write. 0: no write; Infinity: it may be lost, as the node became a replica.
+   */
+  lastWriteOffset = 0;
+  /** No more commands are read: after QUIT, a protocol error, or a CLIENT KILL of the client itself. */
+  closing = false;
+  lastSpec: CommandSpec | null = null;
+  /** The blocked command. Only `Call.block` sets it. */
+  parked: Parked | null = null;
+  /** A script of this client waits for its next slice; see Suspension. */
+  isSuspended = false;
+  readonly createdMs: number;
+  lastActiveMs: number;
+  inputBytes = 0;
+  outputBytes = 0;
+  /** When the output exceeded its soft limit (monotonic ms); 0 if it is within the limit. */
+  overSoftLimitSinceMs = 0;
+
+  /** A copy of the command that a pause holds back. */
+  private postponed: BatchedCommand | null = null;
+
+  constructor(
+    readonly id: number,
+    private readonly node: SessionHost,
+    readonly connection: Connection,
+  ) {
+    super(node.users.defaultUser);
+    this.parser = new CommandParser(node.limits);
+    this.authenticated = !node.requiresPassword();
+    this.parser.authenticated = this.authenticated;
+    this.database = node.keyspace.database(0);
+    this.createdMs = node.world.clock.monotonicMs();
+    this.lastActiveMs = this.createdMs;
+    storeAsDoubles(this, 'inputBytes', 'outputBytes', 'lastWriteOffset');
+  }
+
+  announced(buffer: Uint8Array, start: number, end: number): void {
+    this.node.keyspace.turnLookahead.add(this.database, buffer, start, end);
+  }
+
+  received(buffer: Uint8Array, start: number, end: number): void {
+    if (this.closing) return this.diverted?.(buffer, start, end);
+    const { node } = this;
+    const startMs = node.beginBatch();
+    this.lastActiveMs = startMs;
+    this.inputBytes += end - start;
+    node.statistics.inputBytes += end - start;
+    node.statistics.reads++;
+    node.keyspace.turnLookahead.fetch();
+    this.parser.feed(buffer, start, end);
+    const { changes } = node;
+    this.runCommands();
+    this.endBatch(this.out.length >= EARLY_OUTPUT_BYTES_MIN && node.changes === changes && this.mayReplyEarly);
+  }
+
+  /** Whether the end of the turn has no work that must precede this client's replies: a shared commit, or pushes. */
+  private get mayReplyEarly(): boolean {
+    // Only sockets have this method. A client within the process may take its replies from `out`.
+    if (this.connection.writeShort === undefined) return false;
+    if (this.inTurn || this.closing || this.isWaiting) return false;
+    return !this.node.journal.isPending && this.tracker === null && this.subscriptions === null;
+  }
+
+  /** Whether a command is blocked, paused or suspended. All later commands of this client wait too. */
+  get isWaiting(): boolean {
+    return this.parked !== null || this.postponed !== null || this.isSuspended;
+  }
+
+  /** Continues after a wait: runs the paused command, then the commands that arrived since. */
+  resume(): void {
+    if (this.parked !== null || this.closing) return;
+    const { postponed } = this;
+    this.postponed = null;
+    this.node.beginBatch();
+    if (postponed !== null) this.runCommand(postponed);
+    this.runCommands();
+    this.endBatch();
+  }
+
+  /** Runs the complete commands in the parser, until one of them must wait. */
+  private runCommands(): void {
+    const { parser } = this;
+    while (!this.closing) {
+      if (this.isWaiting) {
+        parser.retain();
+        if (parser.bufferedBytes > this.node.limits.queryBytesMax) this.refuse('');
+        return;
+      }
+      const count = parser.nextBatch(this.node.batch);
+      if (count > 0) {
+        this.runBatch(count);
+        continue;
+      }
+      const answer = parser.next();
+      if (answer !== COMMAND) {
+        if (answer !== NEED_MORE) this.refuse(parser.errorText);
+        return;
+      }
+      this.runCommand(parser);
+      if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.node.checkOutputLimit(this);
+    }
+  }
+
+  /** Runs the first `count` commands of the node's batch. */
+  private runBatch(count: number): void {
+    const { batch, keyspace } = this.node;
+    const { lookahead } = keyspace;
+    if (count > 1) lookahead.fetch(this.database, batch, count, likelyKeyOf);
+    try {
+      for (let i = 0; i < count; i++) {
+        this.runCommand(batch[i]);
+        lookahead.at = i + 1;
+        if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.node.checkOutputLimit(this);
+        // After RESET, the next command must be parsed with the limits before authentication.
+        if (this.closing || this.isWaiting || !this.authenticated) return this.parser.rewind(batch[i].commandEnd);
+      }
+    } finally {
+      // An embedding program may survive an error, and the next read has other keys at the same positions.
+      lookahead.clear();
+    }
+  }
+
+  /** Runs a parsed command, keeps it if a pause is in force, or replies why it is invalid. */
+  private runCommand(args: ReceivedCommand): void {
+    const { node } = this;
+    if (this.subscriptions !== null) node.pushes.flush();
+    if (this.heldPushes !== null) this.releasePushes(this.heldPushes);
+    if (this.replyMode !== REPLY_ON) this.mute();
+    const spec = node.dispatch.resolve(this, args);
+    if (spec !== null) {
+      if (node.isPausedFor(this, spec, args)) {
+        this.postpone(BatchedCommand.copyOf(args));
+        return;
+      }
+      this.lastSpec = spec;
+      this.numbering?.begin(spec);
+      node.dispatch.execute(this, spec, args);
+    } else if (this.numbering !== null) {
+      this.numbering.next++;
+    }
+    if (this.reply.out !== this.out) this.unmute();
+  }
+
+  private releasePushes(held: Output): void {
+    if (!this.closing) this.out.append(held);
+    held.clear();
+    this.heldPushes = null;
+  }
+
+  /** Discards the replies of one command. A command that waits is muted again when it continues. */
+  private mute(): void {
+    if (this.replyMode === REPLY_SKIP_NEXT) this.replyMode = REPLY_SKIP_THIS;
+    this.reply.out = this.node.discardedReplies;
+  }
+
+  private unmute(): void {
+    this.reply.out = this.out;
+    this.node.discardedReplies.clear();
+    if (this.replyMode === REPLY_SKIP_THIS && !this.isWaiting) this.replyMode = REPLY_ON;
+  }
+
+  // ── replicas ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Whether this client has sent PSYNC or SYNC. */
+  get isReplica(): boolean {
+    return this.feed !== null && (this.feed.state !== 'greeting' || this.feed.isBeingProbed);
+  }
+
+  /** The state of this client as a replica, created at the first call. */
+  ensureFeed(): ReplicaFeed {
+    return (this.feed ??= new ReplicaFeed(this.connection));
+  }
+
+  drained(): void {
+    if (this.feed !== null) this.node.replication.feeds.drained(this.feed);
+  }
+
+  /** A replica would read a reply as a part of the stream, so the connection is closed instead. */
+  private refuseReply(): void {
+    const name = this.lastSpec === null ? '' : replyName(this.lastSpec);
+    this.node.world.log(
+      'warning',
+      `Replica generated a reply to command '${name}', disconnecting it: ${this.describe()}`,
+    );
+    this.kill();
+  }
+
+  // ── what commands change ─────────────────────────────────────────────────────────────────────────────────────
+
+  setAuthenticated(authenticated: boolean): void {
+    this.authenticated = authenticated;
+    this.parser.authenticated = authenticated;
+  }
+
+  /** Sends replies again, beginning with the command that is running. */
+  turnRepliesOn(): void {
+    this.replyMode = REPLY_ON;
+    this.reply.out = this.out;
+  }
+
+  /** RESET: restores the state of a new connection, except the name and version of the client's library. */
+  reset(): void {
+    this.endTransaction();
+    this.node.endPushes(this);
+    this.user = this.node.users.defaultUser;
+    this.turnRepliesOn();
+    this.setAuthenticated(!this.node.requiresPassword());
+    this.database = this.node.keyspace.database(0);
+    this.reply.protocol = 2;
+    this.name = '';
+    this.noEvict = false;
+    this.noTouch = false;
+  }
+
+  /** Whether a setting that limits a feature to some clients permits it to this one. */
+  isPermitted(permission: 'no' | 'yes' | 'local'): boolean {
+    return permission === 'yes' || (permission === 'local' && this.connection.isLocal);
+  }
+
+  // ── transactions ─────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Queues a command for EXEC. If it is already certain that EXEC will fail, the command is not kept. */
+  queue(transaction: Transaction, spec: CommandSpec, args: ReceivedCommand, flags: number): void {
+    if (!transaction.isFailed && this.watcher?.isTouched !== true) {
+      transaction.add(spec, args, flags);
+      if (transaction.memoryBytes + this.parser.bufferedBytes > this.node.limits.queryBytesMax) {
+        this.refuse('');
+        return;
+      }
+    }
+    this.reply.queued();
+  }
+
+  /** Drops the queue and the watches. */
+  endTransaction(): void {
+    this.transaction = null;
+    this.unwatch();
+  }
+
+  unwatch(): void {
+    if (this.watcher !== null) this.node.watches.forget(this.watcher);
+    this.watcher = null;
+  }
+
+  // ── waiting and leaving ───────────────────────────────────────────────────────────────────────────────────────
+
+  /** Keeps a copied command until the pause ends. */
+  private postpone(command: BatchedCommand): void {
+    this.postponed = command;
+    this.reply.out = this.out;
+    this.node.paused.add(this);
+  }
+
+  /** Runs the next slice of the suspended command, which may suspend it again. */
+  continueSuspended(slice: () => void): void {
+    this.isSuspended = false;
+    if (this.replyMode !== REPLY_ON) this.mute();
+    slice();
+    if (this.reply.out !== this.out) this.unmute();
+  }
+
+  /** Runs the blocked command again, because one of its keys was changed. Returns whether its wait is over. */
+  retry(parked: Parked): boolean {
+    const { node, numbering } = this;
+    this.parked = null;
+    // The command keeps its number.
+    if (numbering !== null) numbering.next--;
+    if (node.isPausedFor(this, parked.spec, parked.args)) {
+      node.blocking.remove(parked);
+      this.postpone(parked.args);
+      return true;
+    }
+    if (this.replyMode !== REPLY_ON) this.mute();
+    numbering?.begin(parked.spec);
+    node.dispatch.retry(this, parked);
+    numbering?.endRun();
+    if (this.reply.out !== this.out) this.unmute();
+    if (this.isWaiting) return false;
+    node.blocking.remove(parked);
+    this.resumeLater();
+    return true;
+  }
+
+  /**
+   * Ends the wait of a blocked command, with its reply for a timeout if `error` is null. Returns whether one was
+   * blocked.
+   */
+  unblock(error: string | null): boolean {
+    const { node, parked } = this;
+    if (parked === null) return false;
+    this.stopWaiting();
+    node.statistics.ran(parked.spec.id);
+    if (this.replyMode !== REPLY_ON) this.mute();
+    if (error === null) {
+      parked.replyTimeout(this.reply);
+    } else {
+      this.reply.error(error);
+      node.statistics.failedCalls[parked.spec.id]++;
+      node.statistics.errors.count(error);
+    }
+    if (this.reply.out !== this.out) this.unmute();
+    this.resumeLater();
+    return true;
+  }
+
+  /** At the end of the turn, sends the reply and runs the commands that arrived during the wait. */
+  private resumeLater(): void {
+    this.node.resumeLater(this);
+    if (this.out.length > 0) this.node.turn.join(this);
+  }
+
+  private stopWaiting(): void {
+    if (this.parked !== null) this.node.blocking.remove(this.parked);
+    this.parked = null;
+    this.postponed = null;
+    this.node.paused.delete(this);
+  }
+
+  private refuse(errorText: string): void {
+    if (errorText === '') {
+      this.node.statistics.queryLimitDisconnects++;
+      this.node.world.log('warning', `Closing client that reached max query buffer length: ${this.describe()}`);
+    } else {
+      this.reply.error(`ERR ${errorText}`);
+      this.node.statistics.errors.count(this.reply.lastError);
+      this.node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describe()}`);
+    }
+    this.stopWaiting();
+    this.closing = true;
+  }
+
+  private endBatch(repliesEarly = false): void {
+    this.numbering?.endRun();
+    this.node.endBatch();
+    if (repliesEarly) this.node.turn.flushEarly(this);
+    else if (this.out.length > 0 || this.closing) this.node.turn.join(this);
+  }
+
+  flush(): void {
+    const { connection, node, out, replyHold } = this;
+    // The output may end with the first replies of a transaction whose writes are not in the journal yet.
+    if (this.isSuspended) return;
+    if (this.heldPushes !== null) this.releasePushes(this.heldPushes);
+    if (this.isReplica && out.length > 0) {
+      this.refuseReply();
+      return;
+    }
+    const sendable = replyHold === null ? ALL_BYTES : node.replyGate.sendableBytes(this, replyHold);
+    if (sendable !== ALL_BYTES) {
+      this.flushFirst(sendable);
+      return;
+    }
+    this.outputBytes += out.length;
+    node.statistics.outputBytes += out.length;
+    node.statistics.writes++;
+    out.flush(connection);
+    if (this.closing && this.diverted === null) {
+      connection.end();
+    } else if (connection.unsentBytes > 0) {
+      node.checkOutputLimit(this);
+    }
+  }
+
+  /** Sends the first bytes of the output. The rest is held back, and counts against the client's output limit. */
+  private flushFirst(bytes: number): void {
+    const { connection, node, out } = this;
+    if (bytes > 0) {
+      this.outputBytes += bytes;
+      node.statistics.outputBytes += bytes;
+      node.statistics.writes++;
+      out.flushFirst(connection, bytes);
+    }
+    if (out.length > 0) node.checkOutputLimit(this);
+  }
+
+  /** What the replies wait for, created at the first call; set by the parts of the node that hold replies back. */
+  holdReplies(): ReplyHold {
+    return (this.replyHold ??= new ReplyHold());
+  }
+
+  /** Total bytes of replies that were written for this client, both sent and unsent. */
+  get repliedBytes(): number {
+    return this.outputBytes + this.out.length;
+  }
+
+  /** Unsent bytes of replies; for a replica, the bytes of the stream that it has not received. */
+  get unsentBytes(): number {
+    if (this.isReplica) return this.feed!.bytesBehind(this.node.replication.feeds.backlog);
+    return this.out.length + (this.heldPushes?.length ?? 0) + this.connection.unsentBytes;
+  }
+
+  /** Closes the connection at once, and drops unsent replies. */
+  kill(): void {
+    this.stopWaiting();
+    this.closing = true;
+    this.dropReplies();
+    this.connection.destroy();
+  }
+
+  closed(): void {
+    this.stopWaiting();
+    this.closing = true;
+    this.parser.stop();
+    this.dropReplies();
+    this.endTransaction();
+    if (this.isReplica) this.node.replication.syncs.disconnected(this.feed!);
+    this.node.sessionClosed(this);
+  }
+
+  private dropReplies(): void {
+    this.out.clear();
+    this.replyHold?.byReplicas.clear();
+  }
+
+  /** The line of CLIENT LIST. */
+  describe(): string {
+    return clientListLine(this, this.node.world.clock.monotonicMs());
+  }
+}
+
+/**
+ * The description of a session in CLIENT LIST and in the log: one line in Redis' format.
+ * `nowMs` is a time of the monotonic clock.
+ */
+export function clientListLine(session: Session, nowMs: number): string {
+  const { connection, isReplica, out, unsentBytes } = session;
+  return clientLine({
+    id: session.id,
+    connection,
+    name: session.name,
+    nowMs,
+    createdMs: session.createdMs,
+    lastActiveMs: session.lastActiveMs,
+    flags: flagsOf(session),
+    followsRedirects: session.followsRedirects,
+    database: session.database.index,
+    parser: session.parser,
+    replyBytes: out.length,
+    waitingCount: 0,
+    waitingBytes: isReplica ? unsentBytes : connection.unsentBytes,
+    transaction: session.transaction,
+    subscriptions: session.subscriptions,
+    redirect: session.tracker?.redirect ?? -1,
+    user: decodeUtf8(session.user.name),
+    lastSpec: session.lastSpec,
+    protocol: session.reply.protocol,
+    libraryName: session.libraryName,
+    libraryVersion: session.libraryVersion,
+  });
+}
+
+/** The first key of a script follows the script and the number of keys. */
+const LIKELY_KEYS = Uint8Array.from(commands.all, ({ family, firstKey, movableKeys }) =>
+  family === 'scripting' && movableKeys ? 3 : firstKey,
+);
+
+/** The argument that the lookahead should fetch, or 0. Names of three letters, such as GET, are not worth a search. */
+function likelyKeyOf({ argc, buffer, starts, ends }: CommandArguments): number {
+  if (ends[0] - starts[0] === 3) return 1;
+  const spec = commands.find(buffer, starts[0], ends[0]);
+  // A command with many keys fetches them itself.
+  return spec === null || (spec.lastKey === -1 && argc > FETCHED_KEYS_MIN * spec.keyStep) ? 0 : LIKELY_KEYS[spec.id];
+}
+
+function flagsOf(session: Session): string {
+  let flags = session.isReplica ? 'S' : '';
+  if (session.isFromMaster) flags += 'M';
+  if (session.isMonitor) flags += 'O';
+  if (session.isSubscriber) flags += 'P';
+  if (session.transaction !== null) flags += 'x';
+  if (session.isWaiting) flags += 'b';
+  if (session.tracker !== null) flags += 't';
+  if (session.tracker?.isRedirectBroken === true) flags += 'R';
+  if (session.tracker?.mode === 'bcast') flags += 'B';
+  if (session.watcher?.isTouched === true) flags += 'd';
+  if (session.closing) flags += 'c';
+  if (session.connection.localAddress.startsWith('/')) flags += 'U';
+  if (session.noEvict) flags += 'e';
+  if (session.noTouch) flags += 'T';
+  return flags;
+}
+
+/** Without a limit, the errors for a client that has no password and never reads could fill the memory. */
+const UNAUTHENTICATED_BYTES_MAX = 64 * 1024;
+
+/**
+ * The check of `client-output-buffer-limit`.
+ * Whether a client must be closed because it reads too slowly. Records when it has passed the soft limit.
+ */
+export function isOverOutputLimit(session: Session, { values }: ServerSettings, nowMs: number): boolean {
+  const { isMonitor, isReplica, isSubscriber, unsentBytes } = session;
+  if (!session.authenticated && unsentBytes > UNAUTHENTICATED_BYTES_MAX) return true;
+  const limit =
+    values['client-output-buffer-limit'][isReplica ? 'replica' : isSubscriber || isMonitor ? 'pubsub' : 'normal'];
+  // The backlog is kept for all replicas anyway, so it costs no additional memory.
+  const hardBytes = Math.max(limit.hardBytes || Infinity, isReplica ? values['repl-backlog-size'] : 0);
+  if (limit.softBytes === 0 || unsentBytes < limit.softBytes) session.overSoftLimitSinceMs = 0;
+  else if (session.overSoftLimitSinceMs === 0) session.overSoftLimitSinceMs = nowMs;
+  const isTooLong =
+    session.overSoftLimitSinceMs !== 0 && nowMs - session.overSoftLimitSinceMs >= limit.softSeconds * 1000;
+  return isTooLong || unsentBytes >= hardBytes;
+}

@@ -1,0 +1,26 @@
+/**
+ * Settings with which a node joins a group by itself. Redis has none of them.
+ */
+import { integer, text } from '../../../base';
+import { GROUP_ID_MAX, isHost, isZone } from '../../../slots';
+
+export const MEMBERSHIP_SETTINGS = {
+  group: integer(0, {
+    max: GROUP_ID_MAX,
+    immutable: true,
+    does: 'The group that this node joins by itself; it needs `config-servers`. 0: it waits for `cachectl groups add`.',
+  }),
+  'announce-host': text('', {
+    immutable: true,
+    check: (host) =>
+      host === '' || (isHost(host) && host.split(':').length !== 2)
+        ? null
+        : 'argument must be a host name or an IP address, without a port',
+    does: 'Host under which this node joins its group. Empty: `replica-announce-ip`, or the address that it has towards the config servers.',
+  }),
+  zone: text('', {
+    immutable: true,
+    check: (zone) => (isZone(zone) ? null : "argument must have at most 64 letters, digits, '.', '_' and '-'"),
+    does: 'Zone (data center or rack) of a node with `group`. Empty: a member keeps the zone that it has.',
+  }),
+};

@@ -1,0 +1,138 @@
+/**
+ * `maxmemory auto`: how much data fit into the memory that the process may use.
+ *
+ * A node needs 1.3 × `maxmemory` + 500 MB. Half of that reserve is for the changes that wait for a slow replica. A small
+ * container cannot spare so much, so there both the reserve and the default limit for replicas shrink.
+ *
+ * A node replaces `auto` by a number at once, so that all other code, INFO and CONFIG GET see bytes.
+ */
+import { totalmem } from 'node:os';
+import {
+  CacheError,
+  formatMemory,
+  GIB,
+  memory,
+  memoryLimitBytes,
+  MIB,
+  Settings,
+  UNSIGNED_LONG_MAX,
+  type Log,
+  type Setting,
+} from '../../../base';
+import type { ServerSettings } from '.';
+
+/** The value of `maxmemory` between the parsing of `auto` and its replacement. A program may pass -1, which is an error. */
+const AUTO = Number.MIN_SAFE_INTEGER;
+const DATA_FACTOR = 1.3;
+const PROCESS_BYTES = 128 * MIB;
+const RESERVE_BYTES_MAX = 500e6;
+/** The shares of a small limit for all buffers, and for those of replicas among them. */
+const BUFFERS_SHARE = 1 / 4;
+const REPLICAS_SHARE = 1 / 8;
+const REPLICAS_BYTES_MAX = 256 * MIB;
+const DATA_BYTES_MIN = 12 * MIB;
+/** The arena has at most 32 GiB, including its gaps. */
+const AUTO_BYTES_MAX = 24 * GIB;
+
+const size = memory(0, {
+  max: UNSIGNED_LONG_MAX,
+  takes: 'size from 0, or auto',
+  does: 'Bytes of data after which `maxmemory-policy` decides; 0 for no limit. `auto`: as many as fit into `memory-limit`.',
+});
+
+const maxmemory: Setting<number> = {
+  ...size,
+  parse: (words, ...rest) => (words[0].toLowerCase() === 'auto' ? AUTO : size.parse(words, ...rest)),
+  format: (bytes) => (bytes === AUTO ? 'auto' : size.format(bytes)),
+  lines: (bytes, initial) => (bytes === AUTO ? [{ words: 'auto', forced: true }] : size.lines(bytes, initial)),
+};
+
+export const MEMORY_SETTINGS = {
+  maxmemory,
+  'memory-limit': memory(0, {
+    immutable: true,
+    does: 'Memory of the whole process, from which `maxmemory auto` is computed; 0 for the limit of its container (cgroup).',
+  }),
+};
+
+type Values = ServerSettings['values'];
+
+/**
+ * Replaces `auto` by a number, now and whenever a client sets it.
+ * @throws CacheError BAD_SETTING if the limit leaves no room for data
+ */
+export function bindAutoMemory(settings: ServerSettings, log: Log): void {
+  const plan = (values: Values): string | (() => void) => {
+    if (values.maxmemory !== AUTO) return () => undefined;
+    const known = limitOf(values);
+    const limitBytes = known ?? totalmem() / 2;
+    const bytes = Math.min(AUTO_BYTES_MAX, dataBytesIn(limitBytes, values));
+    if (bytes < DATA_BYTES_MIN) {
+      return `maxmemory auto finds no room for data in ${shown(limitBytes)}: raise the memory limit to ${shown(limitFor(DATA_BYTES_MIN, values))} or more`;
+    }
+    return () => {
+      Settings.derive(settings, 'maxmemory', bytes);
+      limitReplicas(settings, limitBytes);
+      if (known === null)
+        log('warning', 'This process has no memory limit, so maxmemory auto uses half of the machine');
+      log('notice', `maxmemory is ${shown(bytes)}, for a memory limit of ${shown(limitBytes)}`);
+    };
+  };
+  const apply = plan(settings.values);
+  if (typeof apply === 'string') throw new CacheError('BAD_SETTING', apply);
+  apply();
+  settings.judgeTogether(['maxmemory'], plan);
+}
+
+/** Logs a warning if `maxmemory` does not fit into the limit of the process, now and after each change. */
+export function warnOfMemoryLimit(settings: ServerSettings, log: Log): void {
+  const { values } = settings;
+  const check = (): void => {
+    const limitBytes = limitOf(values);
+    if (limitBytes === null || values.maxmemory <= dataBytesIn(limitBytes, values)) return;
+    log(
+      'warning',
+      `maxmemory ${shown(values.maxmemory)} does not fit into the memory limit of ${shown(limitBytes)}, so the system may ` +
+        `kill this node. Use maxmemory auto, or raise the limit to ${shown(limitFor(values.maxmemory, values))}`,
+    );
+  };
+  check();
+  for (const name of ['maxmemory', 'repl-backlog-size', 'repl-diskless-load'] as const) settings.onChange(name, check);
+}
+
+function limitOf(values: Values): number | null {
+  return values['memory-limit'] || memoryLimitBytes();
+}
+
+/** The largest `maxmemory` that fits, in whole MiB. */
+function dataBytesIn(limitBytes: number, values: Values): number {
+  const reserve = Math.min(RESERVE_BYTES_MAX, PROCESS_BYTES + limitBytes * BUFFERS_SHARE);
+  // The backlog and the changes that wait for replicas are the same bytes.
+  const backlog = Math.max(0, values['repl-backlog-size'] - replicaBytesIn(limitBytes));
+  const copies = values['repl-diskless-load'] === 'swapdb' ? 2 : 1;
+  return Math.max(0, Math.floor((limitBytes - reserve - backlog) / DATA_FACTOR / copies / MIB) * MIB);
+}
+
+/** The lowest limit into which so much data fit. Each step adds what is still missing. */
+function limitFor(dataBytes: number, values: Values): number {
+  let limitBytes = PROCESS_BYTES + values['repl-backlog-size'];
+  while (dataBytesIn(limitBytes, values) < dataBytes)
+    limitBytes += Math.max(MIB, (dataBytes - dataBytesIn(limitBytes, values)) / 2);
+  return limitBytes;
+}
+
+function replicaBytesIn(limitBytes: number): number {
+  return Math.min(REPLICAS_BYTES_MAX, Math.floor(limitBytes * REPLICAS_SHARE));
+}
+
+/** A limit for replicas that the user has chosen stays. */
+function limitReplicas(settings: ServerSettings, limitBytes: number): void {
+  const name = 'client-output-buffer-limit';
+  const given = Settings.given(settings, name);
+  if (given.replica.hardBytes !== settings.table[name].initial.replica.hardBytes) return;
+  Settings.derive(settings, name, { ...given, replica: { ...given.replica, hardBytes: replicaBytesIn(limitBytes) } });
+}
+
+function shown(bytes: number): string {
+  return formatMemory(Math.ceil(bytes / MIB) * MIB);
+}

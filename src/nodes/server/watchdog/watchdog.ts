@@ -1,0 +1,116 @@
+/**
+ * Watchdog: tells the config servers that a managed node is busy, and not dead, while one command keeps it from answering.
+ *
+ * A timer of the main thread changes a number in shared memory, so commands cost nothing. A second thread (thread.ts)
+ * sees when the number stands still. At most 300 ms after the last beat it connects to every config server, and sends
+ * NODE BUSY ten times a second. A process that is frozen or cut off sends nothing, and is replaced as usual.
+ *
+ * The thread never keeps the process alive, and the node runs without it if it fails.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
+import { INT32_MAX, KIB, MIB } from '../../../base';
+import { addressOf, latestClientTlsOptions, tlsSettings, type TlsSettings } from '../../../net';
+import { encodeCommand } from '../../../resp';
+import type { DataNode } from '../data-node';
+import { watch, type Recipients, type WatchData } from './thread';
+
+const TICK_MS = 100;
+/** Certificates may be renewed in their files, without a change of any setting. */
+const REREAD_MS = 60_000;
+const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 16, stackSizeMb: 1 };
+/** V8 ends the whole process if it cannot reserve the addresses for a thread. */
+const FREE_ADDRESS_BYTES_MIN = 512 * MIB;
+
+/** Gives a node that has not started yet a watchdog, if it is managed. The thread uses the real time and network. */
+export function attachWatchdog(node: DataNode): void {
+  if (node.controlPlane === null) return;
+  const watchdog = new Watchdog(node);
+  node.once('ready', () => {
+    const follow = (isOn: boolean): void => (isOn ? watchdog.start() : watchdog.stop());
+    follow(node.settings.values['report-busy']);
+    node.settings.onChange('report-busy', follow);
+  });
+  node.once('stopped', () => watchdog.stop());
+  // A master that saves before its end will not serve again, so its failover must not wait.
+  node.gracefulShutdown.onFinishing = () => watchdog.muteUntilNextBeat();
+}
+
+class Watchdog {
+  private readonly beat = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  private readonly cancel: (() => void)[] = [];
+  private thread: Worker | null = null;
+
+  constructor(private readonly node: Pick<DataNode, 'runId' | 'settings' | 'world'>) {}
+
+  start(): void {
+    if (this.thread !== null) return;
+    const { beat } = this;
+    const { runId, settings, world } = this.node;
+    try {
+      if (freeAddressBytes() < FREE_ADDRESS_BYTES_MIN) throw new Error('the limit of virtual memory is too low');
+      // Without flags and environment, the thread loads nothing that `--require` or `--import` names.
+      this.thread = new Worker(`(${watch.toString()})(require)`, {
+        eval: true,
+        execArgv: [],
+        env: {},
+        resourceLimits: RESOURCE_LIMITS,
+        workerData: { beat, tickMs: TICK_MS, runId } satisfies WatchData,
+      });
+    } catch (error) {
+      return this.warn(error);
+    }
+    this.thread.on('error', (error) => {
+      this.warn(error);
+      this.stop();
+    });
+    this.thread.unref();
+    const tick = (): void => void Atomics.store(beat, 0, (beat[0] % INT32_MAX) + 1);
+    const send = (): void => this.sendRecipients();
+    const tlsNames = Object.keys(tlsSettings()) as (keyof TlsSettings)[];
+    for (const name of ['config-servers', 'config-password', 'tls-config', ...tlsNames] as const)
+      this.cancel.push(settings.onChange(name, send));
+    this.cancel.push(world.timers.every(TICK_MS, tick), world.timers.every(REREAD_MS, send));
+    tick();
+    send();
+  }
+
+  stop(): void {
+    for (const cancel of this.cancel.splice(0)) cancel();
+    void this.thread?.terminate();
+    this.thread = null;
+  }
+
+  muteUntilNextBeat(): void {
+    Atomics.store(this.beat, 0, 0);
+  }
+
+  private sendRecipients(): void {
+    const { values } = this.node.settings;
+    const password = values['config-password'];
+    let recipients: Recipients | null = null;
+    try {
+      recipients = {
+        servers: values['config-servers'].map(addressOf),
+        login: new Uint8Array(password === '' ? [] : encodeCommand(['AUTH', 'default', password])),
+        tls: values['tls-config'] ? latestClientTlsOptions(values) : null,
+      };
+    } catch (error) {
+      this.warn(error);
+    }
+    this.thread?.postMessage(recipients);
+  }
+
+  private warn(error: unknown): void {
+    const reason = (error as Error).message;
+    this.node.world.log('warning', `The watchdog does not work, so a long command can cause a failover: ${reason}`);
+  }
+}
+
+/** What `ulimit -v` leaves to this process; Infinity if there is no limit, or the system does not tell it. */
+function freeAddressBytes(): number {
+  if (!existsSync('/proc/self/limits')) return Infinity;
+  const limit = /^Max address space\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'));
+  const used = /^VmSize:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'));
+  return limit === null || used === null ? Infinity : Number(limit[1]) - Number(used[1]) * KIB;
+}

@@ -1,0 +1,43 @@
+/**
+ * The settings for users. `user` may occur many times in a configuration file; it is a setting so that CONFIG REWRITE
+ * keeps those lines up to date.
+ */
+import { encodeUtf8, integer, LONG_MAX, oneOf, quote, Refusal, text, type Setting } from '../../base';
+import { placeOf } from './acl-file';
+import { User } from './user';
+
+/** The words of each line, with one character per byte. */
+type UserLines = readonly (readonly string[])[];
+
+const userLines: Setting<UserLines> = {
+  initial: [],
+  traits: { immutable: true, sensitive: true, hidden: true, does: 'A user and its rules, as for ACL SETUSER.' },
+  takesWords: true,
+  parse(words, before) {
+    const [name = '', ...rules] = words.map(encodeUtf8);
+    if (!User.isValidName(name)) return new Refusal('a user needs a name without spaces');
+    if (before.some(([other]) => other === name)) {
+      return new Refusal('Duplicate user found. A user can only be defined once in config files');
+    }
+    const error = new User(name).change(rules);
+    if (error === null) return [...before, [name, ...rules]];
+    return new Refusal(
+      `Error in user declaration '${words[0]}': ${error.reason ?? 'Unmatched parenthesis in a selector'} (${placeOf(error, rules)})`,
+    );
+  },
+  format: (lines) => lines.map(lineOf).join('\n'),
+  lines: (lines) => lines.map((words) => ({ words: lineOf(words), forced: true })),
+};
+
+function lineOf(words: readonly string[]): string {
+  return words.map((word) => (/^[!#-&(-~]+$/.test(word) ? word : quote(Buffer.from(word, 'latin1')))).join(' ');
+}
+
+export const ACCESS_SETTINGS = {
+  user: userLines,
+  aclfile: text('', { immutable: true, does: 'File of users, relative to `dir`; instead of `user` lines.' }),
+  'acllog-max-len': integer(128, { max: LONG_MAX, does: 'How many entries ACL LOG keeps.' }),
+  'acl-pubsub-default': oneOf('resetchannels', ['allchannels', 'resetchannels'], {
+    does: 'Channels that a new user may use.',
+  }),
+};

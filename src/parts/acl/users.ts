@@ -1,0 +1,273 @@
+/**
+ * Users: the users of a node, where they are stored, and what a change means for connected clients.
+ *
+ * `requirepass` sets the password of the user `default`, unless a `user` line or the ACL file defines that user. As in
+ * Redis, users are neither replicated nor stored with the data.
+ *
+ * With `admin-user`, it sets the password of ADMIN_USER instead. No user of the cluster replaces that one, and `default`
+ * is off until the cluster defines it. So the operator of a proxy keeps all rights, whatever happens to other users.
+ */
+import { resolve } from 'node:path';
+import {
+  ascii,
+  CacheError,
+  encodeUtf8,
+  HEAP,
+  NameMap,
+  readSettingsBytes,
+  Settings,
+  sum,
+  systemReason,
+  writeSettingsBytes,
+  type Setting,
+  type World,
+} from '../../base';
+import type { CallSession, CommandCall } from '../../commands';
+import type { AccessControl } from './access-control';
+import { parseAclFile } from './acl-file';
+import type { Denial } from './selector';
+import { ACCESS_SETTINGS } from './settings';
+import { User } from './user';
+
+export const ADMIN_USER = 'slotcache-admin';
+const DEFAULT = 'default';
+/** Whatever the heap is, the text of all users must fit into one string of V8, for ACL SAVE and CONFIG REWRITE. */
+const HEAP_BYTES_MAX = 768 * 1024 * 1024;
+/** These include the copies that a change and ACL LIST make. */
+const HEAP_BYTES_PER = { byte: 8, word: 300, selector: 2500 };
+const SPACE = 32;
+const OPEN = 40;
+
+export class Users {
+  readonly defaultUser: User;
+  /** @internal */ adminUser: User | null = null;
+  private byName = new NameMap<string, User>();
+  /** What the rules of all users take of the heap, by `heapBytesOf`. */
+  private heapBytes = 0;
+  private adoptedNames: readonly string[] = [];
+  private hidden: readonly User[] = [];
+
+  constructor(private readonly node: AclHost) {
+    const { settings } = node;
+    this.defaultUser = this.userOfRequirepass();
+    this.byName.set(DEFAULT, this.defaultUser);
+    this.heapBytes = weightOf(this.defaultUser);
+    for (const [name, ...rules] of settings.values['user']) {
+      // The line was checked without `acl-pubsub-default`. If it fails now, the user stays off.
+      this.change(name, ['reset']);
+      this.change(name, rules);
+    }
+    const setPassword = (): void => this.applyPasswords();
+    settings.onChange('requirepass', setPassword);
+    settings.onChange('requirepass-alternate', setPassword);
+    // Also for an unchanged value, because ACL SETUSER may have set other passwords.
+    settings.judgeTogether(['requirepass'], () => setPassword);
+    if (node.hasAdminUser) this.applyPasswords();
+  }
+
+  /** Gives `requirepass` to the user that it is for. @internal */
+  applyPasswords(): void {
+    if (!this.node.hasAdminUser) return void this.change(DEFAULT, this.passwordRules);
+    this.change(ADMIN_USER, [
+      'reset',
+      'on',
+      '~*',
+      '&*',
+      '+@all',
+      ...this.passwordRules.filter((rule) => rule !== 'nopass'),
+    ]);
+    this.adminUser = this.byName.get(ADMIN_USER)!;
+    this.adoptedNames = this.adoptedNames.filter((name) => name !== ADMIN_USER);
+    this.hidden = this.hidden.map((user) => (user.name === DEFAULT ? new User(DEFAULT) : user));
+    if (!this.adoptedNames.includes(DEFAULT)) this.change(DEFAULT, ['reset']);
+  }
+
+  /** Whether a new client must authenticate. */
+  get requiresPassword(): boolean {
+    return !this.defaultUser.acceptsAnyPassword || !this.defaultUser.isEnabled;
+  }
+
+  get all(): User[] {
+    return [...this.byName.keys()].sort().map((name) => this.byName.get(name)!);
+  }
+
+  get(name: string): User | undefined {
+    return this.byName.get(name);
+  }
+
+  /** Whether there is room for the rules in these bytes of a command. @internal */
+  hasRoomFor(rules: Uint8Array, wordCount: number): boolean {
+    return this.heapBytes + heapBytesOf(rules, wordCount) <= Math.min(HEAP_BYTES_MAX, HEAP.usableBytes / 2);
+  }
+
+  /** Creates or changes a user. */
+  change(name: string, rules: readonly string[], caller: AclSession | null = null): ReturnType<User['change']> {
+    const user = this.byName.get(name) ?? new User(name, this.hasAllChannels);
+    const bytesBefore = weightOf(this.byName.get(name));
+    const error = user.change(rules, this.hasAllChannels);
+    if (error !== null) return error;
+    this.byName.set(name, user);
+    this.heapBytes += weightOf(user) - bytesBefore;
+    this.reviewSessions(caller);
+    return null;
+  }
+
+  /** Returns how many of these users existed. */
+  delete(names: Iterable<string>, caller: AclSession): number {
+    const { size } = this.byName;
+    for (const name of names) {
+      this.heapBytes -= weightOf(this.byName.get(name));
+      this.byName.delete(name);
+    }
+    this.reviewSessions(caller);
+    return size - this.byName.size;
+  }
+
+  /**
+   * Takes the users of the cluster, as lines of ACL LIST. They hide the node's own users of the same names.
+   * @param isFirst clients that came before did not need the cluster's password, and must authenticate now
+   */
+  adopt(lines: readonly string[], isFirst: boolean): void {
+    const adopted = lines.map((line) => User.parse(line)).filter(({ name }) => name !== this.adminUser?.name);
+    const own = [
+      ...this.all.filter(({ name }) => !this.adoptedNames.includes(name)).map((user) => User.parse(String(user))),
+      ...this.hidden,
+    ];
+    this.adoptedNames = adopted.map(({ name }) => name);
+    this.hidden = own.filter(({ name }) => this.adoptedNames.includes(name));
+    for (const session of this.node.sessions.values())
+      if (isFirst && this.adoptedNames.includes(session.user.name)) session.setAuthenticated(false);
+    this.replace([...own, ...adopted], null);
+  }
+
+  // ── files ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  get hasFile(): boolean {
+    return this.node.settings.values['aclfile'] !== '';
+  }
+
+  /** @throws CacheError BAD_SETTING */
+  loadAtStart(): void {
+    if (!this.hasFile) return;
+    const hasLines = this.node.settings.values['user'].length > 0;
+    const error = hasLines
+      ? 'users are defined both by `user` lines and by `aclfile`; use only one of them'
+      : this.load(null);
+    if (error !== null) throw new CacheError('BAD_SETTING', error);
+  }
+
+  /** Replaces all users by those of the file. Returns the errors if it has any; then nothing is changed. */
+  load(caller: AclSession | null): string | null {
+    let bytes;
+    try {
+      bytes = readSettingsBytes(this.path);
+    } catch (error) {
+      return `Error loading ACLs, opening file '${this.path}': ${systemReason(error)}`;
+    }
+    const loaded = parseAclFile(bytes, this.path, this.hasAllChannels, (text) => this.node.world.log('warning', text));
+    if (typeof loaded === 'string') return loaded;
+    this.replace([this.userOfRequirepass(), ...loaded], caller);
+    return null;
+  }
+
+  private replace(all: readonly User[], caller: AclSession | null): void {
+    // The objects of existing users stay, so that their clients stay connected.
+    const users = all.map((user) => Object.assign(this.byName.get(user.name) ?? user, user));
+    this.byName = new NameMap(users.map((user) => [user.name, user] as const));
+    this.heapBytes = sum([...this.byName.values()], weightOf);
+    this.reviewSessions(caller);
+  }
+
+  /** Returns why it has failed, or null. */
+  save(): string | null {
+    try {
+      writeSettingsBytes(this.path, Buffer.from(`${this.all.join('\n')}\n`, 'latin1'));
+      return null;
+    } catch (error) {
+      return systemReason(error);
+    }
+  }
+
+  /** Must be called before CONFIG REWRITE. */
+  updateSettings(): void {
+    const implied = String(this.userOfRequirepass());
+    const lines = this.hasFile ? [] : this.all.map(String).filter((line) => line !== implied);
+    Settings.replace(
+      this.node.settings,
+      'user',
+      lines.map((line) => line.split(' ').slice(1)),
+    );
+  }
+
+  private get path(): string {
+    const { values } = this.node.settings;
+    return resolve(values['dir'], values['aclfile']);
+  }
+
+  private get hasAllChannels(): boolean {
+    return this.node.settings.values['acl-pubsub-default'] === 'allchannels';
+  }
+
+  private get passwordRules(): string[] {
+    const { requirepass, 'requirepass-alternate': alternate } = this.node.settings.values;
+    if (requirepass === '') return ['nopass'];
+    return ['resetpass', ...[requirepass, alternate].filter(Boolean).map((password) => `>${encodeUtf8(password)}`)];
+  }
+
+  private userOfRequirepass(): User {
+    const user = User.unrestricted(DEFAULT);
+    user.change(this.passwordRules);
+    return user;
+  }
+
+  /** Closes the clients whose user is gone, or who have a subscription that is no longer allowed. */
+  private reviewSessions(caller: AclSession | null): void {
+    for (const session of this.node.sessions.values()) {
+      const { subscriptions, user } = session;
+      if (!this.requiresPassword) session.setAuthenticated(true);
+      const mayListen =
+        subscriptions === null ||
+        user.isUnrestricted ||
+        (['channel', 'pattern', 'shard'] as const).every((kind) =>
+          [...subscriptions[kind]].every((name) => user.maySubscribe(name, kind === 'pattern')),
+        );
+      if (mayListen && this.byName.get(user.name) === user) continue;
+      if (session === caller) session.closing = true;
+      else session.kill();
+    }
+  }
+}
+
+function weightOf(user: User | undefined): number {
+  return user === undefined ? 0 : heapBytesOf(ascii(String(user)), 1);
+}
+
+function heapBytesOf(rules: Uint8Array, wordCount: number): number {
+  let bytes = rules.length * HEAP_BYTES_PER.byte + wordCount * HEAP_BYTES_PER.word;
+  for (let at = 0; at < rules.length && bytes <= HEAP_BYTES_MAX; at++) {
+    if (rules[at] === SPACE) bytes += HEAP_BYTES_PER.word;
+    else if (rules[at] === OPEN) bytes += HEAP_BYTES_PER.selector;
+  }
+  return bytes;
+}
+
+export interface AclSession extends CallSession {
+  user: User;
+  readonly transaction: object | null;
+  readonly subscriptions: Readonly<Record<'channel' | 'pattern' | 'shard', ReadonlySet<string>>> | null;
+}
+
+/** What users and their checks need of a node and of its clients. */
+export interface AclHost {
+  readonly world: World;
+  readonly settings: Settings<
+    typeof ACCESS_SETTINGS & Record<'requirepass' | 'requirepass-alternate' | 'dir', Setting<string>>
+  >;
+  readonly hasAdminUser?: boolean;
+  readonly sessions: ReadonlyMap<number, AclSession>;
+  readonly statistics: { readonly denials: Record<Denial['reason'], number> };
+  readonly users: Users;
+  readonly access: AccessControl;
+}
+
+export type AclHandler = (call: CommandCall & { readonly node: AclHost; readonly session: AclSession }) => void;

@@ -1,0 +1,10 @@
+/**
+ * external: how proxies, mirrors and cachectl reach the external server of a dual write, and find its masters.
+ */
+export { NO_ACCESS, openAccess, sealAccess, type ExternalAccess } from './access';
+export { CLUSTER_SLOT_COUNT, clusterSlotOf, redirectionIn, tagOfSlot, type Redirection } from './cluster-slots';
+export { Endpoint, type EndpointSettings } from './endpoint';
+export { Topology } from './topology';
+export { TopologyWatcher } from './topology-watcher';
+export { parseExternalUrl, type ExternalUrl } from './url';
+export type { TcpAddress } from '../../net';

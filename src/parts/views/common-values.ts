@@ -1,0 +1,93 @@
+/**
+ * How common settings and libraries (slots/common.ts) are read from a server and given to it. Config servers do that, and
+ * so do proxies with fixed groups. All texts have one character per byte.
+ */
+import { createHash } from 'node:crypto';
+import { infoField } from '../metrics';
+import type { ClusterView, CommonEntry, CommonKind } from '../../slots';
+
+export interface CommonName {
+  readonly kind: CommonKind;
+  readonly name: string;
+}
+
+export interface CommonValue extends CommonName {
+  /** The value of a setting, or the code of a library. It is '' for a deleted library. */
+  readonly content: string;
+}
+
+/** A library must fit into one request to a config server, and each view carries the settings. */
+export const COMMON_BYTES_MAX = { setting: 1024, library: 512 * 1024 } satisfies Record<CommonKind, number>;
+
+/** These settings are secret, give access, or describe one node. A view is stored and shown, so it has none of them. */
+const PRIVATE_SETTING =
+  /pass|auth|user|secret|file|socket|announce|^(?:acl|bind|config-|enable-|protected-|tls-)|(?:dir|dirname|port|priority|replicaof|slaveof)$/;
+
+export function mayBeCommon({ kind, name }: CommonName): boolean {
+  return kind === 'library' ? /^\w{1,200}$/.test(name) : /^[a-z\d_-]{1,100}$/.test(name) && !PRIVATE_SETTING.test(name);
+}
+
+export function commonKeyOf({ kind, name }: CommonName): string {
+  return `${kind} ${name}`;
+}
+
+export function commonEntryOf(view: ClusterView, { kind, name }: CommonName): CommonEntry | null {
+  return view.common.find((entry) => entry.kind === kind && entry.name === name) ?? null;
+}
+
+/** What stands for this content in the entry of a view. */
+export function entryValueOf({ content, kind }: CommonValue): string {
+  return kind === 'setting' || content === '' ? content : createHash('sha1').update(content, 'latin1').digest('hex');
+}
+
+export function commandToGive({ content, kind, name }: CommonValue): string[] {
+  if (kind === 'setting') return ['CONFIG', 'SET', name, content];
+  return content === '' ? ['FUNCTION', 'DELETE', name] : ['FUNCTION', 'LOAD', 'REPLACE', content];
+}
+
+/** What one process has: some of its settings, and all its libraries. */
+export class Inventory {
+  /** It is '' if the server has not said it. */
+  readonly runId: string;
+  /** The code of each library by its name; null if the server has not listed them. */
+  readonly libraries: ReadonlyMap<string, string> | null;
+  private readonly settings: ReadonlyMap<string, string>;
+
+  static questions(names: readonly CommonName[]): string[][] {
+    const settings = names.filter(({ kind }) => kind === 'setting').map(({ name }) => ['CONFIG', 'GET', name]);
+    return [['INFO', 'server'], ['FUNCTION', 'LIST', 'WITHCODE'], ...settings];
+  }
+
+  /** Takes the replies to the questions in RESP2, with strings as texts or Buffers. Any of them may be an error. */
+  constructor([info, list, ...settings]: readonly unknown[]) {
+    this.runId = infoField(textOf(info), 'run_id') ?? '';
+    this.libraries = Array.isArray(list) ? new Map(list.map(nameAndCodeOf)) : null;
+    this.settings = new Map(settings.flatMap(pairsOf));
+  }
+
+  /** Returns null if the server has not said it. */
+  contentOf({ kind, name }: CommonName): string | null {
+    if (kind === 'setting') return this.settings.get(name) ?? null;
+    return this.libraries === null ? null : (this.libraries.get(name) ?? '');
+  }
+
+  get libraryValues(): CommonValue[] {
+    return Array.from(this.libraries ?? [], ([name, content]) => ({ kind: 'library', name, content }));
+  }
+}
+
+function nameAndCodeOf(library: unknown): [string, string] {
+  const fields = new Map(pairsOf(library));
+  return [fields.get('library_name') ?? '', fields.get('library_code') ?? ''];
+}
+
+/** The names and values of a map in RESP2; none for another reply. */
+export function pairsOf(reply: unknown): [string, string][] {
+  if (!Array.isArray(reply)) return [];
+  return Array.from({ length: reply.length >> 1 }, (_, i) => [textOf(reply[2 * i]), textOf(reply[2 * i + 1])]);
+}
+
+function textOf(reply: unknown): string {
+  if (Buffer.isBuffer(reply)) return reply.toString('latin1');
+  return typeof reply === 'string' ? reply : '';
+}

@@ -1,0 +1,31 @@
+/**
+ * Destination: where backups are kept, a directory or a bucket of S3.
+ *
+ * A path has parts with `/` between them, such as `backups/4be1/manifest.json`. The admin makes all paths; none comes
+ * from a request unchecked. A file is there as a whole or not at all. Every failure is a CacheError without secrets.
+ */
+import { CacheError, type Pieces, type Saved } from '../../../../base';
+
+export interface Destination {
+  /** The directory or the URL, for people. */
+  readonly name: string;
+  /** Creates or replaces a file. It is durable when this resolves. */
+  write(path: string, pieces: Pieces, signal: AbortSignal): Promise<Saved>;
+  read(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** The sorted names of the files and folders directly in a folder; empty if it does not exist. */
+  list(folder: string, signal: AbortSignal): Promise<string[]>;
+  /** Removes a file, or a folder with all in it. Does nothing if there is neither. */
+  remove(path: string, signal: AbortSignal): Promise<void>;
+}
+
+/** Reads a small file into memory. */
+export async function collect(pieces: Pieces, bytesMax: number): Promise<Buffer> {
+  const all = [];
+  let bytes = 0;
+  for await (const piece of pieces) {
+    bytes += piece.length;
+    if (bytes > bytesMax) throw new CacheError('BAD_MESSAGE', `a file has more than ${bytesMax} bytes`);
+    all.push(piece);
+  }
+  return Buffer.concat(all);
+}

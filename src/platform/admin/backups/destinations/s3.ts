@@ -1,0 +1,133 @@
+/**
+ * A destination in a bucket of S3.
+ *
+ * Large files go up and down in parts, so the memory is that of a few parts, and a failed request repeats only one. The
+ * parts of an unfinished upload are invisible but are paid for. So they are dropped after a failure, and after a crash
+ * when the file is written again or removed.
+ */
+import { createHash } from 'node:crypto';
+import { CacheError, MIB, type Pieces, type Saved } from '../../../../base';
+import type { Destination } from './destination';
+import { RANGE_NOT_SATISFIABLE, textsOf, type S3Client } from './s3-client';
+
+/** S3 allows 10,000 parts, which makes 78 GiB. A data node has at most 32. */
+const PART_BYTES = 8 * MIB;
+const CLEANING_MS_MAX = 5000;
+
+export class S3Destination implements Destination {
+  /** @param prefix is empty, or ends with a slash */
+  constructor(
+    private readonly client: S3Client,
+    private readonly prefix: string,
+    readonly name: string,
+  ) {}
+
+  async write(path: string, pieces: Pieces, signal: AbortSignal): Promise<Saved> {
+    const { client } = this;
+    const key = this.prefix + path;
+    const hash = createHash('sha256');
+    const tags: string[] = [];
+    let uploadId: string | null = null;
+    let bytes = 0;
+    try {
+      for await (const body of partsOf(pieces, (piece) => hash.update(piece))) {
+        bytes += body.length;
+        if (bytes < PART_BYTES) await client.send({ method: 'PUT', key, body }, signal);
+        else if (body.length > 0) {
+          uploadId ??= await this.beginUpload(key, signal);
+          const query = { uploadId, partNumber: String(tags.length + 1) };
+          const { etag } = (await client.send({ method: 'PUT', key, query, body }, signal)).headers;
+          tags.push(`<Part><PartNumber>${query.partNumber}</PartNumber><ETag>${etag}</ETag></Part>`);
+        }
+      }
+      if (uploadId !== null) {
+        const body = Buffer.from(`<CompleteMultipartUpload>${tags.join('')}</CompleteMultipartUpload>`);
+        await client.send({ method: 'POST', key, query: { uploadId }, body }, signal);
+      }
+    } catch (error) {
+      if (uploadId !== null) await this.dropUploads(key);
+      throw error;
+    }
+    return { bytes, sha256: hash.digest('hex') };
+  }
+
+  async *read(path: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
+    const key = this.prefix + path;
+    let sameVersion = {};
+    for (let start = 0, size = 1; start < size; start += PART_BYTES) {
+      const range = { range: `bytes=${start}-${start + PART_BYTES - 1}`, ...sameVersion };
+      const { body, headers, status } = await this.client.send({ method: 'GET', key, headers: range }, signal);
+      // An empty file has no range.
+      if (status === RANGE_NOT_SATISFIABLE) return;
+      size = Number(headers['content-range']?.split('/')[1] ?? 0);
+      if (headers.etag !== undefined) sameVersion = { 'if-match': headers.etag };
+      yield body;
+    }
+  }
+
+  async list(folder: string, signal: AbortSignal): Promise<string[]> {
+    const prefix = `${this.prefix}${folder}/`;
+    const keys = await this.keys({ prefix, delimiter: '/' }, signal);
+    return keys.map((key) => key.slice(prefix.length).replace(/\/$/, '')).sort();
+  }
+
+  async remove(path: string, signal: AbortSignal): Promise<void> {
+    const prefix = `${this.prefix}${path}/`;
+    const inside = await this.keys({ prefix }, signal);
+    for (const key of inside.length > 0 ? inside : [this.prefix + path])
+      await this.client.send({ method: 'DELETE', key }, signal);
+    await this.dropUploads(prefix);
+  }
+
+  private async keys(filter: { prefix: string; delimiter?: string }, signal: AbortSignal): Promise<string[]> {
+    const keys = [];
+    for (let page = {}; ;) {
+      const query = { 'list-type': '2', ...filter, ...page };
+      const { body } = await this.client.send({ method: 'GET', query }, signal);
+      if (!body.includes('<ListBucketResult'))
+        throw new CacheError('FILE_FAILED', `the endpoint of ${this.name} does not answer like S3`);
+      keys.push(...textsOf(body, 'Key'), ...textsOf(body, 'Prefix'));
+      const [token] = textsOf(body, 'NextContinuationToken');
+      if (!token) return keys.filter((key) => key !== filter.prefix);
+      page = { 'continuation-token': token };
+    }
+  }
+
+  private async beginUpload(key: string, signal: AbortSignal): Promise<string> {
+    await this.dropUploads(key);
+    const { body } = await this.client.send({ method: 'POST', key, query: { uploads: '' } }, signal);
+    return textsOf(body, 'UploadId')[0];
+  }
+
+  /** @param prefix the key of a file, or that of a folder with its slash */
+  private async dropUploads(prefix: string): Promise<void> {
+    const signal = AbortSignal.timeout(CLEANING_MS_MAX);
+    try {
+      const { body } = await this.client.send({ method: 'GET', query: { uploads: '', prefix } }, signal);
+      const ids = textsOf(body, 'UploadId');
+      for (const [i, key] of textsOf(body, 'Key').entries()) {
+        if (key === prefix || prefix.endsWith('/'))
+          await this.client.send({ method: 'DELETE', key, query: { uploadId: ids[i] } }, signal);
+      }
+    } catch {
+      // Parts that stay only take space, which is no reason to fail a backup.
+    }
+  }
+}
+
+/** All parts are full but the last, which may be empty. A part is valid until the next one is asked for. */
+async function* partsOf(pieces: Pieces, onPiece: (piece: Uint8Array) => void): AsyncIterable<Buffer<ArrayBuffer>> {
+  const part = Buffer.allocUnsafe(PART_BYTES);
+  let filled = 0;
+  for await (const piece of pieces) {
+    onPiece(piece);
+    for (let start = 0; start < piece.length;) {
+      const fitting = piece.subarray(start, start + PART_BYTES - filled);
+      part.set(fitting, filled);
+      start += fitting.length;
+      filled = (filled + fitting.length) % PART_BYTES;
+      if (filled === 0) yield part;
+    }
+  }
+  yield part.subarray(0, filled);
+}

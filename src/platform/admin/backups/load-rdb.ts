@@ -1,0 +1,119 @@
+/**
+ * Sends the contents of an RDB file to a proxy, which spreads the keys over its groups.
+ *
+ * The file is loaded piece by piece into a keyspace of its own. TransferFormat turns the keys of each piece into
+ * commands, and the keyspace is emptied again. So the memory is that of a piece, or a few times the largest value. A
+ * large collection is sent in parts, so that it does not block the target; this process still decodes it in one go.
+ *
+ * A piece, or the whole load, can be repeated after a failure, because the first command for a key replaces or deletes
+ * what is there. A single batch cannot: it may have a part of a list, which would then be there twice. Keys that have
+ * expired are sent too, and the target drops them. If they were skipped, a value that an earlier attempt had sent without
+ * its expiry would stay for ever.
+ */
+import { createHash } from 'node:crypto';
+import { CacheError, KIB, MIB, nextTurn, type ReadableFile, type World } from '../../../base';
+import { forEachKey, RdbLoader, SnapshotWalk, TransferFormat, type Keyspace, type LargeLimits } from '../../../storage';
+import { StandardKeyspace } from '../../../values';
+import { Sender, type Target } from './sender';
+
+const HASHED_PIECE_BYTES = MIB;
+const LOADED_PIECE_BYTES = 512 * KIB;
+const BATCH_BYTES = 128 * KIB;
+/** Smaller values go as one RESTORE, which is much cheaper than a command for each element. */
+const LARGE: LargeLimits = { elements: 8192, nodes: 256 };
+/** A piece that takes more memory may have a value of few but long elements, so all its collections go in parts. */
+const HEAVY_PIECE_BYTES = 8 * MIB;
+const LARGE_IF_HEAVY: LargeLimits = { elements: 1, nodes: 1 };
+/** The part of the progress that is for the checksum. */
+const CHECKSUM_SHARE = 0.05;
+/** Only the target decides which databases exist. This limit is against damaged numbers. */
+const DATABASES_MAX = 65_536;
+
+/**
+ * Sends nothing unless the checksum is right. Rejects if the target keeps refusing something; it then has a part of the keys.
+ * @param target not used by others meanwhile; it is in database 0 after a success
+ * @returns the number of keys that have not expired
+ */
+export async function loadRdb(
+  world: World,
+  { path, sha256, skipsUnknownKeys = false }: { path: string; sha256: string; skipsUnknownKeys?: boolean },
+  target: Target,
+  signal: AbortSignal,
+  progress: (share: number) => void,
+): Promise<{ keys: number }> {
+  const file = world.files.open(path);
+  const keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
+  const sender = new Sender(world, target, signal);
+  /** Lets other work of the process run. */
+  const reach = async (share: number): Promise<void> => {
+    progress(share);
+    await nextTurn(world.timers);
+    signal.throwIfAborted();
+  };
+  try {
+    if ((await sha256Of(file, (share) => reach(share * CHECKSUM_SHARE))) !== sha256) {
+      throw new CacheError('BAD_RDB', `'${path}' is damaged: its SHA-256 differs from that of the backup`);
+    }
+    const loader = new RdbLoader(keyspace, file, { keepsExpired: true, skipsUnknownKeys });
+    const keys = await send(world, loader, keyspace, sender, () =>
+      reach(CHECKSUM_SHARE + (loader.position / file.size) * (1 - CHECKSUM_SHARE)),
+    );
+    for (const [type, count] of loader.skippedKeys)
+      world.log('warning', `Skipped ${count} keys of the unknown type ${type} in '${path}'`);
+    progress(1);
+    return { keys };
+  } finally {
+    sender.close();
+    keyspace.flushAll();
+    file.close();
+  }
+}
+
+async function sha256Of(file: ReadableFile, reach: (share: number) => Promise<void>): Promise<string> {
+  const hash = createHash('sha256');
+  const piece = Buffer.allocUnsafe(HASHED_PIECE_BYTES);
+  for (let position = 0; ;) {
+    const length = file.read(piece, 0, piece.length, position);
+    if (length === 0) return hash.digest('hex');
+    hash.update(piece.subarray(0, length));
+    position += length;
+    await reach(position / file.size);
+  }
+}
+
+async function send(
+  { clock }: World,
+  loader: RdbLoader,
+  keyspace: Keyspace,
+  sender: Sender,
+  advanced: () => Promise<void>,
+): Promise<number> {
+  let keys = 0;
+  for (let isDone = false; !isDone;) {
+    const pieceEnd = loader.position + LOADED_PIECE_BYTES;
+    const isHeavy = (): boolean => keyspace.arena.usedBytes > HEAVY_PIECE_BYTES;
+    keyspace.setTime(clock.wallMs());
+    isDone = loader.step(() => loader.position >= pieceEnd || isHeavy());
+    await sender.repeating(async () => {
+      const walk = new SnapshotWalk(keyspace, new TransferFormat(keyspace), isHeavy() ? LARGE_IF_HEAVY : LARGE);
+      let isSent = false;
+      try {
+        while (!isSent) {
+          isSent = walk.run(() => walk.out.length >= BATCH_BYTES);
+          await sender.restore(walk.out.take());
+          await advanced();
+        }
+      } finally {
+        if (!isSent) walk.abandon();
+      }
+    });
+    for (const database of keyspace.usedDatabases()) forEachKey(database, () => keys++);
+    keyspace.flushAll();
+  }
+  await sender.repeating(async () => {
+    for (const code of loader.functions)
+      await sender.command('a function library', 'FUNCTION', 'LOAD', 'REPLACE', code);
+    await sender.command('database 0', 'SELECT', 0);
+  });
+  return keys;
+}

@@ -1,0 +1,59 @@
+/**
+ * What cache-admin stores about a backup.
+ *
+ * A backup is a folder with an RDB file for each group and a manifest (storage.ts). Steps of tasks make and restore it:
+ * fetch-rdb.ts reads a snapshot from a member of each group, and loader.ts sends the keys through a proxy, so the new
+ * cluster may have another number of groups. keeper.ts makes and expires backups as schedule.ts says, and transfers.ts
+ * exports and imports them.
+ */
+import type { DatabaseEntry } from '../../../slots';
+import type { ClusterSpec } from '../clusters/records';
+import { Table } from '../store';
+
+export interface WholeDatabase {
+  readonly database: number;
+  readonly group: number;
+  readonly bytes: number;
+}
+
+export interface Backup {
+  /** A backup has the id of the task that made it. An imported one gets a new id. */
+  readonly id: string;
+  /** Its `databases` are the modes that the cluster had, however they were set. */
+  readonly spec: ClusterSpec;
+  readonly createdAtMs: number;
+  /** It is missing if a person asked for the backup. Only scheduled backups expire. */
+  readonly origin?: 'schedule' | 'import';
+  /** When its cluster was created, which tells clusters of the same name apart. */
+  readonly clusterCreatedAtMs?: number;
+  /** Whether it is in `backup-destination`, and not in the admin's directory. */
+  readonly isRemote?: boolean;
+  /** Whether the admin knows it only from its manifest. Another admin may have made it. */
+  readonly isFound?: boolean;
+  /** What the last check of its files has found wrong. */
+  readonly fault?: 'missing' | 'damaged' | undefined;
+  /** The slot rules, without which related keys would be restored to different slots. */
+  readonly rules: readonly string[];
+  /** What the view said about the databases. Older backups lack this field and the next three. */
+  readonly databases?: readonly DatabaseEntry[];
+  readonly wholeDatabases?: readonly WholeDatabase[];
+  /** Whether one group had all slots, so that clients could use any keys together. */
+  readonly hadSoleOwner?: boolean;
+  /** The settings that clients had set for all data nodes. */
+  readonly commonSettings?: Readonly<Record<string, string>>;
+  /** The settings of the control plane. */
+  readonly controlSettings?: Readonly<Record<string, number>>;
+  /** The memory that the data took. */
+  readonly usedBytes: number;
+  readonly files: readonly { readonly name: string; readonly bytes: number; readonly sha256: string }[];
+}
+
+export const BACKUPS = new Table<Backup>('backups');
+
+/** The commands that tell a restored cluster, which has these modes, how its databases were used. */
+export function useCommandsOf(databases: readonly DatabaseEntry[], modes: ClusterSpec['databases']): string[][] {
+  return databases.flatMap(({ database, mayDivide, uses = {} }) => [
+    ...Object.entries(uses).map(([use, example]) => ['DATABASES', 'NOTE', String(database), use, example]),
+    ...(mayDivide && modes?.[database] !== 'whole' ? [['DATABASES', 'DIVIDE', String(database)]] : []),
+  ]);
+}

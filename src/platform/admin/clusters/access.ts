@@ -1,0 +1,84 @@
+/**
+ * Access: all that is needed to reach a node and to log in, as a JSON value that a child process can get too.
+ *
+ * Every connection of the admin to a node is made from one, so that none can lack TLS or use an outdated password.
+ */
+import { checkServerIdentity, createSecureContext, type SecureContext } from 'node:tls';
+import { within, type Timers } from '../../../base';
+import { Client, type TlsContext } from '../../../net';
+import { trustedOf } from '../certificates/records';
+import { adminLoginOf, applicationLoginOf, type Login } from '../credentials/logins';
+import { endpointOf, type ClusterRecord, type NodeRecord } from './records';
+
+export interface Access extends Login {
+  /** The id of the node, for messages. */
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+  /** The trusted certificates as PEM; null without TLS. */
+  readonly authority: string | null;
+  /** Whether the certificate must name the host, as applications demand. It names only proxies and load balancers. */
+  readonly checksHost: boolean;
+}
+
+export interface ConnectOptions {
+  /** Whether strings in replies are Buffers. */
+  readonly binary?: boolean;
+  /** The default is 3. */
+  readonly protocol?: 2 | 3;
+  /** The time for connecting and logging in. */
+  readonly limitMs?: number;
+}
+
+const GREETING_MS_MAX = 1500;
+const CONTEXTS_MAX = 1000;
+/** The contexts by their authorities. They are kept because most requests have a connection of their own. */
+const contexts = new Map<string, SecureContext>();
+
+/** The access of the admin itself. */
+export function accessOf(cluster: ClusterRecord, node: NodeRecord): Access {
+  const { address: host, id: name, port } = node;
+  const authority = cluster.certificates === undefined ? null : trustedOf(cluster.certificates);
+  return { name, host, port, authority, checksHost: false, ...adminLoginOf(cluster, node) };
+}
+
+/** The access of an application to a load balancer or proxy. */
+export function applicationAccessOf(cluster: ClusterRecord, node: NodeRecord): Access {
+  return { ...accessOf(cluster, node), checksHost: true, ...applicationLoginOf(cluster) };
+}
+
+/** The URL for applications, with the password. */
+export function urlOf(cluster: ClusterRecord, entrance: Pick<NodeRecord, 'address' | 'port'>): string {
+  const { password, username } = applicationLoginOf(cluster);
+  return `${cluster.spec.tls ? 'rediss' : 'redis'}://${username}:${encodeURIComponent(password)}@${endpointOf(entrance)}`;
+}
+
+/** Opens a connection and logs in. The caller closes it. */
+export async function connectWith(timers: Timers, access: Access, options: ConnectOptions = {}): Promise<Client> {
+  const { binary = false, limitMs = GREETING_MS_MAX, protocol = 3 } = options;
+  const { host, name, password, port, username } = access;
+  const connecting = Client.connect({ host, port }, timers, {}, { binary }, tlsOf(access));
+  const greeted = connecting.then(async (client) => {
+    await client.command('HELLO', protocol, 'AUTH', username, password);
+    return client;
+  });
+  try {
+    return await within(timers, limitMs, name, greeted);
+  } catch (error) {
+    connecting.then((client) => client.close()).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** The access in the form that `snapshotOf` takes. */
+export function sourceOf(access: Access): Access & { readonly tls: TlsContext | null } {
+  return { ...access, tls: tlsOf(access) };
+}
+
+function tlsOf({ authority, checksHost }: Access): TlsContext | null {
+  if (authority === null) return null;
+  if (contexts.size >= CONTEXTS_MAX) contexts.clear();
+  const secureContext = contexts.get(authority) ?? createSecureContext({ ca: authority });
+  contexts.set(authority, secureContext);
+  return { secureContext, ...(checksHost && { naming: () => ({ checkServerIdentity }) }) };
+}

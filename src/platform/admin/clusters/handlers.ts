@@ -1,0 +1,150 @@
+/**
+ * The handlers that show clusters, and those that pass commands on to their config servers.
+ */
+import { randomUUID } from 'node:crypto';
+import { endText } from '../../agent';
+import { CLUSTER_SETTINGS, treatmentOf, type ProxyListRow } from '../../../nodes/config';
+import { parseExternalUrl } from '../../../parts/external';
+import { addressText } from '../../../net';
+import type { Handlers } from '../api/routes';
+import { requireDeletable, setUser } from '../credentials/users';
+import { auditPlacement } from '../plans/host-assignment';
+import type { Platform } from '../platform';
+import { notFound, Problem } from '../problem';
+import { urlOf } from './access';
+import { Control } from './control';
+import type { MemberRow } from '../../../parts/views';
+import { configRowOf, type ConfigRow } from './readiness';
+import { clientEndpointsOf, CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records';
+
+/** Commands that would make the config servers differ from the records, or that are not for operators. */
+const WITHHELD =
+  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE|SET)|DATABASES NOTE|COMMON SET|LEASE|PROXY REGISTER|NODE (ENDED|BUSY)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
+/** What an operator may need to let a task or a drill end. */
+const DURING_TASKS =
+  /^(MOVE|SET|FAILOVER|GROUP FAILOVER|NODE ACCEPT|CLUSTER RECOVER|DUALWRITE (SET-MODE|VERIFY|UPDATE)|DATABASES (SET|DIVIDE|FORGET)|USER)\b/;
+
+const DUAL_WRITE_WORD =
+  /^(DUALWRITE|START|UPDATE|STOP|SHOW|FACTS|VERIFY|SET-MODE|\w+-first|FROM|TO|FORCE|FEED|replication|tracking|notifications|none|SKIPUNKNOWNKEYS|MASTERNAME|ACCESS)$/i;
+
+/** `taskOf` and `drillOf` return the id of what blocks a cluster. */
+export function clusterHandlers(
+  platform: Platform,
+  taskOf: (cluster: string) => string | null,
+  drillOf: (cluster: string) => string | null,
+) {
+  const { agents, store, world } = platform;
+  return {
+    'GET /cluster-settings': () => CLUSTER_SETTINGS,
+    'GET /clusters': (call) =>
+      store
+        .all(CLUSTERS)
+        .filter(({ spec }) => call.sees(spec.business))
+        .map((cluster) => summarize(platform, cluster, taskOf(cluster.spec.name))),
+    'GET /clusters/{cluster}': (call) =>
+      describeCluster(platform, call.cluster(call.params.cluster), taskOf(call.params.cluster)),
+    'GET /clusters/{cluster}/urls': {
+      audited: () => null,
+      run(call) {
+        const cluster = call.cluster(call.params.cluster);
+        return clientEndpointsOf(cluster).map((endpoint) => urlOf(cluster, endpoint));
+      },
+    },
+    'GET /clusters/{cluster}/nodes/{node}/log'({ input: { lines }, params, ...call }) {
+      const node = call.cluster(params.cluster).nodes.find(({ id }) => id === params.node);
+      return agents.send((node ?? notFound('node', params.node)).host, { does: 'log', node: params.node, lines });
+    },
+    async 'GET /clusters/{cluster}/control'({ input: { words }, params, ...call }) {
+      // Both show the hashes of passwords.
+      if (!treatmentOf(words).isRead || /^(USER|VIEW)\b/.test(passable(words)))
+        throw new Problem('forbidden', 'this command needs POST and the role operator');
+      return { reply: await new Control(world.timers, call.cluster(params.cluster)).read(...words) };
+    },
+    'POST /clusters/{cluster}/control': {
+      audited: ({ words }) => ({ words: auditedWords(words) }),
+      async run({ input: { words }, params, ...call }) {
+        const cluster = call.cluster(params.cluster);
+        const control = new Control(world.timers, cluster);
+        const name = passable(words);
+        if (treatmentOf(words).isRead) return { reply: await control.read(...words) };
+        if (name === 'USER SET' && words.length > 2)
+          return { reply: await setUser(platform, cluster, words[2], words.slice(3)) };
+        if (name === 'USER DELETE') requireDeletable(cluster, words[2]);
+        const [task, drill] = [taskOf(params.cluster), drillOf(params.cluster)];
+        if ((task ?? drill) !== null && !DURING_TASKS.test(name))
+          throw new Problem('conflict', `${task === null ? `drill ${drill}` : `task ${task}`} has not ended`);
+        store.commit(CLUSTERS.put(params.cluster, { ...cluster, generation: cluster.generation + 1 }));
+        return { reply: await control.change(randomUUID(), ...words) };
+      },
+    },
+  } satisfies Partial<Handlers>;
+}
+
+/** A mistyped URL can put a password into any word. So of a dual write, only known words and addresses are kept. */
+function auditedWords(words: readonly string[]): readonly string[] {
+  if (['USER', 'CLUSTER'].includes(words[0].toUpperCase())) return words.slice(0, 3);
+  if (!words.some((word) => /^DUALWRITE|^ACCESS$|:\/\/|:.*@/is.test(word))) return words;
+  return words.map((word, i) => {
+    if (DUAL_WRITE_WORD.test(word)) return word;
+    const isAddress = /^(FROM|TO|UPDATE)$/i.test(words[i - 1] ?? '') && DUAL_WRITE_WORD.test(words[i + 1] ?? 'FORCE');
+    try {
+      return isAddress ? addressText(parseExternalUrl(word).address) : '***';
+    } catch {
+      return '***';
+    }
+  });
+}
+
+/** Returns the name of the command. @throws Problem refused */
+function passable(words: readonly string[]): string {
+  const name = words.slice(0, 2).join(' ').toUpperCase();
+  if (!WITHHELD.test(name)) return name;
+  const hints = ['cachectl clusters set, and clusters move, change the nodes of a cluster'];
+  throw new Problem('refused', `${name.slice(0, 40)} is not passed on to a managed cluster`, { hints });
+}
+
+export type ClusterSummary = ReturnType<typeof summarize>;
+export type ClusterDescription = Awaited<ReturnType<typeof describeCluster>>;
+
+function summarize(platform: Platform, cluster: ClusterRecord, task: string | null) {
+  const { createdAtMs, createdBy, nodes, spec } = cluster;
+  const running = nodes.filter((node) => platform.agents.stateOf(node) === 'running').length;
+  const entrances = entrancesOf(cluster).map(endpointOf);
+  return { spec, createdAtMs, createdBy, task, entrances, nodeCount: nodes.length, runningCount: running };
+}
+
+async function describeCluster(platform: Platform, cluster: ClusterRecord, task: string | null) {
+  const control = new Control(platform.world.timers, cluster);
+  const { risks, violations } = auditPlacement(platform, cluster.spec, cluster.nodes);
+  const problems = violations.map(({ detail, rule }) => `${rule}: ${detail}`);
+  const [members, configs, groups, proxies] = await Promise.all([
+    control.read<MemberRow[]>('NODE', 'LIST'),
+    control.read<ConfigRow[]>('CONFIG', 'LIST'),
+    control.read<{ id: number; slots: number }[]>('GROUP', 'LIST'),
+    control.read<ProxyListRow[]>('PROXY', 'LIST'),
+  ]).catch((error: Error) => {
+    problems.push(error.message);
+    return [[], [], [], []];
+  });
+  for (const { id, problem } of [...members, ...proxies]) if (problem) problems.push(`${id}: ${problem}`);
+  for (const { id } of members.filter((member) => !cluster.nodes.some((node) => endpointOf(node) === member.id)))
+    problems.push(`the config servers have a member ${id} that the platform does not know`);
+  const nodes = cluster.nodes.map((node) => {
+    const member = members.find(({ id }) => id === endpointOf(node));
+    const status = platform.agents.statusOf(node);
+    const end = status?.ends?.at(-1);
+    const config = configRowOf(configs, node);
+    return {
+      ...node,
+      state: platform.agents.stateOf(node),
+      role: (member ?? config)?.role ?? '',
+      health: member?.health === 'up' && member.link === 'down' ? 'not in sync' : (member?.health ?? ''),
+      slots: member?.role === 'master' ? (groups.find(({ id }) => id === node.group)?.slots ?? 0) : 0,
+      pid: status?.pid ?? 0,
+      restarts: status?.restarts ?? 0,
+      lastEnd: end === undefined ? null : { ...end, text: endText(end) },
+      residentBytes: status?.residentBytes ?? 0,
+    };
+  });
+  return { ...summarize(platform, cluster, task), nodes, problems, risks };
+}

@@ -1,0 +1,189 @@
+/**
+ * The spec of a cluster as users write it, in a YAML file or as flags: its fields, limits and defaults.
+ */
+import * as v from 'valibot';
+import { formatMemory, GIB, inRedisUnits, MIB, parseMemory } from '../../../base';
+import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX } from '../../../slots';
+import { fields, NAME, wholeNumber } from '../api/inputs';
+import { period } from '../backups/schedule';
+import { TLS_NAMES, withTlsFields } from '../certificates/spec';
+import { Problem } from '../problem';
+import { defaultsOf, requireOpen, type DirectiveField } from './directives';
+import { DATABASE_COUNT, databaseCountOf, type ClusterSpec } from './records';
+import { withPolicy } from './when-full';
+
+export const DEFAULT_BUSINESS = 'shared';
+
+export const DEFAULT_SPEC: Omit<ClusterSpec, 'name'> = {
+  business: DEFAULT_BUSINESS,
+  groups: 2,
+  replicas: 1,
+  maxmemory: 256 * MIB,
+  proxies: 2,
+  workers: 0,
+  configs: 3,
+  balancer: 'builtin',
+  balancers: 2,
+  release: '',
+  drills: false,
+  'backup-every': '1d',
+  'backup-keep': '7d',
+  settings: {},
+};
+
+const lowerCase = (given: unknown): unknown => (typeof given === 'string' ? given.trim().toLowerCase() : given);
+const MEMORY_MESSAGE = 'must be a size from 16mb to 32gb, such as 512mb, 1.5gb or 512Mi';
+const MEMORY = v.pipe(
+  v.union([v.number(), v.string()], MEMORY_MESSAGE),
+  v.transform((given) => Number(parseMemory(inRedisUnits(String(given).replaceAll(' ', ''))) ?? 0)),
+  v.minValue(16 * MIB, MEMORY_MESSAGE),
+  v.maxValue(32 * GIB, MEMORY_MESSAGE),
+);
+const YES_OR_NO = v.pipe(
+  v.union([v.string(), v.boolean()], 'must be yes or no'),
+  v.transform((given) => lowerCase(String(given))),
+  v.picklist(['yes', 'true', 'no', 'false'], 'must be yes or no'),
+  v.transform((word) => word === 'yes' || word === 'true'),
+);
+const DNS_MESSAGE = 'must be a DNS name, such as orders.example.com or orders.example.com:6379';
+/** The last label begins with a letter, which rules out an IP address. */
+const DNS_NAME = v.pipe(
+  v.string(DNS_MESSAGE),
+  v.trim(),
+  v.toLowerCase(),
+  v.maxLength(253, DNS_MESSAGE),
+  v.transform((name) => (name === 'none' ? '' : name.replace(/\.(?=:|$)/, ''))),
+  v.regex(/^(([a-z\d][a-z\d-]{0,62}(?<!-)\.)*[a-z][a-z\d-]{0,62}(?<!-)(:[1-9]\d*)?)?$/, DNS_MESSAGE),
+  v.check((name) => Number(name.split(':')[1] ?? 0) <= 65_535, 'must have a port from 1 to 65535'),
+);
+const SETTING_VALUE = v.pipe(
+  v.union([v.string(), v.number(), v.boolean()], 'must be text or a number'),
+  v.transform((given) =>
+    String(given)
+      .trim()
+      .replace(/\S+/g, inRedisUnits)
+      .replace(/^true$/i, 'yes')
+      .replace(/^false$/i, 'no'),
+  ),
+  v.maxLength(200),
+);
+const SETTINGS = v.pipe(
+  v.record(v.string(), SETTING_VALUE, 'must be a map of directives to values'),
+  v.rawTransform(({ addIssue, dataset }) => {
+    const settings = new Map<string, string>();
+    for (const [given, value] of Object.entries(dataset.value)) {
+      const name = given.toLowerCase();
+      if (settings.has(name)) addIssue({ message: `has '${name}' twice` });
+      settings.set(name, value);
+    }
+    return Object.fromEntries(settings);
+  }),
+);
+const MODE = v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(DATABASE_MODES, 'must be spread, split or whole'));
+const MODES_MESSAGE = 'must be a map of numbers to modes, such as 1: whole';
+/** A record alone would take a list, and its positions for the numbers. */
+const MODES = v.pipe(
+  v.unknown(),
+  v.check((given) => !Array.isArray(given), MODES_MESSAGE),
+  v.record(v.string(), MODE, MODES_MESSAGE),
+);
+
+/** Every field but the name may be left out. */
+export const SPEC_FIELDS = {
+  name: NAME,
+  business: v.exactOptional(NAME),
+  groups: v.exactOptional(wholeNumber(1, 128)),
+  replicas: v.exactOptional(wholeNumber(0, Math.min(5, GROUP_MEMBERS_MAX - 2))),
+  maxmemory: v.exactOptional(MEMORY),
+  'when-full': v.exactOptional(
+    v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(['evict', 'refuse'], 'must be evict or refuse')),
+  ),
+  proxies: v.exactOptional(wholeNumber(1, 64)),
+  workers: v.exactOptional(wholeNumber(0, 64)),
+  configs: v.exactOptional(v.pipe(wholeNumber(1, 5), v.values([1, 3, 5], 'must be 1, 3 or 5'))),
+  balancer: v.exactOptional(
+    v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(['builtin', 'haproxy'], 'must be builtin or haproxy')),
+  ),
+  balancers: v.exactOptional(wholeNumber(0, 8)),
+  'dns-name': v.exactOptional(DNS_NAME),
+  urls: v.exactOptional(v.picklist(['first', 'all'], 'must be first or all')),
+  'auto-replace': v.exactOptional(YES_OR_NO),
+  release: v.exactOptional(
+    v.pipe(v.string('must be text'), v.regex(/^[\w.+-]{0,64}$/, 'is not the name of a release')),
+  ),
+  drills: v.exactOptional(YES_OR_NO),
+  'backup-every': v.exactOptional(period('never')),
+  'backup-keep': v.exactOptional(period('forever')),
+  tls: v.exactOptional(YES_OR_NO),
+  'tls-names': v.exactOptional(TLS_NAMES),
+  settings: v.exactOptional(SETTINGS),
+  'proxy-settings': v.exactOptional(SETTINGS),
+  'database-count': v.exactOptional(wholeNumber(DATABASE_COUNT, DATABASES_WITH_MODE_MAX)),
+  databases: v.exactOptional(MODES),
+};
+export const SPEC = fields(SPEC_FIELDS);
+
+export type SpecInput = Pick<ClusterSpec, 'name'> & Partial<ClusterSpec>;
+
+/**
+ * Completes what a user has given.
+ * @param keepsDirectives the given directives are added to the present ones, and do not replace them
+ * @throws Problem invalid
+ */
+export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput, keepsDirectives = false): ClusterSpec {
+  const completed = (field: DirectiveField): ClusterSpec['settings'] => {
+    const directives = {
+      ...defaultsOf(field, base),
+      ...(keepsDirectives && base[field]),
+      ...(given[field] ?? base[field]),
+    };
+    const misplaced = Object.keys(directives).find((name) => Object.hasOwn(SPEC_FIELDS, name));
+    if (misplaced !== undefined) {
+      const remedy = misplaced === 'databases' ? 'write database-count' : 'write it';
+      throw new Problem(
+        'invalid',
+        `${field}.${misplaced}: is a field of its own; ${remedy} at the top level, beside name`,
+      );
+    }
+    requireOpen(field, directives);
+    return directives;
+  };
+  const settings = completed('settings');
+  const spec = { ...base, ...given, settings };
+  if (spec['proxy-settings'] !== undefined) spec['proxy-settings'] = completed('proxy-settings');
+  if (given.databases !== undefined) spec.databases = { ...base.databases, ...given.databases };
+  for (const number of Object.keys(spec.databases ?? {})) {
+    if (!/^(0|[1-9]\d*)$/.test(number) || Number(number) >= databaseCountOf(spec))
+      throw new Problem(
+        'invalid',
+        `databases.${number.slice(0, 100)}: is not a database from 0 to ${databaseCountOf(spec) - 1}`,
+      );
+  }
+  for (const name of ['write-quorum', 'min-replicas-to-write']) {
+    if (Number(settings[name] ?? 0) > spec.replicas)
+      throw new Problem('invalid', `settings.${name}: is more than the ${spec.replicas} replicas of a group`);
+  }
+  return withPolicy(withTlsFields(spec, given), given);
+}
+
+/** A line for each field that differs, such as `groups: 2 -> 3`. Modes are compared with the view instead. */
+export function differencesOf(before: ClusterSpec, after: ClusterSpec): string[] {
+  const [old, next] = [before, after].map(
+    ({
+      databases: _databases,
+      'proxy-settings': ofProxies = {},
+      settings,
+      ...spec
+    }): Record<string, string | number | boolean> => ({
+      ...spec,
+      maxmemory: formatMemory(spec.maxmemory),
+      'tls-names': String(spec['tls-names'] ?? []),
+      ...settings,
+      ...Object.fromEntries(Object.entries(ofProxies).map(([name, value]) => [`proxy ${name}`, value])),
+    }),
+  );
+  const shown = (value: string | number | boolean = ''): string => (value === '' ? '(default)' : String(value));
+  return Object.keys(next).flatMap((name) =>
+    old[name] === next[name] ? [] : [`${name}: ${shown(old[name])} -> ${shown(next[name])}`],
+  );
+}

@@ -1,0 +1,126 @@
+/**
+ * The handlers that show what a cluster does right now. Those that show keys, clients or INFO need the role operator.
+ *
+ * Nothing is stored, and nothing runs while nobody asks. A handler asks the nodes with short time limits (nodes.ts),
+ * and the file of its subject merges their replies into a type of answers.ts. Rates and progress need the previous
+ * replies, which Watches keeps for each cluster. SharedAnswers limits how often the nodes are asked.
+ */
+import type { Clock } from '../../../base';
+import type { FailoverReportRow } from '../../../nodes/config';
+import type { Call, Handlers } from '../api/routes';
+import { CLUSTERS, type ClusterRecord } from '../clusters/records';
+import type { Platform } from '../platform';
+import { notFound, Problem } from '../problem';
+import type { Failover, SlotOfKey } from './answers';
+import { readClients } from './clients';
+import { CommandWatch } from './commands';
+import { failoverOf } from './failovers';
+import { HotKeyWatch } from './hot-keys';
+import { movingTaskOf, readMoveFacts } from './migration';
+import { LONG_REPLY_MS_MAX, Nodes } from './nodes';
+import { Progress } from './progress';
+import { shownInfo } from './shown-text';
+import { SlotWatch } from './slots';
+import { readSlowCommands } from './slow-commands';
+import { timelineOf } from './timeline';
+
+/** A config server keeps this many reports. */
+const FAILOVERS_MAX = 100;
+/** This counts from the end of the work. A console asks a little less often, so it gets a new answer each time. */
+const SHARED_MS = 900;
+
+/** What is kept about a cluster from one answer to the next. */
+class Watches {
+  readonly hotKeys = new HotKeyWatch();
+  readonly commands = new CommandWatch();
+  readonly slots = new SlotWatch();
+  readonly progress = new Progress();
+}
+
+/** @param taskOf returns the id of the open task of a cluster */
+export function trafficHandlers(
+  { agents, store, world: { clock, timers } }: Platform,
+  taskOf: (cluster: string) => string | null,
+) {
+  const answers = new SharedAnswers(clock);
+  const watched = new Map<string, Watches>();
+  /** A new cluster may have the name of a deleted one. */
+  const identityOf = ({ createdAtMs, spec }: ClusterRecord): string => `${spec.name} ${createdAtMs}`;
+
+  function shared<Answer>(
+    call: Call<'GET /clusters/{cluster}'>,
+    question: string,
+    make: (nodes: Nodes, watches: Watches) => Promise<Answer>,
+  ): Promise<Answer> {
+    const cluster = call.cluster(call.params.cluster);
+    const identity = identityOf(cluster);
+    if (!watched.has(identity)) {
+      const existing = new Set(store.all(CLUSTERS).map(identityOf));
+      for (const each of watched.keys()) if (!existing.has(each)) watched.delete(each);
+      watched.set(identity, new Watches());
+    }
+    return answers.get(`${identity} ${question}`, () => make(new Nodes(timers, cluster), watched.get(identity)!));
+  }
+
+  return {
+    'GET /clusters/{cluster}/hot-keys': (call) =>
+      shared(call, 'hot-keys', (nodes, { hotKeys }) => hotKeys.read(nodes, clock.monotonicMs())),
+    'GET /clusters/{cluster}/slow-commands': (call) => shared(call, 'slow-commands', readSlowCommands),
+    'GET /clusters/{cluster}/commands': (call) =>
+      shared(call, 'commands', (nodes, { commands }) => commands.read(nodes, clock)),
+    'GET /clusters/{cluster}/clients': (call) => shared(call, 'clients', readClients),
+    'GET /clusters/{cluster}/slots': (call) => shared(call, 'slots', (nodes, { slots }) => slots.read(nodes, clock)),
+    async 'GET /clusters/{cluster}/slot-of'(call): Promise<SlotOfKey> {
+      const view = await shared(call, 'view', (nodes) => nodes.view());
+      const key = Buffer.from(call.input.key);
+      const slot = view.slotOf(call.input.database, key, 0, key.length);
+      return { slot, group: view.ownerOf(slot)?.id ?? 0 };
+    },
+    'GET /clusters/{cluster}/migration': (call) =>
+      shared(call, 'migration', async (nodes, { progress }) => {
+        const facts = await readMoveFacts(nodes, movingTaskOf(store, taskOf(call.params.cluster)));
+        return facts && progress.describe(facts, clock.monotonicMs());
+      }),
+    'GET /clusters/{cluster}/failovers': (call) => shared(call, 'failovers', readFailovers),
+    async 'GET /clusters/{cluster}/timeline'(call) {
+      const failovers = await shared(call, 'failovers', readFailovers).catch(() => null);
+      return timelineOf({ agents, store }, call.cluster(call.params.cluster), failovers, call.input);
+    },
+    'GET /clusters/{cluster}/nodes/{node}/info'(call) {
+      const { nodes: all, password, secret } = call.cluster(call.params.cluster);
+      const node = all.find(({ id }) => id === call.params.node) ?? notFound('node', call.params.node);
+      if (node.kind !== 'server' && node.kind !== 'proxy')
+        throw new Problem('refused', 'only data nodes and proxies have INFO');
+      return shared(call, `info ${node.id}`, async (nodes) =>
+        shownInfo(String(await nodes.ask(node, ['INFO', 'everything'], LONG_REPLY_MS_MAX)), [password, secret]),
+      );
+    },
+  } satisfies Partial<Handlers>;
+}
+
+async function readFailovers(nodes: Nodes): Promise<Failover[]> {
+  const reports = await nodes.read<FailoverReportRow[]>('FAILOVER', 'REPORTS', FAILOVERS_MAX);
+  return reports.map((report) => failoverOf(report, nodes));
+}
+
+/**
+ * Lets all who ask the same question within a second have one answer, so the load on a cluster does not
+ * grow with the number of open consoles. It has no timer: while nobody asks, nothing runs.
+ */
+export class SharedAnswers {
+  private readonly answers = new Map<string, { readonly promise: Promise<unknown>; untilMs: number }>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** A failure is shared too. */
+  get<Answer>(question: string, make: () => Promise<Answer>): Promise<Answer> {
+    const nowMs = this.clock.monotonicMs();
+    for (const [name, { untilMs }] of this.answers) if (untilMs <= nowMs) this.answers.delete(name);
+    if (!this.answers.has(question)) {
+      const promise = make().finally(() => (answer.untilMs = this.clock.monotonicMs() + SHARED_MS));
+      const answer: { promise: Promise<unknown>; untilMs: number } = { promise, untilMs: Infinity };
+      this.answers.set(question, answer);
+    }
+    return this.answers.get(question)!.promise as Promise<Answer>;
+  }
+}

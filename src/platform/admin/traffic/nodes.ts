@@ -1,0 +1,119 @@
+/**
+ * Asks the nodes of a cluster within a short time, so that one that hangs does not hold up the answers of the others.
+ */
+import { pause, within, type Timers } from '../../../base';
+import type { Client } from '../../../net';
+import type { CommandArgument } from '../../../resp';
+import { ClusterView } from '../../../slots';
+import { Control, plainOf } from '../clusters/control';
+import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
+import { Problem } from '../problem';
+
+const NODE_MS_MAX = 1000;
+/** For INFO, a proxy itself waits up to a second for its data nodes. */
+export const LONG_REPLY_MS_MAX = 2500;
+/** This is long enough for an election. */
+const CONFIGS_MS_MAX = 3500;
+/** If a config server has not answered after this time, the next one is asked too. */
+const NEXT_CONFIG_MS = 200;
+
+export interface Gathered<Answer> {
+  readonly answers: readonly { readonly node: NodeRecord; readonly answer: Answer }[];
+  readonly missing: readonly string[];
+}
+
+export class Nodes {
+  private readonly ids: ReadonlyMap<string, string>;
+  private readonly control: Control;
+
+  constructor(
+    private readonly timers: Timers,
+    readonly cluster: ClusterRecord,
+  ) {
+    this.control = new Control(timers, cluster);
+    this.ids = new Map(cluster.nodes.map((node) => [endpointOf(node), node.id]));
+  }
+
+  /** Replaces each `host:port` of a node in a text by its id. */
+  withIds(text: string): string {
+    return text.replace(/[\d.]+:\d+/g, (address) => this.ids.get(address) ?? address);
+  }
+
+  /** Asks a data node or proxy. Maps become objects, and strings have one character per byte, because keys are bytes. */
+  async ask(node: NodeRecord, words: readonly CommandArgument[], limitMs = NODE_MS_MAX): Promise<unknown> {
+    const connecting = this.control.connect(node, { binary: true, limitMs });
+    const asking = connecting.then((client) => client.command(...words));
+    try {
+      return plainOf(await within(this.timers, limitMs, node.id, asking));
+    } finally {
+      void connecting.then(
+        (client) => client.close(),
+        () => undefined,
+      );
+    }
+  }
+
+  /** Connects to the first proxy that answers. Strings come as bytes. @throws Problem unavailable (rejects) */
+  async connectToProxy(): Promise<Client> {
+    const { bound, spec } = this.cluster;
+    // A proxy that is not bound is about to join or to leave.
+    const rankOf = ({ id }: NodeRecord): number => (bound.includes(id) ? 0 : 1);
+    const reasons: string[] = [];
+    for (const proxy of nodesOf(this.cluster, 'proxy').sort((a, b) => rankOf(a) - rankOf(b))) {
+      try {
+        return await this.control.connect(proxy, { binary: true, limitMs: LONG_REPLY_MS_MAX });
+      } catch (error) {
+        reasons.push((error as Error).message);
+      }
+    }
+    throw new Problem('unavailable', `no proxy of ${spec.name} answers: ${reasons.join('; ') || 'it has none yet'}`);
+  }
+
+  /** A node is missing if it does not answer, replies with an error, or if `read` throws for its reply. */
+  async gather<Answer>(
+    nodes: readonly NodeRecord[],
+    words: readonly CommandArgument[],
+    read: (reply: unknown) => Answer,
+    limitMs = NODE_MS_MAX,
+  ): Promise<Gathered<Answer>> {
+    const results = await Promise.allSettled(
+      nodes.map(async (node) => ({ node, answer: read(await this.ask(node, words, limitMs)) })),
+    );
+    return {
+      answers: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
+      missing: nodes.filter((_, i) => results[i].status === 'rejected').map(({ id }) => id),
+    };
+  }
+
+  /** Resolves with the first reply of a config server. @throws Problem unavailable (rejects) */
+  async read<Answer>(...words: CommandArgument[]): Promise<Answer> {
+    const ended = new AbortController();
+    const attempts = nodesOf(this.cluster, 'config').map(async (node, i) => {
+      if (i > 0) await pause(this.timers, i * NEXT_CONFIG_MS, ended.signal);
+      return this.control.ask<Answer>(node, words, CONFIGS_MS_MAX);
+    });
+    try {
+      return await Promise.any(attempts);
+    } catch (error) {
+      const reasons = (error as AggregateError).errors.map(({ message }: Error) => message).join('; ');
+      throw new Problem('unavailable', `no config server of ${this.cluster.spec.name} can answer: ${reasons}`);
+    } finally {
+      ended.abort();
+    }
+  }
+
+  async view(): Promise<ClusterView> {
+    return ClusterView.parse(await this.read('VIEW', 'GET'));
+  }
+
+  /** Null if it takes longer than a node may take. */
+  viewInTime(): Promise<ClusterView | null> {
+    return within(this.timers, NODE_MS_MAX, 'the config servers', this.view()).catch(() => null);
+  }
+
+  mastersOf(view: ClusterView, groups: readonly number[]): NodeRecord[] {
+    return nodesOf(this.cluster, 'server').filter(
+      (node) => groups.includes(node.group) && view.group(node.group)?.master?.id === endpointOf(node),
+    );
+  }
+}

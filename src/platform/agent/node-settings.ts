@@ -1,0 +1,44 @@
+/**
+ * The settings of a node: its configuration file, and what differs between two specs.
+ */
+import { quote } from '../../base';
+import { tlsDirectivesOf } from './node-tls';
+import type { NodeSpec } from './protocol';
+
+/** The agent sets these, or relies on their defaults. */
+export const RESERVED_DIRECTIVES = 'bind port dir metrics-bind metrics-port daemonize logfile include'.split(' ');
+
+export function configurationText(spec: NodeSpec, address: string, directory: string): string {
+  const directives = {
+    ...spec.settings,
+    // A mirror listens only at its metrics port.
+    ...(spec.kind !== 'mirror' && { bind: [address], port: [String(spec.port)] }),
+    dir: [directory],
+    'metrics-bind': [address],
+    'metrics-port': [String(spec.metricsPort)],
+    ...tlsDirectivesOf(spec, directory),
+  };
+  const lines = Object.entries(directives).map(
+    ([name, words]) => `${name} ${words.map((word) => quote(Buffer.from(word))).join(' ') || '""'}\n`,
+  );
+  return `# Written by cache-agent, which overwrites changes.\n${lines.join('')}`;
+}
+
+/** Returns the value as CONFIG SET takes it, or '' if the spec has none. */
+export function settingOf(spec: NodeSpec, name: string): string {
+  return Object.hasOwn(spec.settings, name) ? spec.settings[name].join(' ') : '';
+}
+
+/** Returns the new and changed directives with their values. */
+export function changedSettings(before: NodeSpec, after: NodeSpec): [name: string, value: string][] {
+  return Object.keys(after.settings)
+    .filter((name) => !Object.hasOwn(before.settings, name) || settingOf(before, name) !== settingOf(after, name))
+    .map((name) => [name, settingOf(after, name)]);
+}
+
+/** Whether the agent reaches the process of either spec in the same way. */
+export function haveSameEndpoints(one: NodeSpec, other: NodeSpec): boolean {
+  const endpointsOf = ({ kind, port, metricsPort, balancer, tls }: NodeSpec): string =>
+    [kind, port, metricsPort, balancer?.engine, tls === undefined].join();
+  return endpointsOf(one) === endpointsOf(other);
+}

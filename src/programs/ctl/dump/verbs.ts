@@ -1,0 +1,37 @@
+/**
+ * The verbs that back up and restore a cluster without an admin. Their steps are loaded when they run, because they need
+ * the storage engine.
+ */
+import { CacheError } from '../../../base';
+import { EXIT, Failure } from '../failure';
+import { change, read, type Verb } from '../verb';
+
+const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password'] as const;
+
+export const DUMP_VERBS: readonly Verb[] = [
+  read('dump', '[file]', 'back up the keys and functions of all groups, to a file or standard output', {
+    options: [
+      [
+        '--server-password-file <file>',
+        'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
+      ],
+      STANDALONE,
+    ],
+    steps: async (context, [path], options) => (await import('./steps')).dump(context, path, options).catch(fail),
+  }),
+  change('restore', '[file]', 'load a dump, from a file or standard input, into an empty cluster of any shape', {
+    options: [
+      ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
+      ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
+      ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
+      ['--force', 'even if keys that were in one group may be divided'],
+      STANDALONE,
+    ],
+    steps: async (context, [path], options) => (await import('./steps')).restore(context, path, options).catch(fail),
+  }),
+];
+
+/** Errors of nodes and of files are neither bugs nor wrong usage. */
+function fail(error: Error): never {
+  throw error instanceof CacheError || 'syscall' in error ? new Failure(EXIT.refused, error.message) : error;
+}

@@ -1,0 +1,284 @@
+/**
+ * `cachectl import` moves a whole Redis into the cluster by the steps of a dual write: check, start, copy, verify, and on
+ * request the switch. The old server keeps its data. Each step is read from the cluster, so the command can be interrupted
+ * and repeated. `cachectl dualwrite start` is the start alone, in either direction. For a managed cluster, see managed.ts.
+ */
+import { dualWriteUpdate } from '../../../platform/api';
+import { CacheError, realTimers, realWorld, sleep } from '../../../base';
+import type { DualWriteFactsReply } from '../../../nodes/config';
+import {
+  accessFinding,
+  asRunning,
+  givenServer,
+  isInSync,
+  leftToMirror,
+  LOGIN_REFUSED,
+  NO_MIRROR,
+  replacesAccess,
+  survey,
+  tryAccess,
+  whyNotSwitched,
+  wordsOfAdditions,
+  type Additions,
+  type GivenServer,
+  type Running,
+} from '../../../operations';
+import { findingText, type Finding } from '../../../nodes/mirror';
+import type { DualWrite } from '../../../slots';
+import { EXIT, Failure } from '../failure';
+import type { Plain } from '../present';
+import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { refuseObstacles, showSurvey, surveyText } from './check';
+import { endpointOf, readAdditions } from './given';
+import { beginManaged, followManaged } from './managed';
+import { startOwnMirror } from './own-mirror';
+import { awaitCopy, showDualWrite, verify, watch } from './progress';
+
+/** A mirror that dies again and again is not replaced for ever. */
+const MIRROR_STARTS_MAX = 3;
+/** A new leader has not heard of the mirror yet, and a mirror that stands by needs a moment to take over. */
+const MIRROR_MISSED_MS_MIN = 1500;
+const SWITCH_ATTEMPTS_MAX = 3;
+const SWITCH_PAUSE_MS = 2000;
+const TOO_OLD = 'the config servers are too old for a URL or these options; upgrade them, the proxies and the mirror';
+
+export async function importAll(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
+  const url = words[3];
+  const additions = await readAdditions(url, 'source', options);
+  const found = await beginManaged(context, { from: url, ...additions }, options);
+  if (found !== null)
+    return options.check === true ? showSurvey(context, found) : followManaged(context, found, options);
+  const steps = new Steps(context, url, 'source', additions, options);
+  const { address } = steps.given;
+  if (options.check === true) return steps.check();
+  const before = await showDualWrite(context);
+  const findings = before.mode === 'off' ? await steps.examine() : [];
+  await (before.mode === 'off' ? steps.start(words) : steps.resume(before));
+  const keepMirror = (shown: Running): Promise<void> => steps.keepMirror(shown);
+  await awaitCopy(context, keepMirror);
+  await verify(context, keepMirror, { findings });
+  const shown = await watch(context, isInSync, keepMirror);
+  if (options.switch !== true) return context.say(nextSteps(shown));
+  await switchSides(context);
+  await context.ask(['DUALWRITE', 'STOP'], 'with-id');
+  context.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
+  const name = shown['master-name'] === undefined ? '' : ` --master-name ${shown['master-name']}`;
+  context.say(
+    `The way back, which replaces all keys there: 'cachectl dualwrite start --force --to ${shown.access ? '<its URL>' : address}${name}${shown.skipped ? ' --skip-unknown-keys' : ''}', ` +
+      "then 'cachectl dualwrite verify' and 'cachectl dualwrite set-mode target-first'.",
+  );
+}
+
+export async function startDualWrite(
+  context: VerbContext,
+  words: readonly string[],
+  options: VerbOptions,
+): Promise<void> {
+  const { from, to } = valuesOf(options);
+  const url = from ?? to ?? '';
+  const external = from === undefined ? 'target' : 'source';
+  const additions = await readAdditions(url, external, options);
+  const showVersion = (version: Plain): void => context.show(version, `done: version ${Number(version)}`);
+  const found = await beginManaged(context, { from, to, ...additions }, options);
+  if (found !== null)
+    return options.check === true ? showSurvey(context, found) : showVersion(await versionOf(context));
+  const steps = new Steps(context, url, external, additions, options);
+  if (options.check === true) return steps.check();
+  const version = await steps.start(words).catch(async (error: Error) => {
+    const shown = error.message.includes('is running already') ? await showDualWrite(context) : null;
+    // A repetition that has nothing to change or to repair stays an error.
+    if (shown === null || shown.mode === 'off' || !(steps.hasNewWords || shown.problem === NO_MIRROR)) throw error;
+    await steps.resume(shown);
+    await watch(
+      context,
+      ({ problem }) => problem !== NO_MIRROR,
+      (each) => steps.keepMirror(each),
+    );
+    return versionOf(context);
+  });
+  showVersion(version);
+}
+
+async function versionOf(context: VerbContext): Promise<number> {
+  return ((await context.ask(['STATUS'], 'always')) as { version: number }).version;
+}
+
+/** A burst of writes or a failover can prevent one attempt. */
+async function switchSides(context: VerbContext): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await context.ask(['DUALWRITE', 'SET-MODE', 'target-first'], 'with-id');
+      return;
+    } catch (error) {
+      // The refusal offers FORCE, but --force of an import means something else.
+      const reason = whyNotSwitched(error as Error);
+      if (reason === null) throw error;
+      if (attempt === SWITCH_ATTEMPTS_MAX)
+        throw new Failure(
+          EXIT.refused,
+          `not switched: ${reason}\nThe import goes on; repeat the command when that is over.`,
+        );
+      context.say(`not switched yet: ${reason}`);
+      await sleep(realTimers, SWITCH_PAUSE_MS);
+    }
+  }
+}
+
+function nextSteps({ feed, mode, source }: Running): string {
+  const end = `cachectl import ${source} --switch`;
+  const back = "'cachectl dualwrite set-mode source-first' is the way back";
+  if (mode === 'target-first')
+    return `This cluster answers, and its changes are copied to ${source}; ${back}. To end that: ${end}`;
+  return (
+    `The proxies use ${source}, and its changes are ${feed === 'none' ? 'NOT ' : ''}copied. Next, let all clients use the proxies. ` +
+    `Then 'cachectl dualwrite set-mode target-first' tries this cluster, and ${back}. To switch and end the import: ${end}`
+  );
+}
+
+class Steps {
+  private mirrorStarts = 0;
+  private mirrorSeenMs = performance.now();
+
+  constructor(
+    private readonly context: VerbContext,
+    private readonly url: string,
+    private readonly external: DualWrite['external'],
+    private readonly additions: Additions,
+    private readonly options: VerbOptions,
+  ) {}
+
+  /** @throws CacheError for a wrong URL */
+  get given(): GivenServer {
+    return givenServer(this.url, this.external, this.additions, valuesOf(this.options));
+  }
+
+  get hasNewWords(): boolean {
+    return this.mayHaveSecret || this.options.feed !== undefined || this.options.skipUnknownKeys === true;
+  }
+
+  private get mayHaveSecret(): boolean {
+    return /:\/|@/.test(this.url) || wordsOfAdditions(this.additions).length > 0;
+  }
+
+  async check(): Promise<void> {
+    const { context } = this;
+    const facts = await this.facts();
+    if (facts === null) throw new Failure(EXIT.refused, TOO_OLD);
+    const shown = await showDualWrite(context);
+    if (shown.mode !== 'off') throw runningAlready(shown);
+    showSurvey(context, await this.survey(facts));
+  }
+
+  /** Refuses what cannot work, and sees to a mirror. With older config servers, both are left to the start. */
+  async examine(): Promise<Finding[]> {
+    const { context, given } = this;
+    const facts = await this.facts();
+    if (facts === null) return [];
+    const found = await this.survey(facts);
+    const findings = facts.mirror === 'yes' ? found.map((finding) => leftToMirror(finding, given)) : found;
+    refuseObstacles(context, findings);
+    context.say(surveyText(findings));
+    if (facts.mirror === 'no') await this.startMirror(facts);
+    return findings;
+  }
+
+  async start(words: readonly string[]): Promise<Plain> {
+    try {
+      return await this.send([...words, ...wordsOfAdditions(this.additions)]);
+    } catch (error) {
+      // The mirror of an earlier import may have ended a moment ago.
+      const facts =
+        (error as Error).message.includes(NO_MIRROR) && this.mirrorStarts < MIRROR_STARTS_MAX
+          ? await this.facts()
+          : null;
+      if (facts === null) throw this.withRemedy(error as Error);
+      await this.startMirror(facts);
+      return this.start(words);
+    }
+  }
+
+  /** Goes on with the running dual write, and passes on what is new. */
+  async resume(shown: Running): Promise<void> {
+    const { additions, context, given, options, url } = this;
+    if (asRunning(given, shown) === null) throw runningAlready(shown);
+    const running = await watch(context, ({ phase }) => phase === 'running');
+    if (!this.hasNewWords) return;
+    await this.send(
+      (await this.hasWorkingAccess(asRunning(given, running) ?? given))
+        ? [...dualWriteUpdate([url], options), ...wordsOfAdditions(additions)]
+        : dualWriteUpdate([given.address], options),
+    );
+  }
+
+  async keepMirror({ problem }: Running): Promise<void> {
+    if (problem !== NO_MIRROR) this.mirrorSeenMs = performance.now();
+    if (performance.now() - this.mirrorSeenMs < MIRROR_MISSED_MS_MIN || this.mirrorStarts >= MIRROR_STARTS_MAX) return;
+    const facts = this.context.login === null ? null : await this.facts();
+    if (facts?.mirror === 'no') await this.startMirror(facts);
+  }
+
+  private survey(facts: DualWriteFactsReply): Promise<Finding[]> {
+    const { context, given, options } = this;
+    const read = (...words: string[]): Promise<Plain> => context.ask(words, 'always');
+    return survey({ world: realWorld(), endpoint: endpointOf(context, given), facts, read }, given, options);
+  }
+
+  /** The proxies serve clients with the stored access, so a new one must have been tried before it replaces that. */
+  private async hasWorkingAccess(given: GivenServer): Promise<boolean> {
+    if (!replacesAccess(given, this.url, (await this.facts())?.['needs-url'] !== 'no')) return false;
+    try {
+      await tryAccess(realTimers, endpointOf(this.context, given));
+      return true;
+    } catch (error) {
+      if (!(error instanceof CacheError)) throw error;
+      const text = `${findingText(accessFinding(this.given, error))}\nThe dual write keeps its former password.`;
+      if (given.access?.password && LOGIN_REFUSED.test(error.message)) throw new Failure(EXIT.refused, text);
+      this.context.say(`${text} 'cachectl raw DUALWRITE UPDATE <url>' replaces it without a test.`);
+      return false;
+    }
+  }
+
+  /** The mirror does not know the options of cachectl. */
+  private withRemedy(error: Error): Error {
+    if (
+      !/^ABANDONED (cannot connect to )?\S+: [^;]*$/.test(error.message) ||
+      !error.message.includes(this.given.address)
+    )
+      return error;
+    return new Failure(EXIT.refused, findingText(accessFinding(this.given, error)));
+  }
+
+  private async startMirror(facts: DualWriteFactsReply): Promise<void> {
+    this.mirrorStarts++;
+    await startOwnMirror(this.context, facts, this.options);
+    this.mirrorSeenMs = performance.now();
+  }
+
+  private async send(words: readonly string[]): Promise<Plain> {
+    // The cache-admin of older config servers would write the password into its audit log.
+    if (this.mayHaveSecret && (await this.facts()) === null) throw new Failure(EXIT.refused, TOO_OLD);
+    return this.context.ask(words, 'with-id').catch((error: Error) => {
+      throw /ERR (syntax error, usage: |unknown command ')DUALWRITE/.test(error.message)
+        ? new Failure(EXIT.refused, TOO_OLD)
+        : error;
+    });
+  }
+
+  /** Resolves with null if the config servers are too old to tell them. */
+  private async facts(): Promise<DualWriteFactsReply | null> {
+    try {
+      return (await this.context.ask(['DUALWRITE', 'FACTS'], 'always')) as DualWriteFactsReply;
+    } catch (error) {
+      if ((error as Error).message.includes('ERR unknown command')) return null;
+      throw error;
+    }
+  }
+}
+
+function runningAlready({ source, target }: Running): Failure {
+  const text = `a dual write is running already, from ${source} to ${target}`;
+  return new Failure(
+    EXIT.refused,
+    `${text}; 'cachectl dualwrite show' has its state, and 'cachectl dualwrite stop' ends it`,
+  );
+}

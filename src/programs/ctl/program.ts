@@ -1,0 +1,388 @@
+/**
+ * The program behind `cachectl`: its options, the tree of commands built from the table of verbs, and how a
+ * call runs.
+ *
+ * Replies go to standard output. Everything else (errors, progress, help that was not requested) goes to
+ * standard error, so that a pipe receives only replies. Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no
+ * config server or admin could answer, 4 not finished in time.
+ */
+import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { CONTROL_WORDS } from '../../platform/api';
+import { CacheError, decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../../base';
+import type { Address } from '../../net';
+import { joinAddresses, joinOptionAddresses } from './addresses';
+import { Caller, tlsOf, type CallerOptions, type Retry } from './caller';
+import { completionScript, SHELLS, type Shell } from './completion';
+import { EXIT, Failure } from './failure';
+import { followEvents, pollEvents, showProgress } from './follow';
+import { adminClient, sendToAdmin, transfer, type AdminOptions } from './platform/admin-caller';
+import { readUserFile } from './platform/spec-file';
+import type { AdminContext, PlatformVerb } from './platform/verb';
+import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
+import { plainOf, textOf, withChoicesListed, type Plain } from './present';
+import type { Terminal } from './terminal';
+import type { ConfigLogin, VerbContext, Verb, VerbOptions } from './verb';
+import { VERBS } from './verbs';
+
+/** The options of every command. */
+interface CommonOptions extends ConfigLogin {
+  readonly admin: URL;
+  readonly token: string;
+  /** A managed cluster, whose config servers are reached through the admin. */
+  readonly cluster?: string;
+  readonly json?: boolean;
+  /** The limit is in seconds. */
+  readonly timeout?: number;
+}
+
+const DEFAULT_SERVER: Address = { host: '127.0.0.1', port: 6390 };
+const DEFAULT_ADMIN = 'http://127.0.0.1:6399';
+const TIMEOUT_SECONDS = 5;
+/** A long change replies only when it is complete. */
+const LONG_TIMEOUT_SECONDS = 60;
+const EVENTS_SHOWN = 20;
+const PARENTS: Readonly<Record<string, string>> = {
+  groups: 'groups of servers: one master, its replicas',
+  slots: 'slots, and which group owns them',
+  databases: 'databases, and how their keys are placed',
+  moves: 'slots on their way to another group',
+  strays: 'keys in slots of other groups',
+  nodes: 'data nodes, and their health',
+  proxies: 'proxies that follow the view',
+  users: 'users of the proxies',
+  common: 'settings and function libraries of all servers',
+  dualwrite: 'moving in from another Redis, or out to one',
+  failover: 'changes of master',
+  settings: 'settings of the cluster',
+  configs: 'the config servers themselves',
+  ...PLATFORM_PARENTS,
+};
+
+/** Runs one call. Resolves with the exit code; rejects only because of a bug. */
+export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
+  const program = makeProgram(terminal, args);
+  try {
+    await program.parseAsync(joinTlsField(joinOptionAddresses(args.map(trimFileMarks))), { from: 'user' });
+    return EXIT.done;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
+    if (!(error instanceof Failure || error instanceof CacheError)) throw error;
+    terminal.err(`${program.name()}: ${withChoicesListed(error.message)}\n`);
+    return error instanceof Failure ? error.exitCode : EXIT.usage;
+  }
+}
+
+/**
+ * After a verb that takes a spec, `--tls` is the field of that spec. Commander would take it for the common option of the
+ * same name, unless it is joined to its value.
+ */
+function joinTlsField(args: readonly string[]): readonly string[] {
+  const verb = args.findIndex((word, i) => /^(clusters (create|set)|backups restore)$/.test(`${word} ${args[i + 1]}`));
+  const at = verb < 0 ? -1 : args.indexOf('--tls', verb);
+  if (at < 0) return args;
+  const hasValue = /^(yes|no|true|false)$/i.test(args[at + 1] ?? '');
+  return [...args.slice(0, at), `--tls=${hasValue ? args[at + 1] : 'yes'}`, ...args.slice(at + (hasValue ? 2 : 1))];
+}
+
+export function makeProgram(terminal: Terminal, args: readonly string[] = []): Command {
+  const program = new Command('cachectl')
+    .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
+    .version(`cachectl v=${VERSION}`, '-v, --version')
+    .hook('preAction', completeLogin)
+    .exitOverride()
+    .configureOutput({
+      writeOut: terminal.out,
+      writeErr: terminal.err,
+      outputError: (text, write) => write(withoutPasswords(text, args)),
+    })
+    .showHelpAfterError('(cachectl --help says more)');
+  addCommonOptions(program);
+  for (const verb of VERBS)
+    addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
+  for (const verb of PLATFORM_VERBS)
+    addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
+  program
+    .command('raw')
+    .argument('<words...>', 'words of the API; HELP lists them')
+    .description('send words unchanged')
+    .action(async (words: string[], _, command: Command) => {
+      const common = command.optsWithGlobals<CommonOptions>();
+      show(terminal, await askerOf(common, callerOptions(common, TIMEOUT_SECONDS))(words, 'never'), common);
+    });
+  program
+    .command('completion')
+    .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(SHELLS))
+    .description('print the completion script of a shell')
+    .action((shell: Shell) => terminal.out(completionScript(shell, program)));
+  return program;
+}
+
+function addCommonOptions(program: Command): void {
+  program
+    .addOption(
+      new Option('--servers <addresses>', 'config servers, host:port separated by commas')
+        .env('CACHECTL_SERVERS')
+        .argParser(parseServers)
+        .default([DEFAULT_SERVER], '127.0.0.1:6390'),
+    )
+    .addOption(
+      new Option('--password <text>', 'password of the config servers')
+        .env('CACHECTL_PASSWORD')
+        .argParser(trimFileMarks)
+        .default(''),
+    )
+    .addOption(fileOption('password-file', 'a file that has this password'))
+    .addOption(
+      new Option('--admin <url>', 'address of cache-admin')
+        .env('CACHECTL_ADMIN')
+        .argParser(parseUrl)
+        .default(new URL(DEFAULT_ADMIN), DEFAULT_ADMIN),
+    )
+    .addOption(
+      new Option('--token <text>', 'token for cache-admin').env('CACHECTL_TOKEN').argParser(parseToken).default(''),
+    )
+    .addOption(
+      new Option('--cluster <name>', 'instead of --servers: a cluster of cache-admin')
+        .env('CACHECTL_CLUSTER')
+        .argParser(trimFileMarks),
+    )
+    .option('--json', 'print replies as JSON')
+    .option(
+      '--timeout <seconds>',
+      `how long to wait (${TIMEOUT_SECONDS}, or ${LONG_TIMEOUT_SECONDS} for a long change)`,
+      parseSeconds,
+    )
+    .option('--tls', 'connect under TLS (env: CACHECTL_TLS=yes)')
+    .addOption(fileOption('cacert', 'certificate authorities to trust, PEM'))
+    .addOption(fileOption('cert', 'client certificate, PEM'))
+    .addOption(fileOption('key', 'its private key, PEM'));
+}
+
+function fileOption(name: string, description: string): Option {
+  const variable = `CACHECTL_${name.toUpperCase().replace('-', '_')}`;
+  return new Option(`--${name} <file>`, description).env(variable).argParser(trimFileMarks);
+}
+
+/** Reads the file of the password, and CACHECTL_TLS, of which commander would take any value for yes. */
+function completeLogin(program: Command): void {
+  const tls = trimFileMarks(process.env['CACHECTL_TLS'] ?? '');
+  if (/^(yes|true|1)$/i.test(tls)) program.setOptionValue('tls', true);
+  else if (!/^(no|false|0|)$/i.test(tls)) throw new Failure(EXIT.usage, 'CACHECTL_TLS must be yes or no');
+  const { password, passwordFile } = program.opts<{ password: string; passwordFile?: string }>();
+  if (!passwordFile) return;
+  const source = program.getOptionValueSource('password');
+  if (password !== '' && source === program.getOptionValueSource('passwordFile'))
+    throw new Failure(EXIT.usage, 'a password and a password file are both given: use only one of them');
+  if (source !== 'cli') program.setOptionValue('password', readSecretFile(passwordFile, '--password-file'));
+}
+
+/** An error of usage repeats the wrong words. Near a URL, any of them may be a part of a password that lacks its quotes. */
+function withoutPasswords(error: string, args: readonly string[]): string {
+  const mayHaveOne = args.some((word) => /^(import$|dualwrite$|rediss?(\+sentinel)?:)/i.test(word));
+  if (!mayHaveOne) return withoutCredentials(error);
+  return withoutCredentials(error)
+    .replace(/(too many arguments).*/s, '$1; put a URL in quotes\n')
+    .replace(/(unknown (?:option|command) |argument )'(?!(?:--)?[a-z][a-z-]*')(--[a-z-]+=)?.*'/s, "$1'$2***'");
+}
+
+function addCommand(
+  program: Command,
+  verb: Verb | PlatformVerb,
+  run: (args: readonly string[], options: VerbOptions, common: CommonOptions) => Promise<void>,
+): void {
+  const { syntax = '' } = verb;
+  const [first, second] = verb.name.split(' ');
+  const parent = second === undefined ? program : parentOf(program, first);
+  const command = parent.command(`${second ?? first} ${syntax}`.trimEnd()).description(verb.description);
+  for (const [flags, description] of verb.options ?? []) command.option(flags, description);
+  for (const argument of command.registeredArguments) {
+    const choices = 'choices' in verb ? verb.choices?.[argument.name()] : undefined;
+    if (choices !== undefined) argument.choices(choices);
+  }
+  if (syntax.includes('<rules...>'))
+    command.showHelpAfterError(`(rules come after --, as in: cachectl ${verb.name} app -- on +@all -@admin)`);
+  // The port of an address may be a word of its own.
+  command.allowExcessArguments(syntax.includes('address>'));
+  command.action(() =>
+    run(joinAddresses(command), command.opts<VerbOptions>(), command.optsWithGlobals<CommonOptions>()),
+  );
+  if (!['list', 'get', 'show'].includes(second) || syntax.includes('<')) return;
+  // An object without an operation is listed. Commander would drop `help` from a command that has an action.
+  parent.helpCommand(true);
+  parent.allowExcessArguments().action(async () => {
+    if (parent.args.length > 0) parent.error(`error: unknown command '${parent.args[0]}'`);
+    await run([], {}, parent.optsWithGlobals<CommonOptions>());
+  });
+}
+
+function parentOf(program: Command, name: string): Command {
+  const known = program.commands.find((command) => command.name() === name);
+  return known ?? program.command(name).description(PARENTS[name]);
+}
+
+async function perform(
+  terminal: Terminal,
+  verb: Verb,
+  args: readonly string[],
+  options: VerbOptions,
+  common: CommonOptions,
+): Promise<void> {
+  const calling = callerOptions(common, verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS);
+  const ask = askerOf(common, calling);
+  if (options.follow === true) {
+    const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
+    const showEvent = (event: Plain): void => show(terminal, event, common);
+    await (common.cluster ? pollEvents(ask, count, showEvent) : followEvents(calling, count, showEvent));
+  }
+  const words = CONTROL_WORDS[verb.name](args, options);
+  if (verb.steps !== undefined)
+    return verb.steps(
+      {
+        ...outputOf(terminal, common),
+        ask,
+        pipes: terminal.pipes,
+        timeoutMs: calling.timeoutMs,
+        login: common.cluster ? null : common,
+        ...(common.cluster && { managed: { name: common.cluster, admin: adminContextOf(terminal, common) } }),
+      },
+      words,
+      options,
+    );
+  const sayProgress = (text: string): void => terminal.err(`${text}\n`);
+  const endProgress =
+    verb.kind === 'long' && words[0] !== 'DUALWRITE' && !common.cluster
+      ? showProgress(calling, words, sayProgress)
+      : null;
+  try {
+    const answer = await ask(words, verb.kind === 'read' ? 'always' : 'with-id');
+    show(terminal, verb.name === 'settings get' && args.length > 0 ? settingOf(answer, args[0]) : answer, common, verb);
+  } finally {
+    endProgress?.();
+  }
+}
+
+function outputOf(terminal: Terminal, common: CommonOptions): Pick<VerbContext, 'show' | 'say' | 'confirm' | 'isJson'> {
+  return {
+    isJson: common.json === true,
+    show: (value, text) => terminal.out(`${common.json === true ? JSON.stringify(value) : textOf(text)}\n`),
+    say: (line) => terminal.err(`${line}\n`),
+    async confirm({ yes }, { declined, question, yesDoes }) {
+      if (yes === true) return;
+      if (!terminal.question) throw new Failure(EXIT.usage, `there is no terminal to ask; --yes ${yesDoes}`);
+      const answer = await terminal.question(`${question} [y/N] `);
+      if (!/^y(?:es)?$/i.test(answer.trim())) throw new Failure(EXIT.refused, declined);
+    },
+  };
+}
+
+function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext {
+  const options = adminOptions(common, TIMEOUT_SECONDS);
+  return {
+    ...outputOf(terminal, common),
+    question: terminal.question,
+    print: terminal.out,
+    send: (request) => sendToAdmin(options, request),
+    call: adminClient(options),
+    transfer: (path, upload) => transfer(options, path, upload),
+    async password(prompt) {
+      const password = trimFileMarks((await terminal.password?.(prompt)) ?? '');
+      // On Windows, `echo secret > file` leaves such a blank.
+      if (password !== password.trim()) terminal.err('note: the blank before or after the password is part of it\n');
+      return password;
+    },
+  };
+}
+
+function askerOf(common: CommonOptions, calling: CallerOptions): VerbContext['ask'] {
+  const { cluster } = common;
+  if (!cluster) return (words, retry) => askConfigs(calling, words, retry);
+  const call = adminClient(adminOptions(common, calling.timeoutMs / 1000));
+  return async (words, retry) => {
+    const isPublic = retry === 'always' && !['USER', 'VIEW'].includes(words[0]);
+    const answer = isPublic
+      ? call('GET /clusters/{cluster}/control', { cluster, words: JSON.stringify(words) })
+      : call('POST /clusters/{cluster}/control', { cluster, words: [...words] });
+    return (await answer).reply as Plain;
+  };
+}
+
+async function askConfigs(options: CallerOptions, words: readonly string[], retry: Retry): Promise<Plain> {
+  const caller = new Caller(options);
+  try {
+    return plainOf(await caller.call(words, retry));
+  } finally {
+    caller.close();
+  }
+}
+
+function show(terminal: Terminal, answer: Plain, { json }: CommonOptions, verb?: Verb): void {
+  // A change without further results replies with the version of the view that it made.
+  const isVersion = verb !== undefined && verb.kind !== 'read' && typeof answer === 'number';
+  const text = json === true ? JSON.stringify(answer) : isVersion ? `done: version ${answer}` : textOf(answer);
+  terminal.out(`${text}\n`);
+}
+
+function settingOf(answer: Plain, name: string): Plain {
+  const found = typeof answer === 'object' && answer !== null && !Array.isArray(answer) && Object.hasOwn(answer, name);
+  if (!found) throw new Failure(EXIT.refused, `there is no setting '${name}'`);
+  return (answer as { readonly [name: string]: Plain })[name];
+}
+
+function callerOptions(common: CommonOptions, timeoutSeconds: number): CallerOptions {
+  const { servers, password, timeout = timeoutSeconds } = common;
+  return { servers, password, timeoutMs: timeout * 1000, tls: tlsOf(common) };
+}
+
+function adminOptions(common: CommonOptions, timeoutSeconds: number): AdminOptions {
+  const { admin: url, cacert, timeout = timeoutSeconds, token } = common;
+  return { url, token, ca: cacert && decodeText(readUserFile(cacert)), timeoutMs: timeout * 1000 };
+}
+
+/**
+ * Removes a byte-order mark and the carriage return of Windows, which are left over if a script takes an argument from
+ * a file. Of UTF-16, the shell drops the zero bytes, and the mark arrives as two unknown characters.
+ */
+function trimFileMarks(word: string): string {
+  return word.replace(/^(?:\uFEFF|\uFFFD{2})|[\r\n]+$/g, '');
+}
+
+/** Addresses with ports may be separated by blanks, as for the daemons, or be on lines of their own, as in a file. */
+function parseServers(text: string): Address[] {
+  const items = trimFileMarks(text)
+    .split(/[,\r\n]|(?<=:\d+)\s/)
+    .map((each) => each.trim())
+    .filter(Boolean);
+  if (items.length === 0 || text.includes('@'))
+    throw new InvalidArgumentError('Write host:port, without user and password.');
+  return items.map((each) => {
+    const parts = /^(?:\[([^\]]+)\]|([^:[\]\s/;]+))(?::([0-9]{1,5}))?$/.exec(each);
+    if (parts === null || Number(parts[3]) > 65_535)
+      throw new InvalidArgumentError(`${shownWord(each)} is not host:port.`);
+    return { host: parts[1] ?? parts[2], port: Number(parts[3] ?? 6390) };
+  });
+}
+
+function parseUrl(given: string): URL {
+  const text = trimFileMarks(given).trim();
+  const full = text.includes('://') ? text : `http://${text}`;
+  if (!/^https?:/i.test(full) || !URL.canParse(full)) throw new InvalidArgumentError('Not an http or https URL.');
+  return new URL(full);
+}
+
+/** The error does not repeat the token, as commander's would. */
+function parseToken(given: string): string {
+  const token = trimFileMarks(given).trim();
+  if (!/^[!-~]*$/.test(token)) throw new Failure(EXIT.usage, 'the token has characters that no token has');
+  return token;
+}
+
+function parseSeconds(text: string): number {
+  const seconds = Number(text);
+  if (!(seconds > 0)) throw new InvalidArgumentError('Not a number of seconds.');
+  return seconds;
+}
+
+function parseCount(text: string): number {
+  if (!/^[0-9]{1,9}$/.test(text)) throw new Failure(EXIT.usage, `'${text}' is not a number of events`);
+  return Number(text);
+}

@@ -1,0 +1,296 @@
+/**
+ * Reshaping: brings a cluster to a number of groups and replicas.
+ *
+ * Each round reads the cluster and does the first thing that is missing:
+ *
+ *   1. Check that the change is possible, and record the shape. From then on, what is removed does not join again.
+ *   2. Move the slots of the groups that go, and delete those groups.
+ *   3. Remove the members that go from the other groups. `--prepare` ends here.
+ *   4. Wait for the new groups, give them their slots, and wait until all members are in sync.
+ *
+ * All progress is in the config servers. So a run may be killed anywhere, and the next one may have another goal. The
+ * config servers refuse to remove a master or an owner of slots, so a round that acts on old facts does no harm.
+ */
+import { rebalanceStart } from '../../../platform/api';
+import { groupBy, SECOND_MS } from '../../../base';
+import type { MoveListReply, ProxyListRow, RebalancePlanReply, ShapeReply } from '../../../nodes/config';
+import { ClusterView, whyDivided } from '../../../slots';
+import type { MemberRow } from '../../../parts/views';
+import { EXIT, Failure } from '../failure';
+import { planText, progressLine } from '../move-texts';
+import { refuseStrays, whyNotMoved } from '../move-verbs';
+import { progressOf, type VerbContext } from '../verb';
+import { firstProblem, nextRemoval, type Removal } from './members';
+
+const POLL_MS = 250;
+/** The pause after an error is longer, because each refused change is an entry of the Raft log. */
+const RETRY_MS = 1000;
+const FAILED_PLANS_MAX = 3;
+/** These errors come from a change of master or leader, or from facts that have changed since they were read. */
+const PASSING = /^(?:REFUSED|ABANDONED|TRYAGAIN|the outcome is unknown)/;
+
+export interface Goal {
+  readonly groups: number;
+  /** Null keeps the recorded number. */
+  readonly replicas: number | null;
+  readonly onlyPrepares: boolean;
+  readonly usesOrdinals: boolean;
+  /** The `maxmemory` that the nodes are about to get; 0 if it is unknown or no limit. */
+  readonly maxBytes: number;
+  readonly limitMs: number;
+}
+
+export interface ReshapingContext extends Pick<VerbContext, 'ask' | 'say'> {
+  nowMs(): number;
+  sleep(ms: number): Promise<void>;
+}
+
+type Shape = Pick<ShapeReply, 'groups' | 'replicas'>;
+type Words = readonly (string | number)[];
+
+interface Facts {
+  readonly shape: ShapeReply;
+  readonly wanted: Shape;
+  readonly list: MoveListReply;
+  readonly view: ClusterView;
+  /** The key is the id of a group. */
+  readonly members: ReadonlyMap<number, readonly MemberRow[]>;
+}
+
+/** The result of a step that has changed the cluster. */
+const CHANGED = Symbol('changed');
+/** A text says what the step waits for. Null means that it has nothing left to do. */
+type Outcome = string | typeof CHANGED | null;
+
+export class Reshaping {
+  private lastShape: Shape | null = null;
+  /** The purpose of the moves that this run has queued, until it has seen their end. */
+  private queued: 'drain' | 'rebalance' | null = null;
+  private failedPlans = 0;
+  private isBalanced = false;
+
+  constructor(
+    private readonly context: ReshapingContext,
+    private readonly goal: Goal,
+  ) {}
+
+  /** Rejects with a Failure. */
+  async run(): Promise<Shape> {
+    const { context } = this;
+    const endMs = context.nowMs() + this.goal.limitMs;
+    const sayProgress = progressOf(context, () => context.nowMs());
+    for (;;) {
+      const outcome = await this.round().catch(passingFailure);
+      if (outcome === null) return this.lastShape!;
+      if (outcome === CHANGED) continue;
+      const isFailure = outcome instanceof Failure;
+      const reason = isFailure ? outcome.message.replace(/^[A-Z]+ /, '') : outcome;
+      if (context.nowMs() >= endMs) {
+        const code = isFailure && outcome.exitCode === EXIT.unreachable ? EXIT.unreachable : EXIT.unfinished;
+        const remedy = 'Repeat the command to go on, or run it with the former shape to go back.';
+        throw new Failure(code, `not finished after ${this.goal.limitMs / SECOND_MS} s: ${reason}\n${remedy}`);
+      }
+      sayProgress(`waiting: ${reason}`);
+      await context.sleep(isFailure ? RETRY_MS : POLL_MS);
+    }
+  }
+
+  private async round(): Promise<Outcome> {
+    const facts = await this.readFacts();
+    const outcome =
+      (await this.record(facts)) ??
+      (await this.followMoves(facts)) ??
+      (await this.drain(facts)) ??
+      (await this.deleteGroup(facts)) ??
+      (await this.removeMember(facts));
+    if (outcome !== null || this.goal.onlyPrepares) return outcome;
+    return (await this.rebalance(facts)) ?? whyIncomplete(facts, this.wantedGroups);
+  }
+
+  private async readFacts(): Promise<Facts> {
+    // The moves are read first: if they have ended, the view has their result.
+    const list = await this.read<MoveListReply>('MOVE', 'LIST');
+    const shape = await this.read<ShapeReply>('SHAPE', 'GET');
+    const viewText = await this.read<string>('VIEW', 'GET');
+    const rows = await this.read<MemberRow[]>('NODE', 'LIST');
+    const wanted = { groups: this.goal.groups, replicas: this.goal.replicas ?? shape.replicas };
+    if (!isSame(shape, wanted) && !isSame(shape, this.lastShape ?? shape))
+      throw new Failure(EXIT.refused, `somebody else has changed the shape to ${shapeText(shape)}`);
+    this.lastShape = { groups: shape.groups, replicas: shape.replicas };
+    return { shape, wanted, list, view: ClusterView.parse(viewText), members: groupBy(rows, ({ group }) => group) };
+  }
+
+  private async record(facts: Facts): Promise<Outcome> {
+    const { list, shape, view, wanted } = facts;
+    const { groups } = this.goal;
+    if (isSame(shape, wanted)) return null;
+    if (this.needsDrain(view)) await this.plan();
+    await this.refuseStrays(facts);
+    const addsGroup = groups !== shape.groups && view.group(groups) === null;
+    const division = addsGroup
+      ? whyDivided(
+          view,
+          view.ranges().map(([slot]) => ({ slots: String(slot) })),
+        )
+      : null;
+    if (division !== null) throw new Failure(EXIT.refused, division);
+    for (const removal of this.removals(facts)) if ('obstacle' in removal) return removal.obstacle;
+    // Only the former shape tells which moves belong to a scale-in that is now taken back.
+    await this.cancel(list, ({ from }) => from > (shape.groups ?? groups) && from <= groups);
+    const replicas = wanted.replicas === null ? [] : ['REPLICAS', wanted.replicas];
+    await this.change(['SHAPE', 'SET', groups, ...replicas], `recorded the shape: ${shapeText(wanted)}`);
+    this.lastShape = wanted;
+    return CHANGED;
+  }
+
+  private async followMoves({ list }: Facts): Promise<Outcome> {
+    const { queued } = this;
+    if (queued === null) return null;
+    if (list.moves.length > 0) return progressLine(list);
+    if (list.failed + list.cancelled === 0) {
+      this.context.say(progressLine({ ...list, leftovers: [] }));
+      this.isBalanced = queued === 'rebalance';
+    } else {
+      const text = `not all slots were moved: ${await whyNotMoved(this.context, list)}`;
+      this.failedPlans++;
+      if (list.cancelled > 0 || this.failedPlans === FAILED_PLANS_MAX) throw new Failure(EXIT.refused, text);
+      this.context.say(text);
+    }
+    this.queued = null;
+    return null;
+  }
+
+  private async drain({ list, view }: Facts): Promise<Outcome> {
+    const cancelled = await this.cancel(list, ({ to }) => to > this.goal.groups);
+    if (cancelled !== null || !this.needsDrain(view)) return cancelled;
+    return list.moves.length > 0 ? progressLine(list) : this.queue('drain', await this.plan());
+  }
+
+  private async deleteGroup(facts: Facts): Promise<Outcome> {
+    const { list, members, view } = facts;
+    const group = view.groups.find(({ id }) => id > this.goal.groups);
+    if (group === undefined) return null;
+    const { id } = group;
+    // A proxy with an older view may still have subscriptions and blocked clients there.
+    const proxies = await this.read<ProxyListRow[]>('PROXY', 'LIST');
+    const late = proxies.find((proxy) => proxy['lease-left-ms'] > 0 && proxy.version < view.version);
+    if (late !== undefined) return `proxy ${late.id} has not taken the view`;
+    await this.refuseStrays(facts);
+    const isAlive = members.get(id)?.some(({ health, role }) => role === 'master' && health === 'up');
+    if (isAlive && group.state === 'serving' && view.leftoversOf(id).length > 0) return progressLine(list);
+    return this.change(['SHAPE', 'DROP', id], `deleted group ${id}`);
+  }
+
+  private async removeMember(facts: Facts): Promise<Outcome> {
+    const removal = this.removals(facts).at(0);
+    if (removal === undefined) return null;
+    return 'obstacle' in removal ? removal.obstacle : this.change(removal.words, removal.text);
+  }
+
+  /** Without a new or empty group nothing moves, so slots stay where an operator has put them. */
+  private async rebalance(facts: Facts): Promise<Outcome> {
+    const { list, shape, view } = facts;
+    if (shape.formed === 'no') return whyIncomplete(facts, this.wantedGroups) ?? 'the slots have no owners yet';
+    const empty = this.wantedGroups.filter((id) => view.group(id) === null || view.slotsOf(id).length === 0);
+    const isDue = shape['needs-rebalance'] === 'yes';
+    if (!isDue && empty.length === 0) return null;
+    if (list.moves.length + list.leftovers.length > 0) return progressLine(list);
+    if (!this.isBalanced) {
+      const obstacle = whyIncomplete(facts, empty);
+      if (obstacle !== null) return obstacle;
+      const plan = await this.plan();
+      const idle = plan.groups.filter(({ weight }) => weight === 0).map(({ id }) => id);
+      for (const id of idle)
+        this.context.say(`group ${id} gets no slots; 'cachectl groups weight ${id} 100' changes that`);
+      const isWanted = isDue || empty.some((id) => !idle.includes(id));
+      if (isWanted && plan.moves.length > 0) return this.queue('rebalance', plan);
+      this.isBalanced = true;
+    }
+    return isDue ? this.change(['SHAPE', 'BALANCED', this.goal.groups], 'each group has its share') : null;
+  }
+
+  private removals({ members, wanted: { replicas } }: Facts): Removal[] {
+    if (replicas === null) return [];
+    return this.wantedGroups.flatMap(
+      (id) => nextRemoval(members.get(id) ?? [], replicas, this.goal.usesOrdinals) ?? [],
+    );
+  }
+
+  /** No move takes strays along, and they may be the only copy. */
+  private async refuseStrays({ view }: Facts): Promise<void> {
+    const { groups } = this.goal;
+    if (view.groups.some(({ id }) => id > groups)) await refuseStrays(this.context, groups + 1);
+  }
+
+  /** Unlike other refusals, that of a plan ends the run. */
+  private plan(): Promise<RebalancePlanReply> {
+    const { groups, maxBytes } = this.goal;
+    return this.read<RebalancePlanReply>('SHAPE', 'PLAN', groups, 'MAXMEMORY', maxBytes).catch((error: Error) => {
+      const reason = /^REFUSED (.*)/s.exec(error.message)?.[1];
+      throw reason === undefined ? error : new Failure(EXIT.refused, reason);
+    });
+  }
+
+  private async queue(purpose: 'drain' | 'rebalance', plan: RebalancePlanReply): Promise<Outcome> {
+    if (plan.moves.length === 0) return 'the slots have just moved';
+    await this.change(rebalanceStart([plan.basis, plan.plan], {}), planText(plan));
+    this.queued = purpose;
+    return CHANGED;
+  }
+
+  private async cancel(
+    list: MoveListReply,
+    isMeant: (move: { from: number; to: number }) => boolean,
+  ): Promise<Outcome> {
+    const meant = list.moves.filter(isMeant);
+    if (meant.length === 0) return null;
+    if (meant.length === list.moves.length) return this.change(['MOVE', 'CANCEL', 'ALL'], 'cancelled the moves');
+    for (const { id } of meant.reverse()) await this.change(['MOVE', 'CANCEL', id], `cancelled move ${id}`);
+    return CHANGED;
+  }
+
+  private needsDrain(view: ClusterView): boolean {
+    return view.ranges().some(([, , group]) => group > this.goal.groups);
+  }
+
+  private get wantedGroups(): number[] {
+    return Array.from({ length: this.goal.groups }, (_, i) => i + 1);
+  }
+
+  private async read<Answer>(...words: Words): Promise<Answer> {
+    return (await this.context.ask(words.map(String), 'always')) as Answer;
+  }
+
+  private async change(words: Words, text: string): Promise<Outcome> {
+    await this.context.ask(words.map(String), 'with-id');
+    this.context.say(text);
+    return CHANGED;
+  }
+}
+
+/** Returns null if these groups have all their members, and those are in sync. */
+function whyIncomplete({ members, shape, wanted }: Facts, groups: readonly number[]): string | null {
+  const needed = 1 + (wanted.replicas ?? 0);
+  const sizeOf = (id: number): number => members.get(id)?.length ?? 0;
+  const short = groups.find((id) => sizeOf(id) < needed);
+  if (short === undefined) return firstProblem(groups.flatMap((id) => members.get(id)!));
+  const waiting = shape.waiting.find(({ group }) => group === short);
+  const cause = waiting
+    ? `${waiting.id} does not join: ${waiting.reason}`
+    : `a cache-server with --group ${short} joins by itself`;
+  return `group ${short} has ${sizeOf(short)} of ${needed} members; ${cause}`;
+}
+
+/** Returns an error after which the round is repeated, and throws any other. */
+function passingFailure(error: unknown): Failure {
+  if (error instanceof Failure && (error.exitCode === EXIT.unreachable || PASSING.test(error.message))) return error;
+  throw error;
+}
+
+function isSame(one: Shape, other: Shape): boolean {
+  return shapeText(one) === shapeText(other);
+}
+
+export function shapeText({ groups, replicas }: Shape): string {
+  return `groups ${groups ?? 'any'}, replicas ${replicas ?? 'any'}`;
+}

@@ -1,0 +1,101 @@
+/**
+ * Verb: the declaration of one command of cachectl. verbs.ts has the table.
+ */
+import type { ControlVerb } from '../../platform/api';
+import type { Address } from '../../net';
+import type { Retry, TlsFlags } from './caller';
+import type { AdminContext } from './platform/verb';
+import type { Plain } from './present';
+import type { Terminal } from './terminal';
+
+/** The options of a verb by their long names. Options that were not given are absent. */
+export type VerbOptions = Readonly<Record<string, string | boolean | undefined>>;
+
+export interface Verb {
+  /** The name has one word or two, and chooses the words that are sent. */
+  readonly name: ControlVerb;
+  /** Arguments in the form of commander: `<needed> [optional] <several...>`. */
+  readonly syntax?: string;
+  readonly description: string;
+  /** Flags in the form of commander, each with its description. */
+  readonly options?: readonly (readonly [flags: string, description: string])[];
+  /** The words that an argument can be, by its name. */
+  readonly choices?: Readonly<Record<string, readonly string[]>>;
+  /**
+   * `read`: may be repeated at any server. `change`: applied once. `long`: a change that replies when it is
+   * complete, with progress shown.
+   */
+  readonly kind: 'read' | 'change' | 'long';
+  /** For a verb that does more than send its words and show the reply. */
+  readonly steps?: (context: VerbContext, words: readonly string[], options: VerbOptions) => Promise<void>;
+}
+
+const ofKind =
+  (kind: Verb['kind']) =>
+  (
+    name: ControlVerb,
+    syntax: string,
+    description: string,
+    more: Pick<Verb, 'options' | 'choices' | 'steps'> = {},
+  ): Verb => ({
+    kind,
+    name,
+    syntax,
+    description,
+    ...more,
+  });
+
+/** Each of these makes a row of the table of verbs. */
+export const read = ofKind('read');
+export const change = ofKind('change');
+export const long = ofKind('long');
+
+/** The options that were given with a value. */
+export function valuesOf(options: VerbOptions): Partial<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(options).filter((pair): pair is [string, string] => typeof pair[1] === 'string'),
+  );
+}
+
+/** What a verb with several steps can do. */
+export interface VerbContext {
+  /** Sends words of the API. Rejects with a Failure. */
+  ask(words: readonly string[], retry: Retry): Promise<Plain>;
+  /** Prints a result: `text`, or `value` if JSON is wanted. */
+  show(value: unknown, text: string): void;
+  /** Prints a line to standard error. */
+  say(line: string): void;
+  /** Returns if the user agrees or has given `--yes`. Otherwise it rejects with a Failure. */
+  confirm(options: VerbOptions, texts: { question: string; yesDoes: string; declined: string }): Promise<void>;
+  /** How long a call may take, and how long nothing may advance. */
+  readonly timeoutMs: number;
+  readonly pipes?: Terminal['pipes'];
+  readonly isJson: boolean;
+  /** It is null if the config servers are reached through the admin. */
+  readonly login: ConfigLogin | null;
+  readonly managed?: ManagedCluster;
+}
+
+/** The cluster that `--cluster` names. */
+export interface ManagedCluster {
+  readonly name: string;
+  readonly admin: AdminContext;
+}
+
+/** The options by which cachectl reaches the config servers. */
+export interface ConfigLogin extends TlsFlags {
+  readonly servers: readonly Address[];
+  readonly password: string;
+}
+
+const SAY_EVERY_MS = 1000;
+
+/** Returns a function that prints a line of progress if it is new, and the last one is not too recent. */
+export function progressOf(context: Pick<VerbContext, 'say'>, nowMs = () => performance.now()): (line: string) => void {
+  let [saidMs, said] = [nowMs(), ''];
+  return (line) => {
+    if (line === said || nowMs() - saidMs < SAY_EVERY_MS) return;
+    [saidMs, said] = [nowMs(), line];
+    context.say(line);
+  };
+}

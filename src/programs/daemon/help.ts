@@ -1,0 +1,40 @@
+import type { Setting } from '../../base';
+import type { Daemon } from './daemon';
+
+const NAME_COLUMNS = 38;
+/** As many words as fit beside the names in a line of 120 characters. */
+const LINE = /\S.{0,79}(?= |$)|\S+/g;
+
+/** The text of `--help`, which lists each setting that has an effect. */
+export function helpText({ name, description, settings, ignoredSettings = [] }: Daemon): string {
+  const working = Object.entries(settings.table).filter(([each]) => !ignoredSettings.includes(each));
+  const list = (isTls: boolean): string[] => working.filter(([each]) => each.startsWith('tls-') === isTls).map(entry);
+  return `Usage: ${name} [/path/to/${name}.conf] [--name value ...] [-]
+       ${name} - (reads the configuration from standard input)
+       ${name} -v or --version
+       ${name} -h or --help
+
+${description}
+
+Settings with their defaults, in the file as "name value", here as "--name value":
+${list(false).join('')}
+Settings of TLS:
+${list(true).join('')}
+docs/reference/settings.md has the allowed values, and the settings that are accepted but have no effect.
+`;
+}
+
+/** The default as a configuration file has it, such as `64mb`. */
+export function defaultText(setting: Setting<unknown>): string {
+  const lines = setting.lines(setting.initial, setting.initial);
+  return lines.map(({ words }) => words.replace(/^"(\S+)"$/, '$1')).join(' ') || '""';
+}
+
+function entry([name, setting]: [string, Setting<unknown>]): string {
+  const { does, takes = '' } = setting.traits;
+  const text = /^(one|any) of /.test(takes) ? `${does} Takes ${takes}.` : does;
+  const newLine = `\n${' '.repeat(NAME_COLUMNS)}`;
+  const usage = `  ${name} ${defaultText(setting)}`;
+  const start = usage.length + 2 > NAME_COLUMNS ? usage + newLine : usage.padEnd(NAME_COLUMNS);
+  return `${start}${text.match(LINE)!.join(newLine)}\n`;
+}

@@ -1,0 +1,203 @@
+/**
+ * `npx slotcache` and `npm start`: a whole cluster on this machine. It runs three config servers, some groups of a
+ * master and a replica, one proxy, and a spare server to scale out with. Each daemon is a process of its own, as in
+ * production. The program prints where everything listens, then every event, and stops all processes on Ctrl-C.
+ *
+ * A daemon that dies is restarted after some seconds, so that a failover can be watched from both sides: kill a master,
+ * see its replica take over within a second or two, and see the former master return as a replica. The data are in a
+ * temporary directory, which is removed at the end.
+ */
+import { randomUUID } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { realTimers } from '../../base';
+import { Client, type Address } from '../../net';
+import type { PushReply, Reply } from '../../resp';
+import { ClusterView } from '../../slots';
+import { requestPatiently } from '../../parts/views';
+import { CONFIG_PORT, readOptions } from './options';
+import { HOST, Processes, type Plan } from './processes';
+
+/** Ctrl-C is promised to take at most two seconds. Processes that still run after this time are killed. */
+const STOP_WITHIN_MS = 1500;
+const POLL_MS = 25;
+const ZONES = ['a', 'b', 'c'];
+const PEER_PORT_DISTANCE = 10_000;
+/** From here on Linux gives ports to outgoing connections, so a port that was free may be taken a moment later. */
+const FIRST_EPHEMERAL_PORT = 32_768;
+const SERVER_ARGS = ['--save', '', '--appendonly', 'yes', '--repl-diskless-sync-delay', '0'];
+
+const options = readOptions();
+
+const directory = mkdtempSync(join(tmpdir(), 'slotcache-'));
+const processes = new Processes(directory, report);
+let isStopping = false;
+
+/** A server of a group. */
+interface Server extends Plan {
+  readonly group: number;
+  readonly zone: string;
+}
+
+function report(line: string): void {
+  console.log(`  ${new Date().toTimeString().slice(0, 8)}  ${line}`);
+}
+
+async function planConfigs(): Promise<Plan[]> {
+  const howMany = options.configs;
+  const ports: number[] = [];
+  const peerPorts: number[] = [];
+  for (let i = 0; i < howMany; i++) {
+    ports.push(await processes.freePort(options['config-port']));
+    const above = ports[i] + PEER_PORT_DISTANCE;
+    peerPorts.push(await processes.freePort(above < FIRST_EPHEMERAL_PORT ? above : ports[i] - PEER_PORT_DISTANCE));
+  }
+  const peers = howMany === 1 ? [] : ['--peers', ...peerPorts.map((port, i) => `${i + 1}@${HOST}:${port}`)];
+  return ports.map((port, i) => ({
+    name: `config ${i + 1}`,
+    program: 'cache-config',
+    port,
+    args: ['--id', String(i + 1), '--peer-port', String(peerPorts[i]), '--zone', ZONES[i % ZONES.length], ...peers],
+  }));
+}
+
+async function planServer(group: number, index: number, configServers: readonly string[]): Promise<Server> {
+  return {
+    name: `server ${group}.${index + 1}`,
+    program: 'cache-server',
+    port: await processes.freePort(options['server-port']),
+    args: [...SERVER_ARGS, '--config-servers', ...configServers],
+    group,
+    zone: ZONES[(group - 1 + index) % ZONES.length],
+  };
+}
+
+async function run(): Promise<void> {
+  const configs = await planConfigs();
+  const configServers = configs.map(({ port }) => `${HOST}:${port}`);
+  const servers: Server[] = [];
+  for (let group = 1; group <= options.groups; group++)
+    for (let i = 0; i <= options.replicas; i++) servers.push(await planServer(group, i, configServers));
+  const spare = await planServer(options.groups + 1, 0, configServers);
+  const proxy: Plan = {
+    name: 'proxy',
+    program: 'cache-proxy',
+    port: await processes.freePort(options['proxy-port']),
+    args: ['--zone', ZONES[0], '--config-servers', ...configServers],
+  };
+  await Promise.all([...configs, ...servers, spare].map((plan) => processes.start(plan)));
+  const operator = await connectTo(configs[0].port);
+  const ask = (...words: (string | number)[]): Promise<Reply> =>
+    requestPatiently(() => operator.command(...words), processes.patience());
+  for (const { group, port, zone } of servers) {
+    const isFirst = servers.find((server) => server.group === group)?.port === port;
+    if (isFirst) await ask('ONCE', randomUUID(), 'GROUP', 'CREATE', group);
+    await ask('ONCE', randomUUID(), 'GROUP', 'ADD', group, HOST, port, 'ZONE', zone);
+  }
+  await ask('ONCE', randomUUID(), 'SLOTS', 'SPREAD', ...new Set(servers.map(({ group }) => group)));
+  await processes.start(proxy);
+  await waitUntilServing(proxy.port, options.groups);
+  const view = ClusterView.parse(await ask('VIEW', 'GET'));
+  const status = (await ask('STATUS')) as Map<Reply, Reply>;
+  await operator.close();
+  print([
+    ['node', 'listens on', 'process', 'zone', ''],
+    row('proxy', proxy, ZONES[0], 'clients connect here'),
+    ...configs.map((config, i) => {
+      const isLeader = String(status.get('leader')) === String(i + 1);
+      const note = isLeader ? `leader; try redis-cli -p ${config.port} STATUS` : '';
+      return row(config.name, config, ZONES[i % ZONES.length], note);
+    }),
+    ...servers.map((server) => {
+      const group = view.group(server.group)!;
+      const isMaster = group.master?.port === server.port;
+      const slots = view.ranges().flatMap(([from, to, id]) => (id === group.id ? [`${from}–${to}`] : []));
+      const role = isMaster ? 'master' : 'replica';
+      return row(`group ${group.id} ${role}`, server, server.zone, isMaster ? `slots ${slots.join(', ')}` : '');
+    }),
+    row('spare', spare, spare.zone, 'in no group'),
+  ]);
+  const victim = servers.find(({ port }) => view.groups[0].master?.port === port)!;
+  console.log(`\n  redis-cli -p ${proxy.port} SET greeting hello`);
+  if (options.replicas > 0)
+    console.log(
+      `  ${process.platform === 'win32' ? 'taskkill /f /pid' : 'kill -9'} ${processes.pidOf(victim.name)}   and watch its replica take over`,
+    );
+  console.log(`\n  Add a group and move slots to it, under load:\n  ${scaleOutLine(proxy, configs[0], spare)}`);
+  console.log(`\n  Logs: ${directory}. Ctrl-C stops everything.\n`);
+  followEvents(configs.map(({ port }) => ({ host: HOST, port })));
+}
+
+function scaleOutLine(proxy: Plan, config: Plan, { group, port }: Server): string {
+  const cachectl = `npx cachectl${config.port === CONFIG_PORT ? '' : ` --servers ${HOST}:${config.port}`}`;
+  const steps = [`groups create ${group}`, `groups add ${group} ${HOST}:${port}`, 'rebalance --yes'];
+  return `redis-benchmark -p ${proxy.port} -t set,get -r 100000 -n 200000 -q & ${steps.map((step) => `${cachectl} ${step}`).join(' && ')}`;
+}
+
+async function connectTo(port: number): Promise<Client> {
+  const client = await Client.connect({ host: HOST, port }, realTimers);
+  await client.command('HELLO', 3);
+  return client;
+}
+
+/** Resolves when every group accepts writes. */
+async function waitUntilServing(port: number, groups: number): Promise<void> {
+  const client = await connectTo(port);
+  const pause = processes.patience();
+  // With so many keys every group gets some, because they spread evenly over the slots.
+  const keys = Array.from({ length: 16 * groups }, (_, i) => `start:${i}`);
+  for (;;) {
+    const outcomes = await Promise.allSettled(keys.map((key) => client.command('SET', key, '', 'PX', 1)));
+    const refused = outcomes.find((outcome) => outcome.status === 'rejected');
+    if (refused === undefined) break;
+    await pause(`the cluster does not accept writes: ${String(refused.reason)}`);
+  }
+  await client.close();
+}
+
+function row(name: string, { name: process, port }: Plan, zone: string, note: string): string[] {
+  return [name, `${HOST}:${port}`, String(processes.pidOf(process)), zone, note];
+}
+
+function print(rows: readonly (readonly string[])[]): void {
+  const widths = rows[0].map((_, column) => Math.max(...rows.map((cells) => cells[column].length)));
+  console.log();
+  for (const cells of rows) {
+    const line = cells.map((cell, i) => cell.padEnd(widths[i])).join('   ');
+    console.log(`  ${line.trimEnd()}`);
+  }
+}
+
+/** Prints every change from now on. The events come from any config server that is alive. */
+function followEvents(servers: readonly Address[], next = 0): void {
+  const reconnect = (): void => {
+    if (!isStopping) setTimeout(() => followEvents(servers, (next + 1) % servers.length), POLL_MS);
+  };
+  const push = ({ values }: PushReply): void => {
+    const event = values[1];
+    if (values[0] === 'event' && event instanceof Map)
+      report(`${String(event.get('text'))}   (by ${String(event.get('by'))})`);
+  };
+  Client.connect(servers[next], realTimers, { push, closed: reconnect }).then(async (client) => {
+    await client.command('HELLO', 3);
+    client.command('EVENTS', 'SUBSCRIBE').catch(() => undefined);
+  }, reconnect);
+}
+
+async function stop(exitCode: number): Promise<void> {
+  if (isStopping) return;
+  isStopping = true;
+  await processes.stop(STOP_WITHIN_MS);
+  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+  process.exit(exitCode);
+}
+
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => void stop(0));
+// The terminal, or the reader of a pipe, has gone.
+process.stdout.on('error', () => void stop(0));
+run().catch((error: Error) => {
+  // A stop during the start makes the start fail.
+  if (!isStopping) console.error(error.message);
+  void stop(1);
+});

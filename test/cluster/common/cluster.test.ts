@@ -1,0 +1,175 @@
+/**
+ * Settings and libraries that are given to all servers, with restarts, failovers and outages, on virtual time.
+ */
+import { expect, test } from 'vitest';
+import { ConfigState } from '../../../src/nodes/config';
+import { play, SLOT, type VirtualStage } from '../moves/virtual-stage';
+import { rounds } from '../../rounds';
+import { send } from '../../sim/real-nodes/script';
+
+const slowTest = test.runIf(rounds(false, true));
+const EVENTS = 'notify-keyspace-events';
+const CALL = 'FCALL f 1 {t}a';
+const NOT_FOUND = 'ERR Function not found';
+
+/** The code has tabs, because a line is split at its spaces. */
+const load = (result: number, library = 'l', name = 'f'): string =>
+  `FUNCTION LOAD REPLACE #!lua\tname=${library}\nredis.register_function('${name}',function()return(${result})end)`;
+const eventsAt = ({ servers }: VirtualStage) => [...new Set(servers.map(({ node }) => node.settings.getText(EVENTS)))];
+
+async function callMasters(stage: VirtualStage): Promise<unknown[]> {
+  const results = new Set();
+  for (const group of [1, 2, 3]) results.add((await stage.tell(stage.masterOf(group), 'FCALL f 0'))[0]);
+  return [...results];
+}
+
+test('the first command for a master that restarts empty finds settings and libraries', () =>
+  play({ files: 'none' }, async (stage) => {
+    const start = [`CONFIG SET ${EVENTS} Ex`, load(1), CALL];
+    expect(await stage.viaProxy(...start)).toEqual(['OK', 'l', 1]);
+    const { version } = stage.view;
+    expect(await stage.viaProxy(...start, `CONFIG SET ${EVENTS} ?`, `${load(2)}(`)).toEqual([
+      'OK',
+      'l',
+      1,
+      expect.stringMatching(/^ERR CONFIG SET failed/),
+      expect.stringMatching(/^ERR Error compiling/),
+    ]);
+    expect(stage.view.version).toBe(version);
+    expect(ConfigState.parse(JSON.stringify(stage.state)).libraries).toEqual(stage.state.libraries);
+    stage.masterOf(1).kill();
+    await stage.runFor(10);
+    stage.masterOf(1).start();
+    expect(await stage.tell(stage.proxies[1], CALL, 'CONFIG GET notify-*')).toEqual([1, [EVENTS, 'xE']]);
+    expect(await stage.viaProxy('FUNCTION FLUSH', CALL, load(3), CALL)).toEqual(['OK', NOT_FOUND, 'l', 3]);
+  }));
+
+slowTest('neither an old file nor a move brings a deleted library back', () =>
+  play({}, async (stage) => {
+    await stage.viaProxy(load(1));
+    const restore = await stage.backUp(stage.masterOf(1));
+    await stage.viaProxy('FUNCTION DELETE l');
+    await restore();
+    expect(await stage.viaProxy(CALL)).toEqual([NOT_FOUND]);
+    await stage.tell(stage.masterOf(2), load(1, 'older'));
+    await stage.move(SLOT, 2);
+    await stage.runFor(11_000);
+    expect(await callMasters(stage)).toEqual([NOT_FOUND]);
+  }),
+);
+
+slowTest('an old file is repaired although two libraries have exchanged their functions', () =>
+  play({}, async (stage) => {
+    await stage.viaProxy(load(1, 'a', 'f'), load(2, 'b', 'g'));
+    const restore = await stage.backUp(stage.masterOf(1));
+    await stage.viaProxy('FUNCTION FLUSH', load(3, 'a', 'g'), load(4, 'b', 'f'));
+    await restore();
+    expect(await stage.viaProxy(CALL)).toEqual([4]);
+  }),
+);
+
+slowTest('replicas that are down or cut off get a setting later, until an operator unsets it', () =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    const [replica] = stage.membersOf(1, 'replica');
+    replica.kill();
+    stage.membersOf(2, 'replica')[0].cutFrom([...stage.proxies, ...stage.configs]);
+    expect(await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`)).toEqual(['OK']);
+    await stage.recover();
+    await stage.runFor(5000);
+    expect(eventsAt(stage)).toEqual(['xE']);
+    await stage.ask('COMMON', 'UNSET', 'setting', EVENTS);
+    replica.kill();
+    await stage.recover();
+    expect(replica.node.settings.getText(EVENTS)).toBe('');
+  }),
+);
+
+slowTest('two proxies that change the same things at once converge', () =>
+  play({ latencyMs: 2 }, async (stage) => {
+    await stage.move(SLOT, 2);
+    for (let round = 0; round < 10; round++) {
+      for (const [i, { port }] of stage.proxies.entries())
+        for (const line of [load(i), `CONFIG SET ${EVENTS} E${'xg'[i]}`]) send(stage.outside, port, [line.split(' ')]);
+      await stage.runFor(600);
+      expect([await callMasters(stage), eventsAt(stage)]).toEqual([[expect.any(Number)], [expect.any(String)]]);
+    }
+  }),
+);
+
+slowTest('a direct change at all owners is adopted, and one at a single master is undone', () =>
+  play({}, async (stage) => {
+    await stage.move(SLOT, 2);
+    await stage.tell(stage.masterOf(1), load(7, 'private', 'p'));
+    for (const result of [1, 2]) {
+      for (const group of [1, 2]) await stage.tell(stage.masterOf(group), load(result));
+      await stage.runFor(6000);
+      expect(await callMasters(stage)).toEqual([result]);
+    }
+    await stage.tell(stage.masterOf(2), 'FUNCTION FLUSH');
+    await stage.runFor(11_000);
+    expect(await callMasters(stage)).toEqual([2]);
+    expect(await stage.tell(stage.masterOf(1), 'FCALL p 0')).toEqual([7]);
+  }),
+);
+
+slowTest('an application starts while the config servers are down', () =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    await stage.viaProxy(load(1), `CONFIG SET ${EVENTS} xE`);
+    for (const config of stage.configs) config.kill();
+    await stage.runFor(4000);
+    expect(await stage.viaProxy('CONFIG SET list-compress-depth 2')).toEqual(['OK']);
+    expect(await stage.viaProxy(load(1), `CONFIG SET ${EVENTS} Ex`, load(2), CALL)).toEqual([
+      'l',
+      'OK',
+      expect.stringMatching(/^CLUSTERDOWN the config servers/),
+      1,
+    ]);
+    await stage.recover();
+    await stage.runFor(1000);
+    expect(await stage.ask('COMMON', 'LIST')).toMatchObject([{ name: 'l' }, { name: EVENTS }, { value: '2' }]);
+  }),
+);
+
+slowTest('a new setting outlasts a restart of all masters while the config servers are down', () =>
+  play({}, async (stage) => {
+    await stage.move(SLOT, 2);
+    for (const config of stage.configs) config.kill();
+    await stage.runFor(4000);
+    expect(await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`)).toEqual(['OK']);
+    for (const server of stage.servers) server.kill();
+    await stage.recover();
+    await stage.runFor(2000);
+    expect(eventsAt(stage)).toEqual(['xE']);
+  }),
+);
+
+slowTest('a recovery finds the code of the libraries at the masters', () =>
+  play({}, async (stage) => {
+    await stage.viaProxy(load(1), `CONFIG SET ${EVENTS} Ex`);
+    for (const config of stage.configs) config.kill('disk');
+    for (const config of stage.configs) config.start();
+    await stage.runFor(4000);
+    await stage.ask('CLUSTER', 'RECOVER', stage.masterOf(1).address);
+    await stage.runFor(6000);
+    stage.masterOf(1).kill();
+    await stage.recover();
+    expect([await stage.viaProxy(CALL), eventsAt(stage)]).toEqual([[1], ['xE']]);
+  }),
+);
+
+slowTest('secrets are not kept, and libraries have limits', () =>
+  play({}, async (stage) => {
+    stage.proxies[0].node.settings.assign({ 'server-settings': '*' });
+    expect(await stage.viaProxy('CONFIG SET masterauth secret')).toEqual(['OK']);
+    expect(stage.view.common).toEqual([]);
+    const large = (name: string, bytes = 500_000): string => `${load(1, name, name)}--${'x'.repeat(bytes)}`;
+    expect(await stage.viaProxy(large('a', 600_000), ...['a', 'b', 'c', 'd', 'e'].map((name) => large(name)))).toEqual([
+      expect.stringMatching(/at most 524288 bytes/),
+      'a',
+      'b',
+      'c',
+      'd',
+      expect.stringMatching(/all libraries together/),
+    ]);
+  }),
+);

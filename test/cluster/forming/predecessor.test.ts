@@ -1,0 +1,26 @@
+import { linkSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { realWorld } from '../../../src/base';
+import { awaitPredecessor } from '../../../src/programs/daemon/predecessor';
+
+test.skipIf(process.platform !== 'linux')('a container waits for its predecessor, and for no other', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'pod-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  let log: () => void = () => undefined;
+  const waits = new Promise((resolve) => (log = () => resolve('waits')));
+  const start = (role: string): Promise<() => void> => awaitPredecessor(realWorld({ log }), directory, role);
+  const endFirst = await start('pod-0');
+  // The second name stays, like the socket of a killed process.
+  const [name] = readdirSync(directory);
+  linkSync(join(directory, name), join(directory, `${name}.sock`));
+  const endOther = await start('pod-1');
+  const second = start('pod-0');
+  expect(await Promise.race([waits, second])).toBe('waits');
+  endFirst();
+  const endSecond = await second;
+  endSecond();
+  endOther();
+  expect(readdirSync(directory)).toEqual([]);
+});

@@ -1,0 +1,30 @@
+/**
+ * Scripts that run until a test ends them. They wait for a setting, which the test changes without a command.
+ */
+import { realTimers } from '../../../../src/base';
+import { Client } from '../../../../src/net';
+import type { DataNode } from '../../../../src/nodes/server';
+import { until } from '../replicas';
+
+export const WAIT = " repeat until redis.call('INFO', 'clients'):find('maxclients:77') ";
+
+/** A new client. An error is a reply like any other: its message. */
+export function clientOf(node: DataNode): (...words: string[]) => Promise<unknown> {
+  const end = node.connectInMemory();
+  const client = Client.over(end.connection, realTimers);
+  end.attach(client);
+  return (...words) => client.command(...words).catch((error: Error) => error.message);
+}
+
+export function suspended(node: DataNode): Promise<void> {
+  return until(() => node.suspension.isActive, 'the script');
+}
+
+export function release(node: DataNode): void {
+  node.settings.set('maxclients', ['77'], 'client');
+}
+
+/** The reply, or 'nothing' if it does not come within this time. */
+export function within(waitMs: number, reply: Promise<unknown>): Promise<unknown> {
+  return Promise.race([reply, new Promise((resolve) => setTimeout(resolve, waitMs, 'nothing'))]);
+}

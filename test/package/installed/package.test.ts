@@ -1,0 +1,80 @@
+/**
+ * The package as users get it from the last commit: packed in a fresh clone, or installed from git. It must work with
+ * their compiler settings and their test runner.
+ */
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import manifest from '../../../package.json';
+import { ROOT } from '../../programs/daemon';
+import { PAGES } from './pages';
+import { emptyProject, install, pack, run } from './project';
+
+const MODULES = Object.keys(manifest.exports)
+  .filter((path) => path !== './package.json')
+  .map((path) => path.replace('.', manifest.name));
+const PING = `
+  const { Client, realWorld, startServer } = require('slotcache');
+  async function ping() {
+    const server = await startServer();
+    const client = await Client.connect(server, realWorld().timers);
+    await client.command('BLPOP', 'needs-a-timer', '0.02');
+    const reply = await client.command('PING');
+    await server.stop();
+    return reply;
+  }`;
+
+const [fromGit, fromTarball] = [emptyProject(), emptyProject()];
+
+afterAll(() => [fromGit, fromTarball].forEach((project) => rmSync(project, { recursive: true })));
+
+async function expectWorking(project: string): Promise<void> {
+  expect(await run(project, 'node', '-e', `${PING} ping().then(console.log)`)).toBe('PONG\n');
+  expect(await run(project, 'npx', '--no', '--', 'cache-server', '--version')).toContain(manifest.version);
+}
+
+test('installed from git, it works', async () => {
+  await install(fromGit, `git+file://${ROOT}`);
+  await expectWorking(fromGit);
+});
+
+describe('packed in a fresh clone', () => {
+  beforeAll(async () => {
+    const clone = join(fromTarball, 'clone');
+    await run(fromTarball, 'git', 'clone', '--quiet', ROOT, clone);
+    const tarball = await pack(fromTarball, clone);
+    rmSync(clone, { recursive: true });
+    await install(fromTarball, tarball, 'typescript@5.9', '@types/node@20', 'jest@29', 'ioredis@5');
+  });
+
+  test('it works, and has no script that runs at its installation', async () => {
+    await expectWorking(fromTarball);
+    const { packages } = JSON.parse(readFileSync(join(fromTarball, 'package-lock.json'), 'utf8'));
+    expect(packages['node_modules/slotcache']).not.toHaveProperty('hasInstallScript');
+  });
+
+  test('it has the pages for users, and not those for contributors', () => {
+    const packed = PAGES.filter((page) => existsSync(join(fromTarball, 'node_modules/slotcache', page)));
+    expect(packed).toEqual(PAGES.filter((page) => !/^(CONTRIBUTING|docs\/internals)/.test(page)));
+  });
+
+  test.each([
+    ['node', 'commonjs'],
+    ['node16', 'node16'],
+    ['bundler', 'esnext'],
+  ])('its types compile with moduleResolution %s and without skipLibCheck', async (resolution, module) => {
+    writeFileSync(
+      join(fromTarball, 'all.ts'),
+      MODULES.map((name, i) => `import * as m${i} from '${name}'; export { m${i} };`).join('\n'),
+    );
+    const options = `--noEmit --strict --target es2022 --types node --module ${module} --moduleResolution ${resolution}`;
+    expect(await run(fromTarball, 'npx', '--no', '--', 'tsc', ...options.split(' '), 'all.ts')).toBe('');
+  });
+
+  test.each(['before', 'after'])('it works in Jest with timers that are faked %s it is loaded', async (when) => {
+    const fake = 'jest.useFakeTimers();';
+    const source = `${when === 'before' ? fake + PING : PING + fake} test('ping', async () => expect(await ping()).toBe('PONG'));`;
+    writeFileSync(join(fromTarball, 'ping.test.js'), source);
+    expect(JSON.parse(await run(fromTarball, 'npx', '--no', '--', 'jest', '--json')).numPassedTests).toBe(1);
+  });
+});

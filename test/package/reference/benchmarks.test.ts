@@ -1,0 +1,141 @@
+/** The pages of the benchmarks, and the way from a report to them. Nothing is measured here. */
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { disturbanceRows, failoverRows, kubernetesRows, outageRows } from '../../../bench/faults';
+import { Pages } from '../../../bench/pages';
+import { Measurements, TABLES_PAGE, withReport } from '../../../bench/pages/sections';
+import { origin } from '../../../bench/pages/summary';
+import { type Report, row } from '../../../bench/table';
+import { Ledger } from '../../drill/availability/ledger';
+import { Trial } from '../../drill/availability/trial';
+import { figuresOf } from '../../drill/control/figures';
+import { expectCurrent } from '../../generated';
+
+const ROOT = resolve(import.meta.dirname, '../../..');
+const committed = new Pages(ROOT);
+
+function reportOf(name: string, rows: string[][], origin = '2030-01-02, 4 × Chip, 8 GiB.'): Report {
+  return { name, title: name, method: [origin], columns: ['case', 'result', 'must', 'aim', ''], rows };
+}
+
+function copyOfPages() {
+  const root = mkdtempSync(join(tmpdir(), 'slotcache-pages-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  for (const path of committed.derived().keys()) cpSync(join(ROOT, path), join(root, path));
+  return { root, pages: new Pages(root), read: (path: string) => readFileSync(join(root, path), 'utf8') };
+}
+
+test('the summary, the losses, the charts and README have the figures of the tables', () => {
+  for (const [path, text] of committed.derived()) expectCurrent(path, text);
+});
+
+test('each table belongs to a bench', () => {
+  let page = readFileSync(join(ROOT, TABLES_PAGE), 'utf8');
+  for (const { text } of committed.measurements().sections) page = page.replace(text, '');
+  expect(page.match(/^\|.*/gm)).toBeNull();
+});
+
+test('a report reaches all pages without its targets, and an incomplete one reaches none', () => {
+  const { pages, read } = copyOfPages();
+  pages.write(reportOf('platform', [row('master killed', 4321, { must: 2, aim: 1 })]), 'first');
+  expect(() => pages.write(reportOf('platform', []), 'second')).toThrow('no figure');
+  expect(() => pages.write(reportOf('platform', [], 'Redis (missing)'), 'second')).toThrow('was missing');
+  expect(read('README.md')).toContain('4,321 ms on the platform');
+  expect(pages.measurements().section('platform')).toMatchObject({
+    runId: 'first',
+    tables: [{ columns: ['case', 'result'], rows: [['master killed', '4,321']] }],
+  });
+});
+
+test('a loss is listed only while it is one', () => {
+  const { pages, read } = copyOfPages();
+  for (const ratio of [1.5, 0.9]) {
+    pages.write({ ...reportOf('wide', [['CPU', String(ratio)]]), columns: ['', 'ratio'] }, 'first');
+    expect(read('docs/reference/benchmarks.md').includes('ZUNION of a million')).toBe(ratio > 1);
+  }
+});
+
+test('a run continues until the source changes', () => {
+  const { root, pages } = copyOfPages();
+  for (const folder of ['bin', 'console', 'native', 'src']) mkdirSync(join(root, folder));
+  const runId = pages.runId();
+  pages.write(reportOf('restore', []), runId);
+  expect(pages.runId()).toBe(runId);
+  writeFileSync(join(root, 'src/new'), '');
+  expect(pages.runId()).not.toBe(runId);
+});
+
+test('the pages claim one run only if there was one', () => {
+  let page = readFileSync(join(ROOT, TABLES_PAGE), 'utf8');
+  const after = (names: string[], runId: string, line?: string): string => {
+    for (const name of names) page = withReport(page, reportOf(name, [], line), runId);
+    return origin(new Measurements(page));
+  };
+  const all = committed.measurements().sections.map(({ name }) => name);
+  expect(after(all, 'first')).toBe('All figures are from one run of one build (2030-01-02; 4 cores of Chip).');
+  expect(after(['modules'], 'second')).toContain('except those of the benchmark `modules` (another build).');
+  expect(after(all.slice(0, 9), 'third', '2030-02-03, 2 × Other.')).toContain(
+    'several runs, dates and machines, and not from one build (2030-01-02 to 2030-02-03;',
+  );
+});
+
+test('the figures of the drill `control` become rows', async () => {
+  const names = [
+    'time until writes succeed',
+    'time until the next change',
+    'longest stall',
+    'last acknowledgement in the isolated zone',
+  ];
+  const rest = {
+    promotions: 1,
+    acknowledged: 9,
+    lost: 0,
+    errors: new Map(),
+    unknown: 0,
+    aside: new Map(),
+    problems: [],
+  };
+  const output = figuresOf(
+    [10, 20, 3000].map((ms) => ({ ...rest, measured: Object.fromEntries(names.map((name) => [name, ms])) })),
+  );
+  const [first] = await failoverRows(async () => output, '', 3);
+  expect(first.slice(1)).toEqual(['3', '20', '3,000']);
+  await expect(failoverRows(async () => 'skipped', '', 3)).rejects.toThrow('has not printed');
+});
+
+test.runIf(process.platform === 'linux')('the figures of the drill `availability` become rows', async () => {
+  const silences = ['one silent master', 'two at once', 'again after 10 s'].map(
+    (name) => `${name}: until the next write`,
+  );
+  const { figures } = await Trial.run('', { seed: 1, checksTimes: false }, async (trial) => {
+    trial.figures.push('12 failovers', ...new Ledger().figures);
+    for (const name of ['longest wait of a writer after a pause of 5 s', 'from kill -9 to the next write', ...silences])
+      for (const ms of [10, 20, 3000]) trial.time(name, ms);
+  });
+  expect((await disturbanceRows(async () => figures))[0].slice(1)).toEqual(['12', '0', '0', '3,000 ms']);
+  expect((await outageRows(async () => figures))[0].slice(1)).toEqual(['3', '20', '3,000']);
+});
+
+test('the steps of the drill `kubernetes` become rows, each from its own scenario', () => {
+  const step = (name: string, seconds = 1): string =>
+    `${name}: ${seconds} s, 2 writes, longest pause 3 ms, 4 lost, 5 errors`;
+  const scenarios = {
+    lifecycle: [step('2 groups to 3'), step('3 groups to 2'), step('new image', 99)],
+    standalone: [step('rollout restart', 77)],
+    restart: [step('rollout restart'), step('new image')],
+    evict: [step('eviction of each pod')],
+    failover: ['deleted by force', 'silenced, killed and deleted'].flatMap((fault) =>
+      ['first', 'second'].flatMap((time) => [
+        step(`master ${fault}, ${time} time`),
+        '  its group took no write for 6 ms',
+      ]),
+    ),
+    'lost-pods': [step('all pods deleted')],
+  };
+  const reports = Object.entries(scenarios).map(([name, lines]) => `kubernetes ${name}, ours: ${lines.join('\n  ')}`);
+  const rows = kubernetesRows(reports.join('\n'));
+  expect(rows[1]).toEqual(['a new image', '1 s', '2', '4', '5', '3 ms']);
+  expect([rows[5][5], rows[10][1]]).toEqual(['6 ms', '77 s']);
+});

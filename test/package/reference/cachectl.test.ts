@@ -1,0 +1,75 @@
+/**
+ * Generates docs/reference/cachectl.md from the tree of commands, which also gives `--help`.
+ */
+import type { Command, Option } from 'commander';
+import { test } from 'vitest';
+import { PLATFORM_VERBS } from '../../../src/programs/ctl/platform/verbs';
+import { makeProgram } from '../../../src/programs/ctl/program';
+import { expectCurrent } from '../../generated';
+
+const program = makeProgram({ out: () => {}, err: () => {} });
+const isOfPlatform = (command: Command) => PLATFORM_VERBS.some(({ name }) => name.split(' ')[0] === command.name());
+const sentence = (text: string): string => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+function optionText({ defaultValueDescription: fallback, description, envVar, flags }: Option): string {
+  return `- \`${flags}\`: ${description}${fallback ? ` (${fallback})` : ''}${envVar ? `; or set \`${envVar}\`` : ''}`;
+}
+
+function verbText(command: Command): string {
+  const usage = command.createHelp().commandUsage(command).replace(' [options]', '');
+  const options = command.options.map(optionText).join('\n');
+  const choices = command.registeredArguments.flatMap(({ description }) => (description ? ` (${description})` : []));
+  return `**\`${usage}\`**: ${command.description()}${choices.join('')}.\n\n${options}`.trimEnd();
+}
+
+function sectionsOf(commands: readonly Command[]): string {
+  const parts = commands.flatMap((command) => [
+    `### ${command.name()}`,
+    ...(command.commands.length === 0
+      ? [verbText(command)]
+      : [sentence(command.description().replace('platform: ', '')), ...command.commands.map(verbText)]),
+  ]);
+  return [commands.map((command) => `[${command.name()}](#${command.name()})`).join(' · '), ...parts].join('\n\n');
+}
+
+const PAGE = `# cachectl
+
+This page lists every command of \`cachectl\` with its arguments and options. Some go to the config servers of
+[one cluster](#commands-for-one-cluster), and the others to cache-admin, which runs [the platform](#commands-for-the-platform).
+\`npm run generate\` writes this page.
+
+\`\`\`sh
+cachectl status
+cachectl groups switch --help
+\`\`\`
+
+An \`<argument>\` is required, an \`[argument]\` is optional, and \`...\` means several. An address is \`host:port\` or \`host port\`.
+A value in parentheses after an option is its default. Replies go to standard output, and progress and errors to standard error.
+
+| exit code | meaning |
+| --- | --- |
+| 0 | It is done. |
+| 1 | It was refused or has failed, or its outcome is unknown. |
+| 2 | The command or its input is wrong. |
+| 3 | No config server or admin could answer. |
+| 4 | \`shape\` has reached its time limit. |
+
+## Options of every command
+
+${program.options.map(optionText).join('\n')}
+
+## Commands for one cluster
+
+Name its config servers with \`--servers\`. For a cluster of the platform, use \`--cluster\` and a token instead.
+
+${sectionsOf(program.commands.filter((command) => !isOfPlatform(command)))}
+
+## Commands for the platform
+
+These use [the HTTP API](http-api.md) at \`--admin\`. Log in first, with \`export CACHECTL_TOKEN=$(cachectl login <account>)\`.
+A command that changes a cluster shows its plan and asks. The change then runs as a task, even if you interrupt cachectl.
+
+${sectionsOf(program.commands.filter(isOfPlatform))}
+`;
+
+test('the page on cachectl is current', () => expectCurrent('docs/reference/cachectl.md', PAGE));

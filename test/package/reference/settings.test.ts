@@ -1,0 +1,133 @@
+import { expect, test } from 'vitest';
+import type { Setting } from '../../../src/base';
+import { CLUSTER_SETTINGS, NEW_CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
+import { adminDaemon } from '../../../src/programs/daemon/cache-admin';
+import { agentDaemon } from '../../../src/programs/daemon/cache-agent';
+import { configDaemon } from '../../../src/programs/daemon/cache-config';
+import { mirrorDaemon } from '../../../src/programs/daemon/cache-mirror';
+import { proxyDaemon } from '../../../src/programs/daemon/cache-proxy';
+import { serverDaemon } from '../../../src/programs/daemon/cache-server';
+import type { Daemon } from '../../../src/programs/daemon/daemon';
+import { defaultText, helpText } from '../../../src/programs/daemon/help';
+import { LISTENER_SETTINGS } from '../../../src/net';
+import { IGNORED_VALUES, SERVER_DIRECTIVES } from '../../../src/nodes/server/settings/directives';
+import { expectCurrent } from '../../generated';
+import { code, markdownTable } from './markdown-table';
+
+const WITH_CONFIG_SET: Daemon[] = [serverDaemon, proxyDaemon];
+const DAEMONS: Daemon[] = [...WITH_CONFIG_SET, configDaemon, mirrorDaemon, adminDaemon, agentDaemon];
+
+type Entry = [name: string, setting: Setting<unknown>];
+
+function entriesOf({ settings, ignoredSettings = [] }: Daemon, kind: 'working' | 'ignored'): Entry[] {
+  return Object.entries(settings.table)
+    .filter(([name]) => ignoredSettings.includes(name) === (kind === 'ignored'))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+function configSetOf([name, { traits }]: Entry): string {
+  if (traits.immutable && !LISTENER_SETTINGS.includes(name)) return 'no';
+  return traits.protected ? 'protected' : 'yes';
+}
+
+function meaningOf({ traits: { does, alias, newerNames = [] } }: Setting<unknown>): string {
+  const others = [alias ?? [], newerNames].flat().map(code);
+  return others.length === 0 ? does : `${does} Also named ${others.join(', ')}.`;
+}
+
+function sectionOf(daemon: Daemon): string {
+  const hasConfigSet = WITH_CONFIG_SET.includes(daemon);
+  const rows = entriesOf(daemon, 'working').map(([name, setting]) => [
+    code(name),
+    setting.traits.takes ?? (setting.takesWords ? 'words' : 'text'),
+    code(defaultText(setting)),
+    ...(hasConfigSet ? [configSetOf([name, setting])] : []),
+    meaningOf(setting),
+  ]);
+  return `## ${daemon.name}
+
+${daemon.description}${hasConfigSet ? '' : '\nIt has no `CONFIG SET`: a change of a setting needs a restart.'}
+
+${markdownTable(['setting', 'values', 'default', ...(hasConfigSet ? ['CONFIG SET'] : []), 'meaning'], rows)}
+${daemon === serverDaemon ? redisSections() : ignoredSentence(daemon)}`;
+}
+
+function ignoredSentence({ ignoredSettings }: Daemon): string {
+  return ignoredSettings ? `\nThese are accepted but have no effect: ${ignoredSettings.map(code).join(', ')}.\n` : '';
+}
+
+function redisSections(): string {
+  const rows = entriesOf(serverDaemon, 'ignored').map(([name, setting]) => [
+    code(name),
+    code(defaultText(setting)),
+    setting.traits.inert ? 'yes' : 'no',
+    meaningOf(setting),
+  ]);
+  const directives = Object.keys(SERVER_DIRECTIVES)
+    .filter((name) => !(name in IGNORED_VALUES))
+    .sort();
+  const ignored = directives.filter((name) => SERVER_DIRECTIVES[name](['any']) === null);
+  const refused = directives.filter((name) => !ignored.includes(name) && name !== 'loadmodule');
+  const harmless = Object.entries(IGNORED_VALUES).map((words) => code(words.join(' ')));
+  return `
+### Settings of Redis that are ignored
+
+cache-server checks and stores these, and \`CONFIG GET\` shows them, but they have no effect. For most of them it logs a
+warning at the start if the value is not the default.
+
+${markdownTable(['setting', 'default', 'warning', 'meaning in Redis'], rows)}
+
+These directives of other versions of Redis and Valkey are skipped in a file or on the command line:
+${ignored.map(code).join(', ')}.
+
+### Settings of Redis that are refused
+
+cache-server does not start with these, because it would be unsafe to ignore them: ${refused.map(code).join(', ')}.
+
+\`loadmodule\` accepts the files of JSON and Bloom filters, which are built in. It skips those of search, time series and gears with a
+warning, and refuses all others.
+
+These are accepted only with the value shown: ${harmless.join(', ')}.
+`;
+}
+
+function clusterTable(): string {
+  const rows = Object.entries(CLUSTER_SETTINGS).map(([name, { initial, least, most, does }]) => {
+    const range = most === Number.MAX_SAFE_INTEGER ? `${least} or more` : `${least} – ${most}`;
+    const ofNew = (NEW_CLUSTER_SETTINGS as Record<string, number | undefined>)[name];
+    const shown = ofNew === undefined ? String(initial) : `${ofNew}; ${initial} if an older version formed the cluster`;
+    return [code(name), shown, range, does];
+  });
+  return markdownTable(['setting', 'default', 'allowed', 'what it does'], rows);
+}
+
+test('docs/reference/settings.md has every setting', () => {
+  const page = `# Settings
+
+Every setting of each daemon, with its allowed values and its default. \`npm run generate\` writes this page.
+
+${DAEMONS.map(({ name }) => `[${name}](#${name})`).join(' · ')} · [the whole cluster](#the-whole-cluster)
+
+Give a setting in the configuration file as \`maxmemory 4gb\`, or on the command line as \`--maxmemory 4gb\` or
+\`--maxmemory=4gb\`. The command line wins. \`--help\` lists the settings too.
+
+- A **size** is a number of bytes, and may have a unit: \`1k\` is 1000 and \`1kb\` is 1024; likewise \`m\`, \`mb\`, \`g\` and \`gb\`.
+  Files and flags also take \`1.5gb\`, \`512Mi\` and \`2GiB\`; CONFIG SET does not, as in Redis.
+- **Words** are separated by blanks, and addresses also by commas. \`""\` is the empty value.
+- The column **CONFIG SET** says whether that command changes the setting while the daemon runs. For a protected setting,
+  \`enable-protected-configs\` must allow it.
+
+${DAEMONS.map(sectionOf).join('\n')}
+## The whole cluster
+
+The config servers store these. \`cachectl settings set <name> <value>\` changes one while the cluster runs.
+
+${clusterTable()}
+`;
+  expectCurrent('docs/reference/settings.md', page);
+});
+
+test.each(DAEMONS)('--help of $name lists exactly the settings that work', (daemon) => {
+  const listed = helpText(daemon).match(/(?<=^ {2})\S+(?= )/gm)!;
+  expect(listed.sort()).toEqual(entriesOf(daemon, 'working').map(([name]) => name));
+});

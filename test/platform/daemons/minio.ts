@@ -1,0 +1,53 @@
+/**
+ * A real S3 server on loopback, with one bucket. `minio` must be on the PATH.
+ */
+import { spawn, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { S3Client } from '../../../src/platform/admin/backups/destinations/s3-client';
+import { realWorld } from '../../../src/base';
+import { freePort } from '../../../src/programs/local/ports';
+import { eventually } from './testbed';
+
+export const hasMinio = spawnSync('which', ['minio']).status === 0;
+
+export type Minio = Awaited<ReturnType<typeof startMinio>>;
+
+export async function startMinio() {
+  const home = mkdtempSync(join(tmpdir(), 'slotcache-minio-'));
+  const endpoint = new URL(`http://127.0.0.1:${await freePort('127.0.0.1', 0)}`);
+  const keys = { accessKey: 'tester', secretKey: `+/${randomUUID()}` };
+  const child = spawn('minio', ['server', '--address', endpoint.host, join(home, 'data')], {
+    stdio: 'ignore',
+    env: {
+      PATH: process.env['PATH'],
+      HOME: home,
+      MINIO_UPDATE: 'off',
+      MINIO_BROWSER: 'off',
+      MINIO_ROOT_USER: keys.accessKey,
+      MINIO_ROOT_PASSWORD: keys.secretKey,
+    },
+  });
+  const ended = once(child, 'exit');
+  const stop = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await ended;
+    rmSync(home, { recursive: true });
+  };
+  const client = new S3Client(realWorld(), { endpoint, name: 'vault', region: 'us-east-1', ca: undefined, ...keys });
+  const create = () =>
+    client
+      .send({ method: 'PUT' }, new AbortController().signal)
+      .catch((error: Error) => error.message.includes('AlreadyOwned'));
+  await eventually('a bucket', create).catch((error) => stop().then(() => Promise.reject(error)));
+  const settings = {
+    'backup-destination': 's3://vault/site=1/cache',
+    'backup-s3-endpoint': endpoint.origin,
+    'backup-s3-access-key': keys.accessKey,
+    'backup-s3-secret-key': keys.secretKey,
+  };
+  return { client, settings, stop };
+}

@@ -1,0 +1,29 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { nodeFlags } from '../../src/programs/daemon/node-flags';
+import { build, Daemon, endAll, freePort } from './daemon';
+
+beforeAll(build);
+afterEach(() => vi.unstubAllEnvs() && endAll());
+
+async function threadsOf(nodeOptions: string, program: string, ...words: string[]): Promise<number> {
+  vi.stubEnv('NODE_OPTIONS', nodeOptions);
+  const port = await freePort();
+  const daemon = new Daemon(`dist/bin/${program}.js`, [...words, '--save', '', '-'], undefined, `port ${port}`);
+  await daemon.says(new RegExp(`port=${port}, PID: ${daemon.pid},`));
+  expect(daemon.stderr).toBe('');
+  expect(readFileSync(`/proc/${daemon.pid}/cmdline`, 'utf8')).not.toContain('pool');
+  return readdirSync(`/proc/${daemon.pid}/task`).length;
+}
+
+const [flag] = nodeFlags();
+
+test.skipIf(process.platform !== 'linux' || flag === undefined)(
+  'a daemon that is started directly fits its threads, and keeps its pid, arguments and input',
+  async () => {
+    const fitting = await threadsOf(flag, 'cache-server');
+    expect(await threadsOf('', 'cache-server')).toBe(fitting);
+    expect(await threadsOf('', 'slotcache', 'server')).toBe(fitting);
+    expect(await threadsOf('--v8-pool-size=4', 'cache-server')).toBeGreaterThan(fitting);
+  },
+);
