@@ -178,6 +178,22 @@ export const restoreBackup = action({
   request: (values) => api('POST /plans/create', specOf(values)),
 });
 
+export const loadBackup = action({
+  verb: 'clusters restore',
+  title: 'Load backup into a cluster',
+  text: 'Replaces the keys that the backup has too. The cluster keeps its URL, users and settings.',
+  fields: [
+    CLUSTER,
+    argument('backup', 'Backup'),
+    option('flush', 'Delete all keys first', { kind: 'check' }),
+    option('no-backup', 'Without a backup of the present data', { kind: 'check' }),
+  ],
+  review: 'plan',
+  confirm: 'cluster',
+  request: ({ backup: from, cluster: name, flush, 'no-backup': noBackup }) =>
+    api('POST /plans/restore', { name, from, flush: Boolean(flush), force: false, backup: !noBackup }),
+});
+
 export const runPlan = {
   verb: 'tasks run',
   title: 'Run plan',

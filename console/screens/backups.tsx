@@ -5,7 +5,7 @@ import type { AnswerOf, ClusterSpec } from '../../src/platform/admin';
 import { api } from '../../src/platform/api';
 import type { Action } from '../actions/action';
 import { deleteBackup, exportBackup, importBackup, scanBackups, scheduleBackups } from '../actions/backups';
-import { createBackup, restoreBackup, SPEC } from '../actions/clusters';
+import { createBackup, loadBackup, restoreBackup, SPEC } from '../actions/clusters';
 import { SELDOM_MS, useResource } from '../core/resources';
 import { sentence, sum } from '../core/words';
 import { ActionButton } from '../dialogs/action-button';
@@ -110,7 +110,7 @@ function Stored({ backups }: { backups: AnswerOf<'GET /backups'> }) {
         {
           title: 'Actions',
           show: ({ id, spec }) =>
-            [restoreOf(spec), exportBackup, deleteBackup].map((action) => (
+            [restoreOf(spec), loadBackup, exportBackup, deleteBackup].map((action) => (
               <ActionButton action={action} fixed={{ backup: id }} kind="link">
                 {action.title.split(' ')[0]}
               </ActionButton>

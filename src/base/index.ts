@@ -74,7 +74,7 @@ export { readSettingsBytes, rewriteSettingsFile, writeSettingsBytes } from './se
 export { disposable } from './disposable';
 export { backOffMs, jitterMs } from './back-off';
 export { appendTo, groupBy, sum } from './lists';
-export { removeFileLater, replaceFile, replaceFileLater, type Pieces, type Saved } from './replace-file';
+export { collect, removeFileLater, replaceFile, replaceFileLater, type Pieces, type Saved } from './replace-file';
 export { DAY_MS, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS } from './units';
 export { nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';

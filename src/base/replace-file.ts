@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
+import { CacheError } from './errors';
 import type { Files, WritableFile } from './files';
 
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -72,4 +73,16 @@ async function save(pieces: Pieces, file: WritableFile): Promise<Saved> {
 
 function later(start: (done: (error: Error | null) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => start((error) => (error === null ? resolve() : reject(error))));
+}
+
+/** Reads a small file into memory. */
+export async function collect(pieces: Pieces, bytesMax: number): Promise<Buffer> {
+  const all = [];
+  let bytes = 0;
+  for await (const piece of pieces) {
+    bytes += piece.length;
+    if (bytes > bytesMax) throw new CacheError('BAD_MESSAGE', `a file has more than ${bytesMax} bytes`);
+    all.push(piece);
+  }
+  return Buffer.concat(all);
 }

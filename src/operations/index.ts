@@ -1,6 +1,26 @@
 /**
- * importing: what cachectl and cache-admin share to lead a dual write: the given server, its check, and the progress.
+ * operations: what cachectl, the admin's tasks and the chart's jobs do to a cluster. Each operation exists only here, with all
+ * its guards: a backup, a restore, and the steps of an import. `ConfigClient` is their way to the config servers.
  */
+export { badInput, pack, unpack } from './backup/archive';
+export { backUp, refuseStrays } from './backup/back-up';
+export { snapshotOf } from './backup/fetch-rdb';
+export {
+  divisionOf,
+  layoutOf,
+  MANIFEST_FORMAT,
+  readManifest,
+  STANDALONE_LAYOUT,
+  whyNotRestorable,
+  type Layout,
+} from './backup/layout';
+export { checkRdb, loadRdb } from './backup/load-rdb';
+export { hasKeys, restore, type RestoreContext } from './backup/restore';
+export type { OperationContext } from './context';
+export { Caller, patientClient, type CallerOptions } from './control/caller';
+export { ConfigClient, plainOf, type Plain } from './control/client';
+export { isRefusal, Refusal, unlessUnknown } from './control/refusal';
+export type { ChangeRequest } from './control/requests';
 export { accessFinding, isObstacle, leftToMirror, LOGIN_REFUSED, survey, tryAccess } from './import/check';
 export {
   asRunning,
@@ -11,12 +31,7 @@ export {
   type Additions,
   type GivenServer,
 } from './import/given';
-export {
-  CANNOT_DEPLOY,
-  isInSync,
-  NO_MIRROR,
-  Progress,
-  remedyOf,
-  whyNotSwitched,
-  type Running,
-} from './import/progress';
+export { CANNOT_DEPLOY, isInSync, NO_MIRROR, Progress, remedyOf, type Running } from './import/progress';
+export { ImportSteps, type ImportContext, type Verified } from './import/steps';
+export { logIn, type ConnectOptions, type NodeLogin } from './login';
+export { notFound, Problem, STATUSES } from './problem';

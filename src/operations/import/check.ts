@@ -2,11 +2,12 @@
  * Makes the survey of a move (mirror/survey) from the machine of cachectl or cache-admin, before a mirror runs.
  */
 import { CacheError, within, type Timers, type World } from '../../base';
-import type { DualWriteFactsReply, ProxyListRow } from '../../nodes/config';
+import type { DualWriteFactsReply } from '../../nodes/config';
 import type { Endpoint } from '../../parts/external';
 import { parseInfo } from '../../parts/metrics';
 import { findingOf, surveyFeed, surveyMove, type Finding, type PlannedMove } from '../../nodes/mirror';
-import { ClusterView, GROUP_NONE } from '../../slots';
+import { GROUP_NONE } from '../../slots';
+import type { ConfigClient } from '../control/client';
 import { passwordVariableOf, type GivenServer } from './given';
 
 /** How long types are sampled: briefly before a copy, which meets every key anyway, and longer for `--check`. */
@@ -19,17 +20,16 @@ export interface SurveyContext {
   readonly world: World;
   readonly endpoint: Endpoint;
   readonly facts: DualWriteFactsReply;
-  /** Asks the config servers. */
-  readonly read: (...words: string[]) => Promise<unknown>;
+  readonly control: ConfigClient;
 }
 
 export async function survey(
-  { endpoint, facts, read, world }: SurveyContext,
+  { control, endpoint, facts, world }: SurveyContext,
   given: GivenServer,
   options: { check?: unknown; force?: unknown; skipUnknownKeys?: unknown },
 ): Promise<Finding[]> {
-  const view = ClusterView.parse(await read('VIEW', 'GET'));
-  const proxies = (await read('PROXY', 'LIST')) as readonly ProxyListRow[];
+  const view = await control.view();
+  const proxies = await control.read('PROXY LIST');
   if (view.slotsOf(GROUP_NONE).length > 0) {
     const remedy = "assign them with 'cachectl slots spread'";
     return [findingOf('slots', { level: 'obstacle', text: 'some slots have no group', remedy })];

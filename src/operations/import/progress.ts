@@ -65,8 +65,3 @@ export function remedyOf(problem: string): string {
   ];
   return remedies.find(([pattern]) => pattern.test(problem))?.[1] ?? 'The mirror goes on trying.';
 }
-
-/** The reason in a refusal of a switch, without its offer of FORCE. Returns null for another error. */
-export function whyNotSwitched({ message }: Error): string | null {
-  return /^(?:ABANDONED|UNSAFE [^:]*:) (.*)/s.exec(message)?.[1] ?? null;
-}

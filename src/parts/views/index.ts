@@ -53,6 +53,5 @@ export {
 export { StoredView } from './stored-view';
 export { ViewLink, type ViewFollower } from './view-link';
 export { CrossSlotUses, EXAMPLE_CHARS_MAX } from './cross-slot-uses';
-export { requestPatiently } from './patient-request';
 export { JOIN_INTERVAL_MS, readJoinAnswer, type JoinAnswer } from './join-answer';
 export { memberProblem, type MemberRow } from './member-health';

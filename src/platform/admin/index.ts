@@ -3,12 +3,7 @@
  */
 export { AdminNode } from './admin-node';
 export { adminSettings } from './settings';
-export { snapshotOf } from './backups/fetch-rdb';
-export { pack, unpack } from './backups/archive';
 export { runLoadJob, type LoadJob } from './backups/loader';
-export { loadRdb } from './backups/load-rdb';
-export { useCommandsOf } from './backups/records';
-export { requireRestorable } from './plans/databases';
 export type { CertificatesDescription } from './certificates/handlers';
 export type { AddressDescription } from './addresses/handlers';
 export type { ClusterDescription, ClusterSummary } from './clusters/handlers';

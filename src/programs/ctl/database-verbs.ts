@@ -2,7 +2,7 @@
  * The verbs for the modes of databases.
  */
 import { CONTROL_WORDS } from '../../platform/api';
-import type { DatabaseListRow, DatabaseSetReply } from '../../nodes/config';
+import type { DatabaseSetReply } from '../../nodes/config';
 import { DATABASE_MODES } from '../../slots';
 import { countText } from './move-texts';
 import { MOVING, queueMoves, VIA } from './move-verbs';
@@ -24,8 +24,8 @@ export const DATABASE_VERBS: readonly Verb[] = [
   change('databases forget', '<database>', 'forget these uses, and undo divide'),
 ];
 
-async function listDatabases(context: VerbContext, words: readonly string[]): Promise<void> {
-  const rows = (await context.ask(words, 'always')) as readonly DatabaseListRow[];
+async function listDatabases(context: VerbContext): Promise<void> {
+  const rows = await context.control.read('DATABASES LIST');
   if (rows.length === 0) return context.show(rows, 'all databases are spread, and no keys were found');
   const table = rows.map(({ database, group, keys, 'may-divide': mayDivide, mode, uses }) => ({
     database,
@@ -41,7 +41,7 @@ async function listDatabases(context: VerbContext, words: readonly string[]): Pr
 }
 
 async function setMode(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
-  let reply = (await context.ask(words, 'with-id')) as DatabaseSetReply;
+  let reply = (await context.control.send(words, 'with-id')) as DatabaseSetReply;
   const { group } = options;
   if (typeof group === 'string' && Number(group) !== reply.group) {
     context.say(`${modeText(reply)}; moving it to group ${group}`);

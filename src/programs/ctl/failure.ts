@@ -1,6 +1,8 @@
 /**
  * Failure: an expected error of cachectl, with its exit code and a message for the user.
  */
+import { CacheError } from '../../base';
+import { Problem, Refusal } from '../../operations';
 
 /**
  * Exit codes. `refused`: a server replied with an error, or the outcome is unknown. `unreachable`: no config
@@ -16,4 +18,15 @@ export class Failure extends Error {
   ) {
     super(message, options);
   }
+}
+
+/** Returns an expected error as a Failure, and throws any other. */
+export function failureOf(error: unknown): Failure {
+  if (error instanceof Failure) return error;
+  if (error instanceof Refusal)
+    return new Failure(error.codes.includes('unreachable') ? EXIT.unreachable : EXIT.refused, error.message);
+  if (error instanceof Problem) return new Failure(error.code === 'invalid' ? EXIT.usage : EXIT.refused, error.message);
+  if (error instanceof CacheError)
+    return new Failure(error.code === 'TIMEOUT' ? EXIT.refused : EXIT.usage, error.message);
+  throw error;
 }

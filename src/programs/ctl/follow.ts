@@ -7,10 +7,9 @@
  * long as the history reaches back to the last one that was shown.
  */
 import { realTimers, sleep } from '../../base';
-import type { Reply } from '../../resp';
-import { Caller, type CallerOptions } from './caller';
-import { plainOf, textOf, type Plain } from './present';
-import type { VerbContext } from './verb';
+import type { EventRow } from '../../nodes/config';
+import { Caller, plainOf, type CallerOptions, type ConfigClient, type Plain } from '../../operations';
+import { textOf } from './present';
 
 const POLL_MS = 250;
 const ADMIN_POLL_MS = 1000;
@@ -26,33 +25,36 @@ export async function followEvents(
   show: (event: Plain) => void,
 ): Promise<never> {
   let shown = -1;
-  const take = (event: Reply): void => {
-    const version = versionOf(event);
-    if (!(version > shown)) return;
-    shown = version;
-    show(plainOf(event));
+  const take = (event: EventRow): void => {
+    if (!(event.version > shown)) return;
+    shown = event.version;
+    show(event);
   };
   for (;;) {
-    const buffered: Reply[] = [];
-    let onEvent = (event: Reply): void => void buffered.push(event);
+    const buffered: EventRow[] = [];
+    let onEvent = (event: EventRow): void => void buffered.push(event);
     let onLost = (): void => undefined;
     const lost = new Promise<void>((resolve) => (onLost = resolve));
-    const subscriber = new Caller(options, { push: ({ values }) => onEvent(values[1]), closed: () => onLost() });
+    const subscriber = new Caller(options, {
+      push: ({ values }) => onEvent(plainOf(values[1]) as EventRow),
+      closed: () => onLost(),
+    });
     await subscriber.subscribe('EVENTS', 'SUBSCRIBE');
     const reader = new Caller(options);
-    const history = await reader.call(['EVENTS', String(shown < 0 ? count : HISTORY_MAX)], 'always');
+    const history = await reader.control.read('EVENTS', shown < 0 ? count : HISTORY_MAX);
     reader.close();
-    for (const event of [...(history as Reply[])].reverse()) take(event);
+    for (const event of history.reverse()) take(event);
     buffered.forEach(take);
     onEvent = take;
     await lost;
+    subscriber.close();
   }
 }
 
 /** Like `followEvents`, through the admin, which passes on no subscription. */
-export async function pollEvents(ask: VerbContext['ask'], count: number, show: (event: Plain) => void): Promise<never> {
+export async function pollEvents(control: ConfigClient, count: number, show: (event: Plain) => void): Promise<never> {
   for (let shown = -1; ; await sleep(realTimers, ADMIN_POLL_MS)) {
-    const history = (await ask(['EVENTS', String(HISTORY_MAX)], 'always')) as readonly { version: number }[];
+    const history = await control.read('EVENTS', HISTORY_MAX);
     const fresh = shown < 0 ? history.slice(0, count) : history.filter(({ version }) => version > shown);
     for (const event of fresh.reverse()) show(event);
     shown = Math.max(shown, history[0]?.version ?? 0);
@@ -66,16 +68,16 @@ export function showProgress(
   show: (line: string) => void,
 ): () => void {
   const caller = new Caller(options);
-  const asked = words[0] === 'CONFIG' ? ['CONFIG', 'LIST'] : ['FAILOVER', 'LIST'];
+  const asked = words[0] === 'CONFIG' ? 'CONFIG LIST' : 'FAILOVER LIST';
   const subject = words[2];
   let isOver = false;
   let shown = '';
   const poll = async (): Promise<void> => {
     while (!isOver) {
       await sleep(realTimers, POLL_MS);
-      const list = plainOf(await caller.call(asked, 'always'));
-      const matching = Array.isArray(list) ? list.filter((each) => subjectOf(each as Plain) === subject) : [];
-      const text = matching.length === 0 ? '' : textOf(matching as Plain);
+      const list = await caller.control.read(asked);
+      const matching = list.filter((each) => String('group' in each ? each.group : each.id) === subject);
+      const text = matching.length === 0 ? '' : textOf(matching);
       if (isOver || text === shown) continue;
       shown = text;
       if (text !== '') show(text);
@@ -87,15 +89,4 @@ export function showProgress(
     isOver = true;
     caller.close();
   };
-}
-
-/** The group or config server that an item of the list is about. */
-function subjectOf(item: Plain): string {
-  if (typeof item !== 'object' || item === null) return '';
-  const { group, id } = item as { readonly [name: string]: Plain };
-  return String(group ?? id ?? '');
-}
-
-function versionOf(event: Reply): number {
-  return event instanceof Map ? Number(event.get('version')) : NaN;
 }

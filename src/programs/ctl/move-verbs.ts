@@ -4,7 +4,7 @@
  */
 import { rebalanceStart } from '../../platform/api';
 import { realTimers, sleep, sum } from '../../base';
-import type { MoveListReply, RebalancePlanReply } from '../../nodes/config';
+import { type MoveListReply, type RebalancePlanReply, type StrayRow } from '../../nodes/config';
 import { EXIT, Failure } from './failure';
 import { movesText, planText, progressLine } from './move-texts';
 import { textOf } from './present';
@@ -41,7 +41,7 @@ export const MOVE_VERBS: readonly Verb[] = [
   change('groups weight', '<group> <weight>', 'set the share of a group for rebalance: 0 to 1000 (default: 100)'),
   read('moves list', '', 'progress of the moves, and why they wait', {
     async steps(context) {
-      const list = await listMoves(context);
+      const list = await context.control.read('MOVE LIST');
       context.show(list, movesText(list));
     },
   }),
@@ -59,18 +59,14 @@ export const MOVE_VERBS: readonly Verb[] = [
   }),
 ];
 
-async function listMoves(context: VerbContext): Promise<MoveListReply> {
-  return (await context.ask(['MOVE', 'LIST'], 'always')) as MoveListReply;
-}
-
 export async function queueMoves(context: VerbContext, words: readonly string[], { wait }: VerbOptions): Promise<void> {
-  const version = await context.ask(words, 'with-id');
+  const version = await context.control.send(words, 'with-id');
   if (wait === false) context.show(version, `queued: version ${Number(version)}`);
   else await awaitMoves(context);
 }
 
 async function rebalance(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
-  const plan = (await context.ask(words, 'always')) as RebalancePlanReply;
+  const plan = (await context.control.send(words, 'always')) as RebalancePlanReply;
   if (options.dryRun === true || plan.moves.length === 0) return context.show(plan, planText(plan));
   context.say(planText(plan));
   await context.confirm(options, { question: 'Move them?', yesDoes: 'moves them', declined: 'nothing was moved' });
@@ -78,13 +74,12 @@ async function rebalance(context: VerbContext, words: readonly string[], options
 }
 
 async function moveStrays(context: VerbContext, words: readonly string[]): Promise<void> {
-  type Rows = { group: number; keys: number; state: string; problem: string }[];
   const sayProgress = progressOf(context);
-  let rows = (await context.ask(words, 'always')) as Rows;
+  let rows = (await context.control.send(words, 'always')) as StrayRow[];
   while (rows.some(({ state }) => state === 'moving')) {
     sayProgress(`${sum(rows, ({ keys }) => Math.max(0, keys))} keys are left`);
     await sleep(realTimers, POLL_MS);
-    rows = (await context.ask(['STRAYS', 'LIST'], 'always')) as Rows;
+    rows = await context.control.read('STRAYS LIST');
   }
   context.show(rows, textOf(rows));
   const conflict = 'keys stay, because their owner has keys of these names; choose with --keep owner or --keep stray';
@@ -94,19 +89,10 @@ async function moveStrays(context: VerbContext, words: readonly string[]): Promi
   if (reasons.length > 0) throw new Failure(EXIT.refused, reasons.join('\n'));
 }
 
-/** Rejects if this group or one with a higher number has strays. */
-export async function refuseStrays(context: Pick<VerbContext, 'ask'>, firstGroup: number): Promise<void> {
-  const rows = (await context.ask(['STRAYS', 'LIST'], 'always')) as { group: number; keys: number }[];
-  const row = rows.find(({ group, keys }) => group >= firstGroup && keys > 0);
-  if (row === undefined) return;
-  const remedy = "run 'cachectl strays move' first";
-  throw new Failure(EXIT.refused, `group ${row.group} has ${row.keys} keys in slots of other groups; ${remedy}`);
-}
-
 async function awaitMoves(context: VerbContext): Promise<void> {
   const sayProgress = progressOf(context);
-  let list = await listMoves(context);
-  for (; list.moves.length + list.leftovers.length > 0; list = await listMoves(context)) {
+  let list = await context.control.read('MOVE LIST');
+  for (; list.moves.length + list.leftovers.length > 0; list = await context.control.read('MOVE LIST')) {
     sayProgress(progressLine(list));
     await sleep(realTimers, POLL_MS);
   }
@@ -115,11 +101,8 @@ async function awaitMoves(context: VerbContext): Promise<void> {
 }
 
 /** The reasons of the moves in a list that have failed or were cancelled, each on a line. */
-export async function whyNotMoved(context: Pick<VerbContext, 'ask'>, list: MoveListReply): Promise<string> {
-  const reports = (await context.ask(
-    ['MOVE', 'REPORTS', String(list.done + list.failed + list.cancelled)],
-    'always',
-  )) as readonly Readonly<Record<string, string>>[];
+export async function whyNotMoved(context: Pick<VerbContext, 'control'>, list: MoveListReply): Promise<string> {
+  const reports = await context.control.read('MOVE REPORTS', list.done + list.failed + list.cancelled);
   const reasons = new Set(
     reports.filter(({ outcome }) => outcome !== 'done').map(({ outcome, reason }) => `${outcome}: ${reason}`),
   );

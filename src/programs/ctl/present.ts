@@ -5,29 +5,11 @@
  * map has a line for each name, and nested values follow below under their names. A newer config server that
  * replies with more fields is therefore shown completely.
  */
-import { PushReply, type Reply } from '../../resp';
-
-/** A JSON value. */
-export type Plain = null | string | number | boolean | readonly Plain[] | { readonly [name: string]: Plain };
+import type { Plain } from '../../operations';
 
 /** Names of fields that hold a time, in milliseconds since the Unix epoch. */
 const MOMENT = /(^|[a-z-])at-?ms$/i;
 const GAP = '  ';
-
-/**
- * Converts a reply to JSON values: maps become objects, sets and pushes become lists, numbers beyond 2^53
- * become text.
- */
-export function plainOf(reply: Reply): Plain {
-  if (reply instanceof Map) {
-    return Object.fromEntries(Array.from(reply, ([name, value]) => [String(name), plainOf(value)]));
-  }
-  if (reply instanceof Set) return Array.from(reply, plainOf);
-  if (reply instanceof PushReply) return reply.values.map(plainOf);
-  if (Array.isArray(reply)) return reply.map(plainOf);
-  if (typeof reply === 'bigint' || Buffer.isBuffer(reply)) return reply.toString();
-  return reply instanceof Error ? reply.message : reply;
-}
 
 /** Formats a value as text for people, without a final newline. */
 export function textOf(value: Plain): string {

@@ -7,21 +7,21 @@
  * config server or admin could answer, 4 not finished in time.
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { Caller, ConfigClient, Refusal, type CallerOptions, type Plain } from '../../operations';
 import { CONTROL_WORDS } from '../../platform/api';
-import { CacheError, decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../../base';
-import type { Address } from '../../net';
+import { decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../../base';
 import { joinAddresses, joinOptionAddresses } from './addresses';
-import { Caller, tlsOf, type CallerOptions, type Retry } from './caller';
 import { completionScript, SHELLS, type Shell } from './completion';
-import { EXIT, Failure } from './failure';
+import { EXIT, Failure, failureOf } from './failure';
 import { followEvents, pollEvents, showProgress } from './follow';
+import { callerOptions, type ConfigLogin, type TcpAddress } from './login';
 import { adminClient, sendToAdmin, transfer, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';
 import type { AdminContext, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
-import { plainOf, textOf, withChoicesListed, type Plain } from './present';
+import { textOf, withChoicesListed } from './present';
 import type { Terminal } from './terminal';
-import type { ConfigLogin, VerbContext, Verb, VerbOptions } from './verb';
+import type { VerbContext, Verb, VerbOptions } from './verb';
 import { VERBS } from './verbs';
 
 /** The options of every command. */
@@ -35,7 +35,7 @@ interface CommonOptions extends ConfigLogin {
   readonly timeout?: number;
 }
 
-const DEFAULT_SERVER: Address = { host: '127.0.0.1', port: 6390 };
+const DEFAULT_SERVER: TcpAddress = { host: '127.0.0.1', port: 6390 };
 const DEFAULT_ADMIN = 'http://127.0.0.1:6399';
 const TIMEOUT_SECONDS = 5;
 /** A long change replies only when it is complete. */
@@ -66,9 +66,9 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
     return EXIT.done;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
-    if (!(error instanceof Failure || error instanceof CacheError)) throw error;
-    terminal.err(`${program.name()}: ${withChoicesListed(error.message)}\n`);
-    return error instanceof Failure ? error.exitCode : EXIT.usage;
+    const { exitCode, message } = failureOf(error);
+    terminal.err(`${program.name()}: ${withChoicesListed(message)}\n`);
+    return exitCode;
   }
 }
 
@@ -107,7 +107,8 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     .description('send words unchanged')
     .action(async (words: string[], _, command: Command) => {
       const common = command.optsWithGlobals<CommonOptions>();
-      show(terminal, await askerOf(common, callerOptions(common, TIMEOUT_SECONDS))(words, 'never'), common);
+      const calling = callerOptions(common, (common.timeout ?? TIMEOUT_SECONDS) * 1000);
+      show(terminal, await routeOf(common, calling)(words, 'never'), common);
     });
   program
     .command('completion')
@@ -227,19 +228,20 @@ async function perform(
   options: VerbOptions,
   common: CommonOptions,
 ): Promise<void> {
-  const calling = callerOptions(common, verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS);
-  const ask = askerOf(common, calling);
+  const { timeout = verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS } = common;
+  const calling = callerOptions(common, timeout * 1000);
+  const control = new ConfigClient(routeOf(common, calling));
   if (options.follow === true) {
     const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
     const showEvent = (event: Plain): void => show(terminal, event, common);
-    await (common.cluster ? pollEvents(ask, count, showEvent) : followEvents(calling, count, showEvent));
+    await (common.cluster ? pollEvents(control, count, showEvent) : followEvents(calling, count, showEvent));
   }
   const words = CONTROL_WORDS[verb.name](args, options);
   if (verb.steps !== undefined)
     return verb.steps(
       {
         ...outputOf(terminal, common),
-        ask,
+        control,
         pipes: terminal.pipes,
         timeoutMs: calling.timeoutMs,
         login: common.cluster ? null : common,
@@ -254,7 +256,7 @@ async function perform(
       ? showProgress(calling, words, sayProgress)
       : null;
   try {
-    const answer = await ask(words, verb.kind === 'read' ? 'always' : 'with-id');
+    const answer = await control.send(words, verb.kind === 'read' ? 'always' : 'with-id');
     show(terminal, verb.name === 'settings get' && args.length > 0 ? settingOf(answer, args[0]) : answer, common, verb);
   } finally {
     endProgress?.();
@@ -293,26 +295,21 @@ function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext
   };
 }
 
-function askerOf(common: CommonOptions, calling: CallerOptions): VerbContext['ask'] {
+function routeOf(common: CommonOptions, calling: CallerOptions): ConfigClient['send'] {
   const { cluster } = common;
-  if (!cluster) return (words, retry) => askConfigs(calling, words, retry);
+  if (!cluster) return (words, retry) => Caller.send(calling, words, retry);
   const call = adminClient(adminOptions(common, calling.timeoutMs / 1000));
   return async (words, retry) => {
     const isPublic = retry === 'always' && !['USER', 'VIEW'].includes(words[0]);
     const answer = isPublic
       ? call('GET /clusters/{cluster}/control', { cluster, words: JSON.stringify(words) })
       : call('POST /clusters/{cluster}/control', { cluster, words: [...words] });
-    return (await answer).reply as Plain;
+    // The admin passes the refusal of the config servers on as its own.
+    const { reply } = await answer.catch((error: unknown) => {
+      throw error instanceof Failure && error.exitCode === EXIT.refused ? new Refusal(error.message) : error;
+    });
+    return reply as Plain;
   };
-}
-
-async function askConfigs(options: CallerOptions, words: readonly string[], retry: Retry): Promise<Plain> {
-  const caller = new Caller(options);
-  try {
-    return plainOf(await caller.call(words, retry));
-  } finally {
-    caller.close();
-  }
 }
 
 function show(terminal: Terminal, answer: Plain, { json }: CommonOptions, verb?: Verb): void {
@@ -326,11 +323,6 @@ function settingOf(answer: Plain, name: string): Plain {
   const found = typeof answer === 'object' && answer !== null && !Array.isArray(answer) && Object.hasOwn(answer, name);
   if (!found) throw new Failure(EXIT.refused, `there is no setting '${name}'`);
   return (answer as { readonly [name: string]: Plain })[name];
-}
-
-function callerOptions(common: CommonOptions, timeoutSeconds: number): CallerOptions {
-  const { servers, password, timeout = timeoutSeconds } = common;
-  return { servers, password, timeoutMs: timeout * 1000, tls: tlsOf(common) };
 }
 
 function adminOptions(common: CommonOptions, timeoutSeconds: number): AdminOptions {
@@ -347,7 +339,7 @@ function trimFileMarks(word: string): string {
 }
 
 /** Addresses with ports may be separated by blanks, as for the daemons, or be on lines of their own, as in a file. */
-function parseServers(text: string): Address[] {
+function parseServers(text: string): TcpAddress[] {
   const items = trimFileMarks(text)
     .split(/[,\r\n]|(?<=:\d+)\s/)
     .map((each) => each.trim())

@@ -3,10 +3,11 @@
  * with any shell and editor, so encoding, line ends and `--json` make no difference.
  */
 import { CacheError, decodeText } from '../../base';
+import type { Plain } from '../../operations';
 import { ClusterView } from '../../slots';
 import { EXIT, Failure } from './failure';
 import { readUserFile } from './platform/spec-file';
-import { textOf, type Plain } from './present';
+import { textOf } from './present';
 import { long, valuesOf } from './verb';
 
 export const RECOVER_VERB = long(
@@ -26,7 +27,7 @@ export const RECOVER_VERB = long(
         ...(view === undefined ? [] : ['VIEW', readBackup(view, 'view', parseView)]),
         ...(settings === undefined ? [] : ['SETTINGS', readBackup(settings, 'settings get', parseSettings)]),
       ];
-      const answer = (await context.ask([...words, ...backup], 'with-id')) as Record<string, Plain> & {
+      const answer = (await context.control.send([...words, ...backup], 'with-id')) as Record<string, Plain> & {
         notes: string[];
       };
       const { notes, ...facts } = answer;

@@ -1,11 +1,11 @@
 /**
  * Verb: the declaration of one command of cachectl. verbs.ts has the table.
  */
+import { realWorld } from '../../base';
+import type { ConfigClient, OperationContext } from '../../operations';
 import type { ControlVerb } from '../../platform/api';
-import type { Address } from '../../net';
-import type { Retry, TlsFlags } from './caller';
+import type { ConfigLogin } from './login';
 import type { AdminContext } from './platform/verb';
-import type { Plain } from './present';
 import type { Terminal } from './terminal';
 
 /** The options of a verb by their long names. Options that were not given are absent. */
@@ -59,8 +59,7 @@ export function valuesOf(options: VerbOptions): Partial<Record<string, string>> 
 
 /** What a verb with several steps can do. */
 export interface VerbContext {
-  /** Sends words of the API. Rejects with a Failure. */
-  ask(words: readonly string[], retry: Retry): Promise<Plain>;
+  readonly control: ConfigClient;
   /** Prints a result: `text`, or `value` if JSON is wanted. */
   show(value: unknown, text: string): void;
   /** Prints a line to standard error. */
@@ -82,12 +81,6 @@ export interface ManagedCluster {
   readonly admin: AdminContext;
 }
 
-/** The options by which cachectl reaches the config servers. */
-export interface ConfigLogin extends TlsFlags {
-  readonly servers: readonly Address[];
-  readonly password: string;
-}
-
 const SAY_EVERY_MS = 1000;
 
 /** Returns a function that prints a line of progress if it is new, and the last one is not too recent. */
@@ -98,4 +91,11 @@ export function progressOf(context: Pick<VerbContext, 'say'>, nowMs = () => perf
     [saidMs, said] = [nowMs(), line];
     context.say(line);
   };
+}
+
+/** A verb is interrupted only by the end of the process. */
+export function operationOf(context: VerbContext): OperationContext & Pick<VerbContext, 'control'> {
+  const world = realWorld({ log: (level, text) => level === 'warning' && context.say(text) });
+  const { control, timeoutMs: patienceMs } = context;
+  return { world, control, patienceMs, signal: new AbortController().signal, report: progressOf(context) };
 }

@@ -7,15 +7,13 @@
  * see its replica take over within a second or two, and see the former master return as a replica. The data are in a
  * temporary directory, which is removed at the end.
  */
-import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realTimers } from '../../base';
 import { Client, type Address } from '../../net';
-import type { PushReply, Reply } from '../../resp';
-import { ClusterView } from '../../slots';
-import { requestPatiently } from '../../parts/views';
+import { patientClient, plainOf } from '../../operations';
+import type { PushReply } from '../../resp';
 import { CONFIG_PORT, readOptions } from './options';
 import { HOST, Processes, type Plan } from './processes';
 
@@ -88,24 +86,26 @@ async function run(): Promise<void> {
   };
   await Promise.all([...configs, ...servers, spare].map((plan) => processes.start(plan)));
   const operator = await connectTo(configs[0].port);
-  const ask = (...words: (string | number)[]): Promise<Reply> =>
-    requestPatiently(() => operator.command(...words), processes.patience());
+  const control = patientClient(
+    (...words) => operator.command(...words).then(plainOf),
+    () => processes.patience(),
+  );
   for (const { group, port, zone } of servers) {
     const isFirst = servers.find((server) => server.group === group)?.port === port;
-    if (isFirst) await ask('ONCE', randomUUID(), 'GROUP', 'CREATE', group);
-    await ask('ONCE', randomUUID(), 'GROUP', 'ADD', group, HOST, port, 'ZONE', zone);
+    if (isFirst) await control.change('GROUP CREATE', group);
+    await control.change('GROUP ADD', group, HOST, port, 'ZONE', zone);
   }
-  await ask('ONCE', randomUUID(), 'SLOTS', 'SPREAD', ...new Set(servers.map(({ group }) => group)));
+  await control.change('SLOTS SPREAD', ...new Set(servers.map(({ group }) => group)));
   await processes.start(proxy);
   await waitUntilServing(proxy.port, options.groups);
-  const view = ClusterView.parse(await ask('VIEW', 'GET'));
-  const status = (await ask('STATUS')) as Map<Reply, Reply>;
+  const view = await control.view();
+  const status = await control.read('STATUS');
   await operator.close();
   print([
     ['node', 'listens on', 'process', 'zone', ''],
     row('proxy', proxy, ZONES[0], 'clients connect here'),
     ...configs.map((config, i) => {
-      const isLeader = String(status.get('leader')) === String(i + 1);
+      const isLeader = status.leader === i + 1;
       const note = isLeader ? `leader; try redis-cli -p ${config.port} STATUS` : '';
       return row(config.name, config, ZONES[i % ZONES.length], note);
     }),

@@ -6,8 +6,8 @@ import { ConfigNode, configSettings, type ClusterSettings, type ControlAnswer } 
 import { addressText } from '../../net';
 import { ProxyNode, proxySettings, type ProxySettings } from '../../nodes/proxy';
 import { DataNode, serverSettings, type ServerSettings } from '../../nodes/server';
+import { patientClient, type ChangeRequest, type Plain } from '../../operations';
 import type { ClusterView, DatabaseMode, Role } from '../../slots';
-import { requestPatiently } from '../../parts/views';
 import type { Faults } from '../faults';
 import { checkSettings, demand, isPlainObject } from '../mistakes';
 import { HOST } from '../runtime/endpoint';
@@ -48,7 +48,6 @@ export class Formation {
   readonly configs: ClusterNode<ConfigNode>[] = [];
   readonly servers: ClusterNode<DataNode>[] = [];
   readonly proxies: ClusterNode<ProxyNode>[] = [];
-  private requestCount = 0;
 
   constructor(
     private readonly context: NodeContext,
@@ -96,10 +95,10 @@ export class Formation {
     for (const [name, value] of Object.entries({ ...SETTINGS, ...options.settings }))
       await this.setUp('SET', name, value);
     for (const group of numbersUpTo(groups)) {
-      await this.setUp('GROUP', 'CREATE', group);
+      await this.setUp('GROUP CREATE', group);
       for (const number of numbersUpTo(1 + replicas)) await this.addServer(group, number, options.serverSettings);
     }
-    await this.setUp('SLOTS', 'SPREAD', ...numbersUpTo(groups));
+    await this.setUp('SLOTS SPREAD', ...numbersUpTo(groups));
     for (const number of numbersUpTo(proxies)) {
       await this.add(this.proxies, `proxy ${number}`, (world, common) => {
         const settings = proxySettings();
@@ -129,9 +128,7 @@ export class Formation {
   }
 
   /** Sends a change that is part of the start, and repeats it if the machine was too slow for it. */
-  setUp(...words: readonly (string | number)[]): Promise<unknown> {
-    this.requestCount++;
-    const id = `start-${this.requestCount}`;
+  setUp(...change: ChangeRequest): Promise<unknown> {
     let attempts = 0;
     const pause = async (reason: string): Promise<void> => {
       attempts++;
@@ -142,7 +139,10 @@ export class Formation {
         );
       await waitFor(() => (this.leader === undefined ? 'the config servers have no leader' : ''));
     };
-    return requestPatiently(() => this.request('ONCE', id, ...words), pause);
+    return patientClient(
+      (...words) => this.request(...words) as Promise<Plain>,
+      () => pause,
+    ).change(...change);
   }
 
   private get follower(): { 'config-servers': string[] } {
@@ -182,7 +182,7 @@ export class Formation {
       node.dispatch.interceptor = this.faults.intercept;
       return node;
     });
-    await this.setUp('GROUP', 'ADD', group, HOST, port, 'ZONE', zoneOf(group + number - 1));
+    await this.setUp('GROUP ADD', group, HOST, port, 'ZONE', zoneOf(group + number - 1));
   }
 
   private async add<Node extends AnyNode>(

@@ -48,7 +48,7 @@ export class TestCluster extends TestBed {
       cluster.port = cluster.node('proxy').port;
       await cluster.settled();
       for (const [database, mode] of Object.entries(options.databases ?? {})) {
-        await cluster.formation.setUp('DATABASES', 'SET', database, mode);
+        await cluster.formation.setUp('DATABASES SET', Number(database), mode);
         await cluster.settled();
       }
       cluster.seed(options.data ?? {});

@@ -4,8 +4,8 @@
 import { expect, test } from 'vitest';
 import { MIB } from '../../../src/base';
 import type { ControlAnswer } from '../../../src/nodes/config';
-import { EXIT, Failure } from '../../../src/programs/ctl/failure';
-import type { Plain } from '../../../src/programs/ctl/present';
+import { ConfigClient, Refusal, type Plain } from '../../../src/operations';
+import { failureOf } from '../../../src/programs/ctl/failure';
 import { nextRemoval } from '../../../src/programs/ctl/shape/members';
 import { Reshaping, type Goal } from '../../../src/programs/ctl/shape/reshaping';
 import { rounds } from '../../rounds';
@@ -19,7 +19,7 @@ const GOAL: Goal = {
   maxBytes: 0,
   limitMs: 60_000,
 };
-const UNREACHABLE = new Failure(EXIT.unreachable, 'no leader');
+const UNREACHABLE = new Refusal('no leader', 'unreachable');
 
 /** Resolves with 'done', or with exit code and message. `changed` runs after each change, before the verb learns of it. */
 async function shape(pods: Pods, goal: Partial<Goal>, changed?: (line: string) => unknown): Promise<string> {
@@ -31,13 +31,13 @@ async function shape(pods: Pods, goal: Partial<Goal>, changed?: (line: string) =
     await pods.runUntil(() => answer !== null || pods.time.nowMs > endMs, 6000);
     if (answer === null) throw UNREACHABLE;
     if (answer.kind === 'error')
-      throw /^(NOQUORUM|UNKNOWNOUTCOME)/.test(answer.text) ? UNREACHABLE : new Failure(EXIT.refused, answer.text);
+      throw /^(NOQUORUM|UNKNOWNOUTCOME)/.test(answer.text) ? UNREACHABLE : new Refusal(answer.text);
     if (isChange) await changed?.(words.join(' '));
     return answer.value;
   };
   const reshaping = new Reshaping(
     {
-      ask: (words, retry) => send(words, retry === 'with-id'),
+      control: new ConfigClient((words, retry) => send(words, retry === 'with-id')),
       say: () => undefined,
       nowMs: () => pods.time.nowMs,
       sleep: (ms) => pods.runFor(ms),
@@ -46,7 +46,7 @@ async function shape(pods: Pods, goal: Partial<Goal>, changed?: (line: string) =
   );
   return reshaping.run().then(
     () => 'done',
-    (error: Failure) => `${error.exitCode} ${error.message}`,
+    (error: Error) => `${error.message === 'killed' ? undefined : failureOf(error).exitCode} ${error.message}`,
   );
 }
 
@@ -133,7 +133,7 @@ test('a scale-in outlasts lost replies, leaders and masters', () =>
       for (const each of [leader, ...victims]) each.kill();
       leader.start();
       await pods.run(...victims);
-      throw new Failure(EXIT.refused, 'the outcome is unknown');
+      throw new Refusal('the outcome is unknown', 'unknown-outcome');
     };
     expect(await shape(pods, {}, disturb)).toBe('done');
     expect([layoutOf(pods), await pods.values()]).toEqual(['1024/2', ['first']]);
@@ -203,7 +203,7 @@ test('the members with the highest numbers go', () => {
     health: 'up',
     link: 'up',
   }));
-  const removal = { words: ['GROUP', 'REMOVE', 1, 'a-1-10.b-7:6379'] };
+  const removal = { words: ['GROUP REMOVE', 1, 'a-1-10.b-7:6379'] };
   expect(nextRemoval(members, 1, false)).toMatchObject(removal);
   expect(nextRemoval(members, 2, false)).toBeNull();
   expect(nextRemoval(members, 2, true)).toMatchObject(removal);

@@ -6,7 +6,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { realTimers, sleep } from '../../../src/base';
-import { tlsOf } from '../../../src/programs/ctl/caller';
+import { tlsOf } from '../../../src/programs/ctl/login';
 import { runProgram } from '../../../src/programs/ctl/program';
 import { Client, type ClientEvents, type TlsContext } from '../../../src/net';
 import { build, Daemon, endAll, freePort, startServer } from '../../programs/daemon';

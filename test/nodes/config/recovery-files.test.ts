@@ -17,8 +17,8 @@ async function wordsFor(view: string | Buffer, settings: string | Buffer): Promi
   const paths = { view: join(directory, 'view'), settings: join(directory, 'settings') };
   writeFileSync(paths.view, view);
   writeFileSync(paths.settings, settings);
-  const ask = vi.fn<VerbContext['ask']>().mockResolvedValue({ notes: [] });
-  await RECOVER_VERB.steps!({ ask, show: () => undefined } as unknown as VerbContext, [], paths);
+  const ask = vi.fn<VerbContext['control']['send']>().mockResolvedValue({ notes: [] });
+  await RECOVER_VERB.steps!({ control: { send: ask }, show: () => undefined } as unknown as VerbContext, [], paths);
   return ask.mock.calls[0][0];
 }
 

@@ -3,11 +3,11 @@
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { STATUSES } from '../../../src/operations';
 import { NAME } from '../../../src/platform/admin/api/inputs';
 import { ROUTES, type RouteName } from '../../../src/platform/admin/api/routes';
 import { DEFAULT_SPEC, SPEC_FIELDS } from '../../../src/platform/admin/clusters/spec';
 import { METRICS } from '../../../src/platform/admin/history/metrics';
-import { STATUSES } from '../../../src/platform/admin/problem';
 import { expectCurrent } from '../../generated';
 
 /** What the page reads of a schema of valibot. */

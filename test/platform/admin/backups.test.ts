@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer, json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { adminSettings, pack, type ClusterSpec, type Plan } from '../../../src/platform/admin';
+import { pack, notFound } from '../../../src/operations';
+import { adminSettings, type ClusterSpec, type Plan } from '../../../src/platform/admin';
 import { serveHttp } from '../../../src/platform/admin/api/http-server';
 import { checked } from '../../../src/platform/admin/api/inputs';
 import { destinationOf } from '../../../src/platform/admin/backups/destinations/settings';
@@ -23,7 +24,6 @@ import { CLUSTERS, type ClusterRecord } from '../../../src/platform/admin/cluste
 import { DEFAULT_SPEC, SPEC, specOf } from '../../../src/platform/admin/clusters/spec';
 import { checkRoom, mayEvictFor } from '../../../src/platform/admin/plans/checks';
 import type { Platform } from '../../../src/platform/admin/platform';
-import { notFound } from '../../../src/platform/admin/problem';
 import { Store } from '../../../src/platform/admin/store';
 import { PLANS, TASKS } from '../../../src/platform/admin/tasks/engine';
 import type { Task } from '../../../src/platform/admin/tasks/machine';

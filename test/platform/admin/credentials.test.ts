@@ -114,14 +114,14 @@ test('an old URL keeps its rights, but cannot lock the admin out', async () => {
 });
 
 test('at the config servers, the first change of default keeps its rights and drops no password silently', async () => {
-  await expect(context.change('USER', 'SET', 'default', '-flushall')).rejects.toThrow('begin the first change');
+  await expect(context.change('USER SET', 'default', '-flushall')).rejects.toThrow('begin the first change');
   for (const [rules, rights] of [
     ['resetpass >new', '~* &* +@all'],
     ['on >new ~a +get', '~a resetchannels -@all +get'],
   ]) {
-    await context.change('USER', 'SET', 'default', ...rules.split(' '));
+    await context.change('USER SET', 'default', ...rules.split(' '));
     expect(describeUser(config.plane.state.view.users[0]).rules).toBe(`on sanitize-payload ${rights}`);
-    await context.change('USER', 'DELETE', 'default');
+    await context.change('USER DELETE', 'default');
   }
   expect(await ask(OLD.password)).toBe('OK');
 });
@@ -166,7 +166,7 @@ test('the URL follows the user default, and no change of users reaches the admin
   await expect(set('default', 'on <typo')).rejects.toThrow(/^rule number 2: (?!.*typo)/);
   await expect(set('slotcache-admin', 'off')).rejects.toThrow('belongs to the platform');
   expect(() => requireDeletable(context.cluster, 'default')).toThrow('cannot be deleted');
-  await context.change('USER', 'SET', 'slotcache-admin', 'off');
+  await context.change('USER SET', 'slotcache-admin', 'off');
   for (const rules of ['nopass', 'off', 'on >grün@1']) {
     await set('default', rules);
     expect(context.cluster.isUrlOff).toBe(rules === 'off');
@@ -178,7 +178,7 @@ test('users of each level come back from a backup, and so does the password of i
   for (const access of ACCESS_LEVELS)
     await set(access, rulesOf({ access, keys: ['a:*', 'ä'], password: 'word' }, true).join(' '));
   const lines = await usersOf(context.control, context.cluster);
-  for (const name of ACCESS_LEVELS) await context.change('USER', 'DELETE', name);
+  for (const name of ACCESS_LEVELS) await context.change('USER DELETE', name);
   await set('default', 'resetpass >of-the-copy');
   await restoreUsers(context, lines);
   const users = (await usersOf(context.control, context.cluster)).map(describeUser);

@@ -2,7 +2,7 @@
  * The replies of the commands that show the cluster, as types for the programs that read them. A map is an object here.
  */
 import type { DatabaseMode } from '../../../slots';
-import type { MirrorReport, Verification } from '../../../parts/views';
+import type { MemberRow, MirrorReport, Verification } from '../../../parts/views';
 import type { FailoverKind } from '../state/records';
 
 type Numbers<Name extends string> = Readonly<Record<Name, number>>;
@@ -30,6 +30,19 @@ export type GroupProblem = Readonly<{ group: number | null; 'waits-for'?: readon
 /** A row of CONFIG LIST. */
 export type ConfigListRow = Texts<'address' | 'peer-address' | 'zone'> &
   Readonly<{ id: number; role: 'leader' | 'voter' | 'learner' | 'outsider' }>;
+
+/** A row of GROUP LIST. */
+export type GroupListRow = Numbers<'id' | 'epoch' | 'slots' | 'weight'> &
+  Texts<'engine' | 'state' | 'automatic-failover'>;
+
+/** A row of NODE LIST. `in-sync` is missing from older versions. */
+export type NodeListRow = MemberRow &
+  Texts<'zone' | 'run-id' | 'reported-role' | 'stream'> &
+  Numbers<'offset' | 'priority'> &
+  Readonly<{ 'in-sync'?: 'yes' | 'no' }>;
+
+/** A row of STRAYS LIST and STRAYS MOVE. */
+export type StrayRow = Numbers<'group' | 'keys'> & Texts<'state' | 'problem'>;
 
 /** A row of PROXY LIST. `id` is `host:port`, and `host:port/number` for a worker. `renewed-ms-ago` is -1 for never. */
 export type ProxyListRow = Texts<'id' | 'zone' | 'run-id'> &

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import { DAY_MS, HOUR_MS } from '../../../base';
+import { notFound, Problem } from '../../../operations';
 import { NAME } from '../api/inputs';
 import { ROLES, type Requester, type Role } from '../api/route';
 import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import type { Change, Store } from '../store';
 import {
   ACCOUNTS,

@@ -10,9 +10,9 @@
  */
 import { join } from 'node:path';
 import { writeSettingsBytes } from '../../../base';
+import { Problem } from '../../../operations';
 import type { Role } from '../api/route';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { Table } from '../store';
 import { hashOf, newSecret } from './secrets';
 

@@ -3,7 +3,7 @@
  * start, so that many at once are limited too.
  */
 import type { Clock } from '../../../base';
-import { Problem } from '../problem';
+import { Problem } from '../../../operations';
 
 const FAILURES_MAX = 10;
 const WINDOW_MS = 60_000;

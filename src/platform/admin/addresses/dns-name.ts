@@ -1,8 +1,8 @@
 /**
  * What the DNS name of a cluster demands of a plan.
  */
+import { Problem } from '../../../operations';
 import { CLUSTERS, dnsHostOf, endpointOf, entrancesOf, type ClusterSpec, type NodeRecord } from '../clusters/records';
-import { Problem } from '../problem';
 import type { Store } from '../store';
 import { ANNOUNCEMENTS } from './records';
 

@@ -1,10 +1,10 @@
 /**
  * The handlers that show the addresses of a cluster, and release a retiring load balancer.
  */
+import { notFound, Problem } from '../../../operations';
 import type { Handlers } from '../api/routes';
 import { clientEndpointsOf, endpointOf, entrancesOf, isRetiring, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import type { Announcer } from './announcer';
 import { release, trafficOf, type Retirement } from './retirement';
 

@@ -3,10 +3,10 @@
  *
  * What belongs to no business is only for accounts that see all businesses.
  */
+import { notFound, Problem } from '../../../operations';
 import { metricsText } from '../../../parts/prometheus';
 import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { newId, type AlertBook } from './alert-book';
 import { dashboard } from './dashboard';
 import { ALERTS, isFiring, SILENCES, type Silence } from './records';

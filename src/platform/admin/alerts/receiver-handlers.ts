@@ -1,10 +1,10 @@
 /**
  * The handlers of the API for receivers. Only an admin sets one, because it makes cache-admin post to any address.
  */
+import { notFound, Problem } from '../../../operations';
 import { checked, fields, NAME } from '../api/inputs';
 import type { Call, Handlers } from '../api/routes';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { newId } from './alert-book';
 import type { Delivery } from './delivery';
 import { originOf, RECEIVER_SETTINGS, RECEIVERS, receiversOf, type Receiver, type ReceiverView } from './receivers';

@@ -8,10 +8,10 @@
  * fails at once. When its turn comes, the Reading streams snapshots into src/platform/analysis; no snapshot is stored.
  */
 import { join } from 'node:path';
+import { Problem } from '../../../operations';
 import type { Analysis } from '../../analysis';
 import { readWhole, replaceFileLater } from '../../../base';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import type { Reading } from './reading';
 import { ANALYSES, type AnalysisRecord } from './records';
 

@@ -1,12 +1,12 @@
 /**
  * The handlers on analyses. A result has the names of keys, so only an operator may read it.
  */
+import { notFound, Problem } from '../../../operations';
 import { analysisDocument, analysisOptions, compare, comparisonDocument } from '../../analysis';
 import { CacheError } from '../../../base';
 import { exported } from '../api/answers';
 import type { Call, Handlers } from '../api/routes';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import type { Analyses } from './analyses';
 import { Reading } from './reading';
 import type { AnalysisDescription, AnalysisRecord, SlotSizes } from './records';

@@ -4,15 +4,14 @@
  * The config servers say who is a replica, just before each snapshot. The groups are of different moments, so no slot may
  * move meanwhile: its keys would be counted twice or not at all.
  */
+import { snapshotOf, notFound, Problem } from '../../../operations';
 import { Analyzer, merge, type Analysis, type AnalysisOptions } from '../../analysis';
 import { nextTurn, type World } from '../../../base';
 import type { ClusterView } from '../../../slots';
-import { snapshotOf } from '../backups/fetch-rdb';
 import { accessOf, sourceOf } from '../clusters/access';
 import { Control } from '../clusters/control';
 import type { MemberRow } from '../../../parts/views';
 import { endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
-import { notFound, Problem } from '../problem';
 
 /** Other work of the admin runs after each slice of so many bytes, which takes about a millisecond. */
 const SLICE_BYTES = 128 * 1024;
@@ -112,7 +111,7 @@ export class Reading {
   }
 
   private members(): Promise<MemberRow[]> {
-    return new Control(this.world.timers, this.cluster()).read('NODE', 'LIST');
+    return new Control(this.world.timers, this.cluster()).read('NODE LIST');
   }
 
   private async settledView(): Promise<ClusterView> {

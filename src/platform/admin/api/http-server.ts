@@ -8,10 +8,10 @@ import { createServer as createTlsServer } from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { CacheError, decodeText, readSettingsBytes, systemReason, type Timers } from '../../../base';
 import { reloadCertificate } from '../../../net';
+import { Problem } from '../../../operations';
 import type { Sample } from '../../../parts/prometheus';
 import { certificateOf } from '../certificates/x509';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { RawAnswer } from './answers';
 import type { Request } from './router';
 

@@ -2,8 +2,8 @@
  * Schemas that the inputs of several routes use, and the check of an input.
  */
 import * as v from 'valibot';
+import { Problem } from '../../../operations';
 import { NAME_PATTERN } from '../../agent';
-import { Problem } from '../problem';
 
 /** Short enough that the id of a node, which begins with the name of its cluster, is a valid name too. */
 export const NAME = v.pipe(

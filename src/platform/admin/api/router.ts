@@ -2,13 +2,13 @@
  * Router: finds the handler of a request, and runs it after the checks of token, role and input. It knows no sockets.
  */
 import { withoutCredentials } from '../../../base';
+import { notFound, Problem } from '../../../operations';
 import { hasRole, keyRightOf, type Account, type Accounts } from '../access/accounts';
 import { Attempts } from '../access/attempts';
 import type { Audit } from '../access/audit';
 import { CLUSTERS } from '../clusters/records';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { checked } from './inputs';
 import type { Handler, Requester, Right } from './route';
 import { ROUTES, type Handlers, type RouteName } from './routes';

@@ -311,6 +311,15 @@ export const ROUTES = {
     node: v.optional(NODE),
   }),
   'POST /plans/backup': operator<PreviewedPlan>('Plans a backup of a cluster.').takes({ name: NAME }),
+  'POST /plans/restore': operator<PreviewedPlan>(
+    'Plans to load the backup `from` into a cluster, after a `backup` of its present data.',
+  ).takes({
+    name: NAME,
+    from: v.string(),
+    flush: v.optional(v.boolean(), false),
+    force: v.optional(v.boolean(), false),
+    backup: v.optional(v.boolean(), true),
+  }),
   'POST /plans/delete': operator<PreviewedPlan>('Plans to delete a cluster, after a last `backup`.').takes({
     name: NAME,
     backup: v.optional(v.boolean(), true),

@@ -1,10 +1,10 @@
 /**
  * The handlers that list, find, export, import and delete backups. Plans make and restore them.
  */
+import { notFound, Problem } from '../../../operations';
 import type { Requester } from '../api/route';
 import type { Handlers } from '../api/routes';
 import { CLUSTERS } from '../clusters/records';
-import { notFound, Problem } from '../problem';
 import type { Store } from '../store';
 import type { BackupKeeper } from './keeper';
 import { BACKUPS, type Backup } from './records';

@@ -53,7 +53,7 @@ export class BackupKeeper {
   taskUsing(backup: string): string | null {
     const { store } = this.storage;
     const restores = (id: string) =>
-      store.get(PLANS, id)!.steps.some((step) => step.does === 'restore' && step.backup === backup);
+      store.get(PLANS, id)!.steps.some((step) => 'backup' in step && step.backup === backup);
     return store.all(TASKS).find((task) => isOpen(task) && (task.id === backup || restores(task.id)))?.id ?? null;
   }
 

@@ -11,11 +11,11 @@ import { mkdir, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { CacheError, realWorld, replaceFileLater, type World } from '../../../base';
+import type { Client } from '../../../net';
+import { checkRdb, loadRdb, Problem } from '../../../operations';
 import { connectWith, type Access } from '../clusters/access';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { DirectoryDestination } from './destinations/directory';
-import { loadRdb } from './load-rdb';
 import type { Backup } from './records';
 import { pathOf, placeOf } from './storage';
 
@@ -25,20 +25,22 @@ export interface LoadJob {
   readonly proxies: readonly Access[];
   readonly scratch: string;
   readonly skipsUnknownKeys: boolean;
+  /** Whether the files are only decoded, and nothing is sent. */
+  readonly onlyChecks?: boolean;
 }
 
-type Outcome = { readonly failure: string | null; readonly isLasting: boolean };
+type Outcome = { readonly keys: number } | { readonly failure: string; readonly isLasting: boolean };
 type LoadMessage = Outcome | { readonly percent: number } | { readonly log: Parameters<World['log']> };
 
 const CONNECT_MS_MAX = 10_000;
 
-/** Settles when the process has ended. Rejects with a Problem if another try would fail in the same way. */
+/** Resolves with the number of keys when the process has ended. Rejects with a Problem if another try would fail in the same way. */
 export async function loadInProcess(
   world: World,
   job: LoadJob,
   signal: AbortSignal,
   report: (progress: string) => void,
-): Promise<void> {
+): Promise<number> {
   signal.throwIfAborted();
   const root = dirname(createRequire(import.meta.url).resolve('slotcache/package.json'));
   const child = fork(join(root, 'dist', 'bin', 'admin', 'loader.js'), {
@@ -62,8 +64,15 @@ export async function loadInProcess(
     await rm(job.scratch, { recursive: true, force: true });
   }
   if (outcomes.length === 0) throw new Error(`the loader has ended with ${child.signalCode ?? child.exitCode}`);
-  const [{ failure, isLasting }] = outcomes;
-  if (failure !== null) throw isLasting ? new Problem('refused', failure) : new Error(failure);
+  const [outcome] = outcomes;
+  if ('keys' in outcome) return outcome.keys;
+  throw outcome.isLasting ? new Problem('refused', outcome.failure) : new Error(outcome.failure);
+}
+
+/** Each connection goes to the next proxy. */
+export function connectorOf({ timers }: World, proxies: readonly Access[]): () => Promise<Client> {
+  let connections = 0;
+  return () => connectWith(timers, proxies[connections++ % proxies.length], { protocol: 2, limitMs: CONNECT_MS_MAX });
 }
 
 /** The work of that process. Never rejects. */
@@ -71,17 +80,9 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
   const { backup, proxies, scratch, settings, skipsUnknownKeys } = job;
   const world = realWorld({ log: (...log) => tell({ log }) });
   const { signal } = new AbortController();
-  let connections = 0;
+  const connect = connectorOf(world, proxies);
   let told = -1;
-  const connect = async () => {
-    const client = await connectWith(world.timers, proxies[connections++ % proxies.length], {
-      protocol: 2,
-      limitMs: CONNECT_MS_MAX,
-    });
-    // A replica may not have all parts of a value yet when it is measured.
-    await client.pipeline([['READWRITE']]);
-    return client;
-  };
+  let keys = 0;
   try {
     const place = placeOf({ settings, world }, backup);
     for (const [i, { name, sha256 }] of backup.files.entries()) {
@@ -92,15 +93,20 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
         await mkdir(scratch, { recursive: true });
         await replaceFileLater(world.files, path, place.read(pathOf(backup, name), signal));
       }
-      await loadRdb(world, { path, sha256, skipsUnknownKeys }, connect, signal, (share) => {
+      if (job.onlyChecks) {
+        checkRdb(world, path, skipsUnknownKeys);
+        continue;
+      }
+      const loaded = await loadRdb(world, { path, sha256, skipsUnknownKeys }, connect, signal, (share) => {
         const percent = Math.floor((100 * (i + share)) / backup.files.length);
         if (percent !== told) tell({ percent });
         told = percent;
       });
+      keys += loaded.keys;
     }
-    tell({ failure: null, isLasting: false });
+    tell({ keys });
   } catch (error) {
-    const isLasting = error instanceof CacheError && (error.code === 'BAD_RDB' || error.message.includes(': OOM '));
+    const isLasting = error instanceof CacheError && (error.code === 'BAD_RDB' || error.code === 'OUT_OF_MEMORY');
     tell({ failure: (error as Error).message, isLasting });
   }
 }

@@ -5,14 +5,12 @@
  * one, so it is checked like a request: it can name no path, and no setting that an operator could not set.
  */
 import * as v from 'valibot';
-import { MIB, type Pieces } from '../../../base';
+import type { Pieces } from '../../../base';
 import { serverSettings } from '../../../nodes/server';
-import { CROSS_SLOT_USES, DATABASE_MODES } from '../../../slots';
+import { badInput, MANIFEST_FORMAT, readManifest, type Layout } from '../../../operations';
 import { mayBeCommon } from '../../../parts/views';
 import { checked, wholeNumber } from '../api/inputs';
 import { DEFAULT_SPEC, SPEC, specOf } from '../clusters/spec';
-import { badInput } from './archive';
-import { collect } from './destinations/destination';
 import type { Backup } from './records';
 
 export interface Manifest extends Omit<Backup, 'id' | 'isRemote' | 'isFound' | 'fault'> {
@@ -21,28 +19,17 @@ export interface Manifest extends Omit<Backup, 'id' | 'isRemote' | 'isFound' | '
 }
 
 export const FILES_MAX = 128;
-const FORMAT = 1;
-const BYTES_MAX = 4 * MIB;
 
 const COUNT = wholeNumber(0, Number.MAX_SAFE_INTEGER);
 const SIZE = v.pipe(v.number(), v.finite(), v.minValue(0));
 /** A larger number could not be shown as a date. */
 const TIME = v.pipe(SIZE, v.maxValue(1e14));
-const DATABASE = v.object({
-  database: COUNT,
-  mode: v.picklist(DATABASE_MODES),
-  home: v.exactOptional(COUNT),
-  uses: v.exactOptional(v.record(v.picklist(CROSS_SLOT_USES), v.string())),
-  mayDivide: v.exactOptional(v.literal(true)),
-});
 const FILE = v.object({
   name: v.pipe(v.string(), v.regex(/^group-\d{1,5}\.rdb$/, 'must be group-<number>.rdb')),
   bytes: COUNT,
   sha256: v.pipe(v.string(), v.hash(['sha256'])),
 });
-const DUMP = v.object({ rules: v.array(v.string()), databases: v.array(DATABASE), hadSoleOwner: v.boolean() });
 const MANIFEST = v.object({
-  ...DUMP.entries,
   spec: SPEC,
   createdAtMs: TIME,
   origin: v.exactOptional(v.picklist(['schedule', 'import'])),
@@ -57,25 +44,25 @@ const MANIFEST = v.object({
 
 export function encodeManifest(backup: Backup, users: readonly string[]): Buffer {
   const { fault: _fault, isFound: _isFound, isRemote: _isRemote, ...facts } = backup;
-  const manifest = { format: FORMAT, databases: [], hadSoleOwner: false, ...facts, users };
+  const manifest = { format: MANIFEST_FORMAT, databases: [], hadSoleOwner: false, ...facts, users };
   return Buffer.from(`${JSON.stringify(manifest, null, 2)}\n`);
 }
 
 /** The manifest of a dump gets a default spec, and has no `files`. @throws Problem invalid (rejects) */
 export async function decodeManifest(pieces: Pieces): Promise<Manifest> {
-  const text = String(await collect(pieces, BYTES_MAX));
-  const json = v.safeParse(v.pipe(v.string(), v.parseJson(), v.looseObject({})), text);
-  if (!json.success) throw badInput('has a manifest that is not JSON');
-  const { format } = json.output;
-  if (format !== undefined && format !== FORMAT) throw badInput('needs a newer cache-admin');
+  const { fields, layout } = await readManifest(pieces);
   try {
-    return format === undefined ? ofDump(checked(DUMP, json.output)) : ofBackup(checked(MANIFEST, json.output));
+    return 'format' in fields ? { ...layout, ...ofBackup(checked(MANIFEST, fields)) } : ofDump(layout);
   } catch (error) {
     throw badInput(`has a manifest that is wrong, or from a newer cache-admin: ${(error as Error).message}`);
   }
 }
 
-function ofBackup({ commonSettings = {}, spec, ...rest }: v.InferOutput<typeof MANIFEST>): Manifest {
+function ofBackup({
+  commonSettings = {},
+  spec,
+  ...rest
+}: v.InferOutput<typeof MANIFEST>): Omit<Manifest, keyof Layout> {
   const known = serverSettings();
   const allowed = Object.entries(commonSettings).filter(
     ([name]) => mayBeCommon({ kind: 'setting', name }) && known.canonicalName(name) !== null,
@@ -83,7 +70,7 @@ function ofBackup({ commonSettings = {}, spec, ...rest }: v.InferOutput<typeof M
   return { ...rest, spec: specOf(DEFAULT_SPEC, spec), commonSettings: Object.fromEntries(allowed) };
 }
 
-function ofDump(dump: v.InferOutput<typeof DUMP>): Manifest {
+function ofDump(dump: Required<Layout>): Manifest {
   const databases = Object.fromEntries(dump.databases.map(({ database, mode }) => [database, mode]));
   const spec = specOf(DEFAULT_SPEC, checked(SPEC, { name: 'dump', databases }));
   return { ...dump, spec, createdAtMs: 0, users: [], usedBytes: 0, files: [] };

@@ -1,12 +1,10 @@
 /**
  * What cache-admin stores about a backup.
  *
- * A backup is a folder with an RDB file for each group and a manifest (storage.ts). Steps of tasks make and restore it:
- * fetch-rdb.ts reads a snapshot from a member of each group, and loader.ts sends the keys through a proxy, so the new
- * cluster may have another number of groups. keeper.ts makes and expires backups as schedule.ts says, and transfers.ts
- * exports and imports them.
+ * A backup is a folder with an RDB file for each group and a manifest (storage.ts). Steps of tasks make and restore it.
+ * keeper.ts makes and expires backups as schedule.ts says, and transfers.ts exports and imports them.
  */
-import type { DatabaseEntry } from '../../../slots';
+import type { Layout } from '../../../operations';
 import type { ClusterSpec } from '../clusters/records';
 import { Table } from '../store';
 
@@ -16,7 +14,7 @@ export interface WholeDatabase {
   readonly bytes: number;
 }
 
-export interface Backup {
+export interface Backup extends Layout {
   /** A backup has the id of the task that made it. An imported one gets a new id. */
   readonly id: string;
   /** Its `databases` are the modes that the cluster had, however they were set. */
@@ -32,13 +30,8 @@ export interface Backup {
   readonly isFound?: boolean;
   /** What the last check of its files has found wrong. */
   readonly fault?: 'missing' | 'damaged' | undefined;
-  /** The slot rules, without which related keys would be restored to different slots. */
-  readonly rules: readonly string[];
-  /** What the view said about the databases. Older backups lack this field and the next three. */
-  readonly databases?: readonly DatabaseEntry[];
+  /** Older backups lack this field and the next. */
   readonly wholeDatabases?: readonly WholeDatabase[];
-  /** Whether one group had all slots, so that clients could use any keys together. */
-  readonly hadSoleOwner?: boolean;
   /** The settings that clients had set for all data nodes. */
   readonly commonSettings?: Readonly<Record<string, string>>;
   /** The settings of the control plane. */
@@ -49,11 +42,3 @@ export interface Backup {
 }
 
 export const BACKUPS = new Table<Backup>('backups');
-
-/** The commands that tell a restored cluster, which has these modes, how its databases were used. */
-export function useCommandsOf(databases: readonly DatabaseEntry[], modes: ClusterSpec['databases']): string[][] {
-  return databases.flatMap(({ database, mayDivide, uses = {} }) => [
-    ...Object.entries(uses).map(([use, example]) => ['DATABASES', 'NOTE', String(database), use, example]),
-    ...(mayDivide && modes?.[database] !== 'whole' ? [['DATABASES', 'DIVIDE', String(database)]] : []),
-  ]);
-}

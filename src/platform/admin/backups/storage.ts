@@ -8,10 +8,10 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
+import { Problem } from '../../../operations';
 import { NAME_PATTERN } from '../../agent';
 import { CacheError } from '../../../base';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { Table } from '../store';
 import type { Destination } from './destinations/destination';
 import { destinationOf } from './destinations/settings';

@@ -7,11 +7,10 @@
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { MINUTE_MS, sum } from '../../../base';
+import { Problem, badInput, pack, unpack } from '../../../operations';
 import { newSecret } from '../access/secrets';
 import { RawAnswer } from '../api/answers';
 import type { Requester } from '../api/route';
-import { Problem } from '../problem';
-import { badInput, pack, unpack } from './archive';
 import { decodeManifest, encodeManifest, FILES_MAX, type Manifest } from './manifest';
 import { BACKUPS, type Backup } from './records';
 import {

@@ -1,10 +1,10 @@
 /**
  * The handlers that show and renew the certificates of a cluster. No answer has a private key.
  */
+import { Problem } from '../../../operations';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS } from '../clusters/records';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import {
   hasTls,
   RENEW_AFTER_MS,

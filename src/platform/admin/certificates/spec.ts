@@ -3,9 +3,9 @@
  */
 import { isIPv4 } from 'node:net';
 import * as v from 'valibot';
+import { Problem } from '../../../operations';
 import { dnsHostOf, type ClusterSpec, type NodeRecord } from '../clusters/records';
 import type { Step } from '../plans/plan';
-import { Problem } from '../problem';
 
 const NAMES_MAX = 32;
 const NAME_CHARACTERS_MAX = 253;

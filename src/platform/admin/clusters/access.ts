@@ -4,8 +4,9 @@
  * Every connection of the admin to a node is made from one, so that none can lack TLS or use an outdated password.
  */
 import { checkServerIdentity, createSecureContext, type SecureContext } from 'node:tls';
-import { within, type Timers } from '../../../base';
-import { Client, type TlsContext } from '../../../net';
+import type { Timers } from '../../../base';
+import { type Client, type TlsContext } from '../../../net';
+import { logIn, type ConnectOptions } from '../../../operations';
 import { trustedOf } from '../certificates/records';
 import { adminLoginOf, applicationLoginOf, type Login } from '../credentials/logins';
 import { endpointOf, type ClusterRecord, type NodeRecord } from './records';
@@ -21,16 +22,6 @@ export interface Access extends Login {
   readonly checksHost: boolean;
 }
 
-export interface ConnectOptions {
-  /** Whether strings in replies are Buffers. */
-  readonly binary?: boolean;
-  /** The default is 3. */
-  readonly protocol?: 2 | 3;
-  /** The time for connecting and logging in. */
-  readonly limitMs?: number;
-}
-
-const GREETING_MS_MAX = 1500;
 const CONTEXTS_MAX = 1000;
 /** The contexts by their authorities. They are kept because most requests have a connection of their own. */
 const contexts = new Map<string, SecureContext>();
@@ -54,23 +45,11 @@ export function urlOf(cluster: ClusterRecord, entrance: Pick<NodeRecord, 'addres
 }
 
 /** Opens a connection and logs in. The caller closes it. */
-export async function connectWith(timers: Timers, access: Access, options: ConnectOptions = {}): Promise<Client> {
-  const { binary = false, limitMs = GREETING_MS_MAX, protocol = 3 } = options;
-  const { host, name, password, port, username } = access;
-  const connecting = Client.connect({ host, port }, timers, {}, { binary }, tlsOf(access));
-  const greeted = connecting.then(async (client) => {
-    await client.command('HELLO', protocol, 'AUTH', username, password);
-    return client;
-  });
-  try {
-    return await within(timers, limitMs, name, greeted);
-  } catch (error) {
-    connecting.then((client) => client.close()).catch(() => undefined);
-    throw error;
-  }
+export function connectWith(timers: Timers, access: Access, options?: ConnectOptions): Promise<Client> {
+  return logIn(timers, sourceOf(access), options);
 }
 
-/** The access in the form that `snapshotOf` takes. */
+/** The access in the form that the operations take. */
 export function sourceOf(access: Access): Access & { readonly tls: TlsContext | null } {
   return { ...access, tls: tlsOf(access) };
 }

@@ -1,18 +1,18 @@
 /**
  * Commands from cache-admin to the nodes of a cluster. Each call has a connection of its own.
  */
-import { CacheError, within, type Timers } from '../../../base';
+import { within, type Timers } from '../../../base';
+import { Caller, ConfigClient, plainOf, type ConnectOptions } from '../../../operations';
 import { infoField } from '../../../parts/metrics';
 import type { Client } from '../../../net';
-import type { CommandArgument, Reply } from '../../../resp';
-import { clusterCan, ClusterView, SLOT_COUNT, slotsText } from '../../../slots';
-import { accessOf, connectWith, type ConnectOptions } from './access';
+import type { CommandArgument } from '../../../resp';
+import { clusterCan, type ClusterView, SLOT_COUNT, slotsText } from '../../../slots';
+import { accessOf, connectWith, sourceOf } from './access';
 import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from './records';
 
 /** A little more than a config server waits for a long change. */
 const CHANGE_MS_MAX = 65_000;
 const READ_MS_MAX = 5000;
-const CANNOT_DECIDE = /^(NOQUORUM|UNKNOWNOUTCOME)\b/;
 
 /** What the masters estimate for each slot. */
 export interface SlotMeasures {
@@ -20,11 +20,24 @@ export interface SlotMeasures {
   readonly load: readonly number[];
 }
 
-export class Control {
+export class Control extends ConfigClient {
+  /** @param beforeChange is awaited before each change of the control plane */
   constructor(
     readonly timers: Timers,
     private readonly cluster: ClusterRecord,
-  ) {}
+    beforeChange?: () => Promise<void>,
+  ) {
+    super(async (words, retry) => {
+      const isRead = retry === 'always';
+      if (!isRead) await beforeChange?.();
+      const servers = nodesOf(cluster, 'config').map((node) => sourceOf(accessOf(cluster, node)));
+      return Caller.send(
+        { timers, servers, timeoutMs: isRead ? READ_MS_MAX : CHANGE_MS_MAX, asksOnce: true },
+        words,
+        retry,
+      );
+    });
+  }
 
   /** Opens a connection in RESP3, logged in. The caller closes it. */
   connect(node: NodeRecord, options?: ConnectOptions): Promise<Client> {
@@ -39,20 +52,6 @@ export class Control {
     } finally {
       void client.close();
     }
-  }
-
-  /** Asks the first config server that can answer. Rejects with REPLY if it refuses, otherwise with CONNECT_FAILED. */
-  read<Answer>(...words: CommandArgument[]): Promise<Answer> {
-    return this.askConfigs(words, READ_MS_MAX);
-  }
-
-  /** Like `read`. The change is applied once for each id, which has at most 64 characters. */
-  change<Answer>(id: string, ...words: CommandArgument[]): Promise<Answer> {
-    return this.askConfigs(['ONCE', id, ...words], CHANGE_MS_MAX);
-  }
-
-  async view(): Promise<ClusterView> {
-    return ClusterView.parse(await this.read('VIEW', 'GET'));
   }
 
   /** The memory of a data node that counts against `maxmemory`. */
@@ -80,29 +79,7 @@ export class Control {
   /** The settings that clients have set for all data nodes. Older config servers keep none. */
   async commonSettings(): Promise<Record<string, string>> {
     if (!clusterCan(await this.view(), 'common')) return {};
-    const rows = await this.read<{ kind: string; name: string; value: string }[]>('COMMON', 'LIST');
+    const rows = await this.read('COMMON LIST');
     return Object.fromEntries(rows.filter(({ kind }) => kind === 'setting').map(({ name, value }) => [name, value]));
   }
-
-  private async askConfigs<Answer>(words: readonly CommandArgument[], limitMs: number): Promise<Answer> {
-    const reasons: string[] = [];
-    for (const node of nodesOf(this.cluster, 'config')) {
-      try {
-        return await this.ask(node, words, limitMs);
-      } catch (error) {
-        if (!(error instanceof CacheError) || (error.code === 'REPLY' && !CANNOT_DECIDE.test(error.message)))
-          throw error;
-        reasons.push(error.message);
-      }
-    }
-    const message = `no config server of ${this.cluster.spec.name} can answer: ${reasons.join('; ')}`;
-    throw new CacheError('CONNECT_FAILED', message);
-  }
-}
-
-/** Maps become objects, and bytes become text with one character for each. */
-export function plainOf(reply: Reply): unknown {
-  if (Buffer.isBuffer(reply)) return reply.toString('latin1');
-  if (reply instanceof Map) return Object.fromEntries([...reply].map(([name, each]) => [String(name), plainOf(each)]));
-  return Array.isArray(reply) ? reply.map(plainOf) : reply;
 }

@@ -7,7 +7,7 @@
 import type { Settings } from '../../../base';
 import { proxySettings } from '../../../nodes/proxy';
 import { serverSettings } from '../../../nodes/server';
-import { Problem } from '../problem';
+import { Problem } from '../../../operations';
 import type { ClusterSpec } from './records';
 
 type Directives = ClusterSpec['settings'];

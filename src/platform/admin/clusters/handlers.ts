@@ -1,20 +1,18 @@
 /**
  * The handlers that show clusters, and those that pass commands on to their config servers.
  */
-import { randomUUID } from 'node:crypto';
+import { notFound, Problem } from '../../../operations';
 import { endText } from '../../agent';
-import { CLUSTER_SETTINGS, treatmentOf, type ProxyListRow } from '../../../nodes/config';
+import { CLUSTER_SETTINGS, treatmentOf } from '../../../nodes/config';
 import { parseExternalUrl } from '../../../parts/external';
 import { addressText } from '../../../net';
 import type { Handlers } from '../api/routes';
 import { requireDeletable, setUser } from '../credentials/users';
 import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { urlOf } from './access';
 import { Control } from './control';
-import type { MemberRow } from '../../../parts/views';
-import { configRowOf, type ConfigRow } from './readiness';
+import { configRowOf } from './readiness';
 import { clientEndpointsOf, CLUSTERS, endpointOf, entrancesOf, type ClusterRecord } from './records';
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
@@ -58,7 +56,7 @@ export function clusterHandlers(
       // Both show the hashes of passwords.
       if (!treatmentOf(words).isRead || /^(USER|VIEW)\b/.test(passable(words)))
         throw new Problem('forbidden', 'this command needs POST and the role operator');
-      return { reply: await new Control(world.timers, call.cluster(params.cluster)).read(...words) };
+      return { reply: await new Control(world.timers, call.cluster(params.cluster)).send(words, 'always') };
     },
     'POST /clusters/{cluster}/control': {
       audited: ({ words }) => ({ words: auditedWords(words) }),
@@ -66,7 +64,7 @@ export function clusterHandlers(
         const cluster = call.cluster(params.cluster);
         const control = new Control(world.timers, cluster);
         const name = passable(words);
-        if (treatmentOf(words).isRead) return { reply: await control.read(...words) };
+        if (treatmentOf(words).isRead) return { reply: await control.send(words, 'always') };
         if (name === 'USER SET' && words.length > 2)
           return { reply: await setUser(platform, cluster, words[2], words.slice(3)) };
         if (name === 'USER DELETE') requireDeletable(cluster, words[2]);
@@ -74,7 +72,7 @@ export function clusterHandlers(
         if ((task ?? drill) !== null && !DURING_TASKS.test(name))
           throw new Problem('conflict', `${task === null ? `drill ${drill}` : `task ${task}`} has not ended`);
         store.commit(CLUSTERS.put(params.cluster, { ...cluster, generation: cluster.generation + 1 }));
-        return { reply: await control.change(randomUUID(), ...words) };
+        return { reply: await control.send(words, 'with-id') };
       },
     },
   } satisfies Partial<Handlers>;
@@ -118,10 +116,10 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
   const { risks, violations } = auditPlacement(platform, cluster.spec, cluster.nodes);
   const problems = violations.map(({ detail, rule }) => `${rule}: ${detail}`);
   const [members, configs, groups, proxies] = await Promise.all([
-    control.read<MemberRow[]>('NODE', 'LIST'),
-    control.read<ConfigRow[]>('CONFIG', 'LIST'),
-    control.read<{ id: number; slots: number }[]>('GROUP', 'LIST'),
-    control.read<ProxyListRow[]>('PROXY', 'LIST'),
+    control.read('NODE LIST'),
+    control.read('CONFIG LIST'),
+    control.read('GROUP LIST'),
+    control.read('PROXY LIST'),
   ]).catch((error: Error) => {
     problems.push(error.message);
     return [[], [], [], []];

@@ -2,22 +2,16 @@
  * Whether nodes do their work: each by its own /ready, and as the config servers and load balancers see it.
  */
 import { fetchText } from '../../../net';
-import { memberProblem, type MemberRow } from '../../../parts/views';
+import type { ConfigListRow } from '../../../nodes/config';
+import { memberProblem } from '../../../parts/views';
 import type { Control } from './control';
 import { metricsPortOf, peerPortOf } from './ports';
 import { endpointOf, isRetiring, type ClusterRecord, type NodeRecord } from './records';
 
 const ANSWER_MS_MAX = 2000;
 
-/** A row of CONFIG LIST. */
-export interface ConfigRow {
-  readonly id: number;
-  readonly role: string;
-  readonly 'peer-address': string;
-}
-
 /** The row of a config server. One that has lost its disk has another number than in the records. */
-export function configRowOf(configs: readonly ConfigRow[], node: NodeRecord): ConfigRow | undefined {
+export function configRowOf(configs: readonly ConfigListRow[], node: NodeRecord): ConfigListRow | undefined {
   if (node.kind !== 'config') return undefined;
   return configs.find((row) => row.id === node.number || row['peer-address'] === `${node.address}:${peerPortOf(node)}`);
 }
@@ -32,10 +26,7 @@ export async function whyNotReady(
   nodes: readonly NodeRecord[],
   balancers: readonly NodeRecord[],
 ): Promise<string | null> {
-  const [members, configs] = await Promise.all([
-    control.read<MemberRow[]>('NODE', 'LIST'),
-    control.read<ConfigRow[]>('CONFIG', 'LIST'),
-  ]);
+  const [members, configs] = await Promise.all([control.read('NODE LIST'), control.read('CONFIG LIST')]);
   const metrics = await Promise.all(balancers.map((balancer) => pageOf(control, balancer, '/metrics')));
   const whyNot = async (node: NodeRecord): Promise<string | null> => {
     if (isRetiring(node)) return null;

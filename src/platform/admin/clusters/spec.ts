@@ -3,11 +3,11 @@
  */
 import * as v from 'valibot';
 import { formatMemory, GIB, inRedisUnits, MIB, parseMemory } from '../../../base';
+import { Problem } from '../../../operations';
 import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX } from '../../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
 import { period } from '../backups/schedule';
 import { TLS_NAMES, withTlsFields } from '../certificates/spec';
-import { Problem } from '../problem';
 import { defaultsOf, requireOpen, type DirectiveField } from './directives';
 import { DATABASE_COUNT, databaseCountOf, type ClusterSpec } from './records';
 import { withPolicy } from './when-full';

@@ -2,7 +2,7 @@
  * What a cluster does when its memory is full. The field `when-full` chooses the directive `maxmemory-policy`, so that
  * nobody needs to know the policies. A user who names a policy has also answered the question.
  */
-import { Problem } from '../problem';
+import { Problem } from '../../../operations';
 import { evicts, type ClusterSpec } from './records';
 
 const POLICY = 'maxmemory-policy';

@@ -5,10 +5,10 @@
  * So nothing needs to be replayed: a client that reconnects reads everything again.
  */
 import type { ServerResponse } from 'node:http';
+import { Problem } from '../../../operations';
 import { RawAnswer } from '../api/answers';
 import type { Handlers } from '../api/routes';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 
 /** `metrics` is a round of the monitor. The others are tables of the store. */
 const TOPICS = [

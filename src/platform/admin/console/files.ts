@@ -10,8 +10,8 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { systemReason } from '../../../base';
+import { Problem } from '../../../operations';
 import { RawAnswer } from '../api/answers';
-import { Problem } from '../problem';
 
 const FILES: ReadonlyMap<string, readonly [name: string, type: string]> = new Map([
   ['/', ['index.html', 'text/html']],

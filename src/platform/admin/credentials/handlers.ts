@@ -1,12 +1,12 @@
 /**
  * The handlers for the users, the password and the secret of a cluster.
  */
+import { Problem } from '../../../operations';
 import type { Handlers } from '../api/routes';
 import { Control } from '../clusters/control';
 import { preview } from '../plans/handlers';
 import type { Planner } from '../plans/planner';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { APPLICATION_USER } from './logins';
 import type { Credentials } from './records';
 import { describeUser, rulesOf } from './rights';
@@ -24,7 +24,7 @@ export function credentialHandlers(platform: Platform, planner: Planner) {
     },
     async 'GET /clusters/{cluster}/users'(call) {
       const control = new Control(timers, call.cluster(call.params.cluster));
-      return (await control.read<string[]>('USER', 'LIST')).map(describeUser);
+      return (await control.read('USER LIST')).map(describeUser);
     },
     async 'POST /clusters/{cluster}/users'({ input: { name, ...change }, params, ...call }) {
       const cluster = call.cluster(params.cluster);

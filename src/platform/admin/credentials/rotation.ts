@@ -1,6 +1,7 @@
 /**
  * The steps and warnings of the plans that rotate the password or the secret, and what refuses them.
  */
+import { Problem } from '../../../operations';
 import { durationText } from '../../../parts/documents';
 import { clusterCan } from '../../../slots';
 import { Control } from '../clusters/control';
@@ -8,7 +9,6 @@ import { nodesOf, type ClusterRecord } from '../clusters/records';
 import type { Plan, Step } from '../plans/plan';
 import { CHECK, RESTRICT } from '../plans/sequence';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { APPLICATION_USER } from './logins';
 import { findOutdated } from './steps';
 import { findUser } from './users';

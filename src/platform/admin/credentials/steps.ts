@@ -7,10 +7,10 @@
  */
 import { pause } from '../../../base';
 import type { ProxyListRow } from '../../../nodes/config';
+import { Problem } from '../../../operations';
 import { hashOf, newSecret } from '../access/secrets';
 import type { Control } from '../clusters/control';
 import { nodesOf, type NodeRecord } from '../clusters/records';
-import { Problem } from '../problem';
 import type { StepContext, StepHandlers } from '../tasks/steps/context';
 import { APPLICATION_USER, loginDirectivesOf } from './logins';
 import { commandRulesOf } from './rights';
@@ -100,7 +100,7 @@ async function replacePassword(graceMs: number, context: StepContext): Promise<v
 }
 
 function changeDefault(rules: readonly string[], context: StepContext): Promise<void> {
-  return context.change('USER', 'SET', APPLICATION_USER, ...rules);
+  return context.change('USER SET', APPLICATION_USER, ...rules);
 }
 
 /** A login would reach only one worker of a proxy, but the config servers list each. */
@@ -111,7 +111,7 @@ async function untilProxiesHaveUsers(context: StepContext): Promise<void> {
   const silentMsOf = ({ 'renewed-ms-ago': ms }: ProxyListRow): number => (ms < 0 ? clock.monotonicMs() - sinceMs : ms);
   const { version } = await context.control.view();
   await context.until(async () => {
-    const rows = await context.control.read<ProxyListRow[]>('PROXY', 'LIST');
+    const rows = await context.control.read('PROXY LIST');
     const behind = rows.find((row) => row.version < version && silentMsOf(row) < SILENT_MS_MAX);
     return behind === undefined ? null : `proxy ${behind.id} does not have the users yet`;
   }, VIEW_WITHIN_MS);

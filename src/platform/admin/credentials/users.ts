@@ -3,14 +3,13 @@
  *
  * Each change goes to the config servers first and to the record second, and can be repeated after a crash in between.
  */
-import { randomUUID } from 'node:crypto';
+import { Problem } from '../../../operations';
 import { ADMIN_USER, User } from '../../../parts/acl';
 import { encodeUtf8 } from '../../../base';
 import { hashOf } from '../access/secrets';
 import { Control } from '../clusters/control';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import type { Copies } from '../recovery/copies';
 import { startRounds } from '../rounds';
 import type { StepContext } from '../tasks/steps/context';
@@ -21,7 +20,7 @@ import { commandRulesOf } from './rights';
 const EXPIRE_EVERY_MS = 2000;
 
 export async function findUser(control: Control, name: string): Promise<User | null> {
-  const line = (await control.read<string[]>('USER', 'LIST')).find((each) => each.split(' ')[1] === name);
+  const line = (await control.read('USER LIST')).find((each) => each.split(' ')[1] === name);
   return line === undefined ? null : User.parse(line);
 }
 
@@ -53,7 +52,7 @@ export async function setUser(
     const hints = [`give it a user of its own first: cachectl clusters rotate-password ${cluster.spec.name}`];
     throw new Problem('refused', 'the admin still logs in as default, and this would lock it out', { hints });
   }
-  const reply = await control.change(randomUUID(), 'USER', 'SET', name, ...rules);
+  const reply = await control.change('USER SET', name, ...rules);
   if (isOfUrl) updateRecord(platform, cluster, (current) => urlAfter(current, user, given));
   return reply;
 }
@@ -83,7 +82,7 @@ export async function retirePasswords(platform: Platform, cluster: ClusterRecord
   const control = new Control(platform.world.timers, cluster);
   // Removing a password that is not there is an error, so each is added first, in the same change.
   const rules = due.flatMap((hash) => [`#${hash}`, `!${hash}`]);
-  await control.change(randomUUID(), 'USER', 'SET', APPLICATION_USER, ...rules);
+  await control.change('USER SET', APPLICATION_USER, ...rules);
   updateRecord(platform, cluster, ({ formerPasswords = [] }) => ({
     formerPasswords: formerPasswords.filter(({ hash }) => !due.includes(hash)),
   }));
@@ -106,7 +105,7 @@ export function startPasswordExpiry(platform: Platform, copies: Pick<Copies, 'un
 
 /** The users for a backup, as lines of ACL LIST. Passwords that are about to end are left out. */
 export async function usersOf(control: Control, cluster: Credentials): Promise<string[]> {
-  const lines = await control.read<string[]>('USER', 'LIST');
+  const lines = await control.read('USER LIST');
   const head = `user ${APPLICATION_USER} `;
   const user = User.parse(lines.find((line) => line.startsWith(head)) ?? head + firstRulesOf(cluster).join(' '));
   for (const { hash } of cluster.formerPasswords ?? []) user.change([`!${hash}`]);

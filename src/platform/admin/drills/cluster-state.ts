@@ -2,10 +2,11 @@
  * ClusterState: the state of a cluster as far as a drill depends on it. Each node is asked, because an agent reports a
  * frozen process as running.
  */
+import type { FailoverReportRow, NodeListRow } from '../../../nodes/config';
 import { infoField } from '../../../parts/metrics';
 import type { ClusterView } from '../../../slots';
 import { Control } from '../clusters/control';
-import { configRowOf, type ConfigRow } from '../clusters/readiness';
+import { configRowOf } from '../clusters/readiness';
 import { activeNodesOf, endpointOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import type { FailoverSummary } from './records';
@@ -31,10 +32,6 @@ export interface ClusterState {
   readonly failovers: readonly FailoverSummary[];
 }
 
-/** An entry of NODE LIST. */
-export type Member = Record<'id' | 'role' | 'reported-role' | 'health' | 'link' | 'stream', string> &
-  Record<'group' | 'priority', number>;
-
 /** PING would succeed at a config server without a leader, and at a proxy that cannot serve. */
 const CHECKS = {
   config: ['STATUS'],
@@ -50,12 +47,12 @@ export async function readClusterState(platform: Platform, cluster: ClusterRecor
   const nodes = activeNodesOf(cluster).flatMap(({ kind, ...node }) => (kind === 'mirror' ? [] : { ...node, kind }));
   const [view, members, configs, groups, moves, settings, reports, checked] = await Promise.all([
     control.view(),
-    control.read<Member[]>('NODE', 'LIST'),
-    control.read<ConfigRow[]>('CONFIG', 'LIST'),
-    control.read<{ id: number; 'automatic-failover': string }[]>('GROUP', 'LIST'),
-    control.read<{ left: number } | null>('MOVE', 'LIST'),
-    control.read<Record<string, number>>('SETTINGS'),
-    control.read<Record<string, never>[]>('FAILOVER', 'REPORTS', 100),
+    control.read('NODE LIST'),
+    control.read('CONFIG LIST'),
+    control.read('GROUP LIST'),
+    control.read('MOVE LIST'),
+    control.read('SETTINGS'),
+    control.read('FAILOVER REPORTS', 100),
     Promise.all(nodes.map((node) => check(platform, control, node))),
   ]);
   const roleOf = (node: NodeRecord): NodeState['role'] => {
@@ -96,7 +93,7 @@ export function hasDiskError(info: string): boolean {
   return ['rdb_last_bgsave_status', 'aof_last_write_status'].some((name) => infoField(info, name) === 'err');
 }
 
-function roleOfMember(members: readonly Member[], id: string): NodeState['role'] {
+function roleOfMember(members: readonly NodeListRow[], id: string): NodeState['role'] {
   const member = members.find((each) => each.id === id);
   if (member?.health !== 'up' || member['reported-role'] !== member.role) return '';
   if (member.role === 'master') return 'master';
@@ -104,7 +101,7 @@ function roleOfMember(members: readonly Member[], id: string): NodeState['role']
   return member.link === 'up' && member.stream === master?.stream && member.priority > 0 ? 'replica' : '';
 }
 
-function summaryOf(report: Record<string, never>): FailoverSummary {
+function summaryOf(report: FailoverReportRow): FailoverSummary {
   const { group, epoch, kind, outcome, phases } = report;
   return {
     group,

@@ -6,13 +6,13 @@
  * A dry run ends there. Otherwise run.ts starts a Prober, which writes like an application, has the agents begin and
  * end the fault, and gives a verdict. document.ts presents the record.
  */
+import { notFound, Problem } from '../../../operations';
 import type { Sample } from '../../../parts/prometheus';
 import { exported } from '../api/answers';
 import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { readClusterState } from './cluster-state';
 import { drillDocument } from './document';
 import { idsOf, KINDS, planDrill } from './kinds';

@@ -3,9 +3,9 @@
  *
  * Each kind offers sets of nodes. The first one that is safe and needs no warning is taken.
  */
+import { Problem } from '../../../operations';
 import type { Fault, NodeKind } from '../../agent';
 import { clusterCan } from '../../../slots';
-import { Problem } from '../problem';
 import { whyNotWhole, type NodeState, type ClusterState } from './cluster-state';
 
 interface Kind {

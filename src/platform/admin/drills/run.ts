@@ -9,14 +9,7 @@ import { infoField } from '../../../parts/metrics';
 import { Control } from '../clusters/control';
 import { endpointOf, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
-import {
-  hasDiskError,
-  readClusterState,
-  whyNotWhole,
-  type Member,
-  type NodeState,
-  type ClusterState,
-} from './cluster-state';
+import { hasDiskError, readClusterState, whyNotWhole, type NodeState, type ClusterState } from './cluster-state';
 import type { DrillPlan } from './kinds';
 import { Prober } from './prober';
 import type { DrillRecord, DrillReport, ProbeReport, Verdict } from './records';
@@ -135,7 +128,7 @@ export class DrillRun {
   }
 
   private async hasNewLeader(former: NodeState, punctualMs: () => number): Promise<boolean> {
-    const { leader } = await this.spared.read<{ leader: number }>('STATUS');
+    const { leader } = await this.spared.read('STATUS');
     if (leader === 0 || leader === former.number) return false;
     this.findings.newLeaderAfterMs = this.elapsedMs;
     this.punctualElectionMs = punctualMs();
@@ -156,7 +149,7 @@ export class DrillRun {
     const pings = await Promise.allSettled(targets.map((node) => this.control.ask(node, ['PING'], SILENT_AFTER_MS)));
     if (fault !== 'partition') return pings.every(({ status }) => status === 'rejected');
     // The data nodes answer the admin, and are down for the config servers of the other side.
-    const members = await this.spared.read<Member[]>('NODE', 'LIST');
+    const members = await this.spared.read('NODE LIST');
     const isDown = (node: NodeState): boolean => members.find(({ id }) => id === endpointOf(node))?.health === 'down';
     return targets.every((node, at) => node.kind !== 'server' || (pings[at].status === 'fulfilled' && isDown(node)));
   }

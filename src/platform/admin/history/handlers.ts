@@ -1,8 +1,8 @@
+import { notFound, Problem } from '../../../operations';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, nodesOf, type ClusterRecord } from '../clusters/records';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { maxOf, minOf, rounded, sumOf } from './arithmetic';
 import { isPeakMetric, type HistoryReader, type Line, type Lines, type Metric, type Subject } from './metrics';
 

@@ -3,6 +3,7 @@
  */
 import { isIP } from 'node:net';
 import * as v from 'valibot';
+import { notFound, Problem } from '../../../operations';
 import {
   AGENT_PATHS,
   clusterOfNode,
@@ -17,7 +18,6 @@ import { hashOf } from '../access/secrets';
 import { checked, NAME } from '../api/inputs';
 import type { Request } from '../api/router';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import type { Copies } from '../recovery/copies';
 import { beginEpoch, EPOCH } from '../recovery/records';
 import { HOSTS, type HostRecord } from './records';

@@ -7,8 +7,7 @@
  * never moved unless its group has a master elsewhere, because the move deletes its files when the host returns.
  */
 import { MINUTE_MS } from '../../../base';
-import type { ProxyListRow } from '../../../nodes/config';
-import type { MemberRow } from '../../../parts/views';
+import { Problem } from '../../../operations';
 import type { Audit } from '../access/audit';
 import { Control } from '../clusters/control';
 import { pageOf } from '../clusters/readiness';
@@ -16,7 +15,6 @@ import { activeNodesOf, CLUSTERS, endpointOf, type ClusterRecord, type NodeRecor
 import type { Plan } from '../plans/plan';
 import type { Planner } from '../plans/planner';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { PLANS, TASKS, type TaskEngine } from '../tasks/engine';
 import { isCutOff } from './inventory';
 import { HOSTS } from './records';
@@ -34,12 +32,6 @@ export interface EvacuatorParts {
   readonly planner: Planner;
   readonly engine: Pick<TaskEngine, 'accept' | 'taskOf'>;
   readonly drillOf: (cluster: string) => string | null;
-}
-
-interface GroupRow {
-  readonly id: number;
-  readonly state: string;
-  readonly 'automatic-failover': string;
 }
 
 export class Evacuator {
@@ -174,9 +166,9 @@ export class Evacuator {
     const { world } = this.platform;
     const control = new Control(world.timers, cluster);
     const [members, groups, proxies, pages] = await Promise.all([
-      control.read<MemberRow[]>('NODE', 'LIST'),
-      control.read<GroupRow[]>('GROUP', 'LIST'),
-      control.read<ProxyListRow[]>('PROXY', 'LIST'),
+      control.read('NODE LIST'),
+      control.read('GROUP LIST'),
+      control.read('PROXY LIST'),
       Promise.all(due.map((node) => pageOf(world, node, '/metrics'))),
     ]);
     const up = members.filter(({ health }) => health === 'up');

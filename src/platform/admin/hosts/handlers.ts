@@ -1,4 +1,5 @@
 import { DAY_MS } from '../../../base';
+import { notFound, Problem } from '../../../operations';
 import { hashOf, newSecret } from '../access/secrets';
 import { release } from '../addresses/retirement';
 import type { Requester } from '../api/route';
@@ -6,7 +7,6 @@ import type { Call, Handlers } from '../api/routes';
 import { isRetiring, type NodeRecord } from '../clusters/records';
 import { DEFAULT_BUSINESS } from '../clusters/spec';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import type { Agents } from './agents';
 import { DEFERRED, keyOf } from './deployer';
 import { inventoryOf, type Host } from './inventory';

@@ -1,8 +1,8 @@
 /**
  * The changes that the config servers would refuse during an import, when the task has started nodes already.
  */
+import { Problem } from '../../../operations';
 import type { ClusterView } from '../../../slots';
-import { Problem } from '../problem';
 
 /** @throws Problem conflict */
 export function requireNoImport(name: string, { dualWrite }: ClusterView): void {

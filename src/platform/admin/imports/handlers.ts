@@ -4,7 +4,6 @@
  * The login for the other server is in no plan. It stays in memory until the plan runs, and then sealed in the record of
  * the cluster until that task ends. From then on only the view has it, from which each proxy and mirror gets it at its start.
  */
-import { CacheError } from '../../../base';
 import type { DualWriteFactsReply, DualWriteReply } from '../../../nodes/config';
 import { Endpoint, openAccess, sealAccess, type ExternalAccess } from '../../../parts/external';
 import {
@@ -12,7 +11,9 @@ import {
   asRunning,
   CANNOT_DEPLOY,
   isObstacle,
+  isRefusal,
   leftToMirror,
+  Problem,
   replacesAccess,
   survey,
   tryAccess,
@@ -29,7 +30,6 @@ import { unchanged, type Planner } from '../plans/planner';
 import { removing, starting } from '../plans/sequence';
 import type { NewNode } from '../plans/shape';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { PLANS } from '../tasks/engine';
 import { auditedImport, serverOf, type ImportInput } from './input';
 import { beginning, ending, type Ending } from './plans';
@@ -74,7 +74,7 @@ export function importHandlers(platform: Platform, planner: Planner, taskOf: (cl
 }
 
 function dualWriteOf({ world }: Platform, cluster: ClusterRecord): Promise<DualWriteReply> {
-  return new Control(world.timers, cluster).read('DUALWRITE', 'SHOW');
+  return new Control(world.timers, cluster).read('DUALWRITE SHOW');
 }
 
 async function planImport(
@@ -94,7 +94,7 @@ async function planImport(
   let { access } = given;
   if (shown.mode === 'off') {
     const endpoint = Endpoint.with(world, given.target, access);
-    findings = await survey({ world, endpoint, facts, read: (...words) => control.read(...words) }, given, input);
+    findings = await survey({ world, endpoint, facts, control }, given, input);
     findings = findings.flatMap((each) => forManaged(each, given));
     if (!input.check) {
       findings = findings.map((each) => (NO_ROUTE.test(each.text) ? leftToMirror(each, given) : each));
@@ -158,8 +158,8 @@ function refuseObstacles(findings: readonly Finding[]): void {
 }
 
 function factsOf(control: Control, name: string): Promise<DualWriteFactsReply> {
-  return control.read<DualWriteFactsReply>('DUALWRITE', 'FACTS').catch((error: unknown) => {
-    if (!(error instanceof CacheError && error.message.startsWith('ERR unknown command'))) throw error;
+  return control.read('DUALWRITE FACTS').catch((error: unknown) => {
+    if (!isRefusal(error, 'unknown-command')) throw error;
     const hints = [`upgrade it first: cachectl clusters set ${name} --release <name>`];
     throw new Problem('refused', `${CANNOT_DEPLOY}: the release of ${name} is too old`, { hints });
   });

@@ -3,9 +3,8 @@
  */
 import * as v from 'valibot';
 import { CacheError } from '../../../base';
-import { givenServer, type GivenServer } from '../../../operations';
+import { givenServer, Problem, type GivenServer } from '../../../operations';
 import { fields, NAME } from '../api/inputs';
-import { Problem } from '../problem';
 
 const text = (max: number) => v.pipe(v.string('must be text'), v.maxLength(max, `must have at most ${max} characters`));
 const FLAG = v.optional(v.boolean('must be true or false'), false);

@@ -6,10 +6,10 @@
  */
 import { within } from '../../../base';
 import type { Client } from '../../../net';
+import { Problem } from '../../../operations';
 import type { Call, Handlers } from '../api/routes';
 import { databaseCountOf } from '../clusters/records';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { Nodes } from '../traffic/nodes';
 import { nameOf } from './names';
 import { findKeys, readFacts } from './search';

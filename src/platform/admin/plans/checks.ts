@@ -2,10 +2,10 @@
  * What a plan refuses, and what it warns of. The functions are pure.
  */
 import { shortageOf } from '../../../nodes/config';
+import { Problem } from '../../../operations';
 import { chargeOf } from '../clusters/node-spec';
 import { databaseCountOf, evicts, type ClusterSpec, type NodeRecord } from '../clusters/records';
 import type { Host } from '../hosts/inventory';
-import { Problem } from '../problem';
 import type { Plan } from './plan';
 
 const HOST_FILL_MAX = 0.9;

@@ -5,11 +5,11 @@
  * request names, and compares them with the view and not with the former spec.
  */
 import { sum } from '../../../base';
-import { ClusterView, parseSlots, spread, whyDivided, type SlotId } from '../../../slots';
+import { divisionOf, Problem } from '../../../operations';
+import { type ClusterView, parseSlots, whyDivided, type SlotId } from '../../../slots';
 import type { Backup, WholeDatabase } from '../backups/records';
 import type { SlotMeasures } from '../clusters/control';
 import type { ClusterSpec } from '../clusters/records';
-import { Problem } from '../problem';
 import type { ModeChange, SlotTransfer } from './plan';
 
 export function modeChangesOf({ databases }: ClusterView, wanted: ClusterSpec['databases'] = {}): ModeChange[] {
@@ -34,20 +34,11 @@ export function requireUndivided(
   throw new Problem('refused', reason, { hints });
 }
 
-/** The data of one group are divided by a restore into several, as they are by a move. @throws Problem refused */
-export function requireRestorable(
-  { databases = [], hadSoleOwner }: Pick<Backup, 'databases' | 'hadSoleOwner'>,
-  spec: Pick<ClusterSpec, 'databases' | 'groups'>,
-): void {
-  if (hadSoleOwner !== true || spec.groups === 1) return;
-  const former = ClusterView.empty.withGroup(1).withMember(1, { host: 'backup', port: 1, zone: '', role: 'master' });
-  for (const entry of databases) {
-    const view = former.with({ databases: [entry], slots: spread([1]) });
-    if (whyDivided(withModes(view, modeChangesOf(view, spec.databases)), [{ slots: '0' }]) === null) continue;
-    const { database, uses = {} } = entry;
-    const message = `this would divide database ${database}, which uses several slots together: ${Object.values(uses).join('; ')}`;
-    throw new Problem('refused', message, { hints: [`--database ${database}=whole`, '--groups 1'] });
-  }
+/** @throws Problem refused */
+export function requireRestorable(backup: Backup, { databases, groups }: ClusterSpec): void {
+  const division = groups === 1 ? null : divisionOf(backup, (database) => databases?.[database]);
+  if (division !== null)
+    throw new Problem('refused', division.reason, { hints: [`--database ${division.database}=whole`, '--groups 1'] });
 }
 
 /** The homes are not chosen yet, and any slot stands in for them. */

@@ -1,6 +1,7 @@
 /**
  * The handlers that make plans. None changes anything; `POST /tasks` runs a plan.
  */
+import { notFound, Problem } from '../../../operations';
 import type { Requester } from '../api/route';
 import type { Handlers } from '../api/routes';
 import { backupOf } from '../backups/handlers';
@@ -10,7 +11,6 @@ import { DEFAULT_SPEC, specOf, type SpecInput } from '../clusters/spec';
 import { whenFullText } from '../clusters/when-full';
 import { inventoryOf } from '../hosts/inventory';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { reversibilityOf } from '../tasks/steps';
 import { mistakesOf } from './mistakes';
 import { estimateMoves, type MoveEstimate } from './move-estimate';
@@ -70,6 +70,8 @@ export function planHandlers(platform: Platform, planner: Planner) {
       return shown(planner.restart(cluster, nodes));
     },
     'POST /plans/backup': (call) => shown(planner.backUp(call.cluster(call.input.name))),
+    'POST /plans/restore': ({ input: { from, name, ...options }, ...call }) =>
+      shown(planner.restore(call.cluster(name), backupOf(store, call, from), options)),
     'POST /plans/delete': (call) => shown(planner.delete(call.cluster(call.input.name), call.input.backup)),
   } satisfies Partial<Handlers>;
 }

@@ -1,6 +1,7 @@
 /**
  * Gives new nodes their hosts, by the placement planner, and their ports.
  */
+import { Problem } from '../../../operations';
 import { needsOnePort } from '../addresses/dns-name';
 import { chargeOf } from '../clusters/node-spec';
 import { allPortsOf, freePortsOf } from '../clusters/ports';
@@ -17,7 +18,6 @@ import {
   type PlacementRequest,
 } from '../placement';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { whyUnfit } from './checks';
 import type { AddedNode } from './plan';
 import type { NewNode } from './shape';

@@ -1,11 +1,11 @@
 /**
  * Finds the mistakes in all fields of a new cluster at once, for a form. A plan stops at the first kind of mistake.
  */
+import { Problem } from '../../../operations';
 import { checked } from '../api/inputs';
 import type { Requester } from '../api/route';
 import { CLUSTERS } from '../clusters/records';
 import { DEFAULT_SPEC, SPEC, SPEC_FIELDS, specOf } from '../clusters/spec';
-import { Problem } from '../problem';
 import type { Store } from '../store';
 
 /** A message for each field that has a mistake. */

@@ -40,6 +40,9 @@ export interface StepFields {
   'allow-eviction': { readonly isAllowed: boolean };
   'back-up': { readonly isScheduled?: boolean };
   restore: { readonly backup: string };
+  'check-backup': { readonly backup: string };
+  /** Loads keys and functions into a cluster that is in use. */
+  'restore-data': { readonly backup: string; readonly flushes: boolean };
   certify: object;
   restrict: object;
   'new-password': { readonly graceMs: number };
@@ -77,6 +80,7 @@ export interface Plan {
     | 'move'
     | 'restart'
     | 'backup'
+    | 'restore'
     | 'delete'
     | 'rotate-password'
     | 'rotate-secret'

@@ -8,6 +8,7 @@
  * nodes their hosts and ports, and sequence.ts orders the steps. The result is a value (plan.ts) that a task runs.
  */
 import { MINUTE_MS, sum } from '../../../base';
+import { Problem, whyNotRestorable } from '../../../operations';
 import {
   batchesOf,
   clusterCan,
@@ -38,7 +39,6 @@ import { differencesOf } from '../clusters/spec';
 import { inventoryOf } from '../hosts/inventory';
 import { requireNoImport } from '../imports/conflicts';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { requireNoOrphan } from '../recovery/orphans';
 import { checkRoom, mayEvictFor, outgrown, requireChangeable, warningsOf, whyUnfit } from './checks';
 import {
@@ -90,8 +90,12 @@ export class Planner {
   }
 
   create(spec: ClusterSpec, backup: Backup | null): Promise<Plan> {
-    if (this.platform.store.get(CLUSTERS, spec.name) !== undefined)
-      throw new Problem('conflict', `there is a cluster '${spec.name}' already`);
+    if (this.platform.store.get(CLUSTERS, spec.name) !== undefined) {
+      const hints = backup && {
+        hints: [`to load the backup into it: cachectl clusters restore ${spec.name} ${backup.id}`],
+      };
+      throw new Problem('conflict', `there is a cluster '${spec.name}' already`, { ...hints });
+    }
     requireNoOrphan(this.platform, { spec, added: [] });
     const wholes = backup === null ? [] : restoredWholes(backup, spec);
     if (backup !== null) requireRestorable(backup, spec);
@@ -145,10 +149,7 @@ export class Planner {
       const share = measures === null ? 1 / spec.groups : fullestShare(view, measures, transfers);
       warnings.push(...checkRoom(spec, isMoving ? share * sum(used) : Math.max(...used), mayEvict));
     }
-    const allowsEviction =
-      isMoving &&
-      warnings.length > 0 &&
-      (await control.read<Record<string, number>>('SETTINGS'))['move-may-evict'] === 0;
+    const allowsEviction = isMoving && warnings.length > 0 && (await control.read('SETTINGS'))['move-may-evict'] === 0;
     const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers, modes, allowsEviction });
     if (steps.some(({ does }) => does === 'restart')) this.requireRestartable(cluster, spec, shape.leaving);
     const request = requestOf(shape);
@@ -168,6 +169,38 @@ export class Planner {
 
   backUp(cluster: ClusterRecord, isScheduled = false): Promise<Plan> {
     return this.complete('backup', cluster, unchanged(cluster), [{ ...BACK_UP, isScheduled }]);
+  }
+
+  async restore(
+    cluster: ClusterRecord,
+    backup: Backup,
+    options: Record<'flush' | 'force' | 'backup', boolean>,
+  ): Promise<Plan> {
+    const { spec } = cluster;
+    const { id } = backup;
+    const view = await new Control(this.platform.world.timers, cluster).view();
+    if (view.dualWrite !== null)
+      throw new Problem(
+        'conflict',
+        'a restore would change the other server of the import too; finish or cancel that first',
+      );
+    const obstacle = options.force ? null : whyNotRestorable(backup, view);
+    if (obstacle !== null)
+      throw new Problem('refused', obstacle, { hints: [`that with --cluster ${spec.name}`, '--force'] });
+    const steps: Step[] = [
+      { does: 'check-backup', backup: id, text: `check the files of backup ${id}` },
+      ...(options.backup ? [BACK_UP] : []),
+      { does: 'restore-data', backup: id, flushes: options.flush, text: `load backup ${id} of ${backup.spec.name}` },
+    ];
+    const warnings = [
+      options.flush ? 'all keys are deleted first' : 'keys that the backup has too are replaced; the others stay',
+      ...checkRoom(
+        spec,
+        fullestBytes(backup.usedBytes, spec.groups, restoredWholes(backup, spec)),
+        evicts(spec) || options.force,
+      ),
+    ];
+    return this.complete('restore', cluster, unchanged(cluster), steps, warnings);
   }
 
   delete(cluster: ClusterRecord, backsUp: boolean): Promise<Plan> {
@@ -298,9 +331,9 @@ async function transfersOf(
 ): Promise<SlotTransfer[]> {
   const { goneGroups, newGroups } = shape;
   if (newGroups.length + goneGroups.length === 0) return [];
-  if ((await control.read<{ left: number }>('MOVE', 'LIST')).left > 0)
+  if ((await control.read('MOVE LIST')).left > 0)
     throw new Problem('conflict', 'slots are moving; wait for the end, or cancel the moves');
-  const present = await control.read<{ id: number; weight: number }[]>('GROUP', 'LIST');
+  const present = await control.read('GROUP LIST');
   const shares = [...present, ...newGroups.map((id) => ({ id, weight: DEFAULT_WEIGHT }))].map(({ id, weight }) => ({
     id: groupId(id),
     weight: goneGroups.includes(id) ? 0 : weight,

@@ -3,6 +3,7 @@
  *
  * A host that has not joined is recorded too. It then counts as lost, and can be drained or join later.
  */
+import { notFound, Problem } from '../../../operations';
 import { agentSettings } from '../../agent';
 import type { Sample } from '../../../parts/prometheus';
 import type { Audit } from '../access/audit';
@@ -11,7 +12,6 @@ import { CLUSTERS, type ClusterSpec, type NodeRecord } from '../clusters/records
 import { DEFERRED, keyOf } from '../hosts/deployer';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { startRounds } from '../rounds';
 import type { Change } from '../store';
 import { PLANS, TASKS, type TaskEngine } from '../tasks/engine';

@@ -10,6 +10,7 @@
  * task and its deferred work, and adopts it again. After a start, nothing is settled before the keepers were heard.
  */
 import EventEmitter from 'eventemitter3';
+import { Problem } from '../../../operations';
 import type { ClusterCopy, CopyStatus, Revision } from '../../agent';
 import { pause } from '../../../base';
 import { ANNOUNCEMENTS } from '../addresses/records';
@@ -17,7 +18,6 @@ import { CLUSTERS, nodesOf, type ClusterRecord } from '../clusters/records';
 import { DEFERRED, keyOf, type Deferred } from '../hosts/deployer';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import type { Change } from '../store';
 import { PLANS, TASKS } from '../tasks/engine';
 import { advance, isOpen, type Task } from '../tasks/machine';

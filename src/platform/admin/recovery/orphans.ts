@@ -1,6 +1,7 @@
 /**
  * Orphans: clusters of which the hosts have nodes or copies that the records lack.
  */
+import { Problem } from '../../../operations';
 import { clusterOfNode, type CopyStatus, type Revision } from '../../agent';
 import { groupBy } from '../../../base';
 import { CLUSTERS } from '../clusters/records';
@@ -8,7 +9,6 @@ import { DEFERRED } from '../hosts/deployer';
 import { HOSTS } from '../hosts/records';
 import type { Plan } from '../plans/plan';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import type { Store } from '../store';
 import { REVISIONS } from './records';
 

@@ -9,7 +9,8 @@
  */
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import { DAY_MS, MIB, MINUTE_MS } from '../../../base';
+import { collect, DAY_MS, MIB, MINUTE_MS } from '../../../base';
+import { notFound, Problem } from '../../../operations';
 import type { Sample } from '../../../parts/prometheus';
 import { ACCOUNTS, TOKENS, type Account, type Token } from '../access/accounts';
 import type { Audit, AuditEntry } from '../access/audit';
@@ -18,7 +19,7 @@ import { ANNOUNCEMENTS } from '../addresses/records';
 import { ALERTS } from '../alerts/records';
 import { ANALYSES } from '../analyses/records';
 import type { Handlers } from '../api/routes';
-import { collect, type Destination } from '../backups/destinations/destination';
+import type { Destination } from '../backups/destinations/destination';
 import { destinationOf } from '../backups/destinations/settings';
 import { BACKUPS } from '../backups/records';
 import { REMOVALS } from '../backups/storage';
@@ -27,7 +28,6 @@ import { DRILLS } from '../drills/records';
 import { DEFERRED } from '../hosts/deployer';
 import { HOSTS, type HostRecord } from '../hosts/records';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { REPORTS } from '../reports/records';
 import { startRounds } from '../rounds';
 import { STATE_FORMAT, Table, type Change, type Store } from '../store';

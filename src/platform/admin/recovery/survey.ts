@@ -2,16 +2,15 @@
  * Finds out what adopting a cluster would put into the records. It only reads, from the agents and the config servers.
  */
 import * as v from 'valibot';
+import { Problem } from '../../../operations';
 import { clusterOfNode, type ClusterCopy } from '../../agent';
 import { CacheError } from '../../../base';
-import type { ConfigListRow, ProxyListRow } from '../../../nodes/config';
 import { newSecret } from '../access/secrets';
 import { NAME } from '../api/inputs';
 import { Control } from '../clusters/control';
 import { CLUSTERS, endpointOf, type ClusterRecord } from '../clusters/records';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { TASKS } from '../tasks/engine';
 import type { Orphan } from './orphans';
 import { isAt, sketchOf, withNodes, type FoundNode, type Member } from './rebuild';
@@ -120,9 +119,9 @@ async function fromNodes(platform: Platform, sketch: ClusterRecord, found: reado
 async function membersOf({ world }: Platform, cluster: ClusterRecord): Promise<Member[]> {
   const control = new Control(world.timers, cluster);
   const [servers, configs, proxies] = await Promise.all([
-    control.read<{ id: string; zone: string; group: number }[]>('NODE', 'LIST'),
-    control.read<ConfigListRow[]>('CONFIG', 'LIST'),
-    control.read<ProxyListRow[]>('PROXY', 'LIST'),
+    control.read('NODE LIST'),
+    control.read('CONFIG LIST'),
+    control.read('PROXY LIST'),
   ]);
   const memberOf = (kind: Member['kind'], id: string, zone: string, group = 0): Member => {
     // A worker of a proxy is listed as `address:port/number`.

@@ -5,8 +5,8 @@
  */
 import { join } from 'node:path';
 import { readWhole } from '../../../base';
+import { Problem } from '../../../operations';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import type { Change } from '../store';
 import { REPORTS, type Report, type ReportRecord } from './records';
 import { recordOf } from './report';

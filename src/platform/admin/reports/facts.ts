@@ -70,8 +70,7 @@ export async function gatherFacts(platform: Platform, readers: Readers, head: Fa
 
 /** Counts the failovers that were not planned. Resolves with null if the config servers do not answer. */
 function failoversOf({ world }: Platform, cluster: ClusterRecord, fromMs: number): Promise<number | null> {
-  type Failover = { kind: string; 'ended-at-ms': number };
-  const reading = new Control(world.timers, cluster).read<Failover[]>('FAILOVER', 'REPORTS', FAILOVERS_MAX);
+  const reading = new Control(world.timers, cluster).read('FAILOVER REPORTS', FAILOVERS_MAX);
   return within(world.timers, ANSWER_MS_MAX, cluster.spec.name, reading)
     .then((all) => all.filter((each) => each.kind !== 'planned' && each['ended-at-ms'] >= fromMs).length)
     .catch(() => null);

@@ -6,13 +6,13 @@
  * stores the result. Documents and comparisons are made from stored reports when somebody asks.
  */
 import { DAY_MS } from '../../../base';
+import { notFound, Problem } from '../../../operations';
 import { exported } from '../api/answers';
 import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS } from '../clusters/records';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { Archive } from './archive';
 import { comparisonDocument, comparisonOf } from './comparison';
 import { reportDocument } from './document';

@@ -10,6 +10,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { pause } from '../../../base';
+import { Problem } from '../../../operations';
 import { newSecret } from '../access/secrets';
 import { withDueCertificates } from '../certificates/issuing';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
@@ -17,7 +18,6 @@ import type { Deployer } from '../hosts/deployer';
 import type { Plan } from '../plans/plan';
 import { NO_NODES } from '../plans/planner';
 import type { Platform } from '../platform';
-import { Problem } from '../problem';
 import { Table, type Change } from '../store';
 import { advance, isOpen, nextStepOf, whyNot, type Task, type TaskEvent } from './machine';
 import { handlerOf, reversibilityOf } from './steps';

@@ -1,12 +1,12 @@
 /**
  * The handlers that run plans, and show and steer tasks.
  */
+import { notFound, Problem } from '../../../operations';
 import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
 import type { Plan } from '../plans/plan';
 import type { Planner } from '../plans/planner';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import { PLANS, TASKS, type TaskEngine } from './engine';
 import type { Task } from './machine';
 

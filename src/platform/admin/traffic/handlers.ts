@@ -6,11 +6,10 @@
  * replies, which Watches keeps for each cluster. SharedAnswers limits how often the nodes are asked.
  */
 import type { Clock } from '../../../base';
-import type { FailoverReportRow } from '../../../nodes/config';
+import { notFound, Problem } from '../../../operations';
 import type { Call, Handlers } from '../api/routes';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
-import { notFound, Problem } from '../problem';
 import type { Failover, SlotOfKey } from './answers';
 import { readClients } from './clients';
 import { CommandWatch } from './commands';
@@ -99,7 +98,7 @@ export function trafficHandlers(
 }
 
 async function readFailovers(nodes: Nodes): Promise<Failover[]> {
-  const reports = await nodes.read<FailoverReportRow[]>('FAILOVER', 'REPORTS', FAILOVERS_MAX);
+  const reports = await nodes.read('FAILOVER REPORTS', FAILOVERS_MAX);
   return reports.map((report) => failoverOf(report, nodes));
 }
 

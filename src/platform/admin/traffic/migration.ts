@@ -1,7 +1,6 @@
 /**
  * Collects what is known about the moves of a cluster: from its config servers, its task, and the masters that copy.
  */
-import type { ClusterSettings, MoveListReply, MoveReportRow } from '../../../nodes/config';
 import { parseInfo } from '../../../parts/metrics';
 import type { ClusterView } from '../../../slots';
 import type { Store } from '../store';
@@ -16,13 +15,13 @@ const SLOWED_BELOW_PERCENT = 15;
 
 /** Null if there is nothing to show; then only one question was asked. */
 export async function readMoveFacts(nodes: Nodes, task: MoveFacts['task']): Promise<MoveFacts | null> {
-  const list = await nodes.read<MoveListReply>('MOVE', 'LIST');
+  const list = await nodes.read('MOVE LIST');
   if (task === null && list.moves.length + list.leftovers.length === 0) return null;
   // Before the reports: a slot that has its new owner here is then in a report too.
   const view = await nodes.view();
   const [reports, settings, slowed] = await Promise.all([
-    nodes.read<MoveReportRow[]>('MOVE', 'REPORTS', REPORTS_MAX),
-    nodes.read<ClusterSettings>('SETTINGS'),
+    nodes.read('MOVE REPORTS', REPORTS_MAX),
+    nodes.read('SETTINGS'),
     whySlowed(nodes, view),
   ]);
   const limits = Object.fromEntries(Object.entries(settings).filter(([name]) => name.startsWith('move')));

@@ -3,11 +3,11 @@
  */
 import { pause, within, type Timers } from '../../../base';
 import type { Client } from '../../../net';
+import { ConfigClient, plainOf, Problem, type Plain } from '../../../operations';
 import type { CommandArgument } from '../../../resp';
-import { ClusterView } from '../../../slots';
-import { Control, plainOf } from '../clusters/control';
+import type { ClusterView } from '../../../slots';
+import { Control } from '../clusters/control';
 import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
-import { Problem } from '../problem';
 
 const NODE_MS_MAX = 1000;
 /** For INFO, a proxy itself waits up to a second for its data nodes. */
@@ -22,7 +22,7 @@ export interface Gathered<Answer> {
   readonly missing: readonly string[];
 }
 
-export class Nodes {
+export class Nodes extends ConfigClient {
   private readonly ids: ReadonlyMap<string, string>;
   private readonly control: Control;
 
@@ -30,6 +30,7 @@ export class Nodes {
     private readonly timers: Timers,
     readonly cluster: ClusterRecord,
   ) {
+    super((words) => this.askConfigs(words));
     this.control = new Control(timers, cluster);
     this.ids = new Map(cluster.nodes.map((node) => [endpointOf(node), node.id]));
   }
@@ -86,11 +87,11 @@ export class Nodes {
   }
 
   /** Resolves with the first reply of a config server. @throws Problem unavailable (rejects) */
-  async read<Answer>(...words: CommandArgument[]): Promise<Answer> {
+  private async askConfigs(words: readonly string[]): Promise<Plain> {
     const ended = new AbortController();
     const attempts = nodesOf(this.cluster, 'config').map(async (node, i) => {
       if (i > 0) await pause(this.timers, i * NEXT_CONFIG_MS, ended.signal);
-      return this.control.ask<Answer>(node, words, CONFIGS_MS_MAX);
+      return this.control.ask<Plain>(node, words, CONFIGS_MS_MAX);
     });
     try {
       return await Promise.any(attempts);
@@ -100,10 +101,6 @@ export class Nodes {
     } finally {
       ended.abort();
     }
-  }
-
-  async view(): Promise<ClusterView> {
-    return ClusterView.parse(await this.read('VIEW', 'GET'));
   }
 
   /** Null if it takes longer than a node may take. */

@@ -4,11 +4,11 @@
  * Nothing is stored for it. The admin keeps alerts and tasks, the config servers keep failovers, and the agents keep ends.
  * So the last two are there even if they happened while the admin was down.
  */
+import { notFound } from '../../../operations';
 import { endText } from '../../agent';
 import { ALERTS } from '../alerts/records';
 import type { ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
-import { notFound } from '../problem';
 import { PLANS, TASKS } from '../tasks/engine';
 import type { Failover } from './answers';
 

@@ -1,120 +1,87 @@
 /**
- * `cachectl dump` and `cachectl restore`. A dump is an archive of a manifest in JSON and an RDB file from each master.
- *
- * The files are of different moments, so a dump fails if slots move or a master changes meanwhile. A restore checks the
- * whole archive before it sends a key. It sends them through a proxy, so the cluster may have other groups.
+ * `cachectl dump` and `cachectl restore`: their files and logins. A restore checks all its input before it sends a key.
  */
 import { createReadStream } from 'node:fs';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { loadRdb, pack, requireRestorable, snapshotOf, unpack, useCommandsOf } from '../../../platform/admin';
 import {
+  CacheError,
   readSecretFile,
-  realWorld,
   replaceFileLater,
   shownWord,
-  silentLog,
-  sleep,
   systemReason,
-  within,
   type Pieces,
+  type World,
 } from '../../../base';
-import type { DualWriteFactsReply, MoveListReply, ProxyListRow } from '../../../nodes/config';
-import { infoField } from '../../../parts/metrics';
-import { addressOf, Client, type TlsContext } from '../../../net';
-import { ClusterView, type DatabaseEntry } from '../../../slots';
-import { isAddress, type MemberRow } from '../../../parts/views';
-import { tlsOf } from '../caller';
+import { addressOf } from '../../../net';
+import {
+  backUp,
+  badInput,
+  checkRdb,
+  hasKeys,
+  layoutOf,
+  loadRdb,
+  logIn,
+  pack,
+  Problem,
+  readManifest,
+  restore,
+  snapshotOf,
+  STANDALONE_LAYOUT,
+  unpack,
+  type Layout,
+  type NodeLogin,
+  type RestoreContext,
+} from '../../../operations';
+import { isAddress } from '../../../parts/views';
 import { EXIT, Failure } from '../failure';
+import { tlsOf, type ConfigLogin, type TcpAddress } from '../login';
 import { countText } from '../move-texts';
-import { refuseStrays } from '../move-verbs';
-import { progressOf, valuesOf, type ConfigLogin, type VerbContext, type VerbOptions } from '../verb';
+import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
 
-/** What decides which keys are in one group. */
-interface Manifest {
-  readonly rules: readonly string[];
-  readonly databases: readonly DatabaseEntry[];
-  readonly hadSoleOwner: boolean;
+interface Input {
+  readonly name: string;
+  readonly read: () => AsyncIterable<Uint8Array>;
 }
 
-interface Layout {
-  readonly manifest: Manifest;
-  readonly masters: readonly { readonly id: string; readonly runId: string | null }[];
-  /** It changes with each move and each change of master. */
-  readonly stamp: string;
+interface Unpacked {
+  layout: Layout;
+  readonly files: { path: string; sha256: string; skipsUnknownKeys: boolean }[];
 }
 
-interface UnpackedFile {
-  readonly path: string;
-  readonly sha256: string;
-}
-
-interface NodeLogin {
-  readonly username?: string;
-  readonly password: string;
-  readonly tls: TlsContext | null;
-}
-
-const POLL_MS = 100;
-const STANDALONE_MANIFEST: Manifest = { rules: [], databases: [], hadSoleOwner: true };
-const world = realWorld({ log: silentLog });
-/** These verbs are interrupted only by the end of the process. */
-const { signal } = new AbortController();
+const RDB_MAGIC = /^(REDIS|VALKEY)/;
+const MAGIC_BYTES = 6;
 
 export async function dump(context: VerbContext, path: string | undefined, options: VerbOptions): Promise<void> {
+  const operation = operationOf(context);
+  const { signal, world } = operation;
   const save = path === undefined ? context.pipes?.write : (all: Pieces) => replaceFileLater(world.files, path, all);
   if (save === undefined)
     throw new Failure(EXIT.usage, 'name a file, or redirect the output (kubectl exec: without -t)');
   const { standalone } = valuesOf(options);
   const login = await serverLogin(context, options);
-  const currentLayout = async (): Promise<Layout> =>
+  const loginAt = (member: string): NodeLogin => ({ ...checkedAddress(member), ...login });
+  const { snapshots, view } =
     standalone === undefined
-      ? readLayout(context)
-      : { manifest: STANDALONE_MANIFEST, masters: [{ id: standalone, runId: null }], stamp: '' };
-  const { manifest, masters, stamp } = await currentLayout();
+      ? await backUp({ ...operation, loginAt, prefersReplicas: false })
+      : { view: null, snapshots: [{ member: standalone, pieces: snapshotOf(world, loginAt(standalone), signal) }] };
   async function* files(): AsyncIterable<Pieces> {
-    yield [Buffer.from(JSON.stringify(manifest))];
-    for (const { id, runId } of masters) {
-      const { client, info } = await openNode(context, id, login, '--server-password-file');
-      void client.close();
-      if (runId !== null && infoField(info, 'run_id') !== runId)
-        throw new Failure(EXIT.refused, `another process than the master answers at ${id}; try again`);
-      context.say(`reading ${id}`);
-      yield snapshotOf(world, { ...addressOf(id), ...login }, signal);
+    yield [Buffer.from(JSON.stringify(view === null ? STANDALONE_LAYOUT : layoutOf(view)))];
+    for await (const { member, pieces } of snapshots) {
+      context.say(`reading ${member}`);
+      yield pieces;
     }
-    if ((await currentLayout()).stamp !== stamp)
-      throw new Failure(EXIT.refused, 'slots or masters have changed meanwhile; try again');
   }
-  await save(pack(files()));
+  await save(pack(files())).catch(askForPassword('the data nodes', '--server-password-file'));
   context.say('the dump is complete');
 }
 
-async function readLayout(context: VerbContext): Promise<Layout> {
-  const view = await readView(context);
-  const list = (await context.ask(['MOVE', 'LIST'], 'always')) as MoveListReply;
-  const rows = (await context.ask(['NODE', 'LIST'], 'always')) as unknown as (MemberRow & { 'run-id': string })[];
-  if (list.moves.length + list.leftovers.length > 0)
-    throw new Failure(EXIT.refused, "slots are moving; try again after 'cachectl moves wait'");
-  // In a restore, a stray could replace the key of its owner.
-  await refuseStrays(context, 0);
-  const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
-  const masters = owners.map(({ epoch, id, master, state }) => {
-    if (state !== 'serving') throw new Failure(EXIT.refused, `group ${id} is ${state}; try again`);
-    return { id: master!.id, epoch, runId: rows.find((row) => row.id === master!.id)?.['run-id'] ?? '' };
-  });
-  return {
-    manifest: { rules: view.rules.texts, databases: view.databases.entries, hadSoleOwner: view.soleOwner !== null },
-    masters,
-    stamp: JSON.stringify([view.ranges(), list['first-id'], masters]),
-  };
-}
-
-async function serverLogin(context: VerbContext, options: VerbOptions): Promise<NodeLogin> {
+async function serverLogin(context: VerbContext, options: VerbOptions): Promise<Omit<NodeLogin, 'host' | 'port'>> {
   const login = loginOf(context);
   const password = passwordOf(login, valuesOf(options).serverPasswordFile, 'CACHECTL_SERVER_PASSWORD_FILE');
   if (options.standalone !== undefined) return { password, tls: tlsOf(login) };
-  const facts = (await context.ask(['DUALWRITE', 'FACTS'], 'always')) as DualWriteFactsReply;
+  const facts = await context.control.read('DUALWRITE FACTS');
   return {
     username: facts['server-username'],
     password: facts['server-password'] === 'none' ? '' : password,
@@ -122,102 +89,132 @@ async function serverLogin(context: VerbContext, options: VerbOptions): Promise<
   };
 }
 
-export async function restore(context: VerbContext, path: string | undefined, options: VerbOptions): Promise<void> {
-  const read = path === undefined ? context.pipes?.read : () => createReadStream(path);
-  if (read === undefined)
+export async function restoreFiles(
+  context: VerbContext,
+  paths: readonly string[],
+  options: VerbOptions,
+): Promise<void> {
+  const inputs: Input[] = paths.map((name) => ({ name, read: () => createReadStream(name) }));
+  if (inputs.length === 0 && context.pipes?.read) inputs.push({ name: 'standard input', read: context.pipes.read });
+  if (inputs.length === 0)
     throw new Failure(EXIT.usage, 'name a file, or redirect the input (kubectl exec: -i without -t)');
+  const target = await targetOf(context, options);
+  const { connect, report, signal, world } = target;
+  const flushes = options.flush === true;
+  const isFilled = await hasKeys(target).catch(askForPassword('the proxy', '--proxy-password-file'));
+  if (isFilled && options.replace !== true && !flushes)
+    throw new Failure(
+      EXIT.refused,
+      'there are keys already; --replace replaces those that the backup has too, and --flush deletes all',
+    );
+  const directory = await mkdtemp(join(tmpdir(), 'slotcache-restore-')).catch((error) => {
+    throw new Failure(EXIT.refused, `a restore needs a folder in ${tmpdir()}: ${systemReason(error)}; set TMPDIR`);
+  });
+  try {
+    const { files, layout } = await unpackInto(world, directory, inputs, options.skipUnknownKeys === true);
+    const load = async (): Promise<number> => {
+      let keys = 0;
+      for (const [i, file] of files.entries()) {
+        const progress = (share: number): void => report(`${Math.floor((100 * (i + share)) / files.length)} %`);
+        keys += (await loadRdb(world, file, connect, signal, progress)).keys;
+      }
+      return keys;
+    };
+    const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
+    const evictions = restored.evicted > 0 ? `; ${countText(restored.evicted)} keys were evicted` : '';
+    context.show(restored, `restored ${countText(restored.keys)} keys${evictions}`);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** Stays with a proxy until it refuses a connection. */
+async function targetOf(context: VerbContext, options: VerbOptions): Promise<RestoreContext> {
   const { proxy, proxyPasswordFile, standalone } = valuesOf(options);
   const login = loginOf(context);
-  const password = passwordOf(login, proxyPasswordFile, 'CACHECTL_PROXY_PASSWORD_FILE');
-  const address = standalone ?? proxy ?? (await registeredProxy(context));
-  const { client, info } = await openNode(context, address, { password, tls: tlsOf(login) }, '--proxy-password-file');
-  let directory = null;
-  try {
-    if (options.replace !== true && /^db\d+:keys=[1-9]/m.test(info))
-      throw new Failure(EXIT.refused, 'there are keys already; --replace replaces those that the backup has too');
-    directory = await mkdtemp(join(tmpdir(), 'slotcache-restore-')).catch((error) => {
-      throw new Failure(EXIT.refused, `a restore needs a folder in ${tmpdir()}: ${systemReason(error)}; set TMPDIR`);
-    });
-    const [first, ...snapshots] = await unpackInto(directory, read());
-    const manifest = JSON.parse(await readFile(first.path, 'utf8')) as Manifest;
-    if (standalone === undefined) await applyManifest(context, manifest, options.force === true);
-    const keys = await load(context, snapshots, client);
-    const evicted = evictedKeys(await completeInfo(client, context.timeoutMs)) - evictedKeys(info);
-    if (evicted > 0)
-      throw new Failure(
-        EXIT.refused,
-        `${countText(evicted)} keys were evicted meanwhile; add memory, and repeat with --replace`,
-      );
-    context.show({ keys }, `restored ${countText(keys)} keys`);
-  } finally {
-    void client.close();
-    if (directory !== null) await rm(directory, { recursive: true, force: true });
-  }
+  const access = { password: passwordOf(login, proxyPasswordFile, 'CACHECTL_PROXY_PASSWORD_FILE'), tls: tlsOf(login) };
+  const named = standalone ?? proxy;
+  const addresses = (named === undefined ? await registeredProxies(context) : [named]).map(checkedAddress);
+  const operation = operationOf(context);
+  const connect = () =>
+    logIn(operation.world.timers, { ...addresses[0], ...access }, { protocol: 2, limitMs: context.timeoutMs }).catch(
+      (error: unknown) => {
+        addresses.push(addresses.shift()!);
+        throw error;
+      },
+    );
+  return { ...operation, connect, ...(standalone !== undefined && { control: null }) };
 }
 
-async function unpackInto(directory: string, archive: AsyncIterable<Uint8Array>): Promise<UnpackedFile[]> {
-  const files: UnpackedFile[] = [];
-  try {
-    for await (const pieces of unpack(archive)) {
-      const path = join(directory, String(files.length));
-      files.push({ path, ...(await replaceFileLater(world.files, path, pieces)) });
-    }
-  } catch (error) {
-    const { code, message } = error as Error & { code?: string };
-    throw code === 'invalid' ? new Failure(EXIT.usage, `${message}; nothing was restored`) : error;
-  }
-  return files;
-}
-
-async function load(context: VerbContext, snapshots: readonly UnpackedFile[], client: Client): Promise<number> {
-  const sayProgress = progressOf(context);
-  let keys = 0;
-  for (const [i, file] of snapshots.entries()) {
-    const report = (share: number): void => sayProgress(`${Math.floor((100 * (i + share)) / snapshots.length)} %`);
-    const loaded = await loadRdb(world, file, client, signal, report).catch((error: Error) => {
-      throw new Failure(EXIT.refused, `${error.message}\nOnly a part is restored; repeat with --replace.`);
-    });
-    keys += loaded.keys;
-  }
-  return keys;
-}
-
-/** Notes the uses of the databases, so that no later plan divides them unasked. */
-async function applyManifest(context: VerbContext, manifest: Manifest, isForced: boolean): Promise<void> {
-  const view = await readView(context);
-  const modes = Object.fromEntries(view.databases.entries.map(({ database, mode }) => [database, mode]));
-  const refuse = (reason: string): void => {
-    if (!isForced) throw new Failure(EXIT.refused, `${reason} first, or give --force`);
+/** An RDB file is copied too, because its server may replace it while a restore starts over. */
+async function unpackInto(
+  world: World,
+  directory: string,
+  inputs: readonly Input[],
+  skipsUnknownKeys: boolean,
+): Promise<Unpacked> {
+  const unpacked: Unpacked = { layout: STANDALONE_LAYOUT, files: [] };
+  const keep = async (pieces: Pieces): Promise<void> => {
+    const path = join(directory, String(unpacked.files.length));
+    unpacked.files.push({ path, skipsUnknownKeys, ...(await replaceFileLater(world.files, path, pieces)) });
+    checkRdb(world, path, skipsUnknownKeys);
   };
-  const rule = manifest.rules.find((each) => !view.rules.texts.includes(each) && !view.rules.plainTexts.includes(each));
-  if (rule !== undefined) refuse(`the backup has the slot rule ${rule}; add it with 'cachectl slots set-rules'`);
-  for (const { database, mode } of manifest.databases) {
-    if (mode !== 'spread' && ![mode, 'whole'].includes(modes[database]))
-      refuse(`database ${database} was ${mode}; run 'cachectl databases set ${database} ${mode}'`);
+  for (const { name, read } of inputs) {
+    try {
+      const { all, magic } = await peek(read());
+      if (RDB_MAGIC.test(magic)) {
+        await keep(all);
+        continue;
+      }
+      if (inputs.length > 1) throw badInput('is not an RDB file, and a dump must be restored alone');
+      if (magic.startsWith('\x1f\x8b')) throw badInput('is compressed; unpack it with gunzip');
+      for await (const pieces of unpack(all)) {
+        if (unpacked.layout === STANDALONE_LAYOUT) unpacked.layout = (await readManifest(pieces)).layout;
+        else await keep(pieces);
+      }
+      if (unpacked.files.length === 0) throw badInput('has no data');
+    } catch (error) {
+      if (!(error instanceof Problem || (error instanceof CacheError && error.code === 'BAD_RDB'))) throw error;
+      throw new Failure(EXIT.usage, `${name}: ${error.message}; nothing was restored`);
+    }
   }
-  try {
-    requireRestorable(manifest, { groups: view.soleOwner === null ? view.groups.length : 1, databases: modes });
-  } catch (error) {
-    refuse(`${(error as Error).message}; make it whole with 'cachectl databases set'`);
+  return unpacked;
+}
+
+/** Reads the first bytes of a stream. `all` still has them. */
+async function peek(stream: AsyncIterable<Uint8Array>): Promise<{ magic: string; all: AsyncIterable<Uint8Array> }> {
+  const rest = stream[Symbol.asyncIterator]();
+  let head = Buffer.alloc(0);
+  while (head.length < MAGIC_BYTES) {
+    const next = await rest.next();
+    if (next.done === true) break;
+    head = Buffer.concat([head, next.value]);
   }
-  for (const words of useCommandsOf(manifest.databases, modes)) await context.ask(words, 'with-id');
+  async function* all(): AsyncIterable<Uint8Array> {
+    yield head;
+    yield* { [Symbol.asyncIterator]: () => rest };
+  }
+  return { magic: head.toString('latin1', 0, MAGIC_BYTES), all: all() };
 }
 
-function evictedKeys(info: string): number {
-  return Number(infoField(info, 'evicted_keys'));
+async function registeredProxies({ control }: VerbContext): Promise<string[]> {
+  const proxies = (await control.read('PROXY LIST')).filter((each) => each['lease-left-ms'] > 0);
+  if (proxies.length === 0) throw new Failure(EXIT.refused, 'no proxy is running');
+  return proxies.map(({ id }) => id.split('/')[0]);
 }
 
-async function registeredProxy(context: VerbContext): Promise<string> {
-  const proxies = (await context.ask(['PROXY', 'LIST'], 'always')) as ProxyListRow[];
-  const proxy = proxies.find((each) => each['lease-left-ms'] > 0);
-  if (proxy === undefined) throw new Failure(EXIT.refused, 'no proxy is running');
-  return proxy.id.split('/')[0];
+function checkedAddress(text: string): TcpAddress {
+  if (!isAddress(text)) throw new Failure(EXIT.usage, `${shownWord(text)} is not host:port`);
+  return addressOf(text);
 }
 
-async function readView(context: VerbContext): Promise<ClusterView> {
-  const view = ClusterView.parse((await context.ask(['VIEW', 'GET'], 'always')) as string);
-  if (view.ranges().length === 0) throw new Failure(EXIT.refused, 'the slots have no owners yet');
-  return view;
+function askForPassword(node: string, option: string): (error: Error) => never {
+  return (error) => {
+    const code = /\b(NOAUTH|WRONGPASS)\b/.exec(error.message)?.[1];
+    throw code === undefined
+      ? error
+      : new Failure(EXIT.refused, `${code}: give the password of ${node} with ${option}`);
+  };
 }
 
 function loginOf({ login }: VerbContext): ConfigLogin {
@@ -228,37 +225,4 @@ function loginOf({ login }: VerbContext): ConfigLogin {
 function passwordOf(login: ConfigLogin, file: string | undefined, variable: string): string {
   const path = file ?? process.env[variable];
   return path ? readSecretFile(path) : login.password;
-}
-
-/** @param option the one that gives the password of this node */
-async function openNode(
-  { timeoutMs }: VerbContext,
-  address: string,
-  { password, tls, username }: NodeLogin,
-  option: string,
-): Promise<{ client: Client; info: string }> {
-  if (!isAddress(address)) throw new Failure(EXIT.usage, `${shownWord(address)} is not host:port`);
-  const inTime = <Value>(promise: Promise<Value>): Promise<Value> => within(world.timers, timeoutMs, address, promise);
-  const client = await inTime(Client.connect(addressOf(address), world.timers, {}, {}, tls));
-  try {
-    if (password !== '') await inTime(client.command('AUTH', username || 'default', password));
-    return { client, info: await completeInfo(client, timeoutMs) };
-  } catch (error) {
-    void client.close();
-    const { message } = error as Error;
-    const remedy = /^(?:NOAUTH|WRONGPASS)/.test(message) ? ` Give its password with ${option}.` : '';
-    throw new Failure(EXIT.refused, `${address}: ${message}${remedy}`);
-  }
-}
-
-/** The INFO of a proxy lacks the keys of groups that answer late. */
-async function completeInfo(client: Client, limitMs: number): Promise<string> {
-  const endMs = performance.now() + limitMs;
-  for (;;) {
-    const info = String(await within(world.timers, limitMs, 'the node', client.command('INFO')));
-    const missing = infoField(info, 'slotcache_missing_groups');
-    if (missing === null) return info;
-    if (performance.now() > endMs) throw new Failure(EXIT.refused, `these groups do not answer: ${missing}`);
-    await sleep(world.timers, POLL_MS);
-  }
 }

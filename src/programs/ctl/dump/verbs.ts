@@ -3,6 +3,7 @@
  * the storage engine.
  */
 import { CacheError } from '../../../base';
+import { Refusal } from '../../../operations';
 import { EXIT, Failure } from '../failure';
 import { change, read, type Verb } from '../verb';
 
@@ -19,19 +20,23 @@ export const DUMP_VERBS: readonly Verb[] = [
     ],
     steps: async (context, [path], options) => (await import('./steps')).dump(context, path, options).catch(fail),
   }),
-  change('restore', '[file]', 'load a dump, from a file or standard input, into an empty cluster of any shape', {
+  change('restore', '[files...]', 'load a dump or RDB files, or one from standard input, into a cluster of any shape', {
     options: [
       ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
       ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
       ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
+      ['--flush', 'delete all keys of the cluster first'],
+      ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
       ['--force', 'even if keys that were in one group may be divided'],
       STANDALONE,
     ],
-    steps: async (context, [path], options) => (await import('./steps')).restore(context, path, options).catch(fail),
+    steps: async (context, paths, options) =>
+      (await import('./steps')).restoreFiles(context, paths, options).catch(fail),
   }),
 ];
 
 /** Errors of nodes and of files are neither bugs nor wrong usage. */
 function fail(error: Error): never {
+  if (error instanceof Refusal) throw error;
   throw error instanceof CacheError || 'syscall' in error ? new Failure(EXIT.refused, error.message) : error;
 }

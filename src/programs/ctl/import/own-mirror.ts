@@ -64,7 +64,7 @@ async function accessSettings(
       `${NO_MIRROR}; to start one, give the password of the data nodes in CACHECTL_SERVER_PASSWORD or --server-password-file`,
     );
   // The mirror must survive the loss of the config server that the user has named.
-  const configs = (await context.ask(['CONFIG', 'LIST'], 'always')) as readonly { address: string }[];
+  const configs = await context.control.read('CONFIG LIST');
   const others = configs.length > 1 ? configs.map(({ address }) => address).filter(Boolean) : [];
   return {
     'config-servers': [...new Set([...servers.map(addressText), ...others])].join(','),

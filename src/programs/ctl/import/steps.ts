@@ -4,42 +4,41 @@
  * and repeated. `cachectl dualwrite start` is the start alone, in either direction. For a managed cluster, see managed.ts.
  */
 import { dualWriteUpdate } from '../../../platform/api';
-import { CacheError, realTimers, realWorld, sleep } from '../../../base';
+import { CacheError, realTimers, realWorld } from '../../../base';
 import type { DualWriteFactsReply } from '../../../nodes/config';
 import {
   accessFinding,
   asRunning,
   givenServer,
   isInSync,
+  isRefusal,
   leftToMirror,
   LOGIN_REFUSED,
   NO_MIRROR,
   replacesAccess,
   survey,
   tryAccess,
-  whyNotSwitched,
+  unlessUnknown,
   wordsOfAdditions,
   type Additions,
   type GivenServer,
+  type Plain,
   type Running,
 } from '../../../operations';
 import { findingText, type Finding } from '../../../nodes/mirror';
 import type { DualWrite } from '../../../slots';
 import { EXIT, Failure } from '../failure';
-import type { Plain } from '../present';
 import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { refuseObstacles, showSurvey, surveyText } from './check';
 import { endpointOf, readAdditions } from './given';
 import { beginManaged, followManaged } from './managed';
 import { startOwnMirror } from './own-mirror';
-import { awaitCopy, showDualWrite, verify, watch } from './progress';
+import { awaitCopy, stepsOf, verify } from './progress';
 
 /** A mirror that dies again and again is not replaced for ever. */
 const MIRROR_STARTS_MAX = 3;
 /** A new leader has not heard of the mirror yet, and a mirror that stands by needs a moment to take over. */
 const MIRROR_MISSED_MS_MIN = 1500;
-const SWITCH_ATTEMPTS_MAX = 3;
-const SWITCH_PAUSE_MS = 2000;
 const TOO_OLD = 'the config servers are too old for a URL or these options; upgrade them, the proxies and the mirror';
 
 export async function importAll(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
@@ -51,16 +50,22 @@ export async function importAll(context: VerbContext, words: readonly string[], 
   const steps = new Steps(context, url, 'source', additions, options);
   const { address } = steps.given;
   if (options.check === true) return steps.check();
-  const before = await showDualWrite(context);
+  const before = await context.control.read('DUALWRITE SHOW');
   const findings = before.mode === 'off' ? await steps.examine() : [];
   await (before.mode === 'off' ? steps.start(words) : steps.resume(before));
   const keepMirror = (shown: Running): Promise<void> => steps.keepMirror(shown);
   await awaitCopy(context, keepMirror);
   await verify(context, keepMirror, { findings });
-  const shown = await watch(context, isInSync, keepMirror);
+  const shared = stepsOf(context, keepMirror);
+  const shown = await shared.watch(isInSync);
   if (options.switch !== true) return context.say(nextSteps(shown));
-  await switchSides(context);
-  await context.ask(['DUALWRITE', 'STOP'], 'with-id');
+  const obstacle = await shared.switchTo('target-first');
+  if (obstacle !== null)
+    throw new Failure(
+      EXIT.refused,
+      `not switched: ${obstacle}\nThe import goes on; repeat the command when that is over.`,
+    );
+  await shared.stop(false);
   context.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
   const name = shown['master-name'] === undefined ? '' : ` --master-name ${shown['master-name']}`;
   context.say(
@@ -85,43 +90,18 @@ export async function startDualWrite(
   const steps = new Steps(context, url, external, additions, options);
   if (options.check === true) return steps.check();
   const version = await steps.start(words).catch(async (error: Error) => {
-    const shown = error.message.includes('is running already') ? await showDualWrite(context) : null;
+    const shown = isRefusal(error, 'dual-write-running') ? await context.control.read('DUALWRITE SHOW') : null;
     // A repetition that has nothing to change or to repair stays an error.
     if (shown === null || shown.mode === 'off' || !(steps.hasNewWords || shown.problem === NO_MIRROR)) throw error;
     await steps.resume(shown);
-    await watch(
-      context,
-      ({ problem }) => problem !== NO_MIRROR,
-      (each) => steps.keepMirror(each),
-    );
+    await stepsOf(context, (each) => steps.keepMirror(each)).watch(({ problem }) => problem !== NO_MIRROR);
     return versionOf(context);
   });
   showVersion(version);
 }
 
 async function versionOf(context: VerbContext): Promise<number> {
-  return ((await context.ask(['STATUS'], 'always')) as { version: number }).version;
-}
-
-/** A burst of writes or a failover can prevent one attempt. */
-async function switchSides(context: VerbContext): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      await context.ask(['DUALWRITE', 'SET-MODE', 'target-first'], 'with-id');
-      return;
-    } catch (error) {
-      // The refusal offers FORCE, but --force of an import means something else.
-      const reason = whyNotSwitched(error as Error);
-      if (reason === null) throw error;
-      if (attempt === SWITCH_ATTEMPTS_MAX)
-        throw new Failure(
-          EXIT.refused,
-          `not switched: ${reason}\nThe import goes on; repeat the command when that is over.`,
-        );
-      context.say(`not switched yet: ${reason}`);
-      await sleep(realTimers, SWITCH_PAUSE_MS);
-    }
-  }
+  return (await context.control.read('STATUS')).version;
 }
 
 function nextSteps({ feed, mode, source }: Running): string {
@@ -164,7 +144,7 @@ class Steps {
     const { context } = this;
     const facts = await this.facts();
     if (facts === null) throw new Failure(EXIT.refused, TOO_OLD);
-    const shown = await showDualWrite(context);
+    const shown = await context.control.read('DUALWRITE SHOW');
     if (shown.mode !== 'off') throw runningAlready(shown);
     showSurvey(context, await this.survey(facts));
   }
@@ -187,10 +167,7 @@ class Steps {
       return await this.send([...words, ...wordsOfAdditions(this.additions)]);
     } catch (error) {
       // The mirror of an earlier import may have ended a moment ago.
-      const facts =
-        (error as Error).message.includes(NO_MIRROR) && this.mirrorStarts < MIRROR_STARTS_MAX
-          ? await this.facts()
-          : null;
+      const facts = isRefusal(error, 'no-mirror') && this.mirrorStarts < MIRROR_STARTS_MAX ? await this.facts() : null;
       if (facts === null) throw this.withRemedy(error as Error);
       await this.startMirror(facts);
       return this.start(words);
@@ -201,7 +178,7 @@ class Steps {
   async resume(shown: Running): Promise<void> {
     const { additions, context, given, options, url } = this;
     if (asRunning(given, shown) === null) throw runningAlready(shown);
-    const running = await watch(context, ({ phase }) => phase === 'running');
+    const running = await stepsOf(context).watch(() => true);
     if (!this.hasNewWords) return;
     await this.send(
       (await this.hasWorkingAccess(asRunning(given, running) ?? given))
@@ -219,8 +196,11 @@ class Steps {
 
   private survey(facts: DualWriteFactsReply): Promise<Finding[]> {
     const { context, given, options } = this;
-    const read = (...words: string[]): Promise<Plain> => context.ask(words, 'always');
-    return survey({ world: realWorld(), endpoint: endpointOf(context, given), facts, read }, given, options);
+    return survey(
+      { world: realWorld(), endpoint: endpointOf(context, given), facts, control: context.control },
+      given,
+      options,
+    );
   }
 
   /** The proxies serve clients with the stored access, so a new one must have been tried before it replaces that. */
@@ -240,11 +220,7 @@ class Steps {
 
   /** The mirror does not know the options of cachectl. */
   private withRemedy(error: Error): Error {
-    if (
-      !/^ABANDONED (cannot connect to )?\S+: [^;]*$/.test(error.message) ||
-      !error.message.includes(this.given.address)
-    )
-      return error;
+    if (!isRefusal(error, 'server-inaccessible') || error.server !== this.given.address) return error;
     return new Failure(EXIT.refused, findingText(accessFinding(this.given, error)));
   }
 
@@ -257,21 +233,14 @@ class Steps {
   private async send(words: readonly string[]): Promise<Plain> {
     // The cache-admin of older config servers would write the password into its audit log.
     if (this.mayHaveSecret && (await this.facts()) === null) throw new Failure(EXIT.refused, TOO_OLD);
-    return this.context.ask(words, 'with-id').catch((error: Error) => {
-      throw /ERR (syntax error, usage: |unknown command ')DUALWRITE/.test(error.message)
-        ? new Failure(EXIT.refused, TOO_OLD)
-        : error;
+    return this.context.control.send(words, 'with-id').catch((error: Error) => {
+      throw isRefusal(error, 'bad-syntax', 'unknown-command') ? new Failure(EXIT.refused, TOO_OLD) : error;
     });
   }
 
   /** Resolves with null if the config servers are too old to tell them. */
-  private async facts(): Promise<DualWriteFactsReply | null> {
-    try {
-      return (await this.context.ask(['DUALWRITE', 'FACTS'], 'always')) as DualWriteFactsReply;
-    } catch (error) {
-      if ((error as Error).message.includes('ERR unknown command')) return null;
-      throw error;
-    }
+  private facts(): Promise<DualWriteFactsReply | null> {
+    return unlessUnknown(this.context.control.read('DUALWRITE FACTS'));
   }
 }
 

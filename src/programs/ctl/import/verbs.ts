@@ -56,7 +56,7 @@ export const VERIFY_VERB = change(
 );
 
 export const stopDualWrite: NonNullable<Verb['steps']> = async (context, words) => {
-  const version = await context.ask(words, 'with-id');
+  const version = await context.control.send(words, 'with-id');
   if (context.managed !== undefined) await (await import('./managed')).removeMirror(context.managed);
   context.show(version, `done: version ${Number(version)}`);
 };

@@ -1,7 +1,8 @@
+import type { Plain } from '../../../operations';
 import type { AlertView } from '../../../platform/admin';
 import { DAY_MS, HOUR_MS } from '../../../base';
 import { EXIT, Failure } from '../failure';
-import { textOf, type Plain } from '../present';
+import { textOf } from '../present';
 import type { PlatformVerb } from './verb';
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_MS, d: DAY_MS };

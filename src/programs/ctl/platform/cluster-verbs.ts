@@ -134,6 +134,21 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
     run: (context, [name, node], options) => planAndRun(context, api('POST /plans/restart', { name, node }), options),
   },
   {
+    name: 'clusters restore',
+    syntax: '<cluster> <backup>',
+    description: 'load the keys and functions of a backup into a cluster, which keeps its URL, users and settings',
+    options: [
+      ['--flush', 'delete all keys first (default: replace only those that the backup has too)'],
+      ['--force', 'even if the data may not fit, or keys that were in one group may be divided'],
+      ['--no-backup', 'without a backup of the present data'],
+      ...PLANNING,
+    ],
+    run(context, [name, from], options) {
+      const flags = { flush: options.flush === true, force: options.force === true, backup: options.backup !== false };
+      return planAndRun(context, api('POST /plans/restore', { name, from, ...flags }), options);
+    },
+  },
+  {
     name: 'clusters delete',
     syntax: '<cluster>',
     description: 'back a cluster up, and remove it with its data',

@@ -1,8 +1,9 @@
+import type { Plain } from '../../../operations';
 import type { BlastRadius, DrillRecord } from '../../../platform/admin';
 import { api, drillStart, type ApiRequest, type DrillKind } from '../../../platform/api';
 import { realTimers, sleep } from '../../../base';
 import { EXIT, Failure } from '../failure';
-import { textOf, type Plain } from '../present';
+import { textOf } from '../present';
 import { valuesOf, type VerbOptions } from '../verb';
 import { FORMAT_OPTION, printRoute } from './export';
 import type { AdminContext, PlatformVerb } from './verb';

@@ -1,9 +1,10 @@
 /**
  * The verbs for the health and the history of clusters and hosts.
  */
+import type { Plain } from '../../../operations';
 import type { ClusterHealthDetail, InputOf, Lines, Metric, Score } from '../../../platform/admin';
 import { cellText, type Unit } from '../../../parts/documents';
-import { textOf, type Plain } from '../present';
+import { textOf } from '../present';
 import { durationMsOf } from './alert-verbs';
 import type { PlatformVerb } from './verb';
 

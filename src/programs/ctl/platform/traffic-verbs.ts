@@ -1,12 +1,13 @@
 /**
  * The verbs that show what a cluster does right now.
  */
+import type { Plain } from '../../../operations';
 import type { HotKeys, InfoField, SlotMap } from '../../../platform/admin';
 import { api } from '../../../platform/api';
 import { realTimers, sleep, sum } from '../../../base';
 import { durationText, printable } from '../../../parts/documents';
 import { human } from '../../../parts/metrics';
-import { textOf, type Plain } from '../present';
+import { textOf } from '../present';
 import { valuesOf } from '../verb';
 import { listing, type PlatformVerb } from './verb';
 

@@ -2,8 +2,9 @@
  * PlatformVerb: the declaration of a command of cachectl that goes to cache-admin.
  */
 import type { Readable } from 'node:stream';
+import type { Plain } from '../../../operations';
 import type { AdminClient, ApiRequest } from '../../../platform/api';
-import { textOf, type Plain } from '../present';
+import { textOf } from '../present';
 import type { VerbContext, Verb, VerbOptions } from '../verb';
 
 export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confirm'> {

@@ -2,12 +2,12 @@
  * Which members a shape removes from a group that stays, and how. These are pure functions.
  */
 import { addressOf } from '../../../net';
+import type { ChangeRequest } from '../../../operations';
 import { memberProblem, type MemberRow } from '../../../parts/views';
 import { EXIT, Failure } from '../failure';
 
 /** The next request for a group, or why it must wait. */
-export type Removal =
-  { readonly words: readonly (string | number)[]; readonly text: string } | { readonly obstacle: string };
+export type Removal = { readonly words: ChangeRequest; readonly text: string } | { readonly obstacle: string };
 
 /** Returns null if no member of this group goes. A master that goes first hands over to a replica that stays. */
 export function nextRemoval(members: readonly MemberRow[], replicas: number, usesOrdinals: boolean): Removal | null {
@@ -27,12 +27,12 @@ export function nextRemoval(members: readonly MemberRow[], replicas: number, use
   if (obstacle !== null) return { obstacle };
   if (!leaving.includes(master)) {
     const { id } = leaving.at(-1)!;
-    return { words: ['GROUP', 'REMOVE', group, id], text: `removed ${id} from group ${group}` };
+    return { words: ['GROUP REMOVE', group, id], text: `removed ${id} from group ${group}` };
   }
   const successor = staying.find((member) => memberProblem(member) === null)?.id;
   if (successor === undefined)
     return { obstacle: `the master ${master.id} has no successor: ${firstProblem(staying) ?? 'no member stays'}` };
-  return { words: ['GROUP', 'SWITCH', group, 'TO', successor], text: `made ${successor} the master of group ${group}` };
+  return { words: ['GROUP SWITCH', group, 'TO', successor], text: `made ${successor} the master of group ${group}` };
 }
 
 export function firstProblem(members: readonly MemberRow[]): string | null {

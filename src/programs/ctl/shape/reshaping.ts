@@ -11,14 +11,14 @@
  * All progress is in the config servers. So a run may be killed anywhere, and the next one may have another goal. The
  * config servers refuse to remove a master or an owner of slots, so a round that acts on old facts does no harm.
  */
-import { rebalanceStart } from '../../../platform/api';
+import { isRefusal, Refusal, refuseStrays, type ChangeRequest } from '../../../operations';
 import { groupBy, SECOND_MS } from '../../../base';
-import type { MoveListReply, ProxyListRow, RebalancePlanReply, ShapeReply } from '../../../nodes/config';
-import { ClusterView, whyDivided } from '../../../slots';
+import type { MoveListReply, RebalancePlanReply, ShapeReply } from '../../../nodes/config';
+import { whyDivided, type ClusterView } from '../../../slots';
 import type { MemberRow } from '../../../parts/views';
 import { EXIT, Failure } from '../failure';
 import { planText, progressLine } from '../move-texts';
-import { refuseStrays, whyNotMoved } from '../move-verbs';
+import { whyNotMoved } from '../move-verbs';
 import { progressOf, type VerbContext } from '../verb';
 import { firstProblem, nextRemoval, type Removal } from './members';
 
@@ -26,8 +26,6 @@ const POLL_MS = 250;
 /** The pause after an error is longer, because each refused change is an entry of the Raft log. */
 const RETRY_MS = 1000;
 const FAILED_PLANS_MAX = 3;
-/** These errors come from a change of master or leader, or from facts that have changed since they were read. */
-const PASSING = /^(?:REFUSED|ABANDONED|TRYAGAIN|the outcome is unknown)/;
 
 export interface Goal {
   readonly groups: number;
@@ -40,13 +38,12 @@ export interface Goal {
   readonly limitMs: number;
 }
 
-export interface ReshapingContext extends Pick<VerbContext, 'ask' | 'say'> {
+export interface ReshapingContext extends Pick<VerbContext, 'control' | 'say'> {
   nowMs(): number;
   sleep(ms: number): Promise<void>;
 }
 
 type Shape = Pick<ShapeReply, 'groups' | 'replicas'>;
-type Words = readonly (string | number)[];
 
 interface Facts {
   readonly shape: ShapeReply;
@@ -74,7 +71,7 @@ export class Reshaping {
     private readonly goal: Goal,
   ) {}
 
-  /** Rejects with a Failure. */
+  /** Rejects with an error for `failureOf`. */
   async run(): Promise<Shape> {
     const { context } = this;
     const endMs = context.nowMs() + this.goal.limitMs;
@@ -83,10 +80,10 @@ export class Reshaping {
       const outcome = await this.round().catch(passingFailure);
       if (outcome === null) return this.lastShape!;
       if (outcome === CHANGED) continue;
-      const isFailure = outcome instanceof Failure;
-      const reason = isFailure ? outcome.message.replace(/^[A-Z]+ /, '') : outcome;
+      const isFailure = outcome instanceof Refusal;
+      const reason = isFailure ? outcome.reason : outcome;
       if (context.nowMs() >= endMs) {
-        const code = isFailure && outcome.exitCode === EXIT.unreachable ? EXIT.unreachable : EXIT.unfinished;
+        const code = isRefusal(outcome, 'unreachable') ? EXIT.unreachable : EXIT.unfinished;
         const remedy = 'Repeat the command to go on, or run it with the former shape to go back.';
         throw new Failure(code, `not finished after ${this.goal.limitMs / SECOND_MS} s: ${reason}\n${remedy}`);
       }
@@ -109,15 +106,15 @@ export class Reshaping {
 
   private async readFacts(): Promise<Facts> {
     // The moves are read first: if they have ended, the view has their result.
-    const list = await this.read<MoveListReply>('MOVE', 'LIST');
-    const shape = await this.read<ShapeReply>('SHAPE', 'GET');
-    const viewText = await this.read<string>('VIEW', 'GET');
-    const rows = await this.read<MemberRow[]>('NODE', 'LIST');
+    const list = await this.context.control.read('MOVE LIST');
+    const shape = await this.context.control.read('SHAPE GET');
+    const view = await this.context.control.view();
+    const rows = await this.context.control.read('NODE LIST');
     const wanted = { groups: this.goal.groups, replicas: this.goal.replicas ?? shape.replicas };
     if (!isSame(shape, wanted) && !isSame(shape, this.lastShape ?? shape))
       throw new Failure(EXIT.refused, `somebody else has changed the shape to ${shapeText(shape)}`);
     this.lastShape = { groups: shape.groups, replicas: shape.replicas };
-    return { shape, wanted, list, view: ClusterView.parse(viewText), members: groupBy(rows, ({ group }) => group) };
+    return { shape, wanted, list, view, members: groupBy(rows, ({ group }) => group) };
   }
 
   private async record(facts: Facts): Promise<Outcome> {
@@ -138,7 +135,7 @@ export class Reshaping {
     // Only the former shape tells which moves belong to a scale-in that is now taken back.
     await this.cancel(list, ({ from }) => from > (shape.groups ?? groups) && from <= groups);
     const replicas = wanted.replicas === null ? [] : ['REPLICAS', wanted.replicas];
-    await this.change(['SHAPE', 'SET', groups, ...replicas], `recorded the shape: ${shapeText(wanted)}`);
+    await this.change(['SHAPE SET', groups, ...replicas], `recorded the shape: ${shapeText(wanted)}`);
     this.lastShape = wanted;
     return CHANGED;
   }
@@ -172,13 +169,13 @@ export class Reshaping {
     if (group === undefined) return null;
     const { id } = group;
     // A proxy with an older view may still have subscriptions and blocked clients there.
-    const proxies = await this.read<ProxyListRow[]>('PROXY', 'LIST');
+    const proxies = await this.context.control.read('PROXY LIST');
     const late = proxies.find((proxy) => proxy['lease-left-ms'] > 0 && proxy.version < view.version);
     if (late !== undefined) return `proxy ${late.id} has not taken the view`;
     await this.refuseStrays(facts);
     const isAlive = members.get(id)?.some(({ health, role }) => role === 'master' && health === 'up');
     if (isAlive && group.state === 'serving' && view.leftoversOf(id).length > 0) return progressLine(list);
-    return this.change(['SHAPE', 'DROP', id], `deleted group ${id}`);
+    return this.change(['SHAPE DROP', id], `deleted group ${id}`);
   }
 
   private async removeMember(facts: Facts): Promise<Outcome> {
@@ -206,7 +203,7 @@ export class Reshaping {
       if (isWanted && plan.moves.length > 0) return this.queue('rebalance', plan);
       this.isBalanced = true;
     }
-    return isDue ? this.change(['SHAPE', 'BALANCED', this.goal.groups], 'each group has its share') : null;
+    return isDue ? this.change(['SHAPE BALANCED', this.goal.groups], 'each group has its share') : null;
   }
 
   private removals({ members, wanted: { replicas } }: Facts): Removal[] {
@@ -219,21 +216,20 @@ export class Reshaping {
   /** No move takes strays along, and they may be the only copy. */
   private async refuseStrays({ view }: Facts): Promise<void> {
     const { groups } = this.goal;
-    if (view.groups.some(({ id }) => id > groups)) await refuseStrays(this.context, groups + 1);
+    if (view.groups.some(({ id }) => id > groups)) await refuseStrays(this.context.control, groups + 1);
   }
 
   /** Unlike other refusals, that of a plan ends the run. */
   private plan(): Promise<RebalancePlanReply> {
     const { groups, maxBytes } = this.goal;
-    return this.read<RebalancePlanReply>('SHAPE', 'PLAN', groups, 'MAXMEMORY', maxBytes).catch((error: Error) => {
-      const reason = /^REFUSED (.*)/s.exec(error.message)?.[1];
-      throw reason === undefined ? error : new Failure(EXIT.refused, reason);
+    return this.context.control.read('SHAPE PLAN', groups, 'MAXMEMORY', maxBytes).catch((error: Error) => {
+      throw isRefusal(error, 'refused') ? new Failure(EXIT.refused, error.reason) : error;
     });
   }
 
   private async queue(purpose: 'drain' | 'rebalance', plan: RebalancePlanReply): Promise<Outcome> {
     if (plan.moves.length === 0) return 'the slots have just moved';
-    await this.change(rebalanceStart([plan.basis, plan.plan], {}), planText(plan));
+    await this.change(['REBALANCE START', plan.basis, plan.plan], planText(plan));
     this.queued = purpose;
     return CHANGED;
   }
@@ -244,8 +240,8 @@ export class Reshaping {
   ): Promise<Outcome> {
     const meant = list.moves.filter(isMeant);
     if (meant.length === 0) return null;
-    if (meant.length === list.moves.length) return this.change(['MOVE', 'CANCEL', 'ALL'], 'cancelled the moves');
-    for (const { id } of meant.reverse()) await this.change(['MOVE', 'CANCEL', id], `cancelled move ${id}`);
+    if (meant.length === list.moves.length) return this.change(['MOVE CANCEL', 'ALL'], 'cancelled the moves');
+    for (const { id } of meant.reverse()) await this.change(['MOVE CANCEL', id], `cancelled move ${id}`);
     return CHANGED;
   }
 
@@ -257,12 +253,8 @@ export class Reshaping {
     return Array.from({ length: this.goal.groups }, (_, i) => i + 1);
   }
 
-  private async read<Answer>(...words: Words): Promise<Answer> {
-    return (await this.context.ask(words.map(String), 'always')) as Answer;
-  }
-
-  private async change(words: Words, text: string): Promise<Outcome> {
-    await this.context.ask(words.map(String), 'with-id');
+  private async change(words: ChangeRequest, text: string): Promise<Outcome> {
+    await this.context.control.change(...words);
     this.context.say(text);
     return CHANGED;
   }
@@ -282,8 +274,9 @@ function whyIncomplete({ members, shape, wanted }: Facts, groups: readonly numbe
 }
 
 /** Returns an error after which the round is repeated, and throws any other. */
-function passingFailure(error: unknown): Failure {
-  if (error instanceof Failure && (error.exitCode === EXIT.unreachable || PASSING.test(error.message))) return error;
+function passingFailure(error: unknown): Refusal {
+  // These come from a change of master or leader, or from facts that have changed since they were read.
+  if (isRefusal(error, 'unreachable', 'unknown-outcome', 'refused', 'abandoned', 'try-again')) return error;
   throw error;
 }
 

@@ -2,11 +2,12 @@
  * `cachectl shape`: its options. reshaping.ts does the work.
  */
 import { realTimers, SECOND_MS, shownWord, silentLog, sleep } from '../../../base';
+import { Caller } from '../../../operations';
 import { GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../../slots';
-import { Caller, tlsOf } from '../caller';
 import { EXIT, Failure } from '../failure';
-import { plainOf, textOf } from '../present';
-import { change, valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { callerOptions } from '../login';
+import { textOf } from '../present';
+import { change, valuesOf, type VerbOptions } from '../verb';
 import { Reshaping, shapeText, type Goal } from './reshaping';
 
 const LIMIT_SECONDS_MAX = 1e7;
@@ -25,9 +26,9 @@ export const SHAPE_VERB = change(
       ['--memory-limit <size>', 'their memory-limit, for --maxmemory auto'],
       ['--time-limit <seconds>', 'then end with code 4; queued moves go on (default: none)'],
     ],
-    async steps(context, words, options) {
+    async steps(context, _words, options) {
       if (Object.keys(options).length === 0) {
-        const shape = await context.ask(words, 'always');
+        const shape = await context.control.read('SHAPE GET');
         return context.show(shape, textOf(shape));
       }
       if (context.login === null)
@@ -35,9 +36,9 @@ export const SHAPE_VERB = change(
       const goal = await goalOf(options);
       const time = { nowMs: () => performance.now(), sleep: (ms: number) => sleep(realTimers, ms) };
       // All rounds share a connection, which saves TLS handshakes and stays with a config server that answers.
-      const caller = new Caller({ ...context.login, tls: tlsOf(context.login), timeoutMs: context.timeoutMs });
-      const ask: VerbContext['ask'] = async (asked, retry) => plainOf(await caller.call(asked, retry));
-      const shape = await new Reshaping({ ...context, ...time, ask }, goal).run().finally(() => caller.close());
+      const caller = new Caller(callerOptions(context.login, context.timeoutMs));
+      const reshaping = new Reshaping({ ...context, ...time, control: caller.control }, goal);
+      const shape = await reshaping.run().finally(() => caller.close());
       const state = goal.onlyPrepares ? 'prepared' : 'done';
       context.show({ ...shape, state }, `${state}: ${shapeText(shape)}`);
     },

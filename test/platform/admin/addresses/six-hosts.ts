@@ -65,7 +65,7 @@ export class SixHosts {
       this.unreachable.has(host) ? null : this.metrics(),
     );
     vi.spyOn(Control.prototype, 'view').mockResolvedValue(ClusterView.empty);
-    vi.spyOn(Control.prototype, 'read').mockImplementation(async (noun) => this.listOf(noun));
+    vi.spyOn(Control.prototype, 'read').mockImplementation(async (...[noun]) => this.listOf(noun) as never);
     onTestFinished(() => void vi.restoreAllMocks());
   }
 
@@ -125,8 +125,9 @@ export class SixHosts {
 
   /** The first member of each group is its master. */
   private listOf(noun: unknown): object[] {
-    if (noun === 'GROUP') return [1, 2].map((id) => ({ id, state: 'serving', 'automatic-failover': this.failover }));
-    return nodesOf(this.shop, noun === 'NODE' ? 'server' : 'proxy').map((node, _, all) => ({
+    if (noun === 'GROUP LIST')
+      return [1, 2].map((id) => ({ id, state: 'serving', 'automatic-failover': this.failover }));
+    return nodesOf(this.shop, noun === 'NODE LIST' ? 'server' : 'proxy').map((node, _, all) => ({
       id: endpointOf(node),
       group: node.group,
       role: all.find(({ group }) => group === node.group) === node ? 'master' : 'replica',

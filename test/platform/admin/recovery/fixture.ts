@@ -51,11 +51,11 @@ export class Site {
     this.truth = this.admin.cluster!;
     const answer = (secret: string, noun: unknown): unknown => {
       if (secret !== this.truth.secret) throw new CacheError('REPLY', 'WRONGPASS');
-      const nodes = nodesOf(this.truth, noun === 'NODE' ? 'server' : noun === 'PROXY' ? 'proxy' : 'config');
+      const nodes = nodesOf(this.truth, noun === 'NODE LIST' ? 'server' : noun === 'PROXY LIST' ? 'proxy' : 'config');
       return nodes.map((node) => ({ ...node, id: endpointOf(node), address: endpointOf(node) }));
     };
-    const read = vi.spyOn(Control.prototype, 'read').mockImplementation(async function (this: Control, noun) {
-      return answer(this['cluster'].secret, noun);
+    const read = vi.spyOn(Control.prototype, 'read').mockImplementation(async function (this: Control, ...[noun]) {
+      return answer(this['cluster'].secret, noun) as never;
     });
     onTestFinished(() => read.mockRestore());
   }

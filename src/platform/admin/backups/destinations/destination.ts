@@ -4,7 +4,7 @@
  * A path has parts with `/` between them, such as `backups/4be1/manifest.json`. The admin makes all paths; none comes
  * from a request unchecked. A file is there as a whole or not at all. Every failure is a CacheError without secrets.
  */
-import { CacheError, type Pieces, type Saved } from '../../../../base';
+import type { Pieces, Saved } from '../../../../base';
 
 export interface Destination {
   /** The directory or the URL, for people. */
@@ -16,16 +16,4 @@ export interface Destination {
   list(folder: string, signal: AbortSignal): Promise<string[]>;
   /** Removes a file, or a folder with all in it. Does nothing if there is neither. */
   remove(path: string, signal: AbortSignal): Promise<void>;
-}
-
-/** Reads a small file into memory. */
-export async function collect(pieces: Pieces, bytesMax: number): Promise<Buffer> {
-  const all = [];
-  let bytes = 0;
-  for await (const piece of pieces) {
-    bytes += piece.length;
-    if (bytes > bytesMax) throw new CacheError('BAD_MESSAGE', `a file has more than ${bytesMax} bytes`);
-    all.push(piece);
-  }
-  return Buffer.concat(all);
 }

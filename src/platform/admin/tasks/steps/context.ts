@@ -5,16 +5,14 @@
  * done nothing yet. So both look at what is there, and do only what is missing. A Problem ends the step at once; after
  * any other error it is tried again.
  */
-import { randomUUID } from 'node:crypto';
 import { MINUTE_MS, pause } from '../../../../base';
-import type { CommandArgument } from '../../../../resp';
+import { Problem, type ChangeRequest, type OperationContext } from '../../../../operations';
 import { Control } from '../../clusters/control';
 import { whyNotReady } from '../../clusters/readiness';
 import { CLUSTERS, nodesOf, type ClusterRecord, type NodeRecord } from '../../clusters/records';
 import type { Deployer } from '../../hosts/deployer';
 import type { Plan, Step, StepFields } from '../../plans/plan';
 import type { Platform } from '../../platform';
-import { Problem } from '../../problem';
 
 export interface StepHandler<Does extends keyof StepFields> {
   run(step: Step<Does>, context: StepContext): Promise<void>;
@@ -46,7 +44,12 @@ export class StepContext {
   }
 
   get control(): Control {
-    return new Control(this.platform.world.timers, this.cluster);
+    return new Control(this.platform.world.timers, this.cluster, () => this.untilSaved());
+  }
+
+  get operation(): OperationContext & { readonly control: Control } {
+    const { control, platform, report, signal } = this;
+    return { control, report, signal, world: platform.world, patienceMs: MINUTE_MS };
   }
 
   /** Returns the nodes with these ids that the cluster still has, in the order of the ids. */
@@ -67,10 +70,8 @@ export class StepContext {
     this.signal.throwIfAborted();
   }
 
-  /** A change of the control plane. Its id is new each time, because a refusal would be repeated for the same one. */
-  async change(...words: CommandArgument[]): Promise<void> {
-    await this.untilSaved();
-    await this.control.change(randomUUID(), ...words);
+  async change(...change: ChangeRequest): Promise<void> {
+    await this.control.change(...change);
   }
 
   /** Works on all at once. Rejects only when all have ended, so that nothing runs beside the next step. */

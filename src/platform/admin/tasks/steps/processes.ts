@@ -2,12 +2,12 @@
  * The steps that start, change, restart and remove processes.
  */
 import { CacheError } from '../../../../base';
+import { Problem } from '../../../../operations';
 import { defaultsOf, type DirectiveField } from '../../clusters/directives';
 import { nodeSpecOf } from '../../clusters/node-spec';
 import { endpointOf, type NodeRecord } from '../../clusters/records';
 import { NODE_COMMAND_MS_MAX } from '../../hosts/deployer';
 import type { Step } from '../../plans/plan';
-import { Problem } from '../../problem';
 import type { StepContext, StepHandlers } from './context';
 import { stepDown } from './membership';
 
@@ -26,7 +26,7 @@ export const PROCESS_STEPS: StepHandlers<'start' | 'configure' | 'await' | 'rest
       const { before, spec } = context.plan;
       // A value that a client has set for all data nodes would win over the new directive.
       for (const name of Object.keys(await context.control.commonSettings()))
-        if (spec.settings[name] !== before?.settings[name]) await context.change('COMMON', 'UNSET', 'setting', name);
+        if (spec.settings[name] !== before?.settings[name]) await context.change('COMMON UNSET', 'setting', name);
       await context.forAll(context.nodes(nodes), (node) => configure(node, context));
     },
     undo: unconfigure,
@@ -97,8 +97,8 @@ async function remove(nodes: readonly NodeRecord[], context: StepContext): Promi
   const proxies = nodes.filter(({ kind }) => kind === 'proxy').map(endpointOf);
   if (proxies.length === 0 || plan.kind === 'create' || plan.kind === 'delete') return;
   // A worker is registered as `address/number`.
-  for (const { id } of await context.control.read<{ id: string }[]>('PROXY', 'LIST'))
-    if (proxies.includes(id.split('/')[0])) await context.change('PROXY', 'DEREGISTER', id);
+  for (const { id } of await context.control.read('PROXY LIST'))
+    if (proxies.includes(id.split('/')[0])) await context.change('PROXY DEREGISTER', id);
 }
 
 /** If an agent says that a node does not start, another try would have the same result. */

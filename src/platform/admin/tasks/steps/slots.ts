@@ -2,11 +2,9 @@
  * The steps that assign and move slots, and set the modes of databases. The config servers do the moving, and go on with it
  * while the admin is down.
  */
-import { CacheError } from '../../../../base';
-import type { MoveListReply } from '../../../../nodes/config';
+import { isRefusal, Problem } from '../../../../operations';
 import { parseSlots, slotsText } from '../../../../slots';
 import type { SlotTransfer } from '../../plans/plan';
-import { Problem } from '../../problem';
 import type { StepContext, StepHandlers } from './context';
 
 export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'allow-eviction' | 'move-slots'> = {
@@ -15,22 +13,22 @@ export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'allow-eviction' |
       if ((await context.control.view()).ranges().length > 0) return;
       if (context.plan.steps.some(({ does }) => does === 'restore')) {
         // Older config servers have no level, and take all rules exactly.
-        const exact = 'level' in (await context.control.read<object>('STATUS')) ? ['EXACT'] : [];
-        await context.change('SLOTS', 'SET-RULES', ...rules, ...exact);
+        const exact = 'level' in (await context.control.read('STATUS')) ? ['EXACT'] : [];
+        await context.change('SLOTS SET-RULES', ...rules, ...exact);
       }
-      await context.change('SLOTS', 'SPREAD', ...groups);
+      await context.change('SLOTS SPREAD', ...groups);
     },
   },
   'set-mode': {
     run: ({ database, group, to }, context) =>
       context
-        .change('DATABASES', 'SET', database, to, ...(group === undefined ? [] : ['GROUP', group]))
+        .change('DATABASES SET', database, to, ...(group === undefined ? [] : ['GROUP', group]))
         .catch(failIfLasting),
     async undo({ database, from, to }, context) {
       const { control, plan, platform } = context;
       if (plan.kind === 'create' || (await control.view()).databases.modeOf(database) !== to) return;
-      await context.change('DATABASES', 'SET', database, from).catch((error) => {
-        if (!isLasting(error)) throw error;
+      await context.change('DATABASES SET', database, from).catch((error) => {
+        if (!isRefusal(error, 'database-in-use')) throw error;
         platform.world.log('warning', `Task ${plan.id} leaves database ${database} ${to}, because it has keys`);
         const { spec } = context.cluster;
         context.save({ spec: { ...spec, databases: { ...spec.databases, [database]: to } } });
@@ -45,8 +43,7 @@ export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'allow-eviction' |
     reversibility: 'costly',
     run: ({ transfers }, context) => transfer(transfers, context),
     async undo({ transfers }, context) {
-      if ((await context.control.read<MoveListReply>('MOVE', 'LIST')).moves.length > 0)
-        await context.change('MOVE', 'CANCEL', 'ALL');
+      if ((await context.control.read('MOVE LIST')).moves.length > 0) await context.change('MOVE CANCEL', 'ALL');
       await transfer(
         transfers.map(({ from, slots, to }) => ({ slots, from: to, to: from })),
         context,
@@ -56,12 +53,8 @@ export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'allow-eviction' |
 };
 
 /** Unlike a refusal because of a late node, one because of the keys or uses of a database would be repeated. */
-function isLasting(error: unknown): error is CacheError {
-  return error instanceof CacheError && /^REFUSED (database \d+ has keys|this would divide)/.test(error.message);
-}
-
 function failIfLasting(error: unknown): never {
-  throw isLasting(error) ? new Problem('refused', error.message) : error;
+  throw isRefusal(error, 'database-in-use') ? new Problem('refused', error.message) : error;
 }
 
 async function transfer(transfers: readonly SlotTransfer[], context: StepContext): Promise<void> {
@@ -73,10 +66,10 @@ async function transfer(transfers: readonly SlotTransfer[], context: StepContext
     });
   };
   await untilIdle(context);
-  for (const { slots, to } of await missing()) await context.change('SLOTS', 'MOVE', slots, to).catch(failIfLasting);
+  for (const { slots, to } of await missing()) await context.change('SLOTS MOVE', slots, to).catch(failIfLasting);
   await untilIdle(context);
   if ((await missing()).length === 0) return;
-  const reports = await context.control.read<{ outcome: string; reason: string }[]>('MOVE', 'REPORTS', 100);
+  const reports = await context.control.read('MOVE REPORTS', 100);
   const report = reports.find(({ outcome }) => outcome !== 'done');
   throw new Problem('refused', `not all slots were moved${report ? `: ${report.outcome}, ${report.reason}` : ''}`);
 }
@@ -84,7 +77,7 @@ async function transfer(transfers: readonly SlotTransfer[], context: StepContext
 /** Without a limit: a move that waits says why, and an operator can cancel the task. */
 function untilIdle(context: StepContext): Promise<void> {
   return context.until(async () => {
-    const list = await context.control.read<MoveListReply>('MOVE', 'LIST');
+    const list = await context.control.read('MOVE LIST');
     const { 'eta-ms': etaMs, leftovers, moves, percent, state } = list;
     if (moves.length + leftovers.length === 0) return null;
     const why = [...moves, ...leftovers].find((each) => each.why !== '')?.why;

@@ -8,12 +8,11 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { snapshotOf, type Source } from '../../../src/platform/admin/backups/fetch-rdb';
-import { loadRdb } from '../../../src/platform/admin/backups/load-rdb';
-import { CacheError, realTimers, realWorld, replaceFileLater, type World } from '../../../src/base';
-import { connectTo } from '../../programs/daemon';
-import { startPeers, startProxy, type Settings } from '../../nodes/proxy/over-tcp';
-import { follow, until, type OwnPeer } from '../../nodes/server/replicas';
+import { CacheError, realTimers, realWorld, replaceFileLater, type World } from '../../src/base';
+import { snapshotOf, type NodeLogin, loadRdb } from '../../src/operations';
+import { connectTo } from '../programs/daemon';
+import { startPeers, startProxy, type Settings } from '../nodes/proxy/over-tcp';
+import { follow, until, type OwnPeer } from '../nodes/server/replicas';
 
 const world = realWorld();
 const never = new AbortController().signal;
@@ -21,7 +20,7 @@ const LIBRARY = "#!lua name=greetings\nredis.register_function('hello', function
 const sha256Of = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 const at = (port: number, password = '') => ({ host: '127.0.0.1', port, password });
 
-function fetchRdb(from: World, source: Source, path: string, signal: AbortSignal) {
+function fetchRdb(from: World, source: NodeLogin, path: string, signal: AbortSignal) {
   return replaceFileLater(from.files, path, snapshotOf(from, source, signal), signal);
 }
 

@@ -9,7 +9,7 @@
  * The end is written last, so the output of a dump that has failed is never taken for a backup.
  */
 import { createHash, type Hash } from 'node:crypto';
-import type { Pieces } from '../../../base';
+import type { Pieces } from '../../base';
 import { Problem } from '../problem';
 
 const MAGIC = Buffer.from('SLOTCACHE-DUMP 1\n');

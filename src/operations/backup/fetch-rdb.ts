@@ -3,25 +3,17 @@
  */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { CacheError, within, type World } from '../../../base';
-import { addressText, peerCheckOf, type TlsContext } from '../../../net';
-import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../../parts/replication';
-import { encodeCommand } from '../../../resp';
+import { CacheError, within, type World } from '../../base';
+import { addressText, peerCheckOf } from '../../net';
+import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../parts/replication';
+import { encodeCommand } from '../../resp';
+import type { NodeLogin } from '../login';
 
 /** A node that prepares its snapshot sends an empty line each second. */
 const SILENCE_MS_MAX = 30_000;
 
-export interface Source {
-  readonly host: string;
-  readonly port: number;
-  /** '' for none. */
-  readonly password: string;
-  readonly username?: string;
-  readonly tls?: TlsContext | null;
-}
-
 /** The bytes of an RDB. The node sends them only as fast as they are taken. */
-export async function* snapshotOf(world: World, source: Source, signal: AbortSignal): AsyncIterable<Uint8Array> {
+export async function* snapshotOf(world: World, source: NodeLogin, signal: AbortSignal): AsyncIterable<Uint8Array> {
   const node = new SyncConnection(world, source, signal);
   try {
     if (source.password !== '') await node.ask('AUTH', ...(source.username ? [source.username] : []), source.password);
@@ -48,7 +40,7 @@ class SyncConnection {
 
   constructor(
     private readonly world: World,
-    { host, port, tls }: Source,
+    { host, port, tls }: NodeLogin,
     signal: AbortSignal,
   ) {
     this.name = addressText({ host, port });

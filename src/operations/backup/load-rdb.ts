@@ -11,9 +11,9 @@
  * its expiry would stay for ever.
  */
 import { createHash } from 'node:crypto';
-import { CacheError, KIB, MIB, nextTurn, type ReadableFile, type World } from '../../../base';
-import { forEachKey, RdbLoader, SnapshotWalk, TransferFormat, type Keyspace, type LargeLimits } from '../../../storage';
-import { StandardKeyspace } from '../../../values';
+import { CacheError, KIB, MIB, nextTurn, type ReadableFile, type World } from '../../base';
+import { forEachKey, RdbLoader, SnapshotWalk, TransferFormat, type Keyspace, type LargeLimits } from '../../storage';
+import { StandardKeyspace } from '../../values';
 import { Sender, type Target } from './sender';
 
 const HASHED_PIECE_BYTES = MIB;
@@ -28,6 +28,8 @@ const LARGE_IF_HEAVY: LargeLimits = { elements: 1, nodes: 1 };
 const CHECKSUM_SHARE = 0.05;
 /** Only the target decides which databases exist. This limit is against damaged numbers. */
 const DATABASES_MAX = 65_536;
+/** `redis-cli --rdb -` cannot remove the mark that ends a transfer. */
+const END_MARK_BYTES = 40;
 
 /**
  * Sends nothing unless the checksum is right. Rejects if the target keeps refusing something; it then has a part of the keys.
@@ -64,6 +66,23 @@ export async function loadRdb(
     return { keys };
   } finally {
     sender.close();
+    keyspace.flushAll();
+    file.close();
+  }
+}
+
+/** Decodes a whole file, and keeps nothing of it. @throws CacheError BAD_RDB */
+export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean): void {
+  const file = world.files.open(path);
+  const keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
+  try {
+    const loader = new RdbLoader(keyspace, file, { keepsExpired: true, isTrial: true, skipsUnknownKeys });
+    loader.step(() => false);
+    const rest = Buffer.alloc(END_MARK_BYTES + 1);
+    const text = rest.toString('latin1', 0, file.read(rest, 0, rest.length, loader.position));
+    if (text !== '' && !(text.length === END_MARK_BYTES && /^\w+$/.test(text)))
+      throw new CacheError('BAD_RDB', 'more data follow the RDB, as in an append-only file or in joined files');
+  } finally {
     keyspace.flushAll();
     file.close();
   }

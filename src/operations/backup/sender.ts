@@ -6,10 +6,11 @@
  * outcome may have run late, or a full cache may have evicted it halfway. If a cache evicts it again, it is left out,
  * because a cache may lack a key, but must not have half of its value.
  */
-import { backOffMs, CacheError, MINUTE_MS, pause, quote, within, type World } from '../../../base';
-import { infoField } from '../../../parts/metrics';
-import type { Client } from '../../../net';
-import { decodeReply, replyEnd, type CommandArgument, type Reply } from '../../../resp';
+import { backOffMs, CacheError, MINUTE_MS, quote, within, type World } from '../../base';
+import { infoField } from '../../parts/metrics';
+import type { Client } from '../../net';
+import { decodeReply, replyEnd, type CommandArgument, type Reply } from '../../resp';
+import { rest } from '../context';
 
 /** A connection, or a function that opens a new one after each failure. */
 export type Target = Client | (() => Promise<Client>);
@@ -69,7 +70,7 @@ export class Sender {
         if (error.code !== 'UNKNOWN_OUTCOME' && !mayReconnect) throw error;
         world.log('notice', `A restore sends some keys again, because ${error.message}`);
         this.close();
-        await pause(world.timers, backOffMs(100, 5000, failures), signal);
+        await rest({ signal, world }, backOffMs(100, 5000, failures));
       }
     }
   }
@@ -133,6 +134,8 @@ export class Sender {
     const { database, elements, expiring, hasExpiry, key, lengthCommand } = value;
     if (lengthCommand === null) return;
     await this.select(database);
+    // A replica may not have all parts yet. A single server refuses this command, which does no harm.
+    await within(this.world.timers, ANSWER_MS_MAX, 'the cluster', this.client!.pipeline([['READWRITE']]));
     const length = Number(await this.command(keyText(key), lengthCommand, key));
     if ((length === 0 && hasExpiry) || (length <= elements && length >= elements - expiring)) return;
     if (!isRepeated || length > elements || !(await this.hasEvicted()))
@@ -162,8 +165,7 @@ export class Sender {
     this.unanswered = answer.then((replies) =>
       replies.map((reply, i) => {
         if (!(reply instanceof CacheError)) return reply;
-        const code = PASSING_REPLY.test(reply.message) ? 'UNKNOWN_OUTCOME' : 'REPLY';
-        throw new CacheError(code, `the cluster refused ${describe(i)}: ${reply.message}`);
+        throw new CacheError(errorCodeOf(reply), `the cluster refused ${describe(i)}: ${reply.message}`);
       }),
     );
     // `answered` reports the failure.
@@ -179,6 +181,12 @@ export class Sender {
       this.unanswered.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
     });
   }
+}
+
+/** Tells the error replies of a proxy apart. UNKNOWN_OUTCOME stands for all that may pass. */
+export function errorCodeOf({ message }: Error): CacheError['code'] {
+  if (message.startsWith('OOM ')) return 'OUT_OF_MEMORY';
+  return PASSING_REPLY.test(message) ? 'UNKNOWN_OUTCOME' : 'REPLY';
 }
 
 function keyText(key: Buffer): string {

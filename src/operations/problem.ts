@@ -1,5 +1,6 @@
 /**
- * Problem: a request that cache-admin refuses. The API sends it as `application/problem+json` (RFC 9457).
+ * Problem: a request that an operation or cache-admin refuses, so that a task does not try it again. The API sends it as
+ * `application/problem+json` (RFC 9457).
  */
 export const STATUSES = {
   invalid: 400,

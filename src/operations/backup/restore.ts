@@ -1,0 +1,134 @@
+/**
+ * Restores a backup through a proxy, so that the cluster may have other groups than the backup.
+ *
+ * A move loses no write, and the Sender repeats what is refused meanwhile. But a new master, or one that has restarted,
+ * may lack writes that were acknowledged. So the load starts over unless all groups have kept their masters from its
+ * beginning until the replicas have confirmed its end.
+ */
+import { CacheError, MINUTE_MS, within } from '../../base';
+import type { Client } from '../../net';
+import { infoField } from '../../parts/metrics';
+import type { CommandArgument, Reply } from '../../resp';
+import { poll, type OperationContext } from '../context';
+import type { ConfigClient } from '../control/client';
+import { Problem } from '../problem';
+import { whyNotRestorable, type Layout } from './layout';
+import { errorCodeOf } from './sender';
+
+export interface RestoreContext extends OperationContext {
+  /** It is null for a single server. */
+  readonly control: ConfigClient | null;
+  /** Opens a connection in RESP2 to a proxy, or to the single server. */
+  readonly connect: () => Promise<Client>;
+}
+
+export interface RestorePlan {
+  readonly layout: Layout;
+  /** Whether keys that were in one group may be divided. */
+  readonly isForced: boolean;
+  /** Whether all present keys are deleted first. The caller must have checked the files by then. */
+  readonly flushes: boolean;
+  /** Sends all files with `loadRdb`, and resolves with the number of their keys. */
+  load(): Promise<number>;
+}
+
+export interface Restored {
+  readonly keys: number;
+  /** How many keys a full cache has evicted meanwhile. They may be old ones or restored ones. */
+  readonly evicted: number;
+}
+
+const LOADS_MAX = 3;
+const CONFIRM_MS_MAX = 10_000;
+
+export async function restore(given: RestoreContext, plan: RestorePlan): Promise<Restored> {
+  // The failover of a silent master takes longer than one request of cachectl may.
+  const context = { ...given, patienceMs: Math.max(given.patienceMs, MINUTE_MS / 2) };
+  const { control, world } = context;
+  if (control !== null) await applyLayout(control, plan);
+  let before = await poll(context, () => readState(context));
+  try {
+    for (let loads = 1; loads <= LOADS_MAX; loads++) {
+      if (loads > 1) world.log('warning', 'A master has changed, so the restore starts over.');
+      if (plan.flushes) await poll(context, () => ask(context, 'FLUSHALL'));
+      const keys = await plan.load();
+      const confirmations = await ask(context, 'WAIT', before.replicas, CONFIRM_MS_MAX).catch(() => 0);
+      const after = await poll(context, () => readState(context));
+      if (after.stamp === before.stamp) {
+        if (Number(confirmations) < before.replicas)
+          world.log(
+            'warning',
+            'Not all replicas have confirmed the restore. Until they catch up, a crash can lose keys.',
+          );
+        const evicted = Math.max(0, after.evicted - before.evicted);
+        if (evicted > 0)
+          world.log(
+            'warning',
+            `The cache is full, and has evicted ${evicted} keys during the restore. To keep all, add memory and repeat it.`,
+          );
+        return { keys, evicted };
+      }
+      before = after;
+    }
+    throw new CacheError('UNKNOWN_OUTCOME', `a master has changed during each of ${LOADS_MAX} tries`);
+  } catch (error) {
+    if (!context.signal.aborted) (error as Error).message += '\nOnly a part is restored.';
+    throw error;
+  }
+}
+
+/** Notes the uses of the databases, so that no later plan divides them unasked. */
+async function applyLayout(control: ConfigClient, { flushes, isForced, layout }: RestorePlan): Promise<void> {
+  const view = await control.view();
+  if (view.ranges().length === 0) throw new Problem('refused', 'the slots have no owners yet');
+  if (flushes && view.dualWrite !== null)
+    throw new Problem(
+      'conflict',
+      'during a dual write, --flush would empty the other server too; end the dual write first',
+    );
+  const reason = isForced ? null : whyNotRestorable(layout, view);
+  if (reason !== null) throw new Problem('refused', `${reason} first, or give --force`);
+  for (const { database, mayDivide, uses = {} } of layout.databases ?? []) {
+    for (const [use, example] of Object.entries(uses)) await control.change('DATABASES NOTE', database, use, example);
+    if (mayDivide && view.databases.modeOf(database) !== 'whole') await control.change('DATABASES DIVIDE', database);
+  }
+}
+
+export async function hasKeys(context: RestoreContext): Promise<boolean> {
+  return /^db\d+:keys=[1-9]/m.test(await poll(context, () => completeInfo(context)));
+}
+
+/** The stamp changes with each change or restart of a master. `replicas` is the number that every owner of slots has. */
+async function readState(context: RestoreContext): Promise<{ stamp: string; replicas: number; evicted: number }> {
+  // The masters are asked first, because the config servers learn of a crash a moment later.
+  await ask(context, 'DBSIZE');
+  const info = await completeInfo(context);
+  const evicted = Number(infoField(info, 'evicted_keys'));
+  if (context.control === null) return { stamp: infoField(info, 'run_id') ?? '', replicas: 0, evicted };
+  const rows = await context.control.read('NODE LIST');
+  const view = await context.control.view();
+  const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
+  const changing = owners.find(({ state }) => state !== 'serving');
+  if (changing !== undefined) throw new CacheError('TIMEOUT', `group ${changing.id} is ${changing.state}`);
+  const masters = view.groups.map(({ epoch, master }) => [epoch, rows.find(({ id }) => id === master?.id)?.['run-id']]);
+  const linked = rows.filter(({ health, link }) => health === 'up' && link === 'up');
+  const replicas = Math.min(...owners.map(({ id }) => linked.filter(({ group }) => group === id).length));
+  return { stamp: JSON.stringify(masters), replicas, evicted };
+}
+
+/** The INFO of a proxy lacks the groups that answer late. */
+async function completeInfo(context: RestoreContext): Promise<string> {
+  const info = String(await ask(context, 'INFO'));
+  const missing = infoField(info, 'slotcache_missing_groups');
+  if (missing !== null) throw new CacheError('TIMEOUT', `these groups do not answer: ${missing}`);
+  return info;
+}
+
+async function ask({ connect, patienceMs, world }: RestoreContext, ...command: CommandArgument[]): Promise<Reply> {
+  const client = await connect();
+  const [reply] = await within(world.timers, patienceMs, 'the cluster', client.pipeline([command])).finally(() =>
+    client.close(),
+  );
+  if (reply instanceof CacheError) throw new CacheError(errorCodeOf(reply), reply.message);
+  return reply;
+}

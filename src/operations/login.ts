@@ -1,0 +1,45 @@
+/**
+ * Opens a connection to any node of a cluster, and logs in.
+ */
+import { within, type Timers } from '../base';
+import { addressText, Client, type ClientEvents, type TlsContext } from '../net';
+
+export interface NodeLogin {
+  readonly host: string;
+  readonly port: number;
+  /** What messages call the node. The default is its address. */
+  readonly name?: string;
+  /** '' for none. */
+  readonly password: string;
+  readonly username?: string;
+  readonly tls?: TlsContext | null;
+}
+
+export interface ConnectOptions {
+  /** Whether strings in replies are Buffers. */
+  readonly binary?: boolean;
+  /** The default is 3. */
+  readonly protocol?: 2 | 3;
+  /** The time for connecting and logging in. */
+  readonly limitMs?: number;
+  readonly events?: ClientEvents;
+}
+
+const GREETING_MS_MAX = 2000;
+
+/** The caller closes the connection. */
+export async function logIn(timers: Timers, login: NodeLogin, options: ConnectOptions = {}): Promise<Client> {
+  const { binary = false, events, limitMs = GREETING_MS_MAX, protocol = 3 } = options;
+  const { host, name = addressText(login), password, port, tls, username } = login;
+  const connecting = Client.connect({ host, port }, timers, events, { binary }, tls);
+  const greeted = connecting.then(async (client) => {
+    await client.command('HELLO', protocol, ...(password === '' ? [] : ['AUTH', username || 'default', password]));
+    return client;
+  });
+  try {
+    return await within(timers, limitMs, name, greeted);
+  } catch (error) {
+    connecting.then((client) => client.close()).catch(() => undefined);
+    throw error;
+  }
+}
