@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from '../src/base';
 import { nodeFlags } from '../src/programs/daemon/node-flags';
 import { KEYS, Lockstep, onOneCore } from './lockstep';
-import { insist, startGroups } from './managed-groups';
+import { gauged, newCluster } from './managed-groups';
 import { BenchError, ServerProcess } from './processes';
 import { CACHE_SERVER } from './programs';
 import { CLIENTS } from './redis-benchmark';
@@ -184,8 +184,6 @@ async function measureCase(
 }
 
 async function startSide(root: string): Promise<Side> {
-  const { config, servers, proxyProgram } = await startGroups(root, [1, 2, 2]);
-  const proxy = await ServerProcess.start(proxyProgram);
-  await insist(proxy, 'SET', TAG, 'ready');
-  return { config, servers, proxy };
+  const { configs, proxies, servers } = await newCluster({ groups: [1, 2] }, root).start();
+  return { config: gauged(configs[0]), servers: servers.map(gauged), proxy: gauged(proxies[0]) };
 }

@@ -8,9 +8,10 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../test/harness/ports';
 import { describeRounds, middleOf, ratioOf } from './cost-comparison';
 import { expectReply, infoField } from './gauge';
-import { BenchError, freePort, type Program, run, scratchDirectory, type ServerProcess } from './processes';
+import { BenchError, type Program, run, scratchDirectory, type ServerProcess } from './processes';
 import { bothTransports, CACHE_SERVER, REDIS_SERVER, withServers, withSettings } from './programs';
 import { CLIENTS, type Load, redisBenchmarkInSlices } from './redis-benchmark';
 import { type Cost, costOf, inRounds, longRounds, pacedLoad, type Schedule, type Series, slicedRounds } from './rounds';
@@ -106,7 +107,7 @@ async function getOverTls(programs: readonly Program[], schedule: Schedule, requ
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench'.split(' ');
   await run('openssl', [...request, '-keyout', key, '-out', cert], 'install it (Debian package openssl)');
   const settings = ['--tls-cert-file', cert, '--tls-key-file', key, '--tls-auth-clients', 'no'];
-  const ports = await Promise.all(programs.map(freePort));
+  const ports = programs.map(() => freePort());
   const secured = programs.map((program, i) => withSettings(program, ...settings, '--tls-port', String(ports[i])));
   const load = { words: ['--tls', '--cacert', cert, 'GET', 'key'], pipeline: 1, range: 1, requests };
   return withServers(secured, async (servers) => {

@@ -15,6 +15,7 @@ import type { HealthOverview } from '../src/platform/admin';
 import { cpuSecondsOf } from '../src/platform/agent/metrics/system';
 import { numberAfter, systemFile } from '../src/base/system/cgroup';
 import { adminClient } from '../src/programs/ctl/platform/admin-caller';
+import { until } from '../test/harness/until';
 import { Fleet } from './fleet';
 import { recordModel } from './fleet-model';
 import { BenchError, run, scratchDirectory, ServerProcess } from './processes';
@@ -127,11 +128,11 @@ export async function benchConsole(options: Options): Promise<Report> {
 
 /** Rates need two scrapes. */
 async function untilMeasured(health: () => Promise<HealthOverview>): Promise<void> {
-  const untilMs = performance.now() + READY_MS_MAX;
-  while ((await health()).clusters.some(({ now }) => now.requests === undefined)) {
-    if (performance.now() > untilMs) throw new BenchError('cache-admin does not get the metrics of all clusters');
-    await sleep(500);
-  }
+  await until(
+    'the admin has all metrics',
+    async () => (await health()).clusters.every(({ now }) => now.requests !== undefined),
+    READY_MS_MAX,
+  );
 }
 
 /** In a new context, which has an empty cache. */

@@ -13,12 +13,15 @@
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { sum } from '../src/base';
 import { NEW_CLUSTER_SETTINGS } from '../src/nodes/config/state/cluster-settings';
 import type { Client } from '../src/net';
 import type { CommandArgument, Reply } from '../src/resp';
-import { CACHE_CONFIG, ConfigTrio, connectTo } from './config-trio';
+import type { Cluster } from '../test/harness/cluster';
+import { connectResp3, type Node } from '../test/harness/node';
+import { gauged, newCluster } from './managed-groups';
 import { BenchError, type Program, scratchDirectory, ServerProcess } from './processes';
-import { REDIS_SERVER, startIfPossible } from './programs';
+import { daemon, REDIS_SERVER, startIfPossible } from './programs';
 import { circumstances, figure, judge, NONE, type Options, type Report, type Target } from './table';
 
 const COLUMNS = ['', 'p50', 'p99', 'max', 'per second', 'leader', 'follower', 'must', 'aim', ''];
@@ -56,18 +59,15 @@ export async function benchControl(options: Options): Promise<Report> {
   const killed = options.quick ? LEADERS_KILLED / 4 : LEADERS_KILLED;
   const idleMs = options.quick ? IDLE_MS / 4 : IDLE_MS;
   const rows: string[][] = [latencyRow('the disk alone: write and fsync, ms', diskMs(1000 / divisor))];
-  const trio = await ConfigTrio.start();
-  const watched: ServerProcess[] = [];
+  const groups = Array<number>(WATCHED_GROUPS).fill(1);
+  const trio = await newCluster({ configs: 3, groups, proxies: 0, engine: 'redis' }).start();
   try {
-    for (let group = 1; group <= WATCHED_GROUPS; group++) watched.push(await ServerProcess.start(REDIS_SERVER));
-    await makeGroups(trio, watched);
     rows.push(await views(trio, changes));
     rows.push(...(await requests(trio, divisor)));
     rows.push(latencyRow('kill -9 of the leader to the next change, ms', await losses(trio, killed)));
-    rows.push(...(await idle(trio, watched, idleMs)));
+    rows.push(...(await idle(trio, idleMs)));
   } finally {
     await trio.stop();
-    for (const server of watched) await server.stop();
   }
   return {
     name: 'control',
@@ -78,7 +78,7 @@ export async function benchControl(options: Options): Promise<Report> {
       'Changes, leases, reads: each client sends one request, and the next when it is answered. Times in ms; leader and follower: µs of CPU per request, all threads, from /proc, followers as their mean. Reads are linearizable.',
       `Loss of the leader: kill -9, then a change at once by one of the others, ${killed} times; the killed one is back before the next. The system tells the others that its connections are gone; of a machine that is cut off they would hear nothing, and wait for the election timeout (150–300 ms) besides.`,
       `Idle: watching ${WATCHED_GROUPS} redis-server, one group each, for ${figure(idleMs / 1000, 1)} s; one redis-sentinel watches the same. CPU in percent of a processor; memory resident.`,
-      ...(await circumstances([CACHE_CONFIG, REDIS_SENTINEL, REDIS_SERVER], options)),
+      ...(await circumstances([daemon('cache-config', '--port'), REDIS_SENTINEL, REDIS_SERVER], options)),
     ],
     columns: COLUMNS,
     rows,
@@ -98,27 +98,16 @@ function diskMs(times: number): number[] {
   return took;
 }
 
-/** Makes a group of each server, and spreads the slots evenly over the groups. */
-async function makeGroups(trio: ConfigTrio, servers: readonly ServerProcess[]): Promise<void> {
-  const operator = await trio.connect(await trio.leader());
-  for (const [i, { port }] of servers.entries()) {
-    await operator.command('GROUP', 'CREATE', i + 1);
-    await operator.command('GROUP', 'ADD', i + 1, '127.0.0.1', port);
-  }
-  await operator.command('SLOTS', 'SPREAD', ...servers.map((_, i) => i + 1));
-  await operator.close();
-}
-
 // ── distribution of a view ──────────────────────────────────────────────────────────────────────────────────────────
 
-async function views(trio: ConfigTrio, changes: number): Promise<string[]> {
-  const operator = await trio.connect(await trio.leader());
+async function views(trio: Cluster, changes: number): Promise<string[]> {
+  const operator = await connectResp3(await trio.leader());
   const arrivals = new Arrivals();
   const subscribers: Client[] = [];
   const subscribed = arrivals.of(SUBSCRIBERS);
   for (let i = 0; i < SUBSCRIBERS; i++) {
     const push = ({ values }: { readonly values: readonly unknown[] }): void => arrivals.add(Number(values[1]));
-    const subscriber = await trio.connect(trio.ids[i % trio.ids.length], { push });
+    const subscriber = await connectResp3(trio.configs[i % trio.configs.length], PUSH_MS_MAX, { push });
     await subscriber.command('VIEW', 'SUBSCRIBE', -1);
     subscribers.push(subscriber);
   }
@@ -173,8 +162,8 @@ interface Load {
   readonly isGranted?: (reply: Reply) => boolean;
 }
 
-async function requests(trio: ConfigTrio, divisor: number): Promise<string[][]> {
-  const client = await trio.connect(await trio.leader());
+async function requests(trio: Cluster, divisor: number): Promise<string[][]> {
+  const client = await connectResp3(await trio.leader());
   await client.command('PROXY', 'REGISTER', RUN_ID, '127.0.0.1:6380');
   // A proxy gets leases only while it uses the latest view.
   let version = 0;
@@ -211,15 +200,15 @@ async function requests(trio: ConfigTrio, divisor: number): Promise<string[][]> 
   return rows;
 }
 
-async function underLoad(trio: ConfigTrio, load: Load): Promise<string[]> {
+async function underLoad(trio: Cluster, load: Load): Promise<string[]> {
   const { name, clients, words, isGranted = () => true, isForwarded = false } = load;
   const leader = await trio.leader();
-  const followers = trio.ids.filter((id) => id !== leader);
+  const followers = trio.configs.filter((config) => config !== leader);
   const asked = isForwarded ? followers[0] : leader;
-  const all = await Promise.all(Array.from({ length: clients }, () => trio.connect(asked)));
+  const all = await Promise.all(Array.from({ length: clients }, () => connectResp3(asked)));
   const took: number[] = [];
   let next = 0;
-  const cpu = cpuOf(trio, leader, followers);
+  const cpu = cpuOf(leader, followers);
   const startedMs = performance.now();
   await Promise.all(
     all.map(async (client) => {
@@ -252,37 +241,33 @@ async function versionNow(client: Client): Promise<number> {
 }
 
 /** Starts a measurement. The returned function returns the CPU time since then, in microseconds. */
-function cpuOf(
-  trio: ConfigTrio,
-  leader: number,
-  followers: readonly number[],
-): () => { leader: number; follower: number } {
-  const ofFollowers = (): number =>
-    followers.reduce((sum, id) => sum + trio.process(id).cpuMicros(), 0) / followers.length;
-  const before = { leader: trio.process(leader).cpuMicros(), follower: ofFollowers() };
-  return () => ({
-    leader: trio.process(leader).cpuMicros() - before.leader,
-    follower: ofFollowers() - before.follower,
-  });
+function cpuOf(leader: Node, followers: readonly Node[]): () => { leader: number; follower: number } {
+  const sides = [[gauged(leader)], followers.map(gauged)];
+  const read = () => sides.map((side) => sum(side, (each) => each.cpuMicros()) / side.length);
+  const before = read();
+  return () => {
+    const now = read();
+    return { leader: now[0] - before[0], follower: now[1] - before[1] };
+  };
 }
 
 // ── loss of the leader ──────────────────────────────────────────────────────────────────────────────────────────────
 
-async function losses(trio: ConfigTrio, times: number): Promise<number[]> {
+async function losses(trio: Cluster, times: number): Promise<number[]> {
   const took: number[] = [];
   for (let i = 0; i < times; i++) {
     const leader = await trio.leader();
-    const [other] = trio.ids.filter((id) => id !== leader);
-    const client = await trio.connect(other);
+    const [other] = trio.configs.filter((config) => config !== leader);
+    const client = await connectResp3(other);
     const startedMs = performance.now();
-    const gone = trio.process(leader).kill();
+    const gone = leader.kill();
     await changeAtLast(client, i);
     took.push(performance.now() - startedMs);
     await gone;
     await client.close();
-    await trio.restart(leader);
+    await leader.start();
+    await trio.untilLed();
   }
-  await trio.leader();
   return took;
 }
 
@@ -301,14 +286,14 @@ async function changeAtLast(client: Client, i: number): Promise<void> {
 
 // ── idle ────────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-async function idle(trio: ConfigTrio, watched: readonly ServerProcess[], forMs: number): Promise<string[][]> {
+async function idle(trio: Cluster, forMs: number): Promise<string[][]> {
   const leader = await trio.leader();
-  const followers = trio.ids.filter((id) => id !== leader);
+  const followers = trio.configs.filter((config) => config !== leader);
   const sentinel = await startIfPossible(REDIS_SENTINEL);
   try {
-    if (sentinel !== null) await monitor(sentinel, watched);
+    if (sentinel !== null) await monitor(sentinel, trio.servers);
     await sleep(forMs / 2);
-    const cpu = cpuOf(trio, leader, followers);
+    const cpu = cpuOf(leader, followers);
     const sentinelMicros = sentinel?.cpuMicros() ?? 0;
     await sleep(forMs);
     const spent = cpu();
@@ -316,7 +301,7 @@ async function idle(trio: ConfigTrio, watched: readonly ServerProcess[], forMs: 
     const mib = (process: ServerProcess): string => figure(process.residentBytes() / 2 ** 20, 0, ' MiB');
     const rows = [
       costRow('idle: CPU', percent(spent.leader), percent(spent.follower)),
-      costRow('idle: memory', mib(trio.process(leader)), mib(trio.process(followers[0]))),
+      costRow('idle: memory', mib(gauged(leader)), mib(gauged(followers[0]))),
     ];
     if (sentinel === null) return rows;
     return [
@@ -329,8 +314,8 @@ async function idle(trio: ConfigTrio, watched: readonly ServerProcess[], forMs: 
   }
 }
 
-async function monitor(sentinel: ServerProcess, masters: readonly ServerProcess[]): Promise<void> {
-  const client = await connectTo(sentinel.port);
+async function monitor(sentinel: ServerProcess, masters: readonly Node[]): Promise<void> {
+  const client = await connectResp3(sentinel);
   for (const [i, { port }] of masters.entries()) {
     await client.command('SENTINEL', 'MONITOR', `group${i + 1}`, '127.0.0.1', port, 1);
     await client.command(

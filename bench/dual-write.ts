@@ -4,7 +4,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { realTimers, sum } from '../src/base';
 import { Client } from '../src/net';
-import { BenchError, run, ServerProcess, type Program } from './processes';
+import type { Cluster } from '../test/harness/cluster';
+import { connectResp3 } from '../test/harness/node';
+import { until } from '../test/harness/until';
+import { gauged, newCluster } from './managed-groups';
+import { BenchError, RUN_MS_MAX, ServerProcess, stopAll } from './processes';
 import { CACHE_SERVER, daemon, REDIS_SERVER } from './programs';
 import { redisBenchmark } from './redis-benchmark';
 import { circumstances, figure, median, row, type Options, type Report, type Target } from './table';
@@ -15,29 +19,15 @@ const WRITERS = 4;
 const COPY_RATE: Target = { must: 100_000, aim: 150_000 };
 
 export async function benchDualWrite(options: Options): Promise<Report> {
-  const started: ServerProcess[] = [];
-  const start = async (program: Program) => started[started.push(await ServerProcess.start(program)) - 1];
+  const cluster = await newCluster({ groups: [1, 1] }).start();
   try {
-    const config = await start(daemon('cache-config', '--port'));
-    const follows = ['--config-servers', `${HOST}:${config.port}`];
-    const mirror = await start(daemon('cache-mirror', '--metrics-port', ...follows));
-    const operator = await connectTo(config);
-    await operator.command('HELLO', 3);
-    const targets: ServerProcess[] = [];
-    for (const group of [1, 2]) {
-      targets.push(await start(daemon('cache-server', '--port', '--save', '', ...follows)));
-      const { port } = targets.at(-1)!;
-      await operator.command('GROUP', 'CREATE', group);
-      await operator.command('GROUP', 'ADD', group, HOST, port);
-    }
-    await operator.command('SLOTS', 'SPREAD', 1, 2);
     const move = new Move(
-      operator,
-      config,
-      mirror,
-      await start(daemon('cache-proxy', '--port', ...follows)),
-      await start(REDIS_SERVER),
-      targets,
+      await connectResp3(cluster.configs[0]),
+      cluster,
+      await ServerProcess.start(daemon('cache-mirror', '--metrics-port', ...cluster.follows)),
+      gauged(cluster.proxies[0]),
+      await ServerProcess.start(REDIS_SERVER),
+      cluster.servers.map(gauged),
     );
     return {
       name: 'dualwrite',
@@ -56,7 +46,8 @@ export async function benchDualWrite(options: Options): Promise<Report> {
       ],
     };
   } finally {
-    for (const each of started.reverse()) await each.kill();
+    await cluster.stop();
+    stopAll();
   }
 }
 
@@ -69,7 +60,7 @@ class Move {
 
   constructor(
     private readonly operator: Client,
-    private readonly config: ServerProcess,
+    private readonly cluster: Cluster,
     private readonly mirror: ServerProcess,
     private readonly proxy: ServerProcess,
     private readonly source: ServerProcess,
@@ -82,17 +73,19 @@ class Move {
     await fill();
     const peer = await this.migrate(requests);
     await this.operator.command('DUALWRITE', 'START', 'FROM', `${HOST}:${this.source.port}`);
-    await this.until('state', 'copying');
+    await this.untilShown('state', 'copying');
     return [
       ...(await this.timed(
         `first copy of ${figure(requests)} keys`,
         requests,
-        () => this.until('state', 'following'),
+        () => this.untilShown('state', 'following'),
         COPY_RATE,
       )),
       peer,
       ...(await this.timed('verification', requests, () => this.verify())),
-      ...(await this.timed('a burst of as many new keys', requests, () => fill().then(() => this.until('queued', 0)))),
+      ...(await this.timed('a burst of as many new keys', requests, () =>
+        fill().then(() => this.untilShown('queued', 0)),
+      )),
     ];
   }
 
@@ -204,18 +197,14 @@ class Move {
 
   /** Rejects if a key differs. */
   private verify(): Promise<string> {
-    return run(
-      process.execPath,
-      ['dist/bin/cachectl.js', '--servers', `${HOST}:${this.config.port}`, 'dualwrite', 'verify'],
-      '',
-    );
+    return this.cluster.cachectl('dualwrite', 'verify');
   }
 
   private async shown(field: string): Promise<unknown> {
     return ((await this.operator.command('DUALWRITE', 'SHOW')) as Map<unknown, unknown>).get(field);
   }
 
-  private async until(field: string, value: unknown): Promise<void> {
-    while ((await this.shown(field)) !== value) await sleep(50);
+  private async untilShown(field: string, value: unknown): Promise<void> {
+    await until(field, async () => (await this.shown(field)) === value, RUN_MS_MAX);
   }
 }

@@ -1,20 +1,18 @@
 /**
- * What do clients notice of faults? These benches run `npm run drill`, and make tables of the figures that it prints.
+ * What do clients notice of faults? These benches run `npm run drill`, and make tables of its figures.
  *
  * A drill is a process of its own, because it starts itself again in other network namespaces. A drill that fails, or
- * that does not print a figure, ends the bench without a table. A slow round is no failure here, because otherwise only
+ * that lacks a figure, ends the bench without a table. A slow round is no failure here, because otherwise only
  * the fast runs would be published.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { text } from 'node:stream/consumers';
 import { DOWN_AFTER_MS } from '../test/drill/control/formation';
+import { quantile, runDrill, type Report as DrillReport } from '../test/harness/report';
 import { BenchError } from './processes';
 import { CACHE_SERVER, REDIS_SERVER } from './programs';
 import { circumstances, figure, type Options, type Report } from './table';
 
-/** Runs a drill with these arguments, and resolves with its output. */
-export type Drill = (...args: string[]) => Promise<string>;
+/** Runs a drill with these arguments, and resolves with the report of each variant. */
+export type Drill = (...args: string[]) => Promise<Record<string, DrillReport>>;
 
 /** The drills' own defaults are larger, because they search for rare faults. With them, a run would take an hour longer. */
 const ROUNDS = { failover: 20, stock: 10, outages: 20, disturbances: 10 };
@@ -77,7 +75,7 @@ export async function benchFailover(options: Options): Promise<Report> {
     title: 'cache-server as the data node',
     method: [`\`down-after-ms\` is ${DOWN_AFTER_MS}, the default.`, ...(await circumstances([CACHE_SERVER], options))],
     columns: ['ms', ...TIME_COLUMNS],
-    rows: await failoverRows(runDrill, '', options.quick ? 1 : ROUNDS.failover),
+    rows: await failoverRows(passedDrill, '', options.quick ? 1 : ROUNDS.failover),
   };
 }
 
@@ -90,7 +88,7 @@ export async function benchStock(options: Options): Promise<Report> {
       ...(await circumstances([CACHE_SERVER, REDIS_SERVER], options)),
     ],
     columns: ['ms', ...TIME_COLUMNS],
-    rows: await failoverRows(runDrill, '-redis', options.quick ? 1 : ROUNDS.stock),
+    rows: await failoverRows(passedDrill, '-redis', options.quick ? 1 : ROUNDS.stock),
   };
 }
 
@@ -101,7 +99,7 @@ export async function benchAvailability(options: Options): Promise<Report> {
     title: 'Faults that need no failover',
     method: await circumstances([CACHE_SERVER], options),
     columns: ['fault', 'failovers', 'errors', 'lost writes or jobs', 'longest wait of a writer'],
-    rows: await disturbanceRows((...args) => runDrill(...args, ...sizes)),
+    rows: await disturbanceRows((...args) => passedDrill(...args, ...sizes)),
   };
 }
 
@@ -111,13 +109,13 @@ export async function benchOutages(options: Options): Promise<Report> {
     title: 'Lost masters',
     method: await circumstances([CACHE_SERVER], options),
     columns: ['until all writers of the group succeed again, ms', ...TIME_COLUMNS],
-    rows: await outageRows((...args) => runDrill(...args, ...(options.quick ? ['--rounds', '2'] : []))),
+    rows: await outageRows((...args) => passedDrill(...args, ...(options.quick ? ['--rounds', '2'] : []))),
   };
 }
 
 export async function benchKubernetes(options: Options): Promise<Report> {
-  const output = await runDrill('kubernetes', 'install', ...Object.keys(KUBERNETES_STEPS));
-  const [seconds] = numbersIn(output, 'from helm install to the first write: # s');
+  const reports = await passedDrill('kubernetes', 'install', ...Object.keys(KUBERNETES_STEPS));
+  const [seconds] = valuesOf(reports['install'], 'seconds');
   const tools = [
     { ...REDIS_SERVER, name: 'Kubernetes', command: 'kubelet' },
     { ...REDIS_SERVER, name: 'Helm', command: 'helm', versionFlag: 'version' },
@@ -130,28 +128,25 @@ export async function benchKubernetes(options: Options): Promise<Report> {
       ...(await circumstances([CACHE_SERVER, ...tools], options)),
     ],
     columns: ['step', 'until all is ready', 'writes', 'lost', 'errors', 'longest time without a write'],
-    rows: kubernetesRows(output),
+    rows: kubernetesRows(reports),
   };
 }
 
 export async function failoverRows(drill: Drill, suffix: string, rounds: number): Promise<string[][]> {
   const rows = [];
   for (const [label, variant, measurement] of FAILOVERS) {
-    const output = await drill('control', '--policy', variant + suffix, '--rounds', String(rounds));
-    const [median, , longest] = numbersIn(output, `${measurement}: median #, p99 #, max #`);
-    rows.push([label, figure(rounds), figure(median), figure(longest)]);
+    const [report] = Object.values(await drill('control', '--policy', variant + suffix, '--rounds', String(rounds)));
+    rows.push(timeRow(label, valuesOf(report, measurement)));
   }
   return rows;
 }
 
-/** Here and in `outageRows`, the drill's p99 is the longest time, because there are fewer than 100 rounds. */
 export async function disturbanceRows(drill: Drill): Promise<string[][]> {
   const rows = [];
   for (const [label, ...args] of DISTURBANCES) {
-    const output = await drill('availability', ...args);
-    const [failovers] = numbersIn(output, '# failovers');
-    const [errors, writes, , jobs] = numbersIn(output, '# errors, # lost writes, # doubled writes, # lost jobs');
-    const [waitMs] = numbersIn(output, 'longest wait of a writer.* # ms$');
+    const [report] = Object.values(await drill('availability', ...args));
+    const names = ['failovers', 'errors', 'lost writes', 'lost jobs', 'longest wait of a writer'];
+    const [failovers, errors, writes, jobs, waitMs] = names.map((name) => Math.max(...valuesOf(report, name)));
     rows.push([label, figure(failovers), figure(errors), figure(writes + jobs), figure(waitMs, 0, ' ms')]);
   }
   return rows;
@@ -162,47 +157,37 @@ export async function outageRows(drill: Drill): Promise<string[][]> {
   for (const [scenario, labels] of Object.entries(OUTAGES)) {
     // A round of `silent` has three faults and long waits, so it keeps its few rounds.
     const rounds = scenario === 'silent' ? [] : ['--rounds', String(ROUNDS.outages)];
-    const output = await drill('availability', scenario, ...rounds);
-    for (const [measurement, label] of Object.entries(labels))
-      rows.push([
-        label,
-        ...numbersIn(output, `${measurement}: median of # # ms, p99 # ms`).map((each) => figure(each)),
-      ]);
+    const [report] = Object.values(await drill('availability', scenario, ...rounds));
+    for (const [measurement, label] of Object.entries(labels)) rows.push(timeRow(label, valuesOf(report, measurement)));
   }
   return rows;
 }
 
-export function kubernetesRows(output: string): string[][] {
-  const reports = output.split(/^kubernetes /m);
-  return Object.entries(KUBERNETES_STEPS).flatMap(([scenario, labels]) => {
-    const report = reports.find((each) => each.startsWith(`${scenario},`)) ?? '';
-    return Object.entries(labels).map(([step, label]) => {
-      const line = `${step}: # s, # writes, longest pause # ms, # lost, # errors`;
-      const pattern = scenario === 'failover' ? `${line}\\s+its group took no write for # ms` : line;
-      const [seconds, writes, anyPauseMs, lost, errors, ...ofGroup] = numbersIn(report, pattern);
-      const pauseMs = ofGroup.at(0) ?? anyPauseMs;
-      return [label, `${seconds} s`, figure(writes), figure(lost), figure(errors), figure(pauseMs, 0, ' ms')];
-    });
-  });
+export function kubernetesRows(reports: Record<string, DrillReport>): string[][] {
+  return Object.entries(KUBERNETES_STEPS).flatMap(([scenario, labels]) =>
+    Object.entries(labels).map(([step, label]) => {
+      const cell = (what: string, unit = '') => figure(valuesOf(reports[scenario], `${step}: ${what}`)[0], 0, unit);
+      return [label, cell('seconds', ' s'), cell('writes'), cell('lost'), cell('errors'), cell('pauseMs', ' ms')];
+    }),
+  );
 }
 
-/** `pattern` is a regular expression in which # stands for a number. */
-function numbersIn(output: string, pattern: string): number[] {
-  const match = new RegExp(pattern.replaceAll('#', '(\\d+)'), 'm').exec(output);
-  if (match === null) throw new BenchError(`the drill has not printed "${pattern}"`);
-  return match.slice(1).map(Number);
+function timeRow(label: string, timesMs: readonly number[]): string[] {
+  return [label, figure(timesMs.length), figure(quantile(timesMs, 0.5)), figure(quantile(timesMs, 1))];
 }
 
-async function runDrill(...args: string[]): Promise<string> {
-  const child = spawn(process.execPath, ['build/drill.js', ...args, '--no-limits'], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  // After the SIGKILL of `stopAll`, the drill would leave its servers and namespaces behind.
-  const stop = (): void => void child.kill('SIGTERM');
-  process.once('exit', stop);
-  const [output] = await Promise.all([text(child.stdout), once(child, 'close')]);
-  process.off('exit', stop);
-  process.stderr.write(output);
-  if (child.exitCode !== 0) throw new BenchError(`npm run drill -- ${args.join(' ')} has failed`);
-  return output;
+/** The name of a figure may go on with the size of its fault. */
+function valuesOf({ values = {} }: DrillReport, name: string): number[] {
+  const found = values[name] ?? Object.entries(values).find(([each]) => each.startsWith(name))?.[1];
+  if (found === undefined) throw new BenchError(`the drill has not measured "${name}"`);
+  return [found].flat();
+}
+
+async function passedDrill(...args: string[]): ReturnType<Drill> {
+  const reports = await runDrill(...args);
+  for (const { failures, figures } of Object.values(reports)) {
+    console.error(figures);
+    if (failures.length > 0) throw new BenchError(`npm run drill -- ${args.join(' ')} has failed: ${failures[0]}`);
+  }
+  return reports;
 }

@@ -7,7 +7,7 @@
  * structure is removed, and the longest iteration until its memory is free again is measured. Redis 7.0 does not
  * report its longest iteration; the time of its reply to a removal gives the same information.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../test/harness/until';
 import { expectReply, Gauge, infoField, MIB, SETTLE_MS } from './gauge';
 import { ask, load, PIPELINE, Template } from './loader';
 import { BenchError, type Program, type ServerProcess } from './processes';
@@ -277,13 +277,8 @@ async function remove(server: ServerProcess, gauge: Gauge, line: string): Promis
 }
 
 async function untilFreed(server: ServerProcess): Promise<void> {
-  const deadlineMs = performance.now() + FREED_MS_MAX;
-  while (((await infoField(server, 'used_memory_dataset', 'memory')) ?? 0) > FREED_BYTES_MAX) {
-    if (performance.now() > deadlineMs) {
-      throw new BenchError(`${server.name} has not freed the removed memory within ${FREED_MS_MAX / 1000} s`);
-    }
-    await sleep(200);
-  }
+  const isFreed = async () => ((await infoField(server, 'used_memory_dataset', 'memory')) ?? 0) <= FREED_BYTES_MAX;
+  await until(`${server.name} frees the memory`, isFreed, FREED_MS_MAX);
 }
 
 function rowsOf(

@@ -3,12 +3,13 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../src/net';
-import type { Reply } from '../src/resp';
 import { slotOf } from '../src/slots';
-import { ConfigTrio, connectTo } from './config-trio';
+import type { Cluster } from '../test/harness/cluster';
+import { connectResp3, type Node } from '../test/harness/node';
 import { load, NUMBERS_MAX, Template } from './loader';
-import { BenchError, ServerProcess, type Program } from './processes';
-import { CACHE_SERVER, daemon, REDIS_SERVER } from './programs';
+import { gauged, newCluster } from './managed-groups';
+import { BenchError, RUN_MS_MAX, ServerProcess } from './processes';
+import { CACHE_SERVER, REDIS_SERVER } from './programs';
 import { redisBenchmark } from './redis-benchmark';
 import { circumstances, figure, median, row, type Options, type Report } from './table';
 
@@ -24,9 +25,9 @@ const CALM_MS = 4000;
 export async function benchMoves(options: Options): Promise<Report> {
   const keys = options.quick ? 200_000 : 1_000_000;
   const peer = await migrate(keys);
-  const stage = new Stage(await ConfigTrio.start());
+  const cluster = await newCluster({ configs: 3, groups: [1, 1], owners: [1] }).start();
+  const stage = new Stage(cluster, await connectResp3(cluster.proxies[0]));
   try {
-    await stage.start();
     const loading = await stage.load(keys);
     return {
       name: 'moves',
@@ -48,14 +49,14 @@ export async function benchMoves(options: Options): Promise<Report> {
       ],
     };
   } finally {
-    await stage.stop();
+    await cluster.stop();
   }
 }
 
 async function migrate(keys: number): Promise<string[][]> {
   const servers = [await ServerProcess.start(REDIS_SERVER), await ServerProcess.start(REDIS_SERVER)];
   await load(servers[0].port, KEY, 0, keys, NUMBERS_MAX);
-  const client = await connectTo(servers[0].port);
+  const client = await connectResp3(servers[0]);
   const [startMs, cpuBefore] = [performance.now(), cpuOf(servers)];
   let cursor = '0';
   do {
@@ -80,29 +81,16 @@ function p99(values: readonly number[]): number {
 }
 
 class Stage {
-  proxy!: ServerProcess;
-  private operator!: Client;
-  private client!: Client;
-  private readonly started: ServerProcess[] = [];
-  private readonly masters: ServerProcess[] = [];
+  private readonly proxy: Node;
+  private readonly masters: ServerProcess[];
   private owner = 1;
 
-  constructor(private readonly configs: ConfigTrio) {}
-
-  async start(): Promise<void> {
-    this.operator = await this.configs.connect(await this.configs.leader());
-    for (const group of [1, 2]) {
-      await this.operator.command('GROUP', 'CREATE', group);
-      this.masters.push(await this.addServer(group));
-    }
-    await this.operator.command('SLOTS', 'SPREAD', this.owner);
-    this.proxy = await this.run(daemon('cache-proxy', '--port', ...this.follows));
-    this.client = await connectTo(this.proxy.port);
-  }
-
-  async stop(): Promise<void> {
-    for (const each of this.started.reverse()) await each.kill();
-    await this.configs.stop();
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly client: Client,
+  ) {
+    this.proxy = cluster.proxies[0];
+    this.masters = cluster.servers.map(gauged);
   }
 
   async load(keys: number): Promise<string[][]> {
@@ -178,7 +166,7 @@ class Stage {
   }
 
   async holds(count: number): Promise<string[][]> {
-    for (const group of [1, 2]) await this.addServer(group);
+    for (const group of [1, 2]) await this.cluster.addMember(group);
     await this.client.command('SET', 'held', 1);
     await this.client.command('WAIT', 1, 0);
     const longest: number[] = [];
@@ -195,30 +183,12 @@ class Stage {
     ];
   }
 
-  private get follows(): string[] {
-    return ['--config-servers', ...this.configs.ids.map((id) => `${HOST}:${this.configs.process(id).port}`)];
-  }
-
-  private async run(program: Program): Promise<ServerProcess> {
-    return this.started[this.started.push(await ServerProcess.start(program)) - 1];
-  }
-
-  private async addServer(group: number): Promise<ServerProcess> {
-    const own = ['--save', '', '--repl-diskless-sync-delay', '0'];
-    const server = await this.run(daemon('cache-server', '--port', ...own, ...this.follows));
-    await this.operator.command('GROUP', 'ADD', group, HOST, server.port);
-    return server;
-  }
-
   /** Moves slots to the other group. Returns how long that took, ms. */
   private async move(slots: string): Promise<number> {
     const startMs = performance.now();
-    await this.operator.command('SLOTS', 'MOVE', slots, (this.owner = 3 - this.owner));
-    for (; ; await sleep(100)) {
-      const list = (await this.operator.command('MOVE', 'LIST')) as Map<Reply, Reply>;
-      if (list.get('failed') !== 0) throw new BenchError('a move has failed');
-      if (list.get('state') === 'idle') return performance.now() - startMs;
-    }
+    this.owner = 3 - this.owner;
+    await this.cluster.move(slots, this.owner, RUN_MS_MAX);
+    return performance.now() - startMs;
   }
 
   private async moveAndBack(slot: number): Promise<number> {
@@ -227,7 +197,7 @@ class Stage {
 
   /** The latencies of reads that are sent at a fixed rate, whether earlier ones are answered or not. */
   private async readDuring(work: () => Promise<unknown>): Promise<number[]> {
-    const clients = await Promise.all(Array.from({ length: 50 }, () => connectTo(this.proxy.port)));
+    const clients = await Promise.all(Array.from({ length: 50 }, () => connectResp3(this.proxy)));
     const latencies: number[] = [];
     let sent = 0;
     const timer = setInterval(() => {

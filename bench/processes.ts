@@ -6,16 +6,16 @@
  * On a shared machine, wall time depends mostly on other processes. CPU time per operation does not, and it
  * determines what a server costs.
  *
- * Every process started here is in `running` until it has ended, and `stopAll()` kills the remaining ones. So
- * neither Ctrl-C nor an exception leaves a server behind. A problem that the user can fix (a missing program, a
- * server that does not start) is a `BenchError` of one line.
+ * A problem that the user can fix (a missing program, a server that does not start) is a `BenchError` of one line.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { Child, killChildren } from '../test/harness/child';
+import { freePort } from '../test/harness/ports';
+import { lastLine } from '../test/harness/report';
+import { until, within } from '../test/harness/until';
 
 /** USER_HZ, the unit of the times in /proc/<pid>/stat, is 100 on every Linux that Node runs on. */
 const CLOCK_TICK_MICROS = 10_000;
@@ -23,9 +23,6 @@ const HAS_SCHEDSTAT = existsSync('/proc/self/schedstat');
 const START_MS_MAX = 10_000;
 const STOP_MS_MAX = 5_000;
 export const RUN_MS_MAX = 300_000;
-/** Below the range from which Linux chooses ports for outgoing connections, so that no client can use one of them. */
-const FIRST_PORT = 17_000;
-const LAST_PORT = 29_999;
 const LAST_OUTPUT_LENGTH = 2_000;
 
 /** An error that the user can fix. `message` is one line that says how. */
@@ -45,7 +42,6 @@ export interface Program {
   readonly remedy: string;
 }
 
-const running = new Set<ChildProcess>();
 let scratch: string | null = null;
 
 /** Returns a directory for configuration and data files. `stopAll()` removes it. */
@@ -59,8 +55,7 @@ export function scratchDirectory(): string {
  * event can call it.
  */
 export function stopAll(): void {
-  for (const child of running) child.kill('SIGKILL');
-  running.clear();
+  killChildren();
   if (scratch !== null) rmSync(scratch, { recursive: true, force: true });
   scratch = null;
 }
@@ -70,7 +65,7 @@ export class ServerProcess {
   /** CPU time by thread. A thread that has ended keeps its last figure, so the sum never decreases. */
   private readonly threadNanos = new Map<string, number>();
 
-  private constructor(
+  constructor(
     readonly name: string,
     readonly port: number,
     private readonly child: Child,
@@ -78,22 +73,16 @@ export class ServerProcess {
 
   /** Starts `program`, on a free port by default. Resolves when it accepts connections. @throws BenchError */
   static async start(program: Program, atPort?: number): Promise<ServerProcess> {
-    const port = atPort ?? (await freePort());
-    const child = new Child(program.command, [...scriptOf(program), ...program.serve(port)], program.remedy);
-    const deadlineMs = performance.now() + START_MS_MAX;
-    while (!(await accepts(port))) {
-      if (child.ending !== null) throw new BenchError(`${program.name}: ${child.ending}`);
-      if (performance.now() > deadlineMs) {
-        child.kill('SIGKILL');
-        throw new BenchError(`${program.name} did not listen on its port within ${START_MS_MAX / 1000} s`);
-      }
-      await sleep(20);
-    }
+    // twemproxy takes the next port too.
+    const port = atPort ?? freePort(2);
+    const child = new Child([program.command, ...scriptOf(program), ...program.serve(port)]);
+    await until(`${program.name} listens`, () => !child.isAlive || accepts(port), START_MS_MAX);
+    if (!child.isAlive) throw failureOf(program.name, child, program.remedy);
     return new ServerProcess(program.name, port, child);
   }
 
   get pid(): number {
-    return this.child.pid!;
+    return this.child.pid;
   }
 
   /** User + system time of all threads since the start, in microseconds. The scheduler counts it in nanoseconds. */
@@ -137,22 +126,21 @@ export class ServerProcess {
   /** The last 2,000 characters of its output. */
   lastOutput(): string {
     this.expectRunning();
-    return this.child.lastOutput;
+    return this.child.log.slice(-LAST_OUTPUT_LENGTH);
   }
 
   /** Sends SIGTERM, and SIGKILL if the process has not ended after 5 s. */
   stop(): Promise<void> {
-    return this.child.stop();
+    return terminate(this.child);
   }
 
   /** Sends SIGKILL. Resolves when the process has ended. */
   async kill(): Promise<void> {
-    this.child.kill('SIGKILL');
-    await this.child.ended;
+    await this.child.kill();
   }
 
   private expectRunning(): void {
-    if (this.child.ending !== null) throw new BenchError(`${this.name}: ${this.child.ending}`);
+    if (!this.child.isAlive) throw failureOf(this.name, this.child);
   }
 
   private proc(file: string): string {
@@ -169,18 +157,26 @@ export class HelperProcess {
   ) {}
 
   static start(script: string, args: readonly string[]): HelperProcess {
-    return new HelperProcess(script, new Child(process.execPath, [script, ...args], '', true));
+    return new HelperProcess(
+      script,
+      new Child([process.execPath, script, ...args], { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] }),
+    );
   }
 
   /** Sends a message and resolves with the reply. @throws BenchError if the process ends instead */
   async ask(message: string): Promise<unknown> {
-    const reply = await this.child.ask(message);
-    if (reply === null) throw new BenchError(`${basename(this.script)}: ${this.child.ending}`);
+    const { child, ended } = this.child;
+    child.send(message, () => {});
+    const reply = await Promise.race([
+      new Promise((resolve) => child.once('message', resolve)),
+      ended.then(() => null),
+    ]);
+    if (reply === null) throw failureOf(basename(this.script), this.child);
     return reply;
   }
 
   stop(): Promise<void> {
-    return this.child.stop();
+    return terminate(this.child);
   }
 }
 
@@ -195,93 +191,26 @@ export async function versionOf(program: Program): Promise<{ version: string; al
 
 /** Runs a program to its end. Resolves with its output, standard error included. @throws BenchError if it fails */
 export async function run(command: string, args: readonly string[], remedy: string): Promise<string> {
-  const child = new Child(command, args, remedy);
-  const timer = setTimeout(() => child.kill('SIGKILL'), RUN_MS_MAX);
-  const succeeded = await child.ended;
-  clearTimeout(timer);
-  if (!succeeded) throw new BenchError(`${command}: ${child.ending}`);
-  return child.lastOutput;
+  const child = new Child([command, ...args]);
+  const { code } = await within(child.ended, RUN_MS_MAX).catch(() => child.kill());
+  if (code !== 0) throw failureOf(command, child, remedy);
+  return (child.stderr + child.stdout).slice(-LAST_OUTPUT_LENGTH);
 }
 
-/** A child process that records how it ended and the end of its output. */
-export class Child {
-  /** How the process ended, as text; null while it runs. */
-  ending: string | null = null;
-  lastOutput = '';
-  /** Resolves with whether the process ended with status 0. */
-  readonly ended: Promise<boolean>;
-  private readonly process: ChildProcess;
+/** Says how a process has ended. */
+export function failureOf(name: string, { child, log }: Child, remedy = ''): BenchError {
+  if (child.pid === undefined) return new BenchError(`${name}: not found; ${remedy}`);
+  return new BenchError(`${name}: ended (${child.signalCode ?? `status ${child.exitCode}`}): ${lastLine(log)}`);
+}
 
-  /** @param takesMessages whether it is a Node program that replies to messages */
-  constructor(command: string, args: readonly string[], remedy: string, takesMessages = false) {
-    const channel = takesMessages ? (['ipc'] as const) : [];
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe', ...channel] });
-    this.process = child;
-    running.add(child);
-    const collect = (chunk: Buffer): void => {
-      this.lastOutput = (this.lastOutput + chunk.toString('latin1')).slice(-LAST_OUTPUT_LENGTH);
-    };
-    child.stdout?.on('data', collect);
-    child.stderr?.on('data', collect);
-    this.ended = new Promise((resolve) => {
-      child.once('error', (error: NodeJS.ErrnoException) => {
-        this.ending = error.code === 'ENOENT' ? `not found; ${remedy}` : error.message;
-        running.delete(child);
-        resolve(false);
-      });
-      child.once('close', (status, signal) => {
-        this.ending ??= `ended (${signal ?? `status ${status}`}): ${lastLine(this.lastOutput)}`;
-        running.delete(child);
-        resolve(status === 0);
-      });
-    });
-  }
-
-  get pid(): number | undefined {
-    return this.process.pid;
-  }
-
-  kill(signal: NodeJS.Signals): void {
-    this.process.kill(signal);
-  }
-
-  async stop(): Promise<void> {
-    this.kill('SIGTERM');
-    const timer = setTimeout(() => this.kill('SIGKILL'), STOP_MS_MAX);
-    await this.ended;
-    clearTimeout(timer);
-  }
-
-  /** Sends a message. Resolves with the next message from the process, or with null if it ends instead. */
-  async ask(message: string): Promise<unknown> {
-    if (this.ending !== null) return null;
-    const reply = new Promise<unknown>((resolve) => this.process.once('message', resolve));
-    this.process.send(message, () => {});
-    return Promise.race([reply, this.ended.then(() => null)]);
-  }
+async function terminate(child: Child): Promise<void> {
+  await within(child.kill('SIGTERM'), STOP_MS_MAX).catch(() => child.kill());
 }
 
 function scriptOf(program: Program): string[] {
   if (program.script === undefined) return [];
   if (!existsSync(program.script)) throw new BenchError(`${program.name}: not found; ${program.remedy}`);
   return [program.script];
-}
-
-function lastLine(text: string): string {
-  return text.trimEnd().split('\n').at(-1) ?? '';
-}
-
-/** Returns a free port of 127.0.0.1. */
-export async function freePort(): Promise<number> {
-  for (;;) {
-    const port = FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT + 1));
-    const isFree = await new Promise<boolean>((resolve) => {
-      const probe = createServer();
-      probe.once('error', () => resolve(false));
-      probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)));
-    });
-    if (isFree) return port;
-  }
 }
 
 function accepts(port: number): Promise<boolean> {

@@ -5,11 +5,13 @@
  * keys by another hash, which managed servers would refuse, so it has servers of its own. A proxy has a core to itself:
  * one that waits for a core finds more commands in each turn, and looks cheaper. Only the CPU of the proxy counts.
  */
+import { askOf } from '../test/harness/node';
+import { insist } from '../test/harness/until';
 import { allowedCores, bindToCores } from './lockstep';
-import { insist, startGroups } from './managed-groups';
+import { newCluster } from './managed-groups';
 import { type Bar, comparePipelines } from './pipelines';
 import { ServerProcess } from './processes';
-import { CACHE_SERVER, twemproxy } from './programs';
+import { CACHE_SERVER, daemon, twemproxy } from './programs';
 import { circumstances, type Options, type Report } from './table';
 
 const GROUPS = [1, 2, 3];
@@ -24,15 +26,16 @@ const TARGETS: Bar['targets'] = {
 };
 
 export async function benchProxy(options: Options): Promise<Report> {
-  const { config, servers, proxyProgram: ours } = await startGroups('.', GROUPS);
+  const cluster = await newCluster({ groups: GROUPS.map(() => 1), proxies: 0 }).start();
+  const ours = daemon('cache-proxy', '--port', '--bind', '127.0.0.1', ...cluster.follows);
   const unmanaged = await Promise.all(GROUPS.map(() => ServerProcess.start(CACHE_SERVER)));
-  const others = [config, ...servers, ...unmanaged];
+  const others = [...cluster.all, ...unmanaged];
   const peer = twemproxy(...unmanaged.map(({ port }) => port));
   const cores = allowedCores();
   const otherCores = cores.length > 1 ? cores.slice(0, -1) : cores;
   // A daemon chooses its threads by the cores that it sees, so nothing is bound before the proxies have started.
   const prepare = async (proxy: ServerProcess): Promise<void> => {
-    if (proxy.name.startsWith(ours.name)) await insist(proxy, 'DEL', ...PROBE_KEYS);
+    if (proxy.name.startsWith(ours.name)) await insist('the proxy serves', () => askOf(proxy, ['DEL', ...PROBE_KEYS]));
     await bindToCores(proxy.pid, cores.slice(-1));
     for (const { pid } of [process, ...others]) await bindToCores(pid, otherCores);
   };

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { realTimers } from '../src/base';
 import { Client } from '../src/net';
-import { until } from '../test/drill/availability/cluster';
+import { insist } from '../test/harness/until';
 import { REDIS_SENTINEL } from './control';
 import { scratchDirectory, ServerProcess } from './processes';
 import { inDirectory, REDIS_SERVER } from './programs';
@@ -52,7 +52,7 @@ async function failoverMs(signal: NodeJS.Signals): Promise<number> {
   await sleep(DOWN_AFTER_MS * (1 + Math.random()));
   process.kill(master.pid, signal);
   const struckMs = performance.now();
-  await until('a new master accepts a write', async () => {
+  await insist('a new master accepts a write', async () => {
     const named = await Promise.all(
       sentinels.map(({ port }) => replyOf(port, 'SENTINEL GET-MASTER-ADDR-BY-NAME group')),
     );
@@ -77,7 +77,7 @@ async function startSentinel(master: ServerProcess): Promise<ServerProcess> {
 
 async function untilInfoHas(servers: readonly ServerProcess[], text: string): Promise<void> {
   for (const { port } of servers)
-    await until(`INFO has ${text}`, async () => (await replyOf(port, 'INFO')).includes(text));
+    await insist(`INFO has ${text}`, async () => (await replyOf(port, 'INFO')).includes(text));
 }
 
 /** The `ask` of the loader would not do: it relies on QUIT, which a Sentinel may not know. */

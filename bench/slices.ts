@@ -5,7 +5,8 @@
  * ratio of two equal servers was 0.76 to 1.12 in single rounds. With slices it was 0.90 to 1.01 (measured).
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BenchError, Child, RUN_MS_MAX } from './processes';
+import { Child } from '../test/harness/child';
+import { failureOf, RUN_MS_MAX } from './processes';
 
 /** Long enough that refilling the processor's caches is a small part of it. */
 export const SLICE_MS = 25;
@@ -31,21 +32,21 @@ export async function runInSlices(
   afterSlice?: () => Promise<void>,
 ): Promise<number> {
   const child = await exclusively(async () => {
-    const started = new Child(command, args, remedy);
-    if (started.pid !== undefined) started.kill('SIGSTOP');
+    const started = new Child([command, ...args]);
+    void started.kill('SIGSTOP');
     return started;
   });
   let runningMs = 0;
   const slice = async (): Promise<void> => {
     const startMs = performance.now();
-    if (child.pid !== undefined) child.kill(runningMs > RUN_MS_MAX ? 'SIGKILL' : 'SIGCONT');
+    void child.kill(runningMs > RUN_MS_MAX ? 'SIGKILL' : 'SIGCONT');
     await Promise.race([sleep(SLICE_MS), child.ended]);
     runningMs += performance.now() - startMs;
-    if (child.ending !== null) return;
-    child.kill('SIGSTOP');
+    if (!child.isAlive) return;
+    void child.kill('SIGSTOP');
     await afterSlice?.();
   };
-  while (child.ending === null) await exclusively(slice);
-  if (!(await child.ended)) throw new BenchError(`${command}: ${child.ending}`);
+  while (child.isAlive) await exclusively(slice);
+  if ((await child.ended).code !== 0) throw failureOf(command, child, remedy);
   return runningMs;
 }

@@ -5,9 +5,9 @@
  */
 import { linkSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../test/harness/until';
 import { expectReply } from './gauge';
-import { BenchError, type Program, scratchDirectory, type ServerProcess } from './processes';
+import { type Program, scratchDirectory, type ServerProcess } from './processes';
 import { inDirectory, startIfPossible } from './programs';
 
 export const RDB_NAME = 'dump.rdb';
@@ -31,13 +31,7 @@ export async function secondsToLoad(program: Program, file: string, keys: number
 }
 
 async function untilLoaded(server: ServerProcess): Promise<number> {
-  const deadlineMs = performance.now() + LOAD_MS_MAX;
-  for (;;) {
-    const match = LOADED.exec(server.lastOutput());
-    if (match !== null) return Number(match[1]);
-    if (performance.now() > deadlineMs) {
-      throw new BenchError(`${server.name} has not loaded ${RDB_NAME} within ${LOAD_MS_MAX / 1000} s`);
-    }
-    await sleep(50);
-  }
+  return Number(
+    await until(`${server.name} loads ${RDB_NAME}`, () => LOADED.exec(server.lastOutput())?.[1], LOAD_MS_MAX),
+  );
 }

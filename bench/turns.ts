@@ -6,12 +6,14 @@
  */
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Reply } from '../src/resp';
-import { connectTo } from './config-trio';
+import { Child } from '../test/harness/child';
+import type { Cluster } from '../test/harness/cluster';
+import { askOf, infoOf, type Node } from '../test/harness/node';
+import { until } from '../test/harness/until';
 import { infoField } from './gauge';
 import { load, Template } from './loader';
-import { insist, startGroups } from './managed-groups';
-import { BenchError, Child, type Program, RUN_MS_MAX, ServerProcess, stopAll } from './processes';
+import { gauged, newCluster } from './managed-groups';
+import { RUN_MS_MAX, type ServerProcess, stopAll, failureOf } from './processes';
 import { CACHE_SERVER } from './programs';
 import { CLIENTS, RANDOM } from './redis-benchmark';
 import { circumstances, figure, judge, type Options, type Report } from './table';
@@ -20,27 +22,28 @@ const VALUE = 'v'.repeat(100);
 const KEY = new Template('SET', 'key:00000#######', VALUE);
 const TARGET = { must: 2, aim: 1 };
 const CALM_MS = 4000;
-const POLL_MS = 200;
 const SAVES = 3;
 
 export async function benchTurns(options: Options): Promise<Report> {
   const keys = options.quick ? 200_000 : 4_000_000;
-  const { config, servers, proxyProgram, serverProgram } = await startGroups('.', [1, 2], withProbe);
-  const [master, other] = servers;
-  const proxy = await ServerProcess.start(proxyProgram);
-  await insist(proxy, 'DBSIZE');
+  const cluster = newCluster({ groups: [1, 1] });
+  cluster.servers.forEach(addProbe);
+  await cluster.start();
+  const [master, other] = cluster.servers.map(gauged);
+  const [proxy] = cluster.proxies;
   await load(proxy.port, KEY, 0, keys, keys);
   const words = ['-p', proxy.port, '-c', CLIENTS, '-r', keys, '-n', 1e7, '-l', '-q', 'SET', `key:${RANDOM}`, VALUE];
-  const traffic = new Child('redis-benchmark', words.map(String), 'install it (Debian package redis-tools)');
-  const replica = await ServerProcess.start(serverProgram);
+  const traffic = new Child(['redis-benchmark', ...words.map(String)]);
+  const replica = cluster.spareOf(1);
+  await replica.start();
   await sleep(CALM_MS);
   const rows = [
     ...(await measure({ 'only the clients': master }, () => sleep(CALM_MS))),
     ...(await measure({ [`${SAVES} saves`]: master }, () => save(master))),
-    ...(await measure({ 'full synchronisation, master': master }, () => synchronise(config, replica))),
-    ...(await measure({ 'move, source': master, 'move, target': other }, () => move(config))),
+    ...(await measure({ 'full synchronisation, master': master }, () => synchronise(cluster, replica))),
+    ...(await measure({ 'move, source': master, 'move, target': other }, () => cluster.move('0-127', 2, RUN_MS_MAX))),
   ];
-  if (traffic.ending !== null) throw new BenchError(`redis-benchmark: ${traffic.ending}`);
+  if (!traffic.isAlive) throw failureOf('redis-benchmark', traffic, 'install it (Debian package redis-tools)');
   stopAll();
   return {
     name: 'turns',
@@ -55,8 +58,8 @@ export async function benchTurns(options: Options): Promise<Report> {
   };
 }
 
-function withProbe({ script, serve, ...program }: Program): Program {
-  return { ...program, serve: (port) => ['--import', resolve('build/turn-probe.js'), script!, ...serve(port)] };
+function addProbe(server: Node): void {
+  server.command = [process.execPath, '--import', resolve('build/turn-probe.js'), ...server.command.slice(1)];
 }
 
 /** Returns a row for each named server, with its turns during the work. */
@@ -77,40 +80,18 @@ async function takeTurns(server: ServerProcess): Promise<number[]> {
   const lastLine = (): string | undefined => [...server.lastOutput().matchAll(/^turns: (.*)\n/gm)].at(-1)?.[1];
   const before = lastLine();
   process.kill(server.pid, 'SIGUSR2');
-  await until(() => Promise.resolve(lastLine() !== before && lastLine() !== undefined), 10);
+  await until(() => lastLine() !== before && lastLine() !== undefined);
   return lastLine()!.split(' ').map(Number);
 }
 
 async function save(master: ServerProcess): Promise<void> {
   for (let i = 0; i < SAVES; i++) {
-    await insist(master, 'BGSAVE');
+    await askOf(master, ['BGSAVE']);
     await until(async () => (await infoField(master, 'rdb_bgsave_in_progress', 'persistence')) === 0);
   }
 }
 
-async function synchronise(config: ServerProcess, replica: ServerProcess): Promise<void> {
-  await insist(config, 'GROUP', 'ADD', 1, '127.0.0.1', replica.port);
-  const client = await connectTo(replica.port);
-  await until(async () => ((await client.command('ROLE')) as Reply[])[3] === 'connected');
-  await client.close();
-}
-
-async function move(config: ServerProcess): Promise<void> {
-  const client = await connectTo(config.port);
-  await client.command('HELLO', 3);
-  await client.command('SLOTS', 'MOVE', '0-127', 2);
-  await until(async () => {
-    const list = (await client.command('MOVE', 'LIST')) as Map<Reply, Reply>;
-    if (list.get('failed') !== 0) throw new BenchError('a move has failed');
-    return list.get('state') === 'idle';
-  });
-  await client.close();
-}
-
-async function until(isDone: () => Promise<boolean>, everyMs = POLL_MS): Promise<void> {
-  const endMs = performance.now() + RUN_MS_MAX;
-  do {
-    if (performance.now() > endMs) throw new BenchError(`a step has not ended within ${RUN_MS_MAX / 1000} s`);
-    await sleep(everyMs);
-  } while (!(await isDone()));
+async function synchronise(cluster: Cluster, replica: Node): Promise<void> {
+  await cluster.addMember(1, replica);
+  await until('the replica is in sync', async () => (await infoOf(replica))?.master_link_status === 'up', RUN_MS_MAX);
 }

@@ -1,7 +1,7 @@
 /** The loads of the basket that redis-benchmark cannot send, such as those of different commands. */
 import { once } from 'node:events';
 import { Queue, Worker } from 'bullmq';
-import { connectTo } from '../config-trio';
+import { connectResp3 } from '../../test/harness/node';
 import { BenchError, type ServerProcess } from '../processes';
 import { CLIENTS } from '../redis-benchmark';
 
@@ -9,7 +9,7 @@ type Commands = readonly (readonly string[])[];
 
 /** Sends commands as one pipeline, and returns their replies. @throws BenchError if one is an error */
 export async function sendAll({ name, port }: ServerProcess, commands: Commands): Promise<unknown[]> {
-  const client = await connectTo(port);
+  const client = await connectResp3({ port });
   const replies = await client.pipeline(commands);
   await client.close();
   for (const reply of replies) if (reply instanceof Error) throw new BenchError(`${name}: ${reply.message}`);
@@ -19,7 +19,7 @@ export async function sendAll({ name, port }: ServerProcess, commands: Commands)
 /** Sends `count` pipelines. Each client waits for the replies to one before it sends the next. */
 export async function sendPipelines({ port }: ServerProcess, count: number, next: () => Commands): Promise<void> {
   const runClient = async (): Promise<void> => {
-    const client = await connectTo(port);
+    const client = await connectResp3({ port });
     for (let sent = 0; sent < count; sent += CLIENTS) await client.pipeline(next());
     await client.close();
   };

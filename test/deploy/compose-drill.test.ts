@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { build, connectTo, Daemon, endAll, freePort, hasProgram, makeFolder, ROOT } from '../programs/daemon';
+import { build, connectTo, Daemon, endAll, hasProgram, makeFolder, ROOT } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 interface Service {
   readonly entrypoint: string;
@@ -31,7 +32,7 @@ beforeAll(async () => {
   build();
   const free = new Set<number>();
   const ports = ['6379', '6390', '16390', '9121'];
-  while (free.size < ports.length) free.add(await freePort());
+  while (free.size < ports.length) free.add(freePort());
   [...free].forEach((port, i) => replacements.set(ports[i], String(port)));
 });
 afterAll(endAll);

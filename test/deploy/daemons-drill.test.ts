@@ -8,7 +8,8 @@ import { connect } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { AdminClient, AdminRefusal } from '../../src/platform/agent/admin-client';
-import { build, connectTo, Daemon, endAll, freePort, makeFolder, ROOT, runServer } from '../programs/daemon';
+import { build, connectTo, Daemon, endAll, makeFolder, ROOT, runServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 import { Authority, hasOpenssl } from '../net/authority';
 
 const PATIENCE = { timeout: 60_000, interval: 100 };
@@ -40,7 +41,7 @@ async function handshake(port: number, files: Record<string, string>): Promise<v
 
 async function startDaemons(folder: string) {
   const free = new Set<number>();
-  while (free.size < 6) free.add(await freePort());
+  while (free.size < 6) free.add(freePort());
   const [config, server, proxy, admin, plainServer, plainProxy] = free;
   const pair = `--tls-cert-file ${folder}/cert --tls-key-file ${folder}/key --log-format json`;
   const listener = `${pair} --bind 127.0.0.1 --tls-auto-reload-interval 1`;
@@ -103,14 +104,7 @@ test('a bad setting, a warning of Node and a crash are JSON too', async () => {
     process.emitWarning('careful');
     setImmediate(() => Promise.reject(new Error('broken')));`,
   );
-  const daemon = new Daemon(script, [
-    '--bind',
-    '127.0.0.1',
-    '--port',
-    String(await freePort()),
-    '--log-format',
-    'json',
-  ]);
+  const daemon = new Daemon(script, ['--bind', '127.0.0.1', '--port', String(freePort()), '--log-format', 'json']);
   expect((await daemon.ended).code).toBe(1);
   expect(messagesOf(daemon).join('\n')).toMatch(/Warning: careful.*crashed: Error: broken/s);
 });

@@ -7,12 +7,12 @@
  */
 import { CacheError, type Random } from '../../src/base';
 import type { Client } from '../../src/net';
-import { sleep, type Load } from './load';
+import { sleep, until } from '../harness/until';
+import type { Load } from './load';
 
 export type Persistence = 'append-only' | 'rdb';
 
 const PAUSE_MS_MAX = 250;
-const POLL_MS = 5;
 const OTHER_DATABASE = 9;
 
 type AdminOperation = (client: Client, load: Load) => Promise<void>;
@@ -45,7 +45,7 @@ async function rewrite(client: Client): Promise<void> {
 async function save(client: Client, load: Load): Promise<void> {
   const keep = load.mark();
   await client.command('BGSAVE');
-  const fields = await until(client, ({ rdb_bgsave_in_progress }) => rdb_bgsave_in_progress === '0');
+  const fields = await infoWhen(client, ({ rdb_bgsave_in_progress }) => rdb_bgsave_in_progress === '0');
   if (fields.aof_enabled === '0' && fields.rdb_last_bgsave_status === 'ok') keep();
 }
 
@@ -60,7 +60,7 @@ async function switchOffAndOn(client: Client, load: Load): Promise<void> {
   await client.command('CONFIG', 'SET', 'appendonly', 'no');
   const { aof_rewrites: before } = await infoOf(client);
   await client.command('CONFIG', 'SET', 'appendonly', 'yes');
-  await until(
+  await infoWhen(
     client,
     (info) =>
       info.aof_enabled === '1' &&
@@ -83,15 +83,8 @@ export async function infoOf(client: Client): Promise<Readonly<Record<string, st
   return Object.fromEntries([...text.matchAll(/^(\w+):(.*)\r$/gm)].map(([, name, value]) => [name, value]));
 }
 
-async function until(
-  client: Client,
-  isTrue: (info: Readonly<Record<string, string>>) => boolean,
-): Promise<Readonly<Record<string, string>>> {
-  for (;;) {
-    const info = await infoOf(client);
-    if (isTrue(info)) return info;
-    await sleep(POLL_MS);
-  }
+function infoWhen(client: Client, isTrue: (info: Readonly<Record<string, string>>) => boolean) {
+  return until(() => infoOf(client).then((info) => isTrue(info) && info));
 }
 
 /** Accepts error replies such as "Background save already in progress". */

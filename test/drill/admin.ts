@@ -19,7 +19,7 @@ import {
   untilManaged,
 } from '../platform/daemons/admin-loss';
 import { Testbed } from '../platform/daemons/testbed';
-import { milliseconds, quantile, type Report } from './report';
+import { milliseconds, quantile, type Report } from '../harness/report';
 
 /** Each prepares the loss, and returns the function that plays it with its recovery. */
 export const RECOVERIES: Readonly<Record<string, (testbed: Testbed) => Promise<() => Promise<void>>>> = {
@@ -82,7 +82,11 @@ async function play(testbed: Testbed, recovery: string, rounds: number): Promise
   }
   await scale(testbed);
   const [median, most] = [0.5, 1].map((share) => milliseconds(quantile(timesMs, share)));
-  return { figures: `${rounds} losses, managed again after ${median} (median), ${most} (most)`, failures };
+  return {
+    figures: `${rounds} losses, managed again after ${median} (median), ${most} (most)`,
+    values: { timesMs },
+    failures,
+  };
 }
 
 async function outdate(testbed: Testbed): Promise<void> {
@@ -108,10 +112,11 @@ async function underWriter(testbed: Testbed, work: () => Promise<Report>): Promi
       const key = `key:${keys.length}`;
       await client.set(key, key).then(() => keys.push(key), note);
     } while ((await Promise.race([ended, setTimeout(10, null)])) === null);
-    const { failures, figures } = await working;
+    const { failures, figures, values } = await working;
     const lost = (await client.mget(keys)).filter((value, i) => value !== keys[i]).length;
     return {
       figures: `${figures}; ${keys.length} writes, ${errors.length} errors, ${lost} lost`,
+      values: { ...values, writes: keys.length, errors: errors.length, lost },
       failures: [...failures, ...errors, ...(lost > 0 ? [`${lost} keys are lost`] : [])],
     };
   } finally {

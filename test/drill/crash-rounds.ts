@@ -9,9 +9,10 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '../../src/base';
-import { Folder } from './folder';
-import { judge, Load, readState, sleep, type Outcome } from './load';
-import { lastLine, milliseconds, quantile, type Report } from './report';
+import { Folder } from '../harness/folder';
+import { sleep } from '../harness/until';
+import { judge, Load, readState, type Outcome } from './load';
+import { lastLine, milliseconds, quantile, type Report, type Values } from '../harness/report';
 import { appendOnlySettings, ServerProcess, type Policy, type Settings, type Target } from './server-process';
 import { runAdminOperations, type Persistence } from './admin-operations';
 
@@ -82,7 +83,7 @@ export async function crashRounds(options: CrashOptions): Promise<Report> {
     disaster.dispose();
     folder.dispose();
   }
-  return { figures: drill.figures(), failures };
+  return { figures: drill.figures(), values: drill.values(), failures };
 }
 
 class CrashRounds {
@@ -151,6 +152,11 @@ class CrashRounds {
     await this.server?.kill();
   }
 
+  values(): Values {
+    const { acknowledged, ages, lost, rounds, startMs } = this;
+    return { acknowledged, ages, lost, rounds, startMs };
+  }
+
   figures(): string {
     const { ages, acknowledged, lost, problems, rounds, roundsWithLoss, startMs } = this;
     const loss =
@@ -200,7 +206,7 @@ class CrashRounds {
     const { random, settings } = this;
     const { target } = this.options;
     if (random.below(EARLY_KILL_ONE_IN) === 0) {
-      const early = await ServerProcess.begin(target, settings);
+      const early = new ServerProcess(target, settings);
       await sleep(random.below(EARLY_KILL_MS_MAX));
       await early.kill();
     }

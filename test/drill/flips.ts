@@ -11,10 +11,10 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSyn
 import { basename, dirname, join } from 'node:path';
 import { Random } from '../../src/base';
 import { datasetCommands, signatureOf, writeAll } from './dataset';
-import { Folder } from './folder';
+import { Folder } from '../harness/folder';
 import type { RoundOptions } from './kill';
 import { openerInProcess, openerOf, type Opened, type Opener } from './opening';
-import { lastLine, type Report } from './report';
+import { lastLine, type Report } from '../harness/report';
 import { appendOnlySettings, ServerProcess, type Settings, type Target } from './server-process';
 import { infoOf } from './admin-operations';
 

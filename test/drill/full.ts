@@ -9,11 +9,12 @@
 import { mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Client } from '../../src/net';
-import { Folder } from './folder';
+import { Folder } from '../harness/folder';
+import { sleep } from '../harness/until';
 import type { RoundOptions } from './kill';
-import { judge, Load, sleep } from './load';
+import { judge, Load } from './load';
 import { mount, unmount, whyNoMount } from './mounts';
-import { milliseconds, quantile, skipped, type Report } from './report';
+import { milliseconds, quantile, skipped, type Report } from '../harness/report';
 import { appendOnlySettings, ServerProcess, type Policy, type Target } from './server-process';
 import { infoOf } from './admin-operations';
 
@@ -53,7 +54,7 @@ export async function drillFull(target: Target, policy: Policy, { rounds, seed }
   const figures =
     `${rounds} rounds, ${acknowledged} acknowledged, ${lost} lost, writes are accepted again after ` +
     `${milliseconds(quantile(recoveriesMs, 0.5))} median, ${milliseconds(Math.max(...recoveriesMs))} worst`;
-  return { figures, failures };
+  return { figures, values: { rounds, acknowledged, lost, recoveriesMs }, failures };
 }
 
 interface Found {

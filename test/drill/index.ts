@@ -28,7 +28,7 @@ import { drillMoves, MOVE_VARIANTS } from './moves/moves';
 import { drillPower } from './power';
 import { drillQuorum, QUORUMS, type Quorum } from './quorum';
 import { drillReplicas, FORMATION_NAMES } from './replicas';
-import { skipped, type Report } from './report';
+import { skipped, type Report } from '../harness/report';
 import { ourTarget, PEER, POLICIES, type Policy, type Target } from './server-process';
 import { drillSoak } from './soak';
 import { drillSync, SYNC_FAULTS, type SyncFault } from './sync';
@@ -70,6 +70,7 @@ Options
   --seed S         the first seed (1)
   --policy P,…     only these policies
   --no-limits      control, availability, kubernetes: a figure above its limit is no failure; errors and lost writes still are
+  --json           print each report as a line of JSON, with its figures as numbers
   --peer           the same with redis-server, only to measure it
   --server SCRIPT  the cache-server to drill (dist/bin/cache-server.js)
   --help           this text`;
@@ -87,6 +88,7 @@ const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loop
     seed: { type: 'string', default: '1' },
     policy: { type: 'string', multiple: true },
     'no-limits': { type: 'boolean', default: false },
+    json: { type: 'boolean', default: false },
     peer: { type: 'boolean', default: false },
     server: { type: 'string', default: 'dist/bin/cache-server.js' },
   },
@@ -151,7 +153,7 @@ const DRILLS: Readonly<Record<string, Drill>> = {
   moves: {
     rounds: 50,
     variants: MOVE_VARIANTS,
-    run: (_target, kind, rounds) => drillMoves(programs, kind, rounds),
+    run: (_target, kind, rounds, seed) => drillMoves(programs, kind, { rounds, seed }),
   },
   soak: {
     rounds: 15,
@@ -232,13 +234,18 @@ function isWanted(variant: string): boolean {
 async function drill(target: Target, name: string, { rounds, run, variants }: Drill): Promise<void> {
   const count = Number(values.rounds ?? rounds);
   for (const variant of variants.filter(isWanted)) {
-    const { figures, failures } = await run(target, variant, count, Number(values.seed)).catch((error: Error) =>
+    const report = await run(target, variant, count, Number(values.seed)).catch((error: Error) =>
       notDone(target, error),
     );
+    const { figures, failures } = report;
+    if (failures.length > 0) process.exitCode = 1;
+    if (values.json) {
+      console.log(JSON.stringify({ drill: name, variant, ...report }));
+      continue;
+    }
     console.log(`${name} ${variant}, ${target.name}: ${figures}`);
     for (const failure of failures.slice(0, FAILURES_SHOWN_MAX)) console.log(`  FAILED ${failure}`);
     if (failures.length > FAILURES_SHOWN_MAX) console.log(`  … and ${failures.length - FAILURES_SHOWN_MAX} more`);
-    if (failures.length > 0) process.exitCode = 1;
   }
 }
 

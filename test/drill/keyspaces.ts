@@ -8,7 +8,7 @@
  */
 import type { Client } from '../../src/net';
 import type { Reply } from '../../src/resp';
-import { sleep } from './load';
+import { sleep } from '../harness/until';
 import type { Member } from './member';
 
 export const DATABASES = 4;

@@ -4,7 +4,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { crashRounds, NOTHING_LOST } from './crash-rounds';
-import type { Report } from './report';
+import type { Report } from '../harness/report';
 import type { Policy, Target } from './server-process';
 
 export interface RoundOptions {

@@ -6,7 +6,7 @@
  * Its target can be changed. The replica then follows another master without noticing.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { freePort } from '../programs/daemon';
+import { freePort } from '../harness/ports';
 
 const HOST = '127.0.0.1';
 
@@ -33,7 +33,7 @@ export class LinkProxy {
   }
 
   static async open(masterPort: number): Promise<LinkProxy> {
-    const port = await freePort();
+    const port = freePort();
     const server = createServer({ allowHalfOpen: true });
     const proxy = new LinkProxy(port, masterPort, server);
     await new Promise<void>((resolve) => server.listen(port, HOST, resolve));

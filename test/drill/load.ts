@@ -8,6 +8,7 @@
  */
 import { CacheError, Random } from '../../src/base';
 import type { Client } from '../../src/net';
+import { sleep } from '../harness/until';
 import { History, type State, type Verdict } from './history';
 import type { ServerProcess } from './server-process';
 
@@ -169,10 +170,6 @@ export async function judge(client: Client, load: Load, atMs: number): Promise<O
     problems: verdicts.flatMap(({ problem }) => problem ?? []),
     verdicts,
   };
-}
-
-export function sleep(delayMs: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, delayMs));
 }
 
 export function shuffled<T>(values: readonly T[], random: Random): T[] {

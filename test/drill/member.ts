@@ -5,8 +5,8 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
-import { freePort } from '../programs/daemon';
-import { sleep } from './load';
+import { freePort } from '../harness/ports';
+import { until } from '../harness/until';
 import { ServerProcess, type Settings, type Target } from './server-process';
 
 /** What a server persists, and so has after a restart. */
@@ -21,9 +21,6 @@ export interface SyncCounts {
 export type InfoFields = Readonly<Record<string, string>>;
 
 const HOST = '127.0.0.1';
-const POLL_MS = 10;
-/** A guard against servers that hang. It is not an assertion about speed. */
-const PATIENCE_MS = 20_000;
 
 const PERSISTENCE_SETTINGS: Readonly<Record<Persistence, { save: readonly string[]; appendonly: 'yes' | 'no' }>> = {
   nothing: { save: [''], appendonly: 'no' },
@@ -48,7 +45,7 @@ export class Member {
   /** @param dir is created and used by this member only */
   static async start(name: string, target: Target, dir: string, settings: Settings = {}): Promise<Member> {
     mkdirSync(dir, { recursive: true });
-    const member = new Member(name, target, await freePort(), dir, settings);
+    const member = new Member(name, target, freePort(), dir, settings);
     await member.begin();
     return member;
   }
@@ -89,9 +86,7 @@ export class Member {
 
   /** Ends the server by a signal. Removes its data if it persists nothing. */
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-    const { server } = this;
-    if (!server.hasEnded) server.child.kill(signal);
-    await server.ended;
+    await this.server.kill(signal);
     await this.connection?.close();
     this.connection = null;
     if (this.persistence !== 'nothing') return;
@@ -140,30 +135,17 @@ export class Member {
     return { full: Number(info.sync_full), partial: Number(info.sync_partial_ok) };
   }
 
-  /** Resolves when `isTrue` accepts a section of INFO. Rejects, with the last INFO, if that takes too long. */
-  async until(section: string, isTrue: (info: InfoFields) => boolean): Promise<InfoFields> {
-    const untilMs = performance.now() + PATIENCE_MS;
-    for (;;) {
-      const info = await this.info(section);
-      if (isTrue(info)) return info;
-      if (performance.now() > untilMs)
-        throw new Error(`${this.name} did not reach the expected state: ${JSON.stringify(info)}`);
-      await sleep(POLL_MS);
-    }
+  /** Resolves with a section of INFO when `isTrue` accepts it. */
+  until(section: string, isTrue: (info: InfoFields) => boolean): Promise<InfoFields> {
+    return until(`${this.name}: ${String(isTrue)}`, () => this.info(section).then((info) => isTrue(info) && info));
   }
 
   /** Resolves, with the offset, when the replica is connected and has the same offset as the master. */
-  async untilInSync(master: Member): Promise<number> {
-    const untilMs = performance.now() + PATIENCE_MS;
-    for (;;) {
+  untilInSync(master: Member): Promise<number> {
+    return until(`${this.name} is in sync with ${master.name}`, async () => {
       const [mine, its] = await Promise.all([this.info('replication'), master.info('replication')]);
-      if (mine.master_link_status === 'up' && mine.slave_repl_offset === its.master_repl_offset) {
-        return Number(its.master_repl_offset);
-      }
-      if (performance.now() > untilMs) {
-        throw new Error(`${this.name} is not in sync with ${master.name}: ${JSON.stringify({ mine, its })}`);
-      }
-      await sleep(POLL_MS);
-    }
+      const isInSync = mine.master_link_status === 'up' && mine.slave_repl_offset === its.master_repl_offset;
+      return isInSync && Number(its.master_repl_offset);
+    });
   }
 }

@@ -18,7 +18,6 @@ export interface Opened {
 
 export type Opener = (settings: Settings) => Promise<Opened>;
 
-const READY = 'Ready to accept connections';
 const READY_MS_MAX = 5000;
 
 export function openerInProcess(): Opener {
@@ -45,8 +44,8 @@ export function openerInProcess(): Opener {
 /** A server that is neither ready nor ended in time counts as having refused. */
 export function openerOf(target: Target): Opener {
   return async (settings) => {
-    const server = await ServerProcess.begin(target, settings);
-    if (!(await server.says(READY, READY_MS_MAX))) {
+    const server = new ServerProcess(target, settings);
+    if (!(await server.isReadyWithin(READY_MS_MAX))) {
       await server.kill();
       return { signature: null, log: server.log };
     }

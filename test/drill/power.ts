@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { crashRounds, NOTHING_LOST, type Allowance } from './crash-rounds';
 import type { RoundOptions } from './kill';
 import { LoopDisk, whyNoLoopDisk } from './loop-disk';
-import { skipped, type Report } from './report';
+import { skipped, type Report } from '../harness/report';
 import type { Policy, Target } from './server-process';
 
 const ALLOWANCES: Readonly<Record<Policy, Allowance>> = {

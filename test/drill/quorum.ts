@@ -12,13 +12,14 @@
  * equal data.
  */
 import { Random } from '../../src/base';
+import { sleep } from '../harness/until';
 import { differences } from './keyspaces';
-import { Folder } from './folder';
+import { Folder } from '../harness/folder';
 import type { RoundOptions } from './kill';
 import { LinkProxy } from './link-proxy';
-import { judge, Load, sleep } from './load';
+import { judge, Load } from './load';
 import { Member, type Persistence } from './member';
-import { milliseconds, quantile, type Report } from './report';
+import { milliseconds, quantile, type Report, type Values } from '../harness/report';
 import type { Settings, Target } from './server-process';
 
 export const QUORUMS = ['1', 'none'] as const;
@@ -50,7 +51,7 @@ export async function drillQuorum(target: Target, quorum: Quorum, { rounds, seed
     await drill.stop();
     folder.dispose();
   }
-  return { figures: drill.figures(), failures };
+  return { figures: drill.figures(), values: drill.values(), failures };
 }
 
 class QuorumDrill {
@@ -104,6 +105,11 @@ class QuorumDrill {
     await this.master.end('SIGKILL');
     await this.replica.end('SIGKILL');
     await this.link.close();
+  }
+
+  values(): Values {
+    const { acknowledged, full, lost, partial, resyncMs, rounds } = this;
+    return { acknowledged, full, lost, partial, resyncMs, rounds };
   }
 
   figures(): string {

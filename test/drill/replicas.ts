@@ -5,7 +5,7 @@
  */
 import { ALL_PHASES, FORMATIONS, JUDGES, playMatrix } from '../parts/replication/matrix';
 import type { RoundOptions } from './kill';
-import type { Report } from './report';
+import type { Report } from '../harness/report';
 import type { Target } from './server-process';
 
 const WRITE_MS = 3000;

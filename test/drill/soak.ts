@@ -10,10 +10,10 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { encodeCommand } from '../../src/resp';
-import { freePort } from '../programs/daemon';
+import { freePort } from '../harness/ports';
 import { Authority, pemOf } from '../net/authority';
-import { Folder } from './folder';
-import { quantile, type Report } from './report';
+import { Folder } from '../harness/folder';
+import { quantile, type Report } from '../harness/report';
 import { ourTarget, ServerProcess, type Settings } from './server-process';
 
 const CLIENTS = 8;
@@ -59,7 +59,7 @@ export async function drillSoak(binDirectory: string, transport: string, minutes
   const secureContext = createSecureContext(pemOf(pair));
   const files = { 'tls-cert-file': pair.cert, 'tls-key-file': pair.key, 'tls-ca-cert-file': authority.cert };
   const start = async (name: string, settings: Settings): Promise<Daemon> => {
-    const tlsPort = await freePort();
+    const tlsPort = freePort();
     const all = { dir: folder.at(), transport, 'tls-port': String(tlsPort), ...files, ...settings };
     const process = await ServerProcess.start(ourTarget(`${binDirectory}/cache-${name}.js`), all);
     return { name, process, tlsPort, samples: [] };

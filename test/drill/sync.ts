@@ -6,9 +6,10 @@
  */
 import { mkdirSync } from 'node:fs';
 import type { Client } from '../../src/net';
-import { Folder } from './folder';
-import { judge, Load, sleep } from './load';
-import { milliseconds, skipped, type Report } from './report';
+import { Folder } from '../harness/folder';
+import { sleep } from '../harness/until';
+import { judge, Load } from './load';
+import { milliseconds, skipped, type Report } from '../harness/report';
 import { appendOnlySettings, ServerProcess, type Policy, type Settings, type Target } from './server-process';
 import { Strace, whyNoStrace } from './strace';
 
@@ -79,11 +80,11 @@ async function everysecFails(setup: Setup, target: Target, seed: number): Promis
   const client = await server.connect();
   await sleep(WARM_MS);
   const strace = await Strace.attach(server.pid, 'error=EIO', output);
-  const refusedMs = await until(client, false, REFUSED_MS_MAX);
+  const refusedMs = await timeUntil(client, false, REFUSED_MS_MAX);
   if (!strace.hasStruck) failures.push('no sync failed');
   if (refusedMs === null) failures.push('writes are accepted although syncs fail');
   await strace.detach();
-  const recoveredMs = refusedMs === null ? 0 : await until(client, true, RECOVERY_MS_MAX);
+  const recoveredMs = refusedMs === null ? 0 : await timeUntil(client, true, RECOVERY_MS_MAX);
   if (recoveredMs === null) failures.push('writes are refused although syncs succeed again');
   await sleep(WARM_MS);
   load.end();
@@ -136,7 +137,7 @@ async function everysecHangs({ server, output, failures }: Setup, _target: Targe
 }
 
 /** Measures how long it takes until writes are accepted (or refused). Returns null if it takes too long. */
-async function until(client: Client, areAccepted: boolean, withinMs: number): Promise<number | null> {
+async function timeUntil(client: Client, areAccepted: boolean, withinMs: number): Promise<number | null> {
   const fromMs = performance.now();
   for (;;) {
     const elapsedMs = performance.now() - fromMs;

@@ -12,8 +12,8 @@ import { isSpoken, mustNotWait } from '../fuzz/comparison';
 import { manyElements, type Elements } from '../fuzz/many-elements';
 import { randomSentence, type Sentence } from '../fuzz/sentences';
 import { KEYS, one } from '../fuzz/words';
+import { sleep } from '../harness/until';
 import { DATABASES } from './keyspaces';
-import { sleep } from './load';
 import type { Member } from './member';
 
 /** Larger than the limits for packed values. */

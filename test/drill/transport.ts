@@ -4,7 +4,7 @@
 import { useTransport, type Transport } from '../../src/net';
 import { anyServerTls } from '../net/authority';
 import { CONTRACT, TLS_CONTRACT } from '../net/contract';
-import type { Report } from './report';
+import type { Report } from '../harness/report';
 
 export async function drillTransport(transport: Transport, rounds: number): Promise<Report> {
   const failures: string[] = [];

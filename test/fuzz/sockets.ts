@@ -13,7 +13,7 @@ import type { Connection, ConnectionHandler } from '../../src/net';
 import { loadAddon, openAddon, type Addon } from '../../src/net/native/addon';
 import type { MemoryAddon } from '../../src/net/native/memory-addon';
 import { NativeNetwork } from '../../src/net/native/network';
-import { until } from '../net/until';
+import { until } from '../harness/until';
 import { TlsTrial } from './tls';
 import { wrongArguments } from './wrong-arguments';
 

@@ -9,7 +9,7 @@ import type { Random } from '../../src/base';
 import { contextOf, ENDED, FAILED, loadTlsAddon, type TlsAddon } from '../../src/net/native/tls-addon';
 import { TlsCodec } from '../../src/net/native/tls-connection';
 import { anyServerTls } from '../net/authority';
-import { until } from '../net/until';
+import { until } from '../harness/until';
 import { wrongArguments } from './wrong-arguments';
 
 const CALLS = 1000;

@@ -25,7 +25,7 @@ import {
   type Connection,
   type ConnectionHandler,
 } from '../../src/net';
-import { until } from './until';
+import { until } from '../harness/until';
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 };
 /** More than the kernel's buffers of both ends hold. */

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { openAddon } from '../../src/net/native/addon';
-import { build, ROOT } from '../programs/daemon';
+import { build, ROOT } from '../harness/daemon';
 import { HAS_ADDON } from './transports';
 
 const MIB = 1024 * 1024;

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { hasProgram, ROOT } from '../programs/daemon';
+import { hasProgram, ROOT } from '../harness/daemon';
 
 const node = (args: string[], env = {}): string =>
   execFileSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env } });

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DAY_MS, realWorld, Settings } from '../../src/base';
 import { Listeners, listenerSettings } from '../../src/net';
 import { reloadingClientTls } from '../../src/net/tls-reload';
-import { freePort } from '../programs/daemon';
+import { freePort } from '../harness/ports';
 import { VirtualTime } from '../sim/virtual-time';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from './authority';
 
@@ -32,7 +32,7 @@ test.skipIf(!hasOpenssl)('new connections use replaced files, as soon as these a
   const time = new VirtualTime(Date.now() + 5 * DAY_MS);
   const lines: string[] = [];
   const world = realWorld({ clock: time.clock, timers: time.timers, log: (_, line) => void lines.push(line) });
-  const port = await freePort();
+  const port = freePort();
   const settings = new Settings(listenerSettings(0));
   settings.assign({
     bind: '127.0.0.1',

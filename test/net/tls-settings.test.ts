@@ -8,7 +8,7 @@ import { CacheError, type SettingsInput } from '../../src/base';
 import { clientTls } from '../../src/net';
 import { serverTls } from '../../src/net/tls-context';
 import { serverSettings, type ServerSettings } from '../../src/nodes/server';
-import { freePort } from '../programs/daemon';
+import { freePort } from '../harness/ports';
 import { TestNode } from '../nodes/server/nodes';
 import { Authority, hasOpenssl, hashedName, makeFolder, makeParameters, removeFolder } from './authority';
 
@@ -131,7 +131,7 @@ describe.skipIf(!hasOpenssl)('TLS settings', () => {
   });
 
   test('a node with a bad file does not start, and leaves no port open', async () => {
-    const ports = { port: String(await freePort()), 'tls-port': String(await freePort()), bind: '127.0.0.1' };
+    const ports = { port: String(freePort()), 'tls-port': String(freePort()), bind: '127.0.0.1' };
     const given = { ...good, ...ports };
     const failing = new TestNode({ ...given, 'tls-cert-file': at('garbage.crt') }).node;
     await expect(failing.start()).rejects.toMatchObject({ code: 'BAD_SETTING' });

@@ -26,7 +26,8 @@ import { Client, clientTls, currentTransport, useTransport } from '../../src/net
 import { serverTls } from '../../src/net/tls-context';
 import { TlsGate } from '../../src/net/tls';
 import { serverSettings, type ServerSettings } from '../../src/nodes/server';
-import { freePort, hasProgram } from '../programs/daemon';
+import { hasProgram } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 import { rounds } from '../rounds';
 import {
   anyServerTls,
@@ -40,7 +41,7 @@ import {
 } from './authority';
 import { TLS_CONTRACT } from './contract';
 import { TRANSPORTS } from './transports';
-import { until } from './until';
+import { until } from '../harness/until';
 
 type Input = SettingsInput<ServerSettings['table']>;
 
@@ -78,7 +79,7 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
   });
 
   beforeEach(async () => {
-    port = await freePort();
+    port = freePort();
     log = [];
   });
   afterEach(async () => {
@@ -231,7 +232,7 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
   });
 
   test('the proxy and the config server also support TLS', async () => {
-    const configPort = await freePort();
+    const configPort = freePort();
     const common = { ...(files() as Record<string, string>), bind: ['127.0.0.1'], port: 0, dir: folder };
     const [proxy, config] = [proxySettings(), configSettings()];
     proxy.assign({ ...common, 'tls-port': port });

@@ -11,7 +11,8 @@ import tls from 'node:tls';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { currentTransport, useTransport } from '../../src/net';
-import { build, connectTo, Daemon, endAll, freePort, ROOT, startServer } from '../programs/daemon';
+import { build, connectTo, Daemon, endAll, ROOT, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 import { Authority, hasOpenssl } from './authority';
 import { CONTRACT } from './contract';
 import { HAS_ADDON } from './transports';
@@ -121,7 +122,7 @@ describe.for(['node', 'native'] as const)('transport %s', (transport) => {
   });
 
   it('is named by INFO of a daemon', async () => {
-    const port = await freePort();
+    const port = freePort();
     await startServer(port, '--transport', transport);
     const client = await connectTo(port);
     expect(String(await client.command('INFO', 'server'))).toContain(`\r\ntransport:${transport}\r\n`);
@@ -130,7 +131,7 @@ describe.for(['node', 'native'] as const)('transport %s', (transport) => {
 });
 
 test.runIf(HAS_ADDON)('a daemon uses the addon by default', async () => {
-  const port = await freePort();
+  const port = freePort();
   await startServer(port);
   const client = await connectTo(port);
   expect(String(await client.command('INFO', 'server'))).toContain('transport:native');
@@ -151,7 +152,7 @@ function copyWithDamaged(addon: string): string {
 test.runIf(HAS_ADDON && hasOpenssl)('with a damaged TLS addon, a daemon says so once and uses node:tls', async () => {
   const copy = copyWithDamaged('tls');
   const { cert, key } = new Authority(copy, 'authority').issue('server');
-  const port = await freePort();
+  const port = freePort();
   const args = ['--port', '0', '--tls-port', String(port), '--tls-auth-clients', 'no'];
   const daemon = new Daemon(join(copy, 'dist/bin/cache-server.js'), [
     ...args,
@@ -174,7 +175,7 @@ test.runIf(HAS_ADDON && hasOpenssl)('with a damaged TLS addon, a daemon says so 
 
 test('with a damaged addon, auto says so in one line and uses node:net; native refuses to start', async () => {
   const copy = copyWithDamaged('sockets');
-  const port = await freePort();
+  const port = freePort();
   const start = (transport: string): Daemon =>
     new Daemon(join(copy, 'dist/bin/cache-server.js'), ['--port', String(port), '--transport', transport]);
 

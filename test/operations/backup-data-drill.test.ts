@@ -10,9 +10,10 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CacheError, realTimers, realWorld, replaceFileLater, type World } from '../../src/base';
 import { snapshotOf, type NodeLogin, loadRdb } from '../../src/operations';
-import { connectTo } from '../programs/daemon';
+import { connectTo } from '../harness/daemon';
+import { until } from '../harness/until';
 import { startPeers, startProxy, type Settings } from '../nodes/proxy/over-tcp';
-import { follow, until, type OwnPeer } from '../nodes/server/replicas';
+import { follow, type OwnPeer } from '../nodes/server/replicas';
 
 const world = realWorld();
 const never = new AbortController().signal;

@@ -7,7 +7,8 @@ import { connect, type Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { build, connectTo, Daemon, endAll, freePort, startServer } from './daemon';
+import { build, connectTo, Daemon, endAll, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 /** An address of this machine that is not of the loopback interface; undefined if there is none. */
 const otherAddress = Object.values(networkInterfaces())
@@ -20,7 +21,7 @@ let port: number;
 beforeAll(build);
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'slotcache-bin-'));
-  port = await freePort();
+  port = freePort();
 });
 afterEach(async () => {
   await endAll();

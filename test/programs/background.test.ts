@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { nodeFlags } from '../../src/programs/daemon/node-flags';
-import { build, connectTo, Daemon, endAll, freePort, runServer, startServer } from './daemon';
+import { build, connectTo, Daemon, endAll, runServer, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 let folder: string;
 let port: number;
@@ -17,7 +18,7 @@ beforeAll(build);
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'slotcache-bin-'));
   mkdirSync(join(folder, 'data'));
-  port = await freePort();
+  port = freePort();
 });
 afterEach(async () => {
   if (existsSync(pidFile())) process.kill(runningPid(), 'SIGKILL');

@@ -21,7 +21,7 @@ async function policiesOf(transport: string, prefix: string[] = []): Promise<{ m
     { ...SERVER, command: [...prefix, ...SERVER.command] },
     { save: '', transport },
   );
-  onTestFinished(() => server.kill());
+  onTestFinished(() => server.end());
   const { pid } = server;
   const others = readdirSync(`/proc/${pid}/task`)
     .map(Number)

@@ -9,7 +9,9 @@ import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Client } from '../../src/net';
 import type { Reply } from '../../src/resp';
-import { build, connectTo, Daemon, endAll, freePort } from './daemon';
+import { build, connectTo, Daemon, endAll } from '../harness/daemon';
+import { freePort } from '../harness/ports';
+import { until } from '../harness/until';
 
 const HOST = '127.0.0.1';
 
@@ -20,7 +22,7 @@ beforeAll(build);
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'slotcache-bin-'));
   mkdirSync(join(folder, 'state'));
-  port = await freePort();
+  port = freePort();
 });
 afterEach(async () => {
   await endAll();
@@ -38,12 +40,17 @@ async function start(...args: string[]): Promise<Daemon> {
 }
 
 /** Sends the command until `isWanted` accepts the reply. */
-async function until(client: Client, words: readonly string[], isWanted: (reply: Reply) => boolean): Promise<Reply> {
-  for (;;) {
-    const reply = await client.command(...words).catch(() => null);
-    if (isWanted(reply)) return reply;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
+async function replyWhen(
+  client: Client,
+  words: readonly string[],
+  isWanted: (reply: Reply) => boolean,
+): Promise<Reply> {
+  return until(words.join(' '), () =>
+    client.command(...words).then(
+      (reply) => isWanted(reply) && reply,
+      () => null,
+    ),
+  );
 }
 
 function textOf(reply: Reply): string {
@@ -81,11 +88,7 @@ describe('a single config server', () => {
 
   test('a second process in the same directory is refused, and the first continues', async () => {
     await start();
-    const second = new Daemon(
-      'dist/bin/cache-config.js',
-      ['--port', String(await freePort()), '--dir', 'state'],
-      folder,
-    );
+    const second = new Daemon('dist/bin/cache-config.js', ['--port', String(freePort()), '--dir', 'state'], folder);
     expect((await second.ended).code).toBe(1);
     expect(second.stdout).toMatch(/# cache-config cannot start: cannot lock directory .* uses it/);
     const client = await connectTo(port);
@@ -148,8 +151,8 @@ describe('three config servers', () => {
     ports = new Map();
     peerPorts = new Map();
     for (const id of [1, 2, 3, 4]) {
-      ports.set(id, await freePort());
-      peerPorts.set(id, await freePort());
+      ports.set(id, freePort());
+      peerPorts.set(id, freePort());
     }
   });
 
@@ -175,7 +178,9 @@ describe('three config servers', () => {
     // Each config server announces its address for clients. The announcements are changes too.
     const client = await connectTo(ports.get(1)!);
     const addresses = [1, 2, 3].map((id) => `"${HOST}:${ports.get(id)}"`);
-    await until(client, ['CONFIG', 'LIST'], (reply) => addresses.every((address) => textOf(reply).includes(address)));
+    await replyWhen(client, ['CONFIG', 'LIST'], (reply) =>
+      addresses.every((address) => textOf(reply).includes(address)),
+    );
     await client.close();
     return daemons;
   }
@@ -215,15 +220,15 @@ describe('three config servers', () => {
     };
     const [first, second] = await Promise.all([1, 2, 3].map(run));
     const client = await connectTo(ports.get(3)!);
-    await until(client, ['SET', 'down-after-ms', '4321'], (reply) => reply !== null);
+    await replyWhen(client, ['SET', 'down-after-ms', '4321'], (reply) => reply !== null);
     await first.kill('SIGKILL');
     rmSync(directoryOf(1), { recursive: true });
     await run(1);
-    await until(client, ['CONFIG', 'LIST'], (reply) => /\b1\d{5},"role","(voter|leader)"/.test(textOf(reply)));
+    await replyWhen(client, ['CONFIG', 'LIST'], (reply) => /\b1\d{5},"role","(voter|leader)"/.test(textOf(reply)));
     // Whoever acknowledges a later change knows of the new voter.
-    await until(client, ['SET', 'lag-limit-bytes', '1000000'], (reply) => reply !== null);
+    await replyWhen(client, ['SET', 'lag-limit-bytes', '1000000'], (reply) => reply !== null);
     await second.kill('SIGKILL');
-    expect(textOf(await until(client, ['SETTINGS'], (reply) => reply !== null))).toContain('4321');
+    expect(textOf(await replyWhen(client, ['SETTINGS'], (reply) => reply !== null))).toContain('4321');
     await client.close();
   });
 

@@ -3,13 +3,14 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runProgram } from '../../src/programs/ctl/program';
-import { build, startServer, connectTo, Daemon, endAll, freePort } from './daemon';
+import { build, startServer, connectTo, Daemon, endAll } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 beforeAll(build);
 afterAll(endAll);
 
 test('a proxy starts even if its config servers are down, and reports that', async () => {
-  const port = await freePort();
+  const port = freePort();
   const proxy = new Daemon('dist/bin/cache-proxy.js', ['--port', String(port), '--config-servers', '127.0.0.1:1']);
   await proxy.says(/Ready to accept connections/);
   const client = await connectTo(port);
@@ -22,7 +23,7 @@ test('a proxy starts even if its config servers are down, and reports that', asy
 });
 
 test('a data node says why it has no config server, and is not taken for one', async () => {
-  const [port, absent] = [await freePort(), `127.0.0.1:${await freePort()}`];
+  const [port, absent] = [freePort(), `127.0.0.1:${freePort()}`];
   await startServer(port, `--config-servers=${absent}`);
   const client = await connectTo(port);
   await expect.poll(() => client.command('SET', 'a', 1).catch(String)).toContain(`(config server ${absent}: `);

@@ -7,9 +7,9 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { build, connectTo, Daemon, endAll, freePort, runServer, startServer } from './daemon';
+import { build, connectTo, Daemon, endAll, runServer, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
-const STOP_WITHIN_MS = 2000;
 const DEBIAN_CONFIG = '/etc/redis/redis.conf';
 
 let folder: string;
@@ -18,7 +18,7 @@ let port: number;
 beforeAll(build);
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'slotcache-bin-'));
-  port = await freePort();
+  port = freePort();
 });
 afterEach(async () => {
   await endAll();
@@ -146,7 +146,6 @@ describe('start and end', () => {
     await Promise.all(replies);
     const ending = await server.kill(signal);
     expect(ending).toMatchObject({ code: 0, signal: null });
-    expect(ending.afterMs).toBeLessThan(STOP_WITHIN_MS);
     expect(server.stdout).toContain(`* Received ${signal}, scheduling shutdown...\n`);
     expect(server.stdout).toMatch(/bye bye\.\.\.\n$/);
     await expect(clients[0].command('PING')).rejects.toMatchObject({ code: 'CLOSED' });

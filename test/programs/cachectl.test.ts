@@ -12,7 +12,8 @@ import { VERBS } from '../../src/programs/ctl/verbs';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { realWorld, silentLog } from '../../src/base';
 import { ConfigNode, configSettings, ConfigState, perform } from '../../src/public/config';
-import { build, Daemon, endAll, freePort } from './daemon';
+import { build, Daemon, endAll } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 import { DROP, FakeConfigServer, LATER, type FakeConnection, type Script } from './fake-config-server';
 
 const started: FakeConfigServer[] = [];
@@ -20,7 +21,7 @@ let ports: number[];
 
 beforeAll(build);
 beforeEach(async () => {
-  ports = [await freePort(), await freePort()];
+  ports = [freePort(), freePort()];
 });
 afterEach(async () => {
   await Promise.all(started.splice(0).map((server) => server.stop()));

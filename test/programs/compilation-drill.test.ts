@@ -5,10 +5,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../bench/processes';
+import { freePort } from '../harness/ports';
 
 test('no compilation is aborted again and again after RESTORE of compressed strings', async () => {
-  const port = await freePort();
+  const port = freePort();
   const args = [
     '--trace-opt',
     'dist/bin/cache-server.js',

@@ -3,8 +3,9 @@
  */
 import { once } from 'node:events';
 import { afterEach, beforeAll, expect, test } from 'vitest';
+import { freePort } from '../harness/ports';
 import { TextClient } from '../net/text-client';
-import { build, connectTo, endAll, freePort, startServer } from './daemon';
+import { build, connectTo, endAll, startServer } from '../harness/daemon';
 
 const MIB = 1024 * 1024;
 
@@ -12,7 +13,7 @@ beforeAll(build);
 afterEach(endAll);
 
 async function start(...args: string[]) {
-  const port = await freePort();
+  const port = freePort();
   await startServer(port, '--maxclients', '11000', ...args);
   const admin = await connectTo(port);
   await admin.command('AUTH', 'default', 'secret');

@@ -4,7 +4,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import { build, connectTo, endAll, freePort, startServer } from './daemon';
+import { build, connectTo, endAll, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 const MB = 1_000_000;
 
@@ -13,7 +14,7 @@ afterEach(endAll);
 
 // Other systems count pages that were returned as resident until they need them.
 test.skipIf(process.platform !== 'linux')('after FLUSHALL, and after a client has read its replies', async () => {
-  const port = await freePort();
+  const port = freePort();
   await startServer(port, '--save', '');
   const client = await connectTo(port);
   const resident = async (): Promise<number> =>

@@ -4,13 +4,14 @@
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { readExposition } from '../../src/platform/admin/alerts/exposition';
 import { METRICS } from '../../src/parts/prometheus/catalogue';
-import { build, connectTo, Daemon, endAll, freePort } from './daemon';
+import { build, connectTo, Daemon, endAll } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 beforeAll(build);
 afterEach(endAll);
 
 async function start(name: string, ...args: string[]) {
-  const [port, metricsPort] = [await freePort(), await freePort()];
+  const [port, metricsPort] = [freePort(), freePort()];
   const daemon = new Daemon(`dist/bin/cache-${name}.js`, [
     '--port',
     `${port}`,
@@ -57,7 +58,7 @@ test('a data node and its proxy count and time a command', async () => {
 });
 
 test('a replica without its master is not ready', async () => {
-  const replica = await start('server', '--replicaof', '127.0.0.1', `${await freePort()}`);
+  const replica = await start('server', '--replicaof', '127.0.0.1', `${freePort()}`);
   expect(await replica.status('/ready')).toBe(503);
   expect(await replica.metrics()).toMatch(/redis_master_link_up{.*} 0\n/);
 });

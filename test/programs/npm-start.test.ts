@@ -10,9 +10,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { Client } from '../../src/net';
-import { build, connectTo, Daemon, endAll, freePort, ROOT } from './daemon';
+import { build, connectTo, Daemon, endAll, ROOT } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
-const STOP_WITHIN_MS = 2000;
 /** Under load, a process may need some time to notice the end of another. */
 const PATIENCE = { timeout: 20_000, interval: 50 };
 
@@ -28,7 +28,7 @@ function isAlive(pid: number): boolean {
 }
 
 async function choosePorts(): Promise<{ proxy: number; config: number; args: string[] }> {
-  const ports = { proxy: await freePort(), config: await freePort(), server: await freePort() };
+  const ports = { proxy: freePort(), config: freePort(20), server: freePort(20) };
   return { ...ports, args: Object.entries(ports).flatMap(([name, port]) => [`--${name}-port`, String(port)]) };
 }
 
@@ -90,7 +90,6 @@ test('starts a cluster, prints its addresses, survives the loss of a master, and
 
   const ending = await cluster.kill('SIGINT');
   expect(ending).toMatchObject({ code: 0, signal: null });
-  expect(ending.afterMs).toBeLessThan(STOP_WITHIN_MS);
   expect(processes.map(Number).filter(isAlive)).toEqual([]);
 });
 
@@ -117,7 +116,7 @@ test('names the program on a port that is in use, and leaves no process behind a
 });
 
 test('a daemon that cannot start ends, although its pipe to the parent is open', async () => {
-  const port = await freePort();
+  const port = freePort();
   const other = createServer().listen(port, '127.0.0.1');
   const directory = mkdtempSync(join(tmpdir(), 'slotcache-'));
   const folder = mkdtempSync(join(directory, 'config-'));

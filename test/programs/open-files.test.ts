@@ -3,7 +3,8 @@
  */
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { build, connectTo, Daemon, endAll, freePort } from './daemon';
+import { build, connectTo, Daemon, endAll } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 const OPEN_FILES_MAX = 128;
 const REFUSED = '-ERR max number of clients reached\r\n';
@@ -13,7 +14,7 @@ let sockets: Socket[];
 
 beforeAll(build);
 beforeEach(async () => {
-  port = await freePort();
+  port = freePort();
   sockets = [];
 });
 afterEach(async () => {

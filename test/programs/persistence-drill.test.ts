@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { drillKill } from '../drill/kill';
 import { ourTarget } from '../drill/server-process';
-import { build, ROOT } from './daemon';
+import { build, ROOT } from '../harness/daemon';
 
 const server = ourTarget(join(ROOT, 'dist/bin/cache-server.js'));
 

@@ -4,14 +4,15 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { build, endAll, freePort, hasProgram, startServer } from './daemon';
+import { build, endAll, hasProgram, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 const run = promisify(execFile);
 let port: string;
 
 beforeAll(async () => {
   build();
-  port = String(await freePort());
+  port = String(freePort());
   await startServer(Number(port));
 });
 afterAll(endAll);

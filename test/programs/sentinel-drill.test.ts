@@ -1,13 +1,13 @@
 /**
  * Three stock sentinels find our nodes and each other, and fail over.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { build, connectTo, Daemon, endAll, freePort, hasProgram, startServer } from './daemon';
+import { build, connectTo, Daemon, endAll, hasProgram, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
+import { RedisProcess } from '../harness/redis';
 
 const PATIENTLY = { timeout: 60_000, interval: 200 };
 
@@ -15,19 +15,10 @@ beforeAll(build);
 afterAll(endAll);
 
 async function startSentinel(masterPort: number): Promise<number> {
-  const port = await freePort();
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-sentinel-'));
-  const file = join(folder, 'sentinel.conf');
   const rules = [`monitor m 127.0.0.1 ${masterPort} 2`, 'down-after-milliseconds m 2000', 'failover-timeout m 5000'];
-  writeFileSync(file, `port ${port}\nbind 127.0.0.1\n${rules.map((rule) => `sentinel ${rule}\n`).join('')}`);
-  const child = spawn('redis-server', [file, '--sentinel'], { stdio: 'ignore' });
-  const ended = once(child, 'exit');
-  onTestFinished(async () => {
-    child.kill('SIGKILL');
-    await ended;
-    rmSync(folder, { recursive: true });
-  });
-  return port;
+  const sentinel = await RedisProcess.sentinel(rules.map((rule) => `sentinel ${rule}`));
+  onTestFinished(() => sentinel.stop());
+  return sentinel.port;
 }
 
 async function infoOf(port: number): Promise<string> {
@@ -36,7 +27,7 @@ async function infoOf(port: number): Promise<string> {
 }
 
 test.skipIf(!hasProgram('redis-server'))('sentinels promote the replica of a killed master', async () => {
-  const [masterPort, replicaPort] = [await freePort(), await freePort()];
+  const [masterPort, replicaPort] = [freePort(), freePort()];
   const master = await startServer(masterPort, '--repl-diskless-sync-delay', '0');
   const folder = mkdtempSync(join(tmpdir(), 'slotcache-sentinel-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));

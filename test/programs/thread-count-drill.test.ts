@@ -1,14 +1,15 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { nodeFlags } from '../../src/programs/daemon/node-flags';
-import { build, Daemon, endAll, freePort } from './daemon';
+import { build, Daemon, endAll } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 beforeAll(build);
 afterEach(() => vi.unstubAllEnvs() && endAll());
 
 async function threadsOf(nodeOptions: string, program: string, ...words: string[]): Promise<number> {
   vi.stubEnv('NODE_OPTIONS', nodeOptions);
-  const port = await freePort();
+  const port = freePort();
   const daemon = new Daemon(`dist/bin/${program}.js`, [...words, '--save', '', '-'], undefined, `port ${port}`);
   await daemon.says(new RegExp(`port=${port}, PID: ${daemon.pid},`));
   expect(daemon.stderr).toBe('');

@@ -5,7 +5,8 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { build, connectTo, endAll, freePort, hasProgram, startServer } from './daemon';
+import { build, connectTo, endAll, hasProgram, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 const EXPORTER = 'prometheus-redis-exporter';
 const PEERS = process.env['SLOTCACHE_PEERS'];
@@ -19,7 +20,7 @@ const DASHBOARD_METRICS = `blocked_clients commands_duration_seconds_total comma
   db_keys_expiring evicted_keys_total expired_keys_total keyspace_hits_total keyspace_misses_total memory_max_bytes
   memory_used_bytes net_input_bytes_total net_output_bytes_total up uptime_in_seconds`.split(/\s+/);
 
-const [port, metricsPort] = [await freePort(), await freePort()];
+const [port, metricsPort] = [freePort(), freePort()];
 const scrape = async (at: number) => (await fetch(`http://127.0.0.1:${at}/metrics`)).text();
 const missingIn = (text: string) =>
   DASHBOARD_METRICS.filter((name) => !new RegExp(`^redis_${name}[ {]`, 'm').test(text));
@@ -54,7 +55,7 @@ test('the metrics port has what dashboard 763 needs', async () => {
 });
 
 test.skipIf(!hasProgram(EXPORTER))('so has redis_exporter, which logs no error', async () => {
-  const at = await freePort();
+  const at = freePort();
   const exporter = spawn(EXPORTER, [
     `-redis.addr=127.0.0.1:${port}`,
     `-web.listen-address=127.0.0.1:${at}`,

@@ -5,7 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { build, connectTo, Daemon, endAll, freePort, runServer, startServer } from './daemon';
+import { build, connectTo, Daemon, endAll, runServer, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 const APP = 'user app on >secret ~app:* +@all';
 const folder = mkdtempSync(join(tmpdir(), 'slotcache-users-'));
@@ -16,7 +17,7 @@ afterEach(endAll);
 afterAll(() => rmSync(folder, { recursive: true }));
 
 async function start(users: string | Buffer) {
-  const port = await freePort();
+  const port = freePort();
   writeFileSync(file, users);
   await startServer(port, '--aclfile', file, '--repl-diskless-sync-delay', '0');
   const app = await connectTo(port);
@@ -35,7 +36,7 @@ test('a wrong rule changes no user, and prevents the start', async () => {
   writeFileSync(file, 'user app on ~* +nonsense\n');
   await expect(admin.command('ACL', 'LOAD')).rejects.toThrow('Unknown command');
   await expect(app.command('GET', 'other')).rejects.toThrow('NOPERM');
-  expect((await runServer(['--port', `${await freePort()}`, '--aclfile', file])).code).toBe(1);
+  expect((await runServer(['--port', `${freePort()}`, '--aclfile', file])).code).toBe(1);
 });
 
 test('scripts, SORT, transactions and blocked commands keep to the rules', async () => {
@@ -58,7 +59,7 @@ test('scripts, SORT, transactions and blocked commands keep to the rules', async
 });
 
 test('CONFIG REWRITE keeps changed users', async () => {
-  const port = await freePort();
+  const port = freePort();
   writeFileSync(file, `port ${port}\n${APP}\n`);
   const launch = () =>
     new Daemon('dist/bin/cache-server.js', [file], folder).says(/Ready to accept/).then(() => connectTo(port));
@@ -72,16 +73,7 @@ test('CONFIG REWRITE keeps changed users', async () => {
 
 test('a replica needs only the documented rules', async () => {
   const { app, port } = await start(`${APP}\nuser default off\nuser copy on >pw +ping +replconf +psync`);
-  await startServer(
-    await freePort(),
-    '--replicaof',
-    '127.0.0.1',
-    `${port}`,
-    '--masteruser',
-    'copy',
-    '--masterauth',
-    'pw',
-  );
+  await startServer(freePort(), '--replicaof', '127.0.0.1', `${port}`, '--masteruser', 'copy', '--masterauth', 'pw');
   await app.command('SET', 'app:a', '1');
   expect(await app.command('WAIT', 1, 20_000)).toBe(1);
 });

@@ -9,8 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../harness/ports';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
-import { build, connectTo, endAll, freePort, ROOT, startServer } from './daemon';
+import { build, connectTo, endAll, ROOT, startServer } from '../harness/daemon';
 
 beforeAll(build);
 afterEach(endAll);
@@ -33,7 +34,7 @@ async function configServer(create: (accept: (socket: Socket) => void) => Server
 }
 
 async function managedServer(...addresses: string[]) {
-  const port = await freePort();
+  const port = freePort();
   const daemon = await startServer(port, '--enable-debug-command', 'yes', '--config-servers', ...addresses);
   return { daemon, client: await connectTo(port) };
 }

@@ -3,13 +3,14 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { encodeCommand } from '../../src/resp';
-import { build, endAll, freePort, startServer } from './daemon';
+import { build, endAll, startServer } from '../harness/daemon';
+import { freePort } from '../harness/ports';
 
 beforeAll(build);
 afterEach(endAll);
 
 test.each([20_000, 200_000])('%i keys give the result of the three different ones among them', async (width) => {
-  const port = await freePort();
+  const port = freePort();
   vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=64');
   await startServer(port, '--save', '').finally(() => vi.unstubAllEnvs());
   const ask = (words: readonly (string | number)[]): Promise<string> => {

@@ -2,8 +2,9 @@
  * A cache-proxy with workers, in a cluster with a config server.
  */
 import { afterEach, beforeAll, expect, test } from 'vitest';
+import { freePort } from '../harness/ports';
 import { TextClient } from '../net/text-client';
-import { build, connectTo, Daemon, endAll, freePort, startServer } from './daemon';
+import { build, connectTo, Daemon, endAll, startServer } from '../harness/daemon';
 
 /** With the rules of docs/guides/security.md. */
 const USERS = [
@@ -16,7 +17,7 @@ beforeAll(build);
 afterEach(endAll);
 
 async function start() {
-  const [port, metricsPort, configPort, ...serverPorts] = await Promise.all(Array.from({ length: 5 }, freePort));
+  const [port, metricsPort, configPort, ...serverPorts] = Array.from({ length: 5 }, () => freePort());
   const config = `127.0.0.1:${configPort}`;
   async function cachectl(line: string): Promise<string> {
     const run = new Daemon('dist/bin/cachectl.js', ['--servers', config, ...line.split(' ')]);
@@ -83,7 +84,7 @@ test('clients see one proxy, with the users and slot rules of the cluster', asyn
 
 test('a new port and a MONITOR also reach a worker that starts later', async () => {
   const { port, proxy } = await start();
-  const [monitor, operator, next] = [new TextClient(port), new TextClient(port), await freePort()];
+  const [monitor, operator, next] = [new TextClient(port), new TextClient(port), freePort()];
   await monitor.ask('MONITOR', 'OK');
   await operator.ask(`CONFIG SET port ${next}; CONFIG SET workers 3`, '+OK +OK');
   await proxy.says(/Workers: 1 2 3/);

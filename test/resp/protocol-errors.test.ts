@@ -4,7 +4,8 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CommandParser, defaultProtocolLimits } from '../../src/resp';
-import { ask, everyPlace, hasRedis, parseCommands, startRedis, type Oracle } from './support';
+import { RedisProcess } from '../harness/redis';
+import { ask, everyPlace, hasRedis, parseCommands } from './support';
 
 const long = (count: number): string => 'x'.repeat(count);
 
@@ -87,9 +88,9 @@ describe.each([
   });
 
   describe('in redis-server', () => {
-    let redis: Oracle;
+    let redis: RedisProcess;
     beforeAll(async () => {
-      if (hasRedis) redis = await startRedis(...(authenticated ? [] : ['--requirepass', 'secret']));
+      if (hasRedis) redis = await RedisProcess.start([...(authenticated ? [] : ['--requirepass', 'secret'])]);
     });
     afterAll(() => redis?.stop());
 

@@ -2,11 +2,9 @@
  * Helpers for the tests of this module: feeding a parser in pieces, listing the commands it finds, and
  * a real redis-server.
  */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { COMMAND, CommandParser, defaultProtocolLimits, type ProtocolLimits } from '../../src/resp';
-import { randomPort } from '../ports';
 
 export interface Found {
   /** Arguments of each command, one character per byte. */
@@ -57,32 +55,6 @@ export function limitsWith(changes: Partial<ProtocolLimits>): ProtocolLimits {
 }
 
 export const hasRedis = spawnSync('redis-server', ['--version']).status === 0;
-
-export interface Oracle {
-  port: number;
-  stop(): void;
-}
-
-/** A real redis-server on a free port. */
-export async function startRedis(...settings: string[]): Promise<Oracle> {
-  for (;;) {
-    const port = randomPort();
-    const args = ['--port', String(port), '--save', '', '--dir', tmpdir(), ...settings];
-    const server = spawn('redis-server', args, { stdio: ['ignore', 'pipe', 'ignore'] });
-    if (await isReady(server)) return { port, stop: () => void server.kill('SIGKILL') };
-  }
-}
-
-function isReady(server: ChildProcess): Promise<boolean> {
-  return new Promise((resolve) => {
-    let said = '';
-    server.stdout?.on('data', (chunk: Buffer) => {
-      said += chunk.toString();
-      if (said.includes('Ready to accept connections')) resolve(true);
-    });
-    server.on('exit', () => resolve(false));
-  });
-}
 
 /**
  * Sends `bytes` and returns all replies until the server closes the connection, which it does after an

@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import { expiring, startCluster, type NodeName } from '../../src/public/testing';
-import { connectTo } from '../programs/daemon';
+import { connectTo } from '../harness/daemon';
 import { SEED } from '../compatibility/oracle/oracle-stage';
 
 test('a master that is cut off refuses writes, is replaced, and returns as a replica', async () => {

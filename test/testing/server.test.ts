@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { Redis as Redis5 } from 'ioredis5';
 import { expect, test } from 'vitest';
 import { expiring, startCluster, startGateway, startServer } from '../../src/public/testing';
-import { connectTo } from '../programs/daemon';
+import { connectTo } from '../harness/daemon';
 import { write } from '../compatibility/peers/workload';
 import { TextClient } from '../net/text-client';
 

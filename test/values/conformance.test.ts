@@ -18,7 +18,7 @@ import { slotOf } from '../../src/slots';
 import { Digests, SnapshotWalk, TransferFormat, type Keyspace } from '../../src/storage';
 import { crc64 } from '../../src/storage/rdb/crc64';
 import { VALUE_TYPES, type TypeName } from '../../src/values';
-import { connectTo } from '../programs/daemon';
+import { connectTo } from '../harness/daemon';
 import { startBareMirror } from '../nodes/mirror/bare-mirror';
 import { startPeers } from '../nodes/proxy/over-tcp';
 import { replayed } from '../nodes/server/journaled';

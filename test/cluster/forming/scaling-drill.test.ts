@@ -9,7 +9,8 @@ import { realTimers, sleep } from '../../../src/base';
 import { tlsOf } from '../../../src/programs/ctl/login';
 import { runProgram } from '../../../src/programs/ctl/program';
 import { Client, type ClientEvents, type TlsContext } from '../../../src/net';
-import { build, Daemon, endAll, freePort, startServer } from '../../programs/daemon';
+import { build, Daemon, endAll, startServer } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
 
 /** These names, and those of their lists, are in both halves of the slots. */
@@ -49,7 +50,7 @@ async function startCluster(): Promise<void> {
   writeFileSync(secret, 'a secret\n');
   tls = tlsOf({ tls: true, cacert: authority.cert, cert, key });
   const start = async (kind: string, own: Record<string, string | number>): Promise<number> => {
-    const port = await freePort();
+    const port = freePort();
     const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };
     const settings = { port: 0, 'tls-port': port, bind: '127.0.0.1', ...files, ...own };
     const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
@@ -138,7 +139,7 @@ describe.skipIf(!hasOpenssl)('a cluster without an admin', () => {
     for (const name of NAMES) expect(await client.command('FCALL', 'add', 1, name)).toBe(42);
     expect(await client.command('TTL', NAMES[0])).toBeGreaterThan(0);
 
-    const port = await freePort();
+    const port = freePort();
     await startServer(port, '--requirepass', 'a secret', '--repl-diskless-sync-delay', '0');
     vi.stubEnv('CACHECTL_TLS', 'no');
     expect(await cachectl(`restore --standalone 127.0.0.1:${port}`)).toMatch(/^0 .*restored 8 keys/s);

@@ -4,7 +4,8 @@
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { realTimers } from '../../../src/base';
 import { Client } from '../../../src/public';
-import { follow, OwnPeer, stopAll, stopLater, until, untilEqual } from '../../nodes/server/replicas';
+import { until } from '../../harness/until';
+import { follow, OwnPeer, stopAll, stopLater, untilEqual } from '../../nodes/server/replicas';
 
 const HOST = '127.0.0.1';
 let source: OwnPeer;

@@ -6,7 +6,7 @@ import { realTimers } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { LeftoverRemoval } from '../../../src/nodes/server/moves/leftovers';
 import { slotOf, SlotRules } from '../../../src/slots';
-import { connectTo } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
 import { addressOf, startWriters } from '../../nodes/mirror/stage';
 import { SEED } from '../../compatibility/oracle/oracle-stage';
 import { contentsOf, write } from '../../compatibility/peers/workload';

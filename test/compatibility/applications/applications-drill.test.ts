@@ -3,10 +3,13 @@
  * The tests of a cluster are the steps of one story, so they run in their order.
  */
 import { execFile } from 'node:child_process';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { build, endAll } from '../../programs/daemon';
-import { Cluster, PATIENCE } from './cluster';
+import { Cluster } from '../../harness/cluster';
+import { build, endAll, makeFolder, ROOT } from '../../harness/daemon';
+import { infoOf } from '../../harness/node';
+import { until } from '../../harness/until';
 import { environmentFor, LIBRARIES, missingFrameworks, QUEUES, type Command } from './frameworks';
 import { RunningQueue } from './running-queue';
 
@@ -20,34 +23,62 @@ const WAITING_JOBS_MAX = 20;
 const FAILOVER_LOSS_MAX = 5;
 
 const missing = missingFrameworks();
+const PATIENCE = { timeout: 60_000, interval: 100 };
+
 let cluster: Cluster;
 let queues: RunningQueue[] = [];
 
 async function start(groups: number[]): Promise<void> {
   build();
-  cluster = new Cluster();
-  await cluster.start(groups);
+  cluster = new Cluster(join(ROOT, 'dist/bin'), makeFolder(), { configs: 1, groups: groups.map(() => 2), proxies: 1 });
+  await cluster.start();
 }
 
 function startProducers(): void {
   queues = QUEUES.map((framework, i) => {
     const database = FIRST_QUEUE_DATABASE + i;
-    return new RunningQueue(framework, database, cluster.url(database));
+    return new RunningQueue(framework, database, url(database));
   });
 }
 
 async function stop(): Promise<void> {
   for (const queue of queues.splice(0)) await queue.stop();
+  await cluster.stop();
   await endAll();
 }
 
 async function runLibrary([program, ...args]: Command, database: number): Promise<void> {
-  await cluster.flush(database);
-  await promisify(execFile)(program, args, { env: environmentFor(cluster.url(database)), timeout: PATIENCE.timeout });
+  const client = await cluster.proxies[0].connect();
+  await Promise.all([client.command('SELECT', database), client.command('FLUSHDB')]).finally(() => client.close());
+  await promisify(execFile)(program, args, { env: environmentFor(url(database)), timeout: PATIENCE.timeout });
+}
+
+const url = (database: number) => `redis://${cluster.proxies[0].address}/${database}`;
+const cachectl = (line: string) => cluster.cachectl(...line.split(' '));
+
+async function addGroup(group: number): Promise<void> {
+  await cluster.addMember(group);
+  const replica = await cluster.addMember(group);
+  await until(async () => (await infoOf(replica))?.master_link_status === 'up');
+}
+
+/** Resolves when the replica has become the master, and has a new replica. */
+async function killMaster(group: number): Promise<void> {
+  const master = await cluster.masterOf(group);
+  await master.kill();
+  await until(async () => (await cluster.masterOf(group)) !== master);
+  await cachectl(`groups remove ${group} ${master.address}`);
+  await cluster.addMember(group);
+}
+
+/** The groups whose masters have keys of this database. */
+async function groupsWith(database: number): Promise<number[]> {
+  const infos = await Promise.all(cluster.groups.map(async (group) => infoOf(await cluster.masterOf(group))));
+  return cluster.groups.filter((_, i) => `db${database}` in infos[i]!);
 }
 
 /** Waits until the check passes for each queue. No process may have ended. */
-async function eventually(check: (queue: RunningQueue, index: number) => void): Promise<void> {
+async function eachQueue(check: (queue: RunningQueue, index: number) => void): Promise<void> {
   for (const [index, queue] of queues.entries()) {
     await vi.waitFor(() => queue.hasEnded || check(queue, index), PATIENCE);
     expect(queue.hasEnded, queue.log).toBe(false);
@@ -70,14 +101,14 @@ async function withJobs(action: () => Promise<unknown>): Promise<void> {
 
 function untilNewJobsRun(): Promise<void> {
   const firsts = queues.map(({ sent }) => sent);
-  return eventually((queue, i) => expect(queue.done.at(-1) ?? 0, queue.log).toBeGreaterThan(firsts[i] + 2));
+  return eachQueue((queue, i) => expect(queue.done.at(-1) ?? 0, queue.log).toBeGreaterThan(firsts[i] + 2));
 }
 
 /** Each job that is sent during the action must be accepted, and must run exactly once. */
 async function expectEachJobOnce(action: () => unknown): Promise<void> {
   const firsts = queues.map(({ sent }) => sent);
   await action();
-  await eventually((queue, i) => {
+  await eachQueue((queue, i) => {
     const isNew = (job: number) => job >= firsts[i];
     const jobs = [...Array(queue.sent).keys()].filter(isNew);
     expect(queue.accepted.filter(isNew), queue.log).toEqual(jobs);
@@ -88,13 +119,13 @@ async function expectEachJobOnce(action: () => unknown): Promise<void> {
 function expectKeysIn(group: number): Promise<void> {
   return vi.waitFor(async () => {
     // A queue without waiting jobs may have no keys.
-    const groups = await Promise.all(queues.map(({ database }) => cluster.groupsWith(database)));
+    const groups = await Promise.all(queues.map(({ database }) => groupsWith(database)));
     expect(new Set(groups.flat())).toEqual(new Set([group]));
   }, PATIENCE);
 }
 
 async function moveQueuesTo(group: number): Promise<void> {
-  for (const { database } of queues) await cluster.cachectl(`databases move ${database} ${group}`);
+  for (const { database } of queues) await cachectl(`databases move ${database} ${group}`);
   await expectKeysIn(group);
 }
 
@@ -106,20 +137,20 @@ test('the frameworks are installed', ({ skip }) => {
 describe.skipIf(missing !== null)('a cluster of two groups', () => {
   beforeAll(async () => {
     await start([1, 2]);
-    for (const mode of ['split', 'whole'] as const) await cluster.cachectl(`databases set ${DATABASES[mode]} ${mode}`);
+    for (const mode of ['split', 'whole'] as const) await cachectl(`databases set ${DATABASES[mode]} ${mode}`);
     // Symfony's script uses keys that it does not declare, which stops plans. It copes if they are in another group.
-    await cluster.cachectl(`databases divide ${DATABASES.split}`);
+    await cachectl(`databases divide ${DATABASES.split}`);
   });
   afterAll(stop);
 
   test.each(LIBRARIES)('$name works in a $mode database', ({ command, mode }) => runLibrary(command, DATABASES[mode]));
 
   test('jobs that wait in whole databases run after a move', async () => {
-    for (const i of QUEUES.keys()) await cluster.cachectl(`databases set ${FIRST_QUEUE_DATABASE + i} whole --group 2`);
+    for (const i of QUEUES.keys()) await cachectl(`databases set ${FIRST_QUEUE_DATABASE + i} whole --group 2`);
     startProducers();
     await expectEachJobOnce(async () => {
       for (const queue of queues) queue.send(50);
-      await eventually((queue) => expect(queue.accepted, queue.log).toHaveLength(50));
+      await eachQueue((queue) => expect(queue.accepted, queue.log).toHaveLength(50));
       await expectKeysIn(2);
       await moveQueuesTo(1);
       for (const queue of queues) queue.startWorker();
@@ -127,17 +158,17 @@ describe.skipIf(missing !== null)('a cluster of two groups', () => {
   });
 
   test('no worker ends when the master of its jobs is killed', async () => {
-    await withJobs(() => cluster.killMaster(1));
-    await eventually(({ sent, done, log }) =>
+    await withJobs(() => killMaster(1));
+    await eachQueue(({ sent, done, log }) =>
       expect(sent - new Set(done).size, log).toBeLessThanOrEqual(FAILOVER_LOSS_MAX),
     );
   });
 
   test('no job is lost while the cluster grows, and the databases move on', async () => {
-    await cluster.addGroup(3);
+    await addGroup(3);
     await expectEachJobOnce(() =>
       withJobs(async () => {
-        await cluster.cachectl('rebalance --yes');
+        await cachectl('rebalance --yes');
         await moveQueuesTo(3);
       }),
     );
@@ -159,18 +190,18 @@ describe.skipIf(missing !== null)('a cluster of one group', () => {
   });
 
   test('a plan stops, and loses no job once the databases that it names are whole', async () => {
-    await cluster.addGroup(2);
+    await addGroup(2);
     await expectEachJobOnce(() =>
       withJobs(async () => {
         // Huey alone uses one key at a time.
         const named = queues.filter(({ framework }) => framework.name !== 'Huey').map(({ database }) => database);
         for (const database of [0, ...named]) {
           const remedy = `databases set ${database} whole`;
-          await expect(cluster.cachectl('rebalance --yes')).rejects.toThrow(remedy);
-          await cluster.cachectl(remedy);
+          await expect(cachectl('rebalance --yes')).rejects.toThrow(remedy);
+          await cachectl(remedy);
         }
-        await cluster.cachectl('rebalance --yes');
-        await cluster.cachectl('groups drain 1');
+        await cachectl('rebalance --yes');
+        await cachectl('groups drain 1');
         await expectKeysIn(2);
       }),
     );

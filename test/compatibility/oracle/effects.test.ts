@@ -10,6 +10,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '../../harness/until';
 import { EFFECTS } from './effects';
 import { entriesOf, JournaledNode, type DirectClient } from '../../nodes/server/journaled';
 import { command, type StageSession } from '../transcripts/session';
@@ -33,7 +34,7 @@ class JudgedFile {
     await this.say('CONFIG SET appendonly yes');
     await this.say('DEBUG SET-ACTIVE-EXPIRE 0');
     const folder = /"([^"]*)"\s*$/.exec(await this.say('CONFIG GET dir'))![1];
-    await this.until(async () => (await this.say('INFO persistence')).includes('aof_rewrite_in_progress:0'));
+    await until(async () => (await this.say('INFO persistence')).includes('aof_rewrite_in_progress:0'));
     const files = join(folder, 'appendonlydir');
     this.path = join(
       files,
@@ -45,7 +46,7 @@ class JudgedFile {
   async entries(line: string): Promise<string[][]> {
     if (line.startsWith('b: ')) {
       void this.waiter.send(command(...line.slice(3).split(' ')));
-      await this.until(async () => (await this.say('INFO clients')).includes('blocked_clients:1'));
+      await until(async () => (await this.say('INFO clients')).includes('blocked_clients:1'));
     } else {
       await this.say(line);
     }
@@ -62,10 +63,6 @@ class JudgedFile {
 
   private say(line: string): Promise<string> {
     return this.session.send(command(...line.split(' ')));
-  }
-
-  private async until(isTrue: () => Promise<boolean>): Promise<void> {
-    while (!(await isTrue())) await pause(5);
   }
 }
 

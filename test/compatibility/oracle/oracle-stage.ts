@@ -4,18 +4,14 @@
  * Each stage starts its own server on a random port, in a temporary folder, without persistence, and removes
  * both at the end. If the machine has no `redis-server`, `skipped` says so.
  */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { spawnSync } from 'node:child_process';
 import type { CommandSpec } from '../../../src/commands';
+import { RedisProcess } from '../../harness/redis';
 import { isAtLeast } from '../transcripts/play';
 import { TcpStage } from '../transcripts/tcp-stage';
 import type { StageSession } from '../transcripts/session';
-import { randomPort } from '../../ports';
 
 const HOST = '127.0.0.1';
-const START_ATTEMPTS_MAX = 5;
 
 /**
  * The seed of random comparisons. It is the same in every run of the tests, unless SEED sets another one. `npm
@@ -52,10 +48,7 @@ const ON_PATH: OracleProgram = {
 export class OracleStage extends TcpStage {
   override readonly skipped: string | null;
   readonly redisVersion: string;
-  private starting: Promise<void> | null = null;
-  private server: ChildProcess | null = null;
-  private folder = '';
-  private readonly killServer = (): void => void this.server?.kill('SIGKILL');
+  private server: Promise<RedisProcess> | null = null;
 
   constructor(
     protocol: 2 | 3,
@@ -68,54 +61,16 @@ export class OracleStage extends TcpStage {
   }
 
   override async open(): Promise<StageSession> {
-    this.starting ??= this.start();
-    await this.starting;
+    const { path: program, settings } = this.program;
+    this.server ??= RedisProcess.start(['--enable-debug-command', 'yes', ...settings], { program });
+    this.port = (await this.server).port;
     return super.open();
   }
 
   override async close(): Promise<void> {
-    if (this.starting === null) return;
-    await this.starting;
-    const server = this.server;
-    this.starting = null;
+    const server = await this.server;
     this.server = null;
-    process.off('exit', this.killServer);
-    if (server !== null && server.exitCode === null) {
-      const exit = new Promise((resolve) => server.once('exit', resolve));
-      server.kill('SIGKILL');
-      await exit;
-    }
-    await rm(this.folder, { recursive: true, force: true });
-  }
-
-  private async start(): Promise<void> {
-    this.folder = await mkdtemp(join(tmpdir(), 'slotcache-oracle-'));
-    process.on('exit', this.killServer);
-    for (let attempt = 1; attempt <= START_ATTEMPTS_MAX; attempt++) {
-      this.port = randomPort();
-      if (await this.startOn(this.port)) return;
-    }
-    throw new Error(`redis-server did not start on any of ${START_ATTEMPTS_MAX} ports`);
-  }
-
-  /** Starts a server. Resolves with false if the port is in use. */
-  private startOn(port: number): Promise<boolean> {
-    const settings = `--port ${port} --bind ${HOST} --dir ${this.folder} --appendonly no --enable-debug-command yes`;
-    const server = spawn(this.program.path, [...settings.split(' '), '--save', '', ...this.program.settings], {
-      // SORT ALPHA of Redis depends on the locale.
-      env: { ...process.env, LC_ALL: 'C' },
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
-    this.server = server;
-    return new Promise((resolve, reject) => {
-      let log = '';
-      server.stdout.setEncoding('utf8').on('data', (text: string) => {
-        log += text;
-        if (log.includes('Ready to accept connections')) resolve(true);
-      });
-      server.once('error', reject);
-      server.once('exit', () => resolve(false));
-    });
+    await server?.stop();
   }
 }
 

@@ -9,8 +9,9 @@ import { Client } from '../../../src/public';
 import { isSpoken } from '../../fuzz/comparison';
 import { randomSentence, type Sentence } from '../../fuzz/sentences';
 import { one } from '../../fuzz/words';
+import { until } from '../../harness/until';
 import { SEED } from '../oracle/oracle-stage';
-import { follow, infoOf, OwnPeer, stopAll, stopLater, until, type Peer } from '../../nodes/server/replicas';
+import { follow, infoOf, OwnPeer, stopAll, stopLater, type Peer } from '../../nodes/server/replicas';
 import { installedPeers } from './installed';
 
 const NUMBER = '0|1|-1|5|-7|20|0.1|2.5|-1e30|inf|-inf|x|9007199254740991|9223372036854775807|-9223372036854775808';

@@ -3,10 +3,11 @@
  * Redis 7.2 and types that we lack. MIGRATE is tried with all versions.
  */
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../programs/daemon';
 import { LuaTrial, SUBJECTS } from '../../fuzz/lua/trial';
+import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
 import { SEED } from '../oracle/oracle-stage';
-import { follow, infoOf, OwnPeer, stopAll, stopLater, until, untilEqual, type Peer } from '../../nodes/server/replicas';
+import { follow, infoOf, OwnPeer, stopAll, stopLater, untilEqual, type Peer } from '../../nodes/server/replicas';
 import { installedPeers } from './installed';
 
 const KEYS = Array.from({ length: 600 }, (_, i) => `{k}${i}`);
@@ -51,7 +52,7 @@ describe.each(installedPeers())('$name', (installed) => {
     const ours = stopLater(await OwnPeer.start({ 'rdb-version': level < 7 ? '9' : '10' }));
     const replica = stopLater(await OwnPeer.start());
     const theirs = await installed.start(
-      cluster === 'no' ? [] : ['--cluster-enabled', 'yes', '--cluster-port', String(await freePort())],
+      cluster === 'no' ? [] : ['--cluster-enabled', 'yes', '--cluster-port', String(freePort())],
     );
     if (cluster === 'yes') {
       await theirs.say('CLUSTER', 'ADDSLOTSRANGE', '0', '16383');

@@ -6,10 +6,11 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { Random } from '../../../src/base';
 import type { Reply } from '../../../src/resp';
 import { one } from '../../fuzz/words';
+import { until } from '../../harness/until';
 import { SOON, startBareMirror } from '../../nodes/mirror/bare-mirror';
 import { startStage } from '../../nodes/mirror/stage';
 import { SEED } from '../oracle/oracle-stage';
-import { follow, infoOf, OwnPeer, stopAll, stopLater, until, untilEqual, type Peer } from '../../nodes/server/replicas';
+import { follow, infoOf, OwnPeer, stopAll, stopLater, untilEqual, type Peer } from '../../nodes/server/replicas';
 import { installedPeers } from './installed';
 
 const [NEW, OLD] = [8.8, 7.2].map((wanted) => installedPeers().find(({ level }) => level === wanted));

@@ -7,7 +7,8 @@ import { promisify } from 'node:util';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { Client, ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../../src/public';
 import { realTimers } from '../../../src/base';
-import { freePort } from '../../programs/daemon';
+import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
 import { Authority, makeFolder, removeFolder } from '../../net/authority';
 import { SEED } from '../oracle/oracle-stage';
 import {
@@ -16,7 +17,6 @@ import {
   OwnPeer,
   stopAll,
   stopLater,
-  until,
   untilEqual,
   untilLinked,
   type Peer,
@@ -162,16 +162,16 @@ describe.each(PEERS)('$name', (installed) => {
       'tls-ca-cert-file': authority.cert,
       'tls-replication': 'yes',
     };
-    const port = String(await freePort());
+    const port = String(freePort());
     const ours = await startOurs({ ...tls, 'tls-port': port });
-    const stock = await installed.start(flagsOf({ ...tls, 'tls-port': String(await freePort()) }));
+    const stock = await installed.start(flagsOf({ ...tls, 'tls-port': String(freePort()) }));
     await stock.say('REPLICAOF', HOST, port);
     await untilLinked(stock);
     for (let cut = 1; cut <= (level >= 6.2 ? 100 : 3); cut++) {
       await ours.say('INCR', 'cuts');
       await untilEqual(ours, stock);
       await ours.say('CLIENT', 'KILL', 'TYPE', 'slave');
-      await until(async () => Number(await infoOf(ours, 'sync_partial_ok')) === cut, `partial sync ${cut}`);
+      await until(`partial sync ${cut}`, async () => Number(await infoOf(ours, 'sync_partial_ok')) === cut);
     }
     expect(await infoOf(ours, 'sync_full')).toBe('1');
   });
@@ -227,9 +227,9 @@ async function startControlPlane(): Promise<{ config: Peer; proxy: Peer }> {
   const dir = makeFolder();
   onTestFinished(() => removeFolder(dir));
   const [ofConfig, ofProxy] = [configSettings(), proxySettings()];
-  ofConfig.assign({ bind: HOST, port: await freePort(), dir });
+  ofConfig.assign({ bind: HOST, port: freePort(), dir });
   const config = await startNode(new ConfigNode(realWorld(), ofConfig), ofConfig.values.port);
-  ofProxy.assign({ bind: HOST, port: await freePort(), 'config-servers': `${HOST}:${config.port}` });
+  ofProxy.assign({ bind: HOST, port: freePort(), 'config-servers': `${HOST}:${config.port}` });
   return { config, proxy: await startNode(new ProxyNode(realWorld(), ofProxy), ofProxy.values.port) };
 }
 

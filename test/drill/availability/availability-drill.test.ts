@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { beforeAll, test, vi } from 'vitest';
-import { build, ROOT } from '../../programs/daemon';
+import { build, ROOT } from '../../harness/daemon';
 import { drillAvailability } from './availability';
 import type { Sizes } from './trial';
 

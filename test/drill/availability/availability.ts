@@ -2,7 +2,7 @@
  * The drill `availability`: what clients notice of faults of a cluster with default settings. Each scenario starts a
  * cluster of its own, and checks that its fault took effect.
  */
-import type { Report } from '../report';
+import type { Report } from '../../harness/report';
 import { attestedCrash, crash, silent } from './lost-masters';
 import { deadGroups, oldCopies, randomOrders } from './maintenance';
 import { resend } from './resent-writes';

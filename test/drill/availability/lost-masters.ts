@@ -5,12 +5,12 @@
  * In the group itself, commands in flight have an unknown outcome. Replication is asynchronous, so the last writes may be
  * lost, and a job whose removal was lost is delivered again. No write may run twice.
  */
-import { askOf } from '../control/formation';
-import { sleep } from '../load';
-import { type Fields, upTo } from './cluster';
-import type { Incident } from './ledger';
+import { askOf } from '../../harness/node';
+import { sleep } from '../../harness/until';
+import { type Fields, upTo } from '../../harness/cluster';
+import type { Incident } from '../../harness/ledger';
 import type { Scenario, Trial } from './trial';
-import type { Workload } from './workload';
+import type { Workload } from '../../harness/workload';
 
 const CRASH_MS_MAX = 1000;
 const ATTESTED_CRASH_MS_MAX = 300;

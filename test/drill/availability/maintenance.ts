@@ -3,9 +3,10 @@
  * be missing while a copy of it exists, and the command that STATUS names must end each outage.
  */
 import { rmSync, mkdirSync } from 'node:fs';
-import { askOf, infoOf } from '../control/formation';
-import { shuffled, sleep } from '../load';
-import { type Cluster, type Fields, killAll, type Node, startAll, until, upTo } from './cluster';
+import { askOf, infoOf, type Node } from '../../harness/node';
+import { insist, sleep } from '../../harness/until';
+import { shuffled } from '../load';
+import { type Cluster, type Fields, killAll, startAll, upTo } from '../../harness/cluster';
 import type { Scenario, Trial } from './trial';
 
 const KEY_COUNT = 5000;
@@ -49,8 +50,8 @@ class Store {
     this.trial.expect((await this.offer(KEY_COUNT)) === KEY_COUNT, 'writes were refused');
   }
 
-  untilWritable(): Promise<void> {
-    return until('a write succeeds', async () => (await this.offer(1)) === 1);
+  untilWritable(): Promise<unknown> {
+    return insist('a write succeeds', async () => (await this.offer(1)) === 1);
   }
 
   /** Starts all that is stopped, and counts the keys. Those are then deleted, so that many rounds need little memory. */
@@ -123,7 +124,7 @@ const ORDERS: Readonly<Record<string, Case>> = {
     async play(store, master, replica) {
       await askOf(master, ['SAVE'], REMEDY_MS_MAX);
       await store.write();
-      await until('the replica has the keys', async () => Number(await askOf(replica, ['DBSIZE'])) > KEY_COUNT);
+      await insist('the replica has the keys', async () => Number(await askOf(replica, ['DBSIZE'])) > KEY_COUNT);
       await replica.kill('SIGTERM');
       await master.kill();
       await master.start();
@@ -209,7 +210,7 @@ const DEAD_GROUPS: Readonly<Record<string, (store: Store, master: Node, replica:
     for (const _ of upTo(20)) await store.write();
     await lose(replica);
     await replica.start();
-    await until('the snapshot is under way', async () => (await infoOf(replica))?.master_sync_in_progress === '1');
+    await insist('the snapshot is under way', async () => (await infoOf(replica))?.master_sync_in_progress === '1');
     await master.freeze();
     return replica;
   },
@@ -246,7 +247,7 @@ export const deadGroups: Scenario = async (trial, { rounds = 2 }) => {
 
 async function remedyOf(cluster: Cluster, { address }: Node): Promise<string[]> {
   let command = '';
-  await until('STATUS names the command', async () => {
+  await insist('STATUS names the command', async () => {
     const [problem] = ((await cluster.ask('STATUS')) as Fields).get('problems') as Fields[];
     command = String(problem.get('command')).replace('<host:port>', address);
     return command.includes(address);

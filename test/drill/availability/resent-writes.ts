@@ -4,9 +4,9 @@
  * Each client increments a counter of its own, so each reply shows whether a write has run twice or was lost.
  */
 import type { Client } from '../../../src/net';
-import { infoOf } from '../control/formation';
-import { sleep } from '../load';
-import { until, upTo } from './cluster';
+import { infoOf } from '../../harness/node';
+import { insist, sleep } from '../../harness/until';
+import { upTo } from '../../harness/cluster';
 import type { Scenario } from './trial';
 
 const CLIENTS = 20;
@@ -46,9 +46,9 @@ class Writers {
     await client.close();
   }
 
-  untilServed(): Promise<void> {
+  untilServed(): Promise<unknown> {
     const sinceMs = performance.now();
-    return until('all clients are served', () => this.servedMs.every((ms) => ms > sinceMs));
+    return insist('all clients are served', () => this.servedMs.every((ms) => ms > sinceMs));
   }
 }
 

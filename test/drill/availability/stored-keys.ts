@@ -3,8 +3,9 @@
  * of keys is written first, and all of them must be there at the end.
  */
 import { slotOf } from '../../../src/slots';
-import { askOf } from '../control/formation';
-import { type Cluster, killAll, type Node, PATIENCE_MS, startAll, until, upTo } from './cluster';
+import { askOf, type Node } from '../../harness/node';
+import { insist, PATIENCE_MS } from '../../harness/until';
+import { type Cluster, killAll, startAll, upTo } from '../../harness/cluster';
 import type { Scenario, Trial } from './trial';
 
 const KEYS = 2000;
@@ -59,7 +60,7 @@ export const moveThenCrash: Scenario = async (trial) => {
   await expectKeys(trial, cluster, keys);
   const listed = (await askOf(cluster.proxies[0], ['KEYS', '*'])) as string[];
   trial.expect(listed.length === KEYS, `KEYS lists ${listed.length} of ${KEYS} keys`);
-  await until(`DBSIZE is ${KEYS}`, async () => (await askOf(cluster.proxies[0], ['DBSIZE'])) === KEYS);
+  await insist(`DBSIZE is ${KEYS}`, async () => (await askOf(cluster.proxies[0], ['DBSIZE'])) === KEYS);
 };
 
 /** Writes keys in all slots, and waits until the replicas have them. */
@@ -67,7 +68,7 @@ export async function writeKeys(cluster: Cluster, count: number): Promise<string
   const keys = upTo(count).map((i) => `key:${i}`);
   await askOf(cluster.proxies[0], ['MSET', ...keys.flatMap((key) => [key, valueOf(cluster, key)])], PATIENCE_MS);
   for (const group of cluster.groups) {
-    await until(`the replicas of group ${group} have all keys`, async () => {
+    await insist(`the replicas of group ${group} have all keys`, async () => {
       const sizes = await Promise.all(cluster.membersOf(group).map((member) => askOf(member, ['DBSIZE'])));
       return new Set(sizes).size === 1;
     });
@@ -120,7 +121,7 @@ async function expectRefusal(trial: Trial, { proxies }: Cluster, key: string): P
 }
 
 async function expectWrongNode(trial: Trial, cluster: Cluster, node: Node): Promise<void> {
-  await until(
+  await insist(
     `${node.name} is shown as a wrong node`,
     async () => (await cluster.rowOf(node)).get('health') === 'wrong-node',
   );

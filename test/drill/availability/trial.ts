@@ -4,12 +4,11 @@
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { appendTo, Random, sum } from '../../../src/base';
-import { Folder } from '../folder';
-import { milliseconds, quantile, skipped, type Report } from '../report';
-import { Cluster, type Fields, type Shape } from './cluster';
-import { Ledger, timeOf } from './ledger';
-import { claimPorts } from './port-block';
-import { Workload } from './workload';
+import { Folder } from '../../harness/folder';
+import { milliseconds, quantile, skipped, type Report } from '../../harness/report';
+import { Cluster, type Fields, type Shape } from '../../harness/cluster';
+import { Ledger, timeOf } from '../../harness/ledger';
+import { Workload } from '../../harness/workload';
 
 const USUAL_SHAPE: Shape = { configs: 3, groups: [2, 2, 2], proxies: 2 };
 
@@ -67,7 +66,7 @@ export class Trial {
 
   async startCluster(shape: Partial<Shape> = {}): Promise<Cluster> {
     const directory = this.folder.at(`cluster-${this.clusters.length + 1}`);
-    const cluster = new Cluster(this.programs, directory, { ...USUAL_SHAPE, ...shape }, await claimPorts());
+    const cluster = new Cluster(this.programs, directory, { ...USUAL_SHAPE, ...shape });
     this.clusters.push(cluster);
     await cluster.start();
     return cluster;
@@ -150,7 +149,11 @@ export class Trial {
       lines.push(`data and logs are kept in ${folder.path}`);
     }
     folder.dispose();
-    return { figures: lines.join('\n  '), failures };
+    return {
+      figures: lines.join('\n  '),
+      values: { ...changes, ...ledger.counts, ...Object.fromEntries(this.times) },
+      failures,
+    };
   }
 }
 

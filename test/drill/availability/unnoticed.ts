@@ -6,12 +6,13 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { cpuSecondsOf } from '../../../src/platform/agent/metrics/system';
 import { sum } from '../../../src/base';
-import { askOf, within } from '../control/formation';
-import { shuffled, sleep } from '../load';
-import { type Cluster, type Fields, killAll, type Node, PATIENCE_MS, startAll, until, upTo } from './cluster';
+import { askOf, type Node } from '../../harness/node';
+import { insist, PATIENCE_MS, sleep, within } from '../../harness/until';
+import { shuffled } from '../load';
+import { type Cluster, type Fields, killAll, startAll, upTo } from '../../harness/cluster';
 import { expectKeys, writeKeys } from './stored-keys';
 import type { Scenario, Trial } from './trial';
-import type { Workload } from './workload';
+import type { Workload } from '../../harness/workload';
 
 /** A writer that waits longer than this was disturbed. */
 const UNDISTURBED_MS = 1000;
@@ -139,7 +140,7 @@ export const starved: Scenario = async (trial, { seconds = 600, loops = 16 }) =>
     trial.note('rebalance');
     const plannedMs = performance.now();
     await cluster.ask('REBALANCE', 'START', String(plan.get('basis')), String(plan.get('plan')));
-    await until('the rebalance has ended', async () => !(await cluster.isMoving()), leftMs() + PATIENCE_MS);
+    await insist('the rebalance has ended', async () => !(await cluster.isMoving()), leftMs() + PATIENCE_MS);
     trial.time('the rebalance', performance.now() - plannedMs, startMs + 1000 * seconds - plannedMs);
     await sleep(leftMs());
     await workload.untilServed();

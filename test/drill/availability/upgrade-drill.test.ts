@@ -1,7 +1,7 @@
 /** A running cluster of the last release is upgraded. SLOTCACHE_LAST_RELEASE names a built checkout of it, as in .ci/run. */
 import { join } from 'node:path';
 import { beforeAll, test } from 'vitest';
-import { build, ROOT } from '../../programs/daemon';
+import { build, ROOT } from '../../harness/daemon';
 import { drillUpgrade } from './upgrade';
 
 const RELEASE = process.env['SLOTCACHE_LAST_RELEASE'];

@@ -8,14 +8,15 @@ import { basename, join } from 'node:path';
 import type { Random } from '../../../src/base';
 import { LEVEL } from '../../../src/nodes/config/state/levels';
 import { slotOf } from '../../../src/slots';
-import { askOf, infoOf } from '../control/formation';
+import { askOf, infoOf, type Node } from '../../harness/node';
+import { insist } from '../../harness/until';
 import type { RoundOptions } from '../kill';
 import { shuffled } from '../load';
-import type { Report } from '../report';
-import { type Cluster, type Node, startAll, until } from './cluster';
+import type { Report } from '../../harness/report';
+import { type Cluster, startAll } from '../../harness/cluster';
 import { Trial } from './trial';
 import { loseConfigs, terminate } from './unnoticed';
-import type { Workload } from './workload';
+import type { Workload } from '../../harness/workload';
 
 type Order = (cluster: Cluster, random: Random) => readonly Node[];
 
@@ -122,10 +123,10 @@ async function switchAndMove(trial: Trial, cluster: Cluster, workload: Workload)
 }
 
 async function untilIdentified(cluster: Cluster): Promise<void> {
-  await until('the cluster has the newest level', async () => (await cluster.view()).level === LEVEL);
+  await insist('the cluster has the newest level', async () => (await cluster.view()).level === LEVEL);
   for (const group of cluster.groups) {
     for (const server of cluster.membersOf(group)) {
-      await until(`${server.name} has an identity`, async () => {
+      await insist(`${server.name} has an identity`, async () => {
         const view = await cluster.view();
         const { node } = view.group(group)!.members.find(({ id }) => id === server.address)!;
         const info = await infoOf(server);

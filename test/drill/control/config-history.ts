@@ -12,8 +12,9 @@ import type { Random } from '../../../src/base';
 import type { Client } from '../../../src/net';
 import type { CommandArgument, Reply } from '../../../src/resp';
 import { isLinearizable, type RegisterOperation } from '../../../src/public/sim';
-import { sleep } from '../load';
-import { connectResp3, within, type Formation } from './formation';
+import { connectResp3 } from '../../harness/node';
+import { sleep, within } from '../../harness/until';
+import type { Formation } from './formation';
 
 const SETTING = 'lag-limit-bytes';
 const VALUE_MIN = 2 ** 40;

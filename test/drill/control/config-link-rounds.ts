@@ -4,7 +4,8 @@
  * and changes must still be possible.
  */
 import type { Random } from '../../../src/base';
-import { shuffled, sleep } from '../load';
+import { sleep } from '../../harness/until';
+import { shuffled } from '../load';
 import { ConfigHistory } from './config-history';
 import type { Formation } from './formation';
 import { flap, NOTICED_SHARE_MIN } from './link-rounds';
@@ -12,7 +13,7 @@ import { longestGap } from './prober';
 import { finishRound, type Round, type RoundResult } from './round';
 import { Traffic } from './round-traffic';
 import { LinkMonitors, type Direction } from './link-monitors';
-import type { Zone } from './zones';
+import type { Zone } from '../../harness/zones';
 
 const BROKEN_MS = 2500;
 const FLAP_MS = 200;

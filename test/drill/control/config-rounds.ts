@@ -3,9 +3,9 @@
  * at once. No group may change its master because of that. Data traffic may stop only if all of them are down and the
  * servers are stock ones, which cannot hold the lease of their group.
  */
-import { sleep } from '../load';
+import { askOf } from '../../harness/node';
+import { insist, sleep } from '../../harness/until';
 import { ConfigHistory } from './config-history';
-import { askOf } from './formation';
 import { longestGap } from './prober';
 import { finishRound, type Round } from './round';
 import { Traffic } from './round-traffic';
@@ -83,7 +83,7 @@ export const allConfigs: Round = async (formation, random, number) => {
   await sleep(2 * AWAY_MS);
   const restartedMs = performance.now();
   await Promise.all(formation.configs.map((config) => config.start()));
-  await formation.until('changes are committed again', async () => history.changedAfter(killedMs) !== null);
+  await insist('changes are committed again', async () => history.changedAfter(killedMs) !== null);
   const written = await traffic.end(killedMs);
   // The history includes reads of earlier acknowledged values. If such a value were lost, the history would not
   // be linearizable.

@@ -7,18 +7,19 @@
  * each round.
  */
 import { Random } from '../../../src/base';
-import { Folder } from '../folder';
+import type { EngineName } from '../../harness/cluster';
+import { Folder } from '../../harness/folder';
 import type { RoundOptions } from '../kill';
-import { skipped, type Report } from '../report';
+import { skipped, type Report } from '../../harness/report';
 import { configFlapping, configOneWay, configRing } from './config-link-rounds';
 import { allConfigs, leader, leaders } from './config-rounds';
 import { badDisk, slowDisk } from './disk-rounds';
-import { figuresOf, judge, type Bounds } from './figures';
-import { DOWN_AFTER_MS, Formation, type EngineName, type Layout } from './formation';
+import { figuresOf, judge, measurementsOf, type Bounds } from './figures';
+import { DOWN_AFTER_MS, Formation, type Layout } from './formation';
 import { cutGroup, flapping, oneWay } from './link-rounds';
 import { both, cut, freeze, kill, planned } from './master-rounds';
 import type { Round, RoundResult } from './round';
-import { Zones } from './zones';
+import { Zones } from '../../harness/zones';
 
 interface Kind {
   readonly round: Round;
@@ -79,14 +80,13 @@ export async function drillControl(
   const engine: EngineName = variant.endsWith('-redis') ? 'redis' : 'slotcache';
   const { round, bounds, layout = 'together' } = KINDS[variant.replace(/-redis$/, '')];
   const folder = new Folder();
-  const zones = Formation.zonesFor(layout);
   const results: RoundResult[] = [];
   const failures: string[] = [];
   const random = new Random(seed);
-  let formation: Formation | null = null;
+  const formation = new Formation(dist, folder.path, engine, layout);
   let isPassed = false;
   try {
-    formation = await Formation.start(zones, { engine, layout, folder, dist });
+    await formation.start();
     // Rounds follow each other faster than the default interval between automatic failovers allows.
     await formation.ask('SET', 'failover-interval-ms', 0);
     for (let number = 1; number <= count && failures.length < FAILURES_MAX; number++) {
@@ -101,14 +101,13 @@ export async function drillControl(
     failures.push(...judge(results, checksTimes ? bounds : { ...bounds, measured: {} }));
     isPassed = failures.length === 0;
   } finally {
-    await formation?.stop();
+    await formation.stop();
     if (!isPassed) {
-      formation?.saveLogs();
       folder.keep();
       console.error(`control ${variant}: data and logs are kept in ${folder.path}`);
     }
-    zones.dispose();
+    formation.zones.dispose();
     folder.dispose();
   }
-  return { figures: figuresOf(results), failures };
+  return { figures: figuresOf(results), values: measurementsOf(results), failures };
 }

@@ -4,10 +4,11 @@
  */
 import { join } from 'node:path';
 import type { Random } from '../../../src/base';
-import { sleep } from '../load';
+import { askOf, type Node } from '../../harness/node';
+import { insist, sleep } from '../../harness/until';
+import type { Zone } from '../../harness/zones';
 import { Strace } from '../strace';
-import type { Daemon } from './daemon';
-import { askOf, type Formation } from './formation';
+import type { Formation } from './formation';
 import { longestGap } from './prober';
 import { finishRound, type Round, type RoundResult } from './round';
 import { Traffic } from './round-traffic';
@@ -43,7 +44,7 @@ async function withDiskFault(
   random: Random,
   number: number,
   how: string,
-  during: (leader: Daemon) => Promise<string[]>,
+  during: (leader: Node<Zone>) => Promise<string[]>,
 ): Promise<RoundResult> {
   const traffic = await Traffic.begin([formation.proxies[0]], `disk:${number}`, random);
   const epoch = await formation.epoch();
@@ -54,7 +55,7 @@ async function withDiskFault(
   if (!strace.hasStruck) problems.push('no fault was injected into a sync');
   await strace.detach();
   if (!leader.isAlive) await leader.start();
-  await formation.until('changes are committed', async () => {
+  await insist('changes are committed', async () => {
     return (await askOf(leader, ['SET', 'failover-interval-ms', '0'])) !== null;
   });
   const written = await traffic.end(struckMs);
@@ -62,6 +63,6 @@ async function withDiskFault(
   return finishRound(formation, written, epoch, 0, { measured, problems });
 }
 
-async function change(config: Daemon): Promise<void> {
+async function change(config: Node<Zone>): Promise<void> {
   await askOf(config, ['SET', 'failover-interval-ms', '0']).catch(() => undefined);
 }

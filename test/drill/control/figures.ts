@@ -1,7 +1,7 @@
 /**
  * Figures of a drill: prints the measurements of its rounds, and compares them with the bounds.
  */
-import { quantile } from '../report';
+import { quantile } from '../../harness/report';
 import type { RoundResult } from './round';
 import { addTo } from './round-traffic';
 
@@ -32,8 +32,7 @@ export function judge(results: readonly RoundResult[], { none = [], measured = {
 /** Formats all results as one line. */
 export function figuresOf(results: readonly RoundResult[]): string {
   const parts = [`${results.length} rounds`];
-  for (const name of new Set(results.flatMap((result) => Object.keys(result.measured)))) {
-    const values = valuesOf(results, name);
+  for (const [name, values] of Object.entries(measurementsOf(results))) {
     const [median, p99, most] = [quantile(values, 0.5), quantile(values, 0.99), Math.max(...values)];
     parts.push(`${name}: median ${median.toFixed(0)}, p99 ${p99.toFixed(0)}, max ${most.toFixed(0)}`);
   }
@@ -50,6 +49,11 @@ export function figuresOf(results: readonly RoundResult[]): string {
   }
   for (const [text, count] of texts) if (count > 0) parts.push(`${count} × ${text}`);
   return parts.join('; ');
+}
+
+export function measurementsOf(results: readonly RoundResult[]): Record<string, number[]> {
+  const names = results.flatMap((result) => Object.keys(result.measured));
+  return Object.fromEntries(names.map((name) => [name, valuesOf(results, name)]));
 }
 
 function valuesOf(results: readonly RoundResult[], name: string): number[] {

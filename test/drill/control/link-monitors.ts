@@ -9,7 +9,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { machineOffsetMs, ZoneProcess, type ZoneWork } from './zone-process';
-import type { Zone } from './zones';
+import type { Zone } from '../../harness/zones';
 
 export const LINK_MONITOR = 'zone-link-monitor';
 

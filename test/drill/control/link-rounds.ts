@@ -5,13 +5,13 @@
  *
  * In one more kind of round no config server sees the master, but it reaches all of its replicas.
  */
-import { sleep } from '../load';
+import { sleep } from '../../harness/until';
 import { DOWN_AFTER_MS, type Formation } from './formation';
 import { longestGap } from './prober';
 import { finishRound, type Round, type RoundResult } from './round';
 import { Traffic, type Written } from './round-traffic';
 import { between, LinkMonitors } from './link-monitors';
-import type { Zone } from './zones';
+import type { Zone } from '../../harness/zones';
 
 const BROKEN_MS = DOWN_AFTER_MS + 1500;
 /** A flapping link is down for this time, then up for this time. */

@@ -3,9 +3,10 @@
  * config leader, or moved by an operator. Each round must cause exactly one promotion.
  */
 import type { Random } from '../../../src/base';
-import { sleep } from '../load';
-import type { Daemon } from './daemon';
-import { DOWN_AFTER_MS, infoOf, type Formation } from './formation';
+import { insist, sleep } from '../../harness/until';
+import type { Zone } from '../../harness/zones';
+import { askOf, infoOf, type Node } from '../../harness/node';
+import { DOWN_AFTER_MS, type Formation } from './formation';
 import { longestGap, Prober, type ProbeResult } from './prober';
 import { finishRound, type Findings, type Round, type RoundResult } from './round';
 import { ACKNOWLEDGED_MIN, Traffic } from './round-traffic';
@@ -62,7 +63,7 @@ export const freeze: Round = async (formation, random, number) => {
       if (master.state !== 'T') problems.push('the master was not frozen all the time');
       const thawedMs = performance.now();
       master.thaw();
-      await formation.until('the old master is a replica', async () => (await infoOf(master))?.role === 'slave');
+      await insist('the old master is a replica', async () => (await infoOf(master))?.role === 'slave');
       const result = await direct.end();
       const woken = result.acknowledged.filter(({ ackedMs }) => ackedMs >= thawedMs).length;
       if (result.acknowledged.length - woken < ACKNOWLEDGED_MIN)
@@ -73,7 +74,7 @@ export const freeze: Round = async (formation, random, number) => {
       return {
         problems,
         aside: new Map([['acknowledged by the old master after it woke', woken]]),
-        alsoWritten: until(result, thawedMs),
+        alsoWritten: resultUpTo(result, thawedMs),
       };
     };
   });
@@ -99,7 +100,7 @@ export const cut: Round = async (formation, random, number) => {
       zone.mend();
       const [result] = await Promise.all([client.end(), monitors.end()]);
       const problems = monitors.notBlocked(between(zone, other), cutMs, mendedMs);
-      const inside = until(result, mendedMs);
+      const inside = resultUpTo(result, mendedMs);
       const stale = inside.acknowledged.filter(({ ackedMs }) => ackedMs >= cutMs);
       if (inside.acknowledged.length - stale.length < ACKNOWLEDGED_MIN)
         problems.push('hardly any traffic in the isolated zone');
@@ -121,7 +122,7 @@ export const planned: Round = async (formation, random, number) => {
   const traffic = await Traffic.begin([formation.proxies[0]], `planned:${number}`, random, SWITCH_WRITES_PER_MS);
   const epoch = await formation.epoch();
   const beganMs = performance.now();
-  await formation.ask('GROUP', 'SWITCH', 1);
+  await askOf(await formation.leader(), ['GROUP', 'SWITCH', 1]);
   const written = await traffic.end(beganMs);
   const problems = (await formation.master()) === before ? ['the master has not changed'] : [];
   const measured = { 'longest stall': longestGap(written.all, beganMs).ms };
@@ -139,7 +140,7 @@ async function failover(
   formation: Formation,
   random: Random,
   name: string,
-  strike: (master: Daemon) => Promise<Mend>,
+  strike: (master: Node<Zone>) => Promise<Mend>,
 ): Promise<RoundResult> {
   const master = await formation.master();
   const proxy = formation.proxies.find(({ zone }) => zone !== master.zone)!;
@@ -149,9 +150,9 @@ async function failover(
   const mend = await strike(master);
   const struckMs = performance.now();
   const problems: string[] = [];
-  await formation
-    .until('another server is the master', async () => (await formation.master()) !== master)
-    .catch((error: Error) => problems.push(error.message));
+  await insist('another server is the master', async () => (await formation.master()) !== master).catch(
+    (error: Error) => problems.push(error.message),
+  );
   const waitedMs = performance.now() + BACK_WITHIN_MS;
   const promotedMs = performance.now();
   while (performance.now() < waitedMs && traffic.firstAckAfter(proxy, promotedMs) === null) await sleep(LOOK_MS);
@@ -165,6 +166,6 @@ async function failover(
 }
 
 /** Returns only the writes that were acknowledged before `ms`. */
-function until(result: ProbeResult, ms: number): ProbeResult {
+function resultUpTo(result: ProbeResult, ms: number): ProbeResult {
   return { ...result, acknowledged: result.acknowledged.filter(({ ackedMs }) => ackedMs < ms) };
 }

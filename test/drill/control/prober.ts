@@ -7,7 +7,7 @@
  */
 import { realTimers, CacheError } from '../../../src/base';
 import { Client, type Address } from '../../../src/net';
-import { sleep } from '../load';
+import { sleep } from '../../harness/until';
 
 export interface ProbeResult {
   readonly acknowledged: readonly { readonly key: string; readonly sentMs: number; readonly ackedMs: number }[];

@@ -4,8 +4,9 @@
  * replies before and after the fault.
  */
 import type { Random } from '../../../src/base';
-import { sleep } from '../load';
-import type { Daemon } from './daemon';
+import type { Node } from '../../harness/node';
+import { sleep } from '../../harness/until';
+import type { Zone } from '../../harness/zones';
 import { Prober, type ProbeResult } from './prober';
 
 /** The time of traffic before the fault and after the repair. */
@@ -18,14 +19,14 @@ const JITTER_MS = 100;
 
 /** The probers of a round. */
 export class Traffic {
-  private constructor(private readonly probers: ReadonlyMap<Daemon, Prober>) {}
+  private constructor(private readonly probers: ReadonlyMap<Node<Zone>, Prober>) {}
 
   /**
    * Starts a prober through each proxy. Resolves when they have been writing for a second.
    * @param perMs number of writes per millisecond
    */
-  static async begin(proxies: readonly Daemon[], name: string, random: Random, perMs = 1): Promise<Traffic> {
-    const probers = proxies.map((proxy): [Daemon, Prober] => [
+  static async begin(proxies: readonly Node<Zone>[], name: string, random: Random, perMs = 1): Promise<Traffic> {
+    const probers = proxies.map((proxy): [Node<Zone>, Prober] => [
       proxy,
       new Prober({ host: proxy.zone.host, port: proxy.port }, `${name}:${proxy.zone.number}`, perMs),
     ]);
@@ -37,7 +38,7 @@ export class Traffic {
    * Returns the time of the first acknowledgement through this proxy at or after `ms`, or null if there is none
    * yet.
    */
-  firstAckAfter(proxy: Daemon, ms: number): number | null {
+  firstAckAfter(proxy: Node<Zone>, ms: number): number | null {
     return this.probers.get(proxy)!.firstAckAfter(ms);
   }
 
@@ -45,7 +46,7 @@ export class Traffic {
   async end(struckMs: number): Promise<Written> {
     const repairedMs = performance.now();
     await sleep(AFTER_MS);
-    const results = new Map<Daemon, ProbeResult>();
+    const results = new Map<Node<Zone>, ProbeResult>();
     await Promise.all([...this.probers].map(async ([proxy, prober]) => results.set(proxy, await prober.end())));
     return new Written(results, struckMs, repairedMs);
   }
@@ -54,18 +55,18 @@ export class Traffic {
 /** The results of a round's probers. */
 export class Written {
   constructor(
-    private readonly results: ReadonlyMap<Daemon, ProbeResult>,
+    private readonly results: ReadonlyMap<Node<Zone>, ProbeResult>,
     private readonly struckMs: number,
     private readonly repairedMs: number,
   ) {}
 
   /** Returns the results of one proxy. */
-  through(proxy: Daemon): ProbeResult {
+  through(proxy: Node<Zone>): ProbeResult {
     return this.results.get(proxy)!;
   }
 
   /** Returns the combined results of some proxies. */
-  throughAll(proxies: readonly Daemon[]): ProbeResult {
+  throughAll(proxies: readonly Node<Zone>[]): ProbeResult {
     return combined(proxies.map((proxy) => this.through(proxy)));
   }
 

@@ -2,7 +2,8 @@
  * ZoneClient: a client inside a zone, so that it is cut off together with the zone. It writes to one server or
  * proxy there each millisecond, and reports the acknowledgements at the end.
  */
-import type { Daemon } from './daemon';
+import type { Node } from '../../harness/node';
+import type { Zone } from '../../harness/zones';
 import { Prober, type ProbeResult } from './prober';
 import { machineOffsetMs, ZoneProcess, type ZoneWork } from './zone-process';
 
@@ -28,7 +29,7 @@ export class ZoneClient {
   private constructor(private readonly process: ZoneProcess) {}
 
   /** Starts a client in the zone of a server or proxy, which it writes to. */
-  static async start({ zone, port }: Daemon, name: string): Promise<ZoneClient> {
+  static async start({ zone, port }: Node<Zone>, name: string): Promise<ZoneClient> {
     return new ZoneClient(await ZoneProcess.start(zone, ZONE_CLIENT, [zone.host, String(port), name]));
   }
 

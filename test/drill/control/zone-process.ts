@@ -7,7 +7,7 @@
  * times from both sides of a cut can be compared.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import type { Zone } from './zones';
+import type { Zone } from '../../harness/zones';
 
 /** Starts the work. Resolves with a function that ends it and returns its result. */
 export type ZoneWork = (args: readonly string[]) => Promise<() => Promise<unknown>>;

@@ -2,7 +2,7 @@
  * The drill `kubernetes`: the image and the chart in a real Kubernetes. The scenarios share one sandbox, which starts
  * with the first of them. Whoever works on the chart can keep a sandbox and use it from other terminals.
  */
-import { type Report, skipped } from '../report';
+import { type Report, skipped } from '../../harness/report';
 import { LIFETIME_HOURS_MAX } from './sandbox/namespaces';
 import { Sandbox, whyNoSandbox } from './sandbox/sandbox';
 

@@ -1,7 +1,7 @@
 /** The walls of the sandbox, and a part of `npm run drill -- kubernetes` without limits on times. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { ROOT } from '../../programs/daemon';
+import { ROOT } from '../../harness/daemon';
 import { POD_RANGE, SERVICE_RANGE } from './sandbox/layout';
 import { Namespaces, whyNoNamespaces } from './sandbox/namespaces';
 import { Sandbox, whyNoSandbox } from './sandbox/sandbox';

@@ -2,7 +2,7 @@
  * Kubernetes: what a scenario can do with the cluster. A scenario runs inside the sandbox, so it reaches pods and
  * Services by their addresses and names, and it has a Kubernetes namespace of its own.
  */
-import type { Report } from '../report';
+import type { Report } from '../../harness/report';
 import { ApiError, callApi, list, type Resource } from './sandbox/api';
 import { pidOf, startApiServer, stopComponent } from './sandbox/components';
 import { killContainers, unplugPod } from './sandbox/containers';

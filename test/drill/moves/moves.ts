@@ -5,15 +5,16 @@
  */
 import type { Reply } from '../../../src/resp';
 import { parseSlots, slotOf } from '../../../src/slots';
-import type { Daemon } from '../control/daemon';
-import { askOf, connectResp3, DOWN_AFTER_MS, within } from '../control/formation';
-import { Zones } from '../control/zones';
+import { Cluster } from '../../harness/cluster';
+import { askOf, connectResp3, type Node } from '../../harness/node';
+import { insist, sleep, within } from '../../harness/until';
+import { APPEND_ONLY, DOWN_AFTER_MS } from '../control/formation';
+import { Zones, type Zone } from '../../harness/zones';
 import { Client } from '../../../src/net';
 import { realTimers } from '../../../src/base';
-import { Folder } from '../folder';
-import { sleep } from '../load';
-import { milliseconds, quantile, skipped, type Report } from '../report';
-import { GROUPS, Rig } from './rig';
+import { Folder } from '../../harness/folder';
+import type { RoundOptions } from '../kill';
+import { milliseconds, quantile, skipped, type Report } from '../../harness/report';
 
 const FAULTS = ['kill', 'freeze', 'cut'] as const;
 export const MOVE_VARIANTS = ['', '-redis'].flatMap((engine) => FAULTS.map((fault) => `move-${fault}${engine}`));
@@ -28,30 +29,47 @@ const FAULT_MS = DOWN_AFTER_MS + 1000;
 const WRITERS = 4;
 const TAGS = Array.from({ length: 5000 }, (_, i) => `{${i}}`).filter((tag) => slotOf(tag) < 20);
 
-export async function drillMoves(dist: string, variant: string, rounds: number): Promise<Report> {
+export async function drillMoves(dist: string, variant: string, { rounds, seed }: RoundOptions): Promise<Report> {
   const reason = Zones.reasonAgainst();
   if (reason !== null) return skipped(reason);
   const folder = new Folder();
-  const rig = new Rig(variant.endsWith('-redis') ? 'redis' : 'slotcache', folder, dist);
+  // Each process has a zone of its own. Stock servers need a relay.
+  const zones = Zones.make(10);
+  const unused = [...zones.all];
+  const rig = new Cluster(dist, folder.path, {
+    configs: 3,
+    groups: [2, 2],
+    proxies: 2,
+    engine: variant.endsWith('-redis') ? 'redis' : 'slotcache',
+    serverFlags: APPEND_ONLY,
+    placeOf: () => unused.shift()!,
+    askMs: 2000,
+  });
+  const relay = rig.engine === 'redis' ? rig.newNode('server', 'relay', ['--save', '', ...rig.follows]) : null;
   const drill = new MoveDrill(
     rig,
+    relay,
     FAULTS.find((fault) => variant.includes(fault))!,
   );
   let isGood = false;
   try {
-    await rig.start();
+    await Promise.all([rig.start(), relay?.start()]);
+    await rig.ask('SET', 'failover-interval-ms', 0);
+    await rig.ask('SET', 'failovers-at-once-percent', 100);
     await drill.fill();
-    for (let round = 0; round < rounds; round++)
+    for (let round = seed - 1; round < seed - 1 + rounds; round++)
       await drill.round(VICTIMS[round % VICTIMS.length], STEPS[round % STEPS.length]);
     isGood = drill.failures.length === 0;
     const times = `the move ended ${milliseconds(quantile(drill.endMs, 0.5))} after the fault (median), ${milliseconds(quantile(drill.endMs, 1))} at most`;
     return {
       figures: `${rounds} rounds, ${drill.acknowledged.size - COLD_KEYS} acknowledged writes; ${times}`,
+      values: { 'end of the move': drill.endMs },
       failures: drill.failures,
     };
   } finally {
     drill.isWriting = false;
     await rig.stop();
+    zones.dispose();
     if (!isGood) folder.keep();
     if (!isGood) console.error(`${variant}: data and logs are kept in ${folder.path}`);
     folder.dispose();
@@ -67,7 +85,8 @@ class MoveDrill {
   private next = 0;
 
   constructor(
-    private readonly rig: Rig,
+    private readonly rig: Cluster<Zone>,
+    private readonly relay: Node<Zone> | null,
     private readonly fault: (typeof FAULTS)[number],
   ) {}
 
@@ -83,7 +102,7 @@ class MoveDrill {
   async round(victim: (typeof VICTIMS)[number], step: (typeof STEPS)[number]): Promise<void> {
     const { rig } = this;
     const from = (await rig.view()).ownerOf(parseSlots(SLOTS)[0])!.id;
-    const to = GROUPS.find((group) => group !== from)!;
+    const to = rig.groups.find((group) => group !== from)!;
     const [source, target, leader] = [await rig.masterOf(from), await rig.masterOf(to), await rig.leader()];
     const victims = {
       source: [source],
@@ -101,14 +120,11 @@ class MoveDrill {
       this.write(rig.proxies[i % 2], isUnharmed(i) ? fail : null),
     );
     const { reached } = await this.watchFor(leader, step);
-    await rig.ask('SLOTS', 'MOVE', SLOTS, to, ...(rig.relay === null ? [] : ['VIA', rig.relay.address]));
+    await rig.ask('SLOTS', 'MOVE', SLOTS, to, ...(this.relay === null ? [] : ['VIA', this.relay.address]));
     await within(reached, 60_000);
     const faultMs = performance.now();
     await this.inflict(victims);
-    await rig.until(
-      'the move has ended',
-      async () => ((await rig.ask('MOVE', 'LIST')) as Map<Reply, Reply>).get('state') === 'idle',
-    );
+    await insist('the move has ended', async () => !(await rig.isMoving()));
     this.endMs.push(performance.now() - faultMs);
     await rig.untilHealthy();
     this.isWriting = false;
@@ -121,7 +137,7 @@ class MoveDrill {
     return `${TAGS[this.next % TAGS.length]}${this.next++}`;
   }
 
-  private async watchFor({ port, zone: { host } }: Daemon, step: string): Promise<{ reached: Promise<void> }> {
+  private async watchFor({ port, zone: { host } }: Node<Zone>, step: string): Promise<{ reached: Promise<void> }> {
     let reach = (): void => undefined;
     const reached = new Promise<void>((resolve) => (reach = resolve));
     const client = await Client.connect({ host, port }, realTimers, {
@@ -133,7 +149,7 @@ class MoveDrill {
     return { reached };
   }
 
-  private async inflict(victims: readonly Daemon[]): Promise<void> {
+  private async inflict(victims: readonly Node<Zone>[]): Promise<void> {
     const { fault } = this;
     await Promise.all(
       victims.map(async (each) =>
@@ -149,7 +165,7 @@ class MoveDrill {
   }
 
   /** @param onError null if errors are expected */
-  private async write(proxy: Daemon, onError: ((what: string) => void) | null): Promise<void> {
+  private async write(proxy: Node<Zone>, onError: ((what: string) => void) | null): Promise<void> {
     while (this.isWriting) {
       let client: Client | undefined;
       try {
@@ -183,7 +199,7 @@ class MoveDrill {
     if (missing.length > 0) fail(`${missing.length} acknowledged writes are lost, such as ${missing[0]}`);
     for (const key of missing) acknowledged.delete(key);
     const view = await rig.view();
-    for (const group of GROUPS) {
+    for (const group of rig.groups) {
       const stored = (await askOf(await rig.masterOf(group), ['KEYS', '{*'])) as string[];
       const foreign = stored.filter((key) => view.ownerOf(slotOf(key))!.id !== group);
       if (foreign.length > 0) fail(`group ${group} has ${foreign.length} keys of the other one`);

@@ -10,7 +10,8 @@ import { PeerMesh, type PeerMeshOptions } from '../../../src/nodes/config/peers/
 import { peerSockets } from '../../../src/nodes/config/peers/sockets';
 import { listenerSettings, type TlsSettings } from '../../../src/net';
 import { transportConformance, type NodeId, type Transport } from '../../../src/public/raft';
-import { freePort } from '../../programs/daemon';
+import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
 
 const open: PeerMesh[] = [];
@@ -27,13 +28,9 @@ async function listening(
   const identity = { id, incarnation: `disk-${id}`, clusterName: 'north', secret: 'of the house', ...options };
   const mesh = new PeerMesh(world, identity, peerSockets(world, tls));
   open.push(mesh);
-  const port = await freePort();
+  const port = freePort();
   await mesh.listen({ host: '127.0.0.1', port });
   return { mesh, address: `127.0.0.1:${port}`, port };
-}
-
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await pause(5);
 }
 
 function pause(ms: number): Promise<void> {

@@ -5,7 +5,7 @@ import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vi
 import { clusterSlotOf } from '../../../src/parts/external';
 import type { ConfigNode } from '../../../src/public';
 import { startCluster } from '../../../src/public/testing';
-import { build, connectTo, Daemon, endAll } from '../../programs/daemon';
+import { build, connectTo, Daemon, endAll } from '../../harness/daemon';
 import { CLOUDS, NEWEST_REDIS, RedisCluster, startRedis, startSentinels } from '../../parts/external/servers';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
 import { RedisPeer, stopAll, stopLater, type Peer } from '../server/replicas';

@@ -6,7 +6,8 @@ import { realWorld } from '../../../src/base';
 import { ConfigState, type ConfigNode } from '../../../src/nodes/config';
 import { MirrorNode, mirrorSettings } from '../../../src/nodes/mirror';
 import { startCluster } from '../../../src/public/testing';
-import { build, connectTo, Daemon, endAll, freePort, startServer } from '../../programs/daemon';
+import { build, connectTo, Daemon, endAll, startServer } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
 import { startPeers } from '../proxy/over-tcp';
 import { infoOf, type Peer } from '../server/replicas';
@@ -26,9 +27,9 @@ test('a start that would lose data or cannot work is refused with its reason', a
     [`start --from ${addressOf(external)}`, 'this cluster has keys'],
     [`start --force --to ${addressOf(proxies[1])}`, 'it belongs to this cluster'],
     [`start --force --to ${addressOf(servers[0])}`, 'cannot be a member'],
-    [`start --to 127.0.0.1:${await freePort()}`, 'ECONNREFUSED'],
+    [`start --to 127.0.0.1:${freePort()}`, 'ECONNREFUSED'],
     ['start', 'either from or to'],
-    [`start --to redis://:secret@127.0.0.1:${await freePort()}`, 'ECONNREFUSED'],
+    [`start --to redis://:secret@127.0.0.1:${freePort()}`, 'ECONNREFUSED'],
     ['set-mode cloud', 'source-first or target-first'],
     ['verify', 'there is no dual write'],
   ])
@@ -60,7 +61,7 @@ test('the verifier names the keys that differ, and repairs them', async () => {
 });
 
 test('while the target is frozen, clients go on, and names go to the disk and are then dropped', async () => {
-  const port = await freePort();
+  const port = freePort();
   const target = await startServer(port, '--save', '', '--repl-diskless-sync-delay', '0');
   const mirror = { 'mirror-queue-bytes': '20kb', 'mirror-spool-bytes': '30kb', 'server-timeout': '500' };
   const { begin, ctl, isVerified, proxies, show, shows } = await startStage({ mirror });
@@ -98,7 +99,7 @@ test('a key that the target refuses prevents the switch, but not the copying of 
 test('a switch is abandoned if the mirror freezes; another mirror takes over, and the first writes no more', async () => {
   const [[external], stage] = [await startPeers(1), await startStage()];
   await stage.mirror.stop();
-  const metricsPort = await freePort();
+  const metricsPort = freePort();
   const first = new Daemon('dist/bin/cache-mirror.js', [
     '--config-servers',
     addressOf({ port: stage.configPort }),
@@ -193,7 +194,7 @@ test('a mirror counts as no replica', async () => {
 test.skipIf(!hasOpenssl)(
   'the external server has its own password and TLS, which each proxy must know',
   async ({ onTestFinished }) => {
-    const [folder, port] = [makeFolder(), await freePort()];
+    const [folder, port] = [makeFolder(), freePort()];
     onTestFinished(() => removeFolder(folder));
     const authority = new Authority(folder, 'authority');
     const { cert, key } = authority.issue('node');

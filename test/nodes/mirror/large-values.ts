@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { expect, onTestFinished } from 'vitest';
 import { Random } from '../../../src/base';
-import { connectTo } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
 import { SEED } from '../../compatibility/oracle/oracle-stage';
 import type { Peer } from '../server/replicas';
 

@@ -2,7 +2,7 @@
  * Whole moves by dual write, with each kind of server on the other side.
  */
 import { afterEach, describe, expect, test } from 'vitest';
-import { connectTo } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
 import { oracleVersion, SEED } from '../../compatibility/oracle/oracle-stage';
 import { installedPeers } from '../../compatibility/peers/installed';
 import { contentsOf, write } from '../../compatibility/peers/workload';

@@ -5,7 +5,8 @@ import { expect, onTestFinished } from 'vitest';
 import { runProgram } from '../../../src/programs/ctl/program';
 import { ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../../src/public';
 import { MirrorNode, mirrorSettings } from '../../../src/nodes/mirror';
-import { connectTo, freePort } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { makeFolder, removeFolder } from '../../net/authority';
 import { startPeers, type Settings } from '../proxy/over-tcp';
 import type { Peer } from '../server/replicas';
@@ -42,7 +43,7 @@ export function ctlOf(servers: string) {
 
 /** A config server, and cachectl for it. */
 export async function startControl(given: { proxy?: Settings; isPatient?: boolean } = {}) {
-  const [ofConfig, configPort] = [configSettings(), await freePort()];
+  const [ofConfig, configPort] = [configSettings(), freePort()];
   ofConfig.assign({ port: configPort, bind: '127.0.0.1', dir: folder() });
   const config = await run(new ConfigNode(realWorld(), ofConfig));
   const follows = { 'config-servers': addressOf({ port: configPort }) };
@@ -51,7 +52,7 @@ export async function startControl(given: { proxy?: Settings; isPatient?: boolea
   const must = async (line: string) => expect(await ctl(line)).toMatch(/^0 /);
 
   async function startProxy() {
-    const [settings, port] = [proxySettings(), await freePort()];
+    const [settings, port] = [proxySettings(), freePort()];
     settings.assign({ ...follows, port, bind: '127.0.0.1', 'enable-debug-command': 'yes', ...given.proxy });
     const node = await run(new ProxyNode(realWorld(), settings));
     const client = await connectTo(port);

@@ -204,11 +204,6 @@ export async function outcome(reply: Promise<Reply>): Promise<Reply> {
   return reply.catch((error: Error) => `-${error.message}`);
 }
 
-/** Waits until `isSo` returns true. Otherwise the test times out. */
-export async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 1));
-}
-
 /** Lets all data that are on the way in memory arrive. */
 export async function settle(turns = 12): Promise<void> {
   for (let i = 0; i < turns; i++) await new Promise((resolve) => setImmediate(resolve));

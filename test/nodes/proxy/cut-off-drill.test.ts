@@ -8,7 +8,7 @@ import { realWorld } from '../../../src/base';
 import { connect, type Connection } from '../../../src/net';
 import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { LEASE_LAPSED } from '../../../src/nodes/server/error-replies';
-import { freePort } from '../../programs/daemon';
+import { freePort } from '../../harness/ports';
 import { startStage } from '../mirror/stage';
 import { makeFolder, removeFolder } from '../../net/authority';
 import { TextClient } from '../../net/text-client';
@@ -31,7 +31,7 @@ async function startWithIds(given: Parameters<typeof startStage>[0] = {}) {
 }
 
 async function startProxy(given: Settings, dial?: ProxyNode['dial']) {
-  const [settings, port] = [proxySettings(), await freePort()];
+  const [settings, port] = [proxySettings(), freePort()];
   settings.assign({ port, bind: '127.0.0.1', ...given });
   const node = new ProxyNode(realWorld(), settings, dial);
   await node.start();
@@ -74,7 +74,7 @@ test('a proxy serves by its stored view, until a dual write begins that it does 
   const first = await startProxy({ ...file, 'config-servers': `127.0.0.1:${configPort}` });
   await expect.poll(() => existsSync(file['view-file']), PATIENTLY).toBe(true);
   await first.node.stop();
-  const { client, node } = await startProxy({ ...file, 'config-servers': `127.0.0.1:${await freePort()}` });
+  const { client, node } = await startProxy({ ...file, 'config-servers': `127.0.0.1:${freePort()}` });
   await client.ask('SET k v; DEL k; BLPOP queue 0', '+OK :1');
   await expect
     .poll(() => Promise.all(servers.map((each) => infoOf(each, 'blocked_clients'))), PATIENTLY)

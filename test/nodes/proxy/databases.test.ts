@@ -5,8 +5,9 @@ import { afterEach, expect, test } from 'vitest';
 import type { Client } from '../../../src/net';
 import { proxySettings } from '../../../src/nodes/proxy';
 import type { Reply } from '../../../src/resp';
+import { until } from '../../harness/until';
 import { rounds } from '../../rounds';
-import { keysByGroup, Model, outcome, settle, TestCluster, until, viewOf } from './cluster';
+import { keysByGroup, Model, outcome, settle, TestCluster, viewOf } from './cluster';
 
 const [A, B, C] = keysByGroup();
 const GROUPS = '1 test:7001 2 test:7002 3 test:7003';

@@ -5,7 +5,8 @@ import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseCard } from '../../../src/nodes/proxy/discovery/card';
-import { connectTo, freePort } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { TextClient } from '../../net/text-client';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
 import { startStage } from '../mirror/stage';
@@ -19,7 +20,7 @@ async function startSiblings(count: number, portNames: readonly string[] = [], g
   const peers = await startPeers(1);
   const start = async () => {
     const settings = { ...given };
-    for (const name of portNames) settings[name] = String(await freePort());
+    for (const name of portNames) settings[name] = String(freePort());
     const proxy = await startProxy(peers, settings);
     if ('requirepass' in given) await proxy.say(`AUTH ${given['requirepass']}`);
     return { ...proxy, values: proxy.node.settings.values };

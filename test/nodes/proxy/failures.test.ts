@@ -4,7 +4,8 @@
  */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Client } from '../../../src/net';
-import { keysByGroup, outcome, settle, TestCluster, until, viewOf } from './cluster';
+import { until } from '../../harness/until';
+import { keysByGroup, outcome, settle, TestCluster, viewOf } from './cluster';
 
 const [ONE, TWO, THREE] = keysByGroup();
 const UNREACHABLE = '-CLUSTERDOWN server test:7001 is unreachable';

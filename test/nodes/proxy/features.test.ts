@@ -6,7 +6,8 @@ import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { commands } from '../../../src/commands';
-import { connectTo, freePort } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { startStage } from '../mirror/stage';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
@@ -171,7 +172,7 @@ test('a client beyond pinned-max is refused, and a subscriber that does not read
 });
 
 test.skipIf(!hasOpenssl)('shared and pinned connections use TLS', async () => {
-  const [folder, port] = [makeFolder(), await freePort()];
+  const [folder, port] = [makeFolder(), freePort()];
   onTestFinished(() => removeFolder(folder));
   const authority = new Authority(folder, 'authority');
   const { cert, key } = authority.issue('node');
@@ -183,7 +184,7 @@ test.skipIf(!hasOpenssl)('shared and pinned connections use TLS', async () => {
 
 test('the port and the zone change while clients stay, and the other proxies learn of it', async () => {
   const { ctl, proxies } = await startStage({ proxy: { 'cluster-protocol': 'yes' } });
-  const port = await freePort();
+  const port = freePort();
   await expect(proxies[0].say('CONFIG', 'SET', 'port', `${proxies[1].port}`)).rejects.toThrow('Unable to listen');
   await proxies[0].say('CONFIG', 'SET', 'port', `${port}`, 'zone', 'east');
   expect([await (await connectTo(port)).command('INCR', 'a'), await proxies[0].say('INCR', 'a')]).toEqual([1, 2]);

@@ -3,7 +3,8 @@
  */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Client } from '../../../src/net';
-import { keysByGroup, TestCluster, until } from './cluster';
+import { until } from '../../harness/until';
+import { keysByGroup, TestCluster } from './cluster';
 
 const [ONE, TWO, THREE] = keysByGroup();
 const VALUE = 'x'.repeat(1_200_000);

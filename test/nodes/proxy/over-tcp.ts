@@ -5,7 +5,8 @@ import { onTestFinished } from 'vitest';
 import { realWorld } from '../../../src/base';
 import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { ClusterView, spread, type GroupState } from '../../../src/public/slots';
-import { connectTo, freePort } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { TextClient } from '../../net/text-client';
 import { OwnPeer, type Peer } from '../server/replicas';
 
@@ -41,7 +42,7 @@ export function viewOver(
 }
 
 export async function startProxy(masters: readonly Pick<Peer, 'port'>[] | ClusterView, given: Settings = {}) {
-  const [settings, port] = [proxySettings(), await freePort()];
+  const [settings, port] = [proxySettings(), freePort()];
   settings.assign({ port, bind: '127.0.0.1', ...given });
   const node = new ProxyNode(realWorld({ log: () => undefined }), settings);
   node.acceptView(masters instanceof ClusterView ? masters : viewOver(masters.map((master) => [master])));

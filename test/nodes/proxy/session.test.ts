@@ -4,7 +4,8 @@
  */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Client } from '../../../src/net';
-import { keysByGroup, outcome, settle, TestCluster, until } from './cluster';
+import { until } from '../../harness/until';
+import { keysByGroup, outcome, settle, TestCluster } from './cluster';
 
 const [ONE, TWO] = keysByGroup();
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base';
 import type { Client } from '../../../src/net';
-import { connectTo } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
 import { rounds } from '../../rounds';
 import { startPeers, startProxy, viewOver } from './over-tcp';
 

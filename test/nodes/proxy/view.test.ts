@@ -9,7 +9,7 @@ import { realTimers, realWorld } from '../../../src/base';
 import { ConfigNode, configSettings } from '../../../src/nodes/config';
 import { Client } from '../../../src/net';
 import { ProxyNode, proxySettings, staticView } from '../../../src/public/proxy';
-import { until } from './cluster';
+import { until } from '../../harness/until';
 
 test('group lines add up to a view with the slots spread evenly', () => {
   const settings = proxySettings();

@@ -3,7 +3,7 @@
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { TextClient } from '../../net/text-client';
-import { hasProgram } from '../../programs/daemon';
+import { hasProgram } from '../../harness/daemon';
 import { follow, infoOf, OwnPeer, RedisPeer, type Peer } from '../server/replicas';
 import { startPeers, startProxy } from './over-tcp';
 

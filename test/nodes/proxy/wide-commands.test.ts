@@ -1,7 +1,8 @@
 /** Commands that are so wide that the proxy carries them out in steps. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { HEAP } from '../../../src/base';
-import { TestCluster, until } from './cluster';
+import { until } from '../../harness/until';
+import { TestCluster } from './cluster';
 
 const WORDS = Array.from({ length: 4200 }, (_, i) => `w${i}`);
 let cluster: TestCluster;

@@ -13,9 +13,11 @@ import { encodeCommand } from '../../../src/resp';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
+import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
 import { fakeConfigServers } from '../../parts/views/virtual';
 import { LEASE_MS, MANAGED, ManagedNode, FakeControlPlane, textOf } from './managed';
-import { OwnPeer, randomPort, RedisPeer, until, untilLinked } from './replicas';
+import { OwnPeer, RedisPeer, untilLinked } from './replicas';
 
 const nodes: { stop(): Promise<void> }[] = [];
 const folders: string[] = [];
@@ -248,7 +250,7 @@ class RealManaged {
 
   static async start(settings: Readonly<Record<string, string>>): Promise<RealManaged> {
     const table = serverSettings();
-    const port = randomPort();
+    const port = freePort();
     table.assign({ ...MANAGED, port: String(port), bind: '127.0.0.1', 'repl-diskless-sync-delay': '0', ...settings });
     const log: string[] = [];
     const node = new DataNode(realWorld({ log: (_, line) => void log.push(line) }), table);
@@ -317,7 +319,7 @@ describe('a master that restarts', () => {
     nodes.splice(nodes.indexOf(first), 1);
     await first.stop();
     const second = await RealManaged.start(settings);
-    second.config.follow(randomPort(), 4, 3, stream, offset);
+    second.config.follow(freePort(), 4, 3, stream, offset);
     await until(() => second.node.replication.isReplica);
     expect(second.node.controlPlane!.lastDemotion).toMatchObject({ discardedBytes: end - offset, file: 'lost-3.aof' });
     expect(readFileSync(join(dir, 'lost-3.aof'), 'utf8')).toBe(
@@ -332,7 +334,7 @@ describe('a master that restarts', () => {
     const empty = await RealManaged.start({ dir: folder() });
     const attempts = (): number => empty.node.statistics.failedCalls[commands.byName('PSYNC')!.id];
     await redis.say('REPLICAOF', '127.0.0.1', String(empty.port));
-    await until(() => attempts() >= 2, 'a second attempt');
+    await until('a second attempt', () => attempts() >= 2);
     expect(await redis.say('GET', 'key')).toBe('value');
     expect(empty.node.statistics.fullSyncs).toBe(0);
     empty.config.serve();

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
+import { until } from '../../harness/until';
 import {
   digestOf,
   follow,
@@ -14,7 +15,6 @@ import {
   OwnPeer,
   RedisPeer,
   stopAll,
-  until,
   untilEqual,
   untilLinked,
   type Peer,

@@ -6,10 +6,10 @@
  */
 import { afterEach, beforeEach, describe, expect, it, test } from 'vitest';
 import { Random, realTimers } from '../../../src/base';
+import { until } from '../../harness/until';
 import { rounds } from '../../rounds';
 import { TestNode, textOf, type Say } from './nodes';
 import { QUIET_MASTER, RawReplica } from './raw-replica';
-import { until } from './replicas';
 
 const SETTINGS = { ...QUIET_MASTER, 'enable-debug-command': 'yes' };
 const NO_INTEGER = '-ERR value is not an integer or out of range\r\n';
@@ -91,7 +91,7 @@ describe('a replica that acknowledges an offset that does not exist yet', () => 
     await say('CONFIG SET write-quorum 1');
     let reply: unknown = null;
     const write = say('SET k v').then((value) => (reply = value));
-    await until(() => replica.received.includes('GETACK'), 'the question');
+    await until('the question', () => replica.received.includes('GETACK'));
     expect(reply).toBe(null);
     confirm();
     expect(await write).toBe('OK');
@@ -126,7 +126,7 @@ test.each([
   const replica = new RawReplica(master);
   await replica.join();
   for (const line of lines) replica.say(line);
-  await until(() => replica.isClosed, 'the end');
+  await until('the end', () => replica.isClosed);
   expect(await say('GET k')).toBe('v');
   expect(master.node.replication.feeds.all).toEqual([]);
 });
@@ -141,7 +141,7 @@ test('a replica cannot write during a pause, and is disconnected if it stays sil
   expect(await say('EXISTS k')).toBe(0);
   // WAIT blocks for ever, so the replica sends nothing more.
   master.nowMs += 61_000;
-  await until(() => replica.isClosed, 'the end');
+  await until('the end', () => replica.isClosed);
 });
 
 test('a second PSYNC changes nothing', async () => {
@@ -149,7 +149,7 @@ test('a second PSYNC changes nothing', async () => {
   await replica.join();
   for (const line of ['PSYNC ? -1', 'SYNC', 'PSYNC abc 5']) replica.say(line);
   await say('SET k v');
-  await until(() => replica.received.endsWith('v\r\n'), 'the stream');
+  await until('the stream', () => replica.received.endsWith('v\r\n'));
   expect(master.node.statistics.fullSyncs).toBe(1);
 });
 
@@ -165,12 +165,12 @@ describe('many that never read', () => {
       replica.connection.pauseReading();
       replica.say(i % 3 === 0 ? 'SYNC' : 'PSYNC ? -1');
     }
-    await until(() => master.node.replication.feeds.all.length === COUNT, 'all of them');
-    await until(() => master.node.replication.feeds.all.every(({ state }) => state !== 'waiting'), 'their snapshots');
+    await until('all of them', () => master.node.replication.feeds.all.length === COUNT);
+    await until('their snapshots', () => master.node.replication.feeds.all.every(({ state }) => state !== 'waiting'));
   }
 
-  const areGone = (): Promise<void> =>
-    until(() => master.node.replication.feeds.all.length === 0 && master.node.sessions.size === 1, 'their end');
+  const areGone = (): Promise<unknown> =>
+    until('their end', () => master.node.replication.feeds.all.length === 0 && master.node.sessions.size === 1);
 
   it('are disconnected after a silence of repl-timeout', async () => {
     await gather();
@@ -264,7 +264,7 @@ describe('random replication commands', () => {
     for (const client of clients) client?.connection.destroy();
     await say('FAILOVER ABORT').catch(() => undefined);
     // A command may be paused until the failover ends.
-    await until(() => !master.node.replication.manualFailover.isUnderWay, 'the end of the failover');
+    await until('the end of the failover', () => !master.node.replication.manualFailover.isUnderWay);
     expect(await say('REPLICAOF NO ONE')).toBe('OK');
     await ask('REPLICAOF NO ONE');
     await ask('REPLICAOF memory 1');
@@ -274,10 +274,10 @@ describe('random replication commands', () => {
       replica.nowMs = master.nowMs;
       return replica.node.replication.replicaRole.isConnected && (await ask('GET last')) === 'word';
     };
-    await until(isThere, 'the last word');
-    await until(() => replica.node.replication.offset === master.node.replication.offset, 'the same offset');
+    await until('the last word', isThere);
+    await until('the same offset', () => replica.node.replication.offset === master.node.replication.offset);
     expect(await ask('DEBUG DIGEST')).toEqual(await say('DEBUG DIGEST'));
-    await until(() => master.node.replication.feeds.all.length === 1, 'the end of all others');
+    await until('the end of all others', () => master.node.replication.feeds.all.length === 1);
     await replica.node.stop();
   });
 });

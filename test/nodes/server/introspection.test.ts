@@ -2,7 +2,8 @@
  * What a data node reports about itself: MONITOR, SLOWLOG, LATENCY, MEMORY and counters of INFO; and its listeners.
  */
 import { afterEach, expect, test } from 'vitest';
-import { connectTo, freePort } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { TextClient } from '../../net/text-client';
 import { follow, infoOf, OwnPeer, stopAll, stopLater } from './replicas';
 
@@ -82,7 +83,7 @@ test('a replica lists its master as a client, and can close the link', async () 
 });
 
 test('CONFIG SET moves the node to another port, or changes nothing', async () => {
-  const [{ peer, say }, other, port] = [await start(), await start(), await freePort()];
+  const [{ peer, say }, other, port] = [await start(), await start(), freePort()];
   expect(await say(`CONFIG SET port ${port}`)).toBe('OK');
   await expect(connectTo(peer.port)).rejects.toThrow('ECONNREFUSED');
   await expect(say(`CONFIG SET timeout 7 port ${other.peer.port}`)).rejects.toThrow('Unable to listen on this port');

@@ -6,9 +6,10 @@ import { afterEach, expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
 import { payloadVersion, RdbFeed, RdbLoader } from '../../../src/storage';
 import { headerOf } from '../../../src/storage/rdb/versions';
+import { until } from '../../harness/until';
 import { mended } from '../../storage/rdb/rdb-files';
 import { RawReplica } from './raw-replica';
-import { OwnPeer, stopAll, stopLater, until } from './replicas';
+import { OwnPeer, stopAll, stopLater } from './replicas';
 
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 

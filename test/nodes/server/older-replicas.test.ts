@@ -9,7 +9,8 @@ import { commandFrom } from '../../../src/nodes/proxy/external/cluster/jobs';
 import { GUESSED_RELEASE } from '../../../src/parts/replication';
 import { encodeCommand } from '../../../src/resp';
 import { isKnownTo } from '../../../src/nodes/server/replication/known-commands';
-import { infoOf, OwnPeer, stopAll, stopLater, until } from './replicas';
+import { until } from '../../harness/until';
+import { infoOf, OwnPeer, stopAll, stopLater } from './replicas';
 
 let master: OwnPeer;
 
@@ -44,7 +45,7 @@ class FakeReplica {
   }
 
   async gets(pattern: RegExp): Promise<RegExpExecArray> {
-    await until(() => pattern.test(this.received), String(pattern));
+    await until(String(pattern), () => pattern.test(this.received));
     return pattern.exec(this.received)!;
   }
 

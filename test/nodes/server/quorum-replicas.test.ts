@@ -4,7 +4,8 @@
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
-import { follow, infoOf, stopLater, OwnPeer, RedisPeer, stopAll, until, untilEqual, type Peer } from './replicas';
+import { until } from '../../harness/until';
+import { follow, infoOf, stopLater, OwnPeer, RedisPeer, stopAll, untilEqual, type Peer } from './replicas';
 
 afterEach(stopAll);
 
@@ -14,7 +15,7 @@ async function masterOf(replica: Peer, timeoutMs: number): Promise<OwnPeer> {
   const master = stopLater(await OwnPeer.start(settings));
   await expect(master.say('SET', 'a', '0')).rejects.toThrow('Nothing was written: 0 replicas online');
   await follow(replica, master);
-  await until(async () => (await infoOf(master, 'slave0')).includes('state=online'), 'the replica');
+  await until('the replica', async () => (await infoOf(master, 'slave0')).includes('state=online'));
   return master;
 }
 

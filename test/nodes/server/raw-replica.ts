@@ -4,7 +4,7 @@
  */
 import type { DataNode } from '../../../src/nodes/server/data-node';
 import type { Connection } from '../../../src/net';
-import { until } from './replicas';
+import { until } from '../../harness/until';
 
 const MARK = /\$EOF:([0-9a-f]{40})\r\n/;
 
@@ -38,7 +38,7 @@ export class RawReplica {
   async ask(line: string): Promise<string> {
     this.received = '';
     this.say(line);
-    await until(() => this.received !== '' || this.isClosed, `the answer to ${line}`);
+    await until(`the answer to ${line}`, () => this.received !== '' || this.isClosed);
     return this.received;
   }
 
@@ -46,7 +46,7 @@ export class RawReplica {
   async sync(): Promise<{ id: string; offset: number; snapshot: string }> {
     this.received = '';
     this.say('PSYNC ? -1');
-    await until(() => this.whole() !== null, 'the snapshot');
+    await until('the snapshot', () => this.whole() !== null);
     const [, id, offset] = /\+FULLRESYNC ([0-9a-f]{40}) (\d+)\r\n/.exec(this.received)!;
     return { id, offset: Number(offset), snapshot: this.whole()! };
   }

@@ -1,7 +1,6 @@
 /**
  * Data nodes and real redis-servers as masters and replicas of each other, on this machine.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,28 +9,17 @@ import { Client } from '../../../src/net';
 import type { Reply } from '../../../src/resp';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
-import { randomPort } from '../../ports';
+import { freePort } from '../../harness/ports';
+import { RedisProcess } from '../../harness/redis';
+import { until } from '../../harness/until';
 
 const HOST = '127.0.0.1';
-const CHECK_EVERY_MS = 10;
-const TIMEOUT_MS = 15_000;
 
 /** A server that can be a master or a replica. */
 export interface Peer {
   readonly port: number;
   say(...words: (string | Buffer)[]): Promise<Reply>;
   stop(): Promise<void>;
-}
-
-export { randomPort };
-
-/** Waits until a condition is true. */
-export async function until(condition: () => boolean | Promise<boolean>, what = 'it'): Promise<void> {
-  const endMs = Date.now() + TIMEOUT_MS;
-  while (!(await condition())) {
-    if (Date.now() > endMs) throw new Error(`${what} has not come about`);
-    await new Promise((resolve) => setTimeout(resolve, CHECK_EVERY_MS));
-  }
 }
 
 /** The value of a field of INFO. */
@@ -47,19 +35,19 @@ export async function follow(replica: Peer, master: Peer): Promise<void> {
 }
 
 export async function untilLinked(replica: Peer): Promise<void> {
-  await until(async () => (await infoOf(replica, 'master_link_status')) === 'up', 'the link');
+  await until('the link', async () => (await infoOf(replica, 'master_link_status')) === 'up');
 }
 
 /** Waits until a replica has reached the offset of its master. Then both must have the same data. */
 export async function untilEqual(master: Peer, replica: Peer): Promise<void> {
-  await until(async () => {
+  await until('the same offset', async () => {
     const offset = await infoOf(master, 'master_repl_offset');
     return (
       (await infoOf(replica, 'master_repl_offset')) === offset &&
       (await infoOf(replica, 'master_link_status')) === 'up' &&
       (await infoOf(master, 'master_repl_offset')) === offset
     );
-  }, 'the same offset');
+  });
 }
 
 export async function digestOf(peer: Peer): Promise<string> {
@@ -85,7 +73,7 @@ export class OwnPeer implements Peer {
     directory = mkdtempSync(join(tmpdir(), 'slotcache-replica-')),
   ): Promise<OwnPeer> {
     const table = serverSettings();
-    const port = randomPort();
+    const port = freePort();
     const log: string[] = [];
     table.assign({
       save: '',
@@ -119,31 +107,25 @@ export class RedisPeer implements Peer {
   private constructor(
     readonly port: number,
     readonly directory: string,
-    private readonly server: ChildProcess,
+    private readonly server: RedisProcess,
     private client: Client,
   ) {}
 
   static async start(
     settings: readonly string[] = [],
-    port = randomPort(),
-    directory = mkdtempSync(join(tmpdir(), 'slotcache-redis-')),
+    port = freePort(),
+    directory?: string,
     program = 'redis-server',
   ): Promise<RedisPeer> {
-    const own = `--port ${port} --bind ${HOST} --dir ${directory} --repl-diskless-sync-delay 0`;
     // The caller knows whether another version has this setting.
     const debug = program === 'redis-server' ? ['--enable-debug-command', 'yes'] : [];
-    const server = spawn(program, [...own.split(' '), ...debug, '--save', '', ...settings], {
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
-    await new Promise<void>((resolve, reject) => {
-      server.stdout.setEncoding('utf8').on('data', (text: string) => {
-        if (text.includes('Ready to accept connections')) resolve();
-      });
-      server.once('error', reject);
-      server.once('exit', () => reject(new Error('redis-server did not start')));
+    const server = await RedisProcess.start(['--repl-diskless-sync-delay', '0', ...debug, ...settings], {
+      program,
+      port,
+      directory,
     });
     const client = await Client.connect({ host: HOST, port }, realTimers);
-    return new RedisPeer(port, directory, server, client);
+    return new RedisPeer(port, server.directory, server, client);
   }
 
   say(...words: (string | Buffer)[]): Promise<Reply> {
@@ -158,11 +140,7 @@ export class RedisPeer implements Peer {
 
   async stop(keepsDirectory = false, signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
     await this.client.close();
-    if (this.server.exitCode === null && this.server.signalCode === null) {
-      const exit = new Promise((resolve) => this.server.once('exit', resolve));
-      this.server.kill(signal);
-      await exit;
-    }
+    await this.server.end(signal);
     if (!keepsDirectory) rmSync(this.directory, { recursive: true, force: true });
   }
 }

@@ -4,8 +4,9 @@
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { CacheError } from '../../../src/base';
+import { until } from '../../harness/until';
 import { rdbFile } from '../../storage/rdb/rdb-files';
-import { follow, infoOf, stopLater, OwnPeer, stopAll, until } from './replicas';
+import { follow, infoOf, stopLater, OwnPeer, stopAll } from './replicas';
 
 /** A snapshot with one key, which only the module 'ABCDEFGHI' can read. */
 const MODULE_RDB = rdbFile(10, [7, 1, 109], [0x81, 0x00, 0x10, 0x83, 0x10, 0x51, 0x87, 0x20, 0x01]);
@@ -19,7 +20,7 @@ it('stops at a command that fails, and follows again when it is told to', async 
   await follow(replica, master);
   await replica.say('SET', 'key', 'of another type');
   await master.say('LPUSH', 'key', 'element');
-  await until(async () => (await infoOf(replica, 'slotcache_replication_error')) !== '', 'the error');
+  await until('the error', async () => (await infoOf(replica, 'slotcache_replication_error')) !== '');
   expect(await infoOf(replica, 'slotcache_replication_error')).toMatch(/WRONGTYPE.*LPUSH/);
   expect(await infoOf(replica, 'master_link_status')).toBe('down');
   expect(await infoOf(replica, 'slave_priority')).toBe('0');
@@ -52,7 +53,7 @@ it('keeps its data if it cannot load the snapshot, and does not ask for one each
   await new Promise<void>((resolve) => master.listen(0, '127.0.0.1', resolve));
   try {
     await replica.say('REPLICAOF', '127.0.0.1', String((master.address() as AddressInfo).port));
-    await until(async () => (await infoOf(replica, 'slotcache_replication_error')) !== '', 'the error');
+    await until('the error', async () => (await infoOf(replica, 'slotcache_replication_error')) !== '');
     expect(await infoOf(replica, 'slotcache_replication_error')).toContain("of a module's type");
     expect(await replica.say('GET', 'old')).toBe('1');
     expect(await infoOf(replica, 'loading')).toBe('0');

@@ -6,9 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
+import { until } from '../../harness/until';
 import { TestNode, textOf } from './nodes';
 import { QUIET_MASTER, RawReplica } from './raw-replica';
-import { digestOf, OwnPeer, RedisPeer, until, untilEqual, untilLinked, type Peer } from './replicas';
+import { digestOf, OwnPeer, RedisPeer, untilEqual, untilLinked, type Peer } from './replicas';
 
 async function field(node: TestNode, name: string): Promise<string> {
   const text = await textOf(node.client()('INFO everything'));
@@ -100,12 +101,12 @@ describe('a replica without data', () => {
     await node.client()('SET before sync');
     const replica = new RawReplica(node);
     replica.say('SYNC');
-    await until(() => /^\n*\$(\d+)\r\nREDIS/.test(replica.received), 'the snapshot');
+    await until('the snapshot', () => /^\n*\$(\d+)\r\nREDIS/.test(replica.received));
     const [head, length] = /^\n*\$(\d+)\r\n/.exec(replica.received)!;
     await until(() => replica.received.length === head.length + Number(length));
     await node.client()('SET after sync');
-    await until(() => replica.received.endsWith('after\r\n$4\r\nsync\r\n'), 'the stream');
-    await until(() => readdirSync(dir).every((name) => !name.endsWith('.rdb')), 'the end of the file');
+    await until('the stream', () => replica.received.endsWith('after\r\n$4\r\nsync\r\n'));
+    await until('the end of the file', () => readdirSync(dir).every((name) => !name.endsWith('.rdb')));
   });
 
   it('that wants only the snapshot is disconnected after it', async () => {

@@ -4,6 +4,8 @@
  */
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
+import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
 import { rounds } from '../../rounds';
@@ -13,10 +15,8 @@ import {
   infoOf,
   stopLater,
   OwnPeer,
-  randomPort,
   RedisPeer,
   stopAll,
-  until,
   untilEqual,
   untilLinked,
   type Peer,
@@ -64,8 +64,8 @@ async function write(master: Peer, count: number): Promise<void> {
 }
 
 /** Waits until a new append-only file has the data of a full resynchronization. Until then the old file is valid. */
-function untilRewritten(replica: Peer): Promise<void> {
-  return until(async () => (await infoOf(replica, 'aof_rewrite_in_progress')) === '0', 'a rewritten file');
+function untilRewritten(replica: Peer): Promise<unknown> {
+  return until('a rewritten file', async () => (await infoOf(replica, 'aof_rewrite_in_progress')) === '0');
 }
 
 async function expectEqual(master: Peer, replica: Peer): Promise<void> {
@@ -310,7 +310,7 @@ describe.skipIf(oracleVersion === null || !hasOpenssl)('a replica of a redis-ser
       const authority = new Authority(folder, 'authority');
       const { cert, key } = authority.issue('node');
       const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };
-      const tlsPort = randomPort();
+      const tlsPort = freePort();
       const words = Object.entries(files).flatMap(([name, path]) => [`--${name}`, path]);
       const master = stopLater(await RedisPeer.start(['--tls-port', String(tlsPort), ...words]));
       const replica = stopLater(await OwnPeer.start({ ...files, 'tls-replication': 'yes' }));

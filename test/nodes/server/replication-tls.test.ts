@@ -2,20 +2,11 @@
  * A real redis-server as our replica over TLS: after a lost connection it gets the rest of the stream, not a snapshot.
  */
 import { afterEach, describe, expect, it } from 'vitest';
+import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
-import {
-  digestOf,
-  infoOf,
-  stopLater,
-  OwnPeer,
-  randomPort,
-  RedisPeer,
-  stopAll,
-  until,
-  untilEqual,
-  untilLinked,
-} from './replicas';
+import { digestOf, infoOf, stopLater, OwnPeer, RedisPeer, stopAll, untilEqual, untilLinked } from './replicas';
 
 const CUTS = Number(process.env.CUTS ?? 4);
 
@@ -30,7 +21,7 @@ describe.skipIf(oracleVersion === null || !hasOpenssl)('a redis-server that repl
         const authority = new Authority(folder, 'authority');
         const { cert, key } = authority.issue('node');
         const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };
-        const tlsPort = randomPort();
+        const tlsPort = freePort();
         const master = stopLater(await OwnPeer.start({ ...files, 'tls-port': String(tlsPort) }));
         const words = Object.entries(files).flatMap(([name, path]) => [`--${name}`, path]);
         const replica = stopLater(await RedisPeer.start(['--tls-replication', 'yes', ...words]));
@@ -39,7 +30,7 @@ describe.skipIf(oracleVersion === null || !hasOpenssl)('a redis-server that repl
         for (let cut = 1; cut <= CUTS; cut++) {
           for (const session of master.node.sessions.values()) if (session.isReplica) session.kill();
           await master.say('SET', `key ${cut}`, 'x'.repeat(5000));
-          await until(async () => Number(await infoOf(master, 'sync_partial_ok')) >= cut, `partial sync ${cut}`);
+          await until(`partial sync ${cut}`, async () => Number(await infoOf(master, 'sync_partial_ok')) >= cut);
         }
         await untilEqual(master, replica);
         expect(await digestOf(replica)).toBe(await digestOf(master));

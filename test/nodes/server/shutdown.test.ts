@@ -5,9 +5,10 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { until } from '../../harness/until';
 import { TestNode, textOf, type Say } from './nodes';
 import { QUIET_MASTER, RawReplica } from './raw-replica';
-import { digestOf, follow, infoOf, OwnPeer, until, untilEqual, untilLinked, type Peer } from './replicas';
+import { digestOf, follow, infoOf, OwnPeer, untilEqual, untilLinked, type Peer } from './replicas';
 
 const FAILED = 'ERR Errors trying to SHUTDOWN. Check logs.';
 const CLOSED = { code: 'CLOSED' };
@@ -26,7 +27,7 @@ describe('a master with a replica that lags', () => {
     replica = new RawReplica(master);
     await replica.join();
     await say('SET k v');
-    await until(() => replica.received.includes('k\r\n$1\r\nv\r\n'), 'the write');
+    await until('the write', () => replica.received.includes('k\r\n$1\r\nv\r\n'));
   });
   afterEach(() => master.node.stop());
 
@@ -39,13 +40,13 @@ describe('a master with a replica that lags', () => {
     const outcome = master
       .client()(`SHUTDOWN ${words}`.trim())
       .catch((error: Error) => error);
-    await until(() => master.node.gracefulShutdown.sessions.size === count + 1, 'the wait');
+    await until('the wait', () => master.node.gracefulShutdown.sessions.size === count + 1);
     return { outcome };
   }
 
   it('asks it to acknowledge, pauses writes, serves reads, and ends when the replica has everything', async () => {
     const { outcome } = await shutDown();
-    await until(() => replica.received.includes('GETACK'), 'the request');
+    await until('the request', () => replica.received.includes('GETACK'));
     const writer = master.client();
     const write = writer('SET k later').catch((error: Error) => error);
     expect(await say('GET k')).toBe('v');
@@ -69,7 +70,7 @@ describe('a master with a replica that lags', () => {
 
   it('ends without it after the timeout', async () => {
     const { outcome } = await shutDown();
-    await until(() => replica.received.includes('GETACK'), 'the request');
+    await until('the request', () => replica.received.includes('GETACK'));
     const lacking = offset() - Number(/offset=(\d+)/.exec(await textOf(say('INFO replication')))![1]);
     master.nowMs += 5000;
     expect(await outcome).toMatchObject(CLOSED);
@@ -125,7 +126,7 @@ describe('a master with a replica that lags', () => {
     expect(await say('GET k')).toBe('v');
     expect(master.node.isShuttingDown).toBe(true);
     replica.say(`REPLCONF ACK ${offset()}`);
-    await until(() => ends === 1, 'the end');
+    await until('the end', () => ends === 1);
     await master.node.stop();
     expect(await write).toMatchObject(CLOSED);
   });
@@ -136,7 +137,7 @@ describe('a master with a replica that lags', () => {
     const newcomer = new RawReplica(master);
     await newcomer.ask('REPLCONF capa eof capa psync2');
     newcomer.say('PSYNC ? -1');
-    await until(() => master.node.replication.feeds.all.some(({ state }) => state === 'waiting'), 'the newcomer');
+    await until('the newcomer', () => master.node.replication.feeds.all.some(({ state }) => state === 'waiting'));
     await until(() => replica.isClosed);
     await expect(say('SHUTDOWN')).rejects.toMatchObject(CLOSED);
     expect(logged()).not.toContain('Waiting for replicas before shutting down.');
@@ -163,7 +164,7 @@ describe('servers with files', () => {
     await replica.join();
     await master.say('SET', 'k', 'v');
     const failed = master.say('SHUTDOWN').catch((error: Error) => error.message);
-    await until(() => master.node.isShuttingDown, 'the wait');
+    await until('the wait', () => master.node.isShuttingDown);
     replica.say(`REPLCONF ACK ${master.node.replication.offset}`);
     expect(await failed).toBe(FAILED);
     expect(master.log.slice(-2)).toEqual([
@@ -185,13 +186,13 @@ describe('servers with files', () => {
       for (let i = 0; i < 100; i++) void master.say('SET', `${endsFirst}:${i}`, 'x'.repeat(i));
       await master.say('INCR', 'counter');
       // The node must not end while its first append-only file is being written.
-      await until(async () => (await infoOf(replica, 'aof_rewrite_in_progress')) === '0', 'the first file');
+      await until('the first file', async () => (await infoOf(replica, 'aof_rewrite_in_progress')) === '0');
       const order = endsFirst === 'master' ? [master, replica] : [replica, master];
       for (const peer of order) {
         await end(peer);
         // After the replica has disconnected, no request to acknowledge is added to the stream, which the replica
         // would lack.
-        await until(() => master.node.replication.feeds.all.length === 0, 'the parting');
+        await until('the parting', () => master.node.replication.feeds.all.length === 0);
       }
       peers.length = 0;
       master = await start(keeping, master.directory);
@@ -207,8 +208,8 @@ describe('servers with files', () => {
     const master = await start();
     const slow = new RawClient(master.port);
     await slow.says('PSYNC ? -1\r\n');
-    await until(() => slow.received > 0, 'the snapshot');
-    await until(async () => (await infoOf(master, 'slave0')).includes('state=online'), 'the replica');
+    await until('the snapshot', () => slow.received > 0);
+    await until('the replica', async () => (await infoOf(master, 'slave0')).includes('state=online'));
     const [feed] = master.node.replication.feeds.all;
     const before = slow.received;
     const from = feed.position;
@@ -221,7 +222,7 @@ describe('servers with files', () => {
     slow.socket.write('REPLCONF ACK 1\r\n');
     slow.socket.resume();
     await stopped;
-    await until(() => slow.isClosed, 'the end');
+    await until('the end', () => slow.isClosed);
     expect(slow.received - before).toBe(wanted);
   });
 });

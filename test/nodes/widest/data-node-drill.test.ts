@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { commands } from '../../../src/commands';
-import { build, endAll, freePort, startServer } from '../../programs/daemon';
+import { build, endAll, startServer } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { widestCalls, type WidestCall } from './calls';
 import { exchange, SIZE, Trial } from './trial';
 
@@ -23,7 +24,7 @@ function allows(call: WidestCall, error: string): boolean {
 
 /** Each server has a temporary folder of its own, for the commands that write files. */
 async function start(nodeOptions = '', ...flags: string[]): Promise<number> {
-  const port = await freePort();
+  const port = freePort();
   vi.stubEnv('NODE_OPTIONS', nodeOptions);
   await startServer(port, '--save', '', '--enable-debug-command', 'yes', ...flags).finally(() => vi.unstubAllEnvs());
   return port;

@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { commands, type CommandSpec } from '../../../src/commands';
 import { HANDLING_BY_NAME } from '../../../src/nodes/proxy/commands/handlers';
-import { build, Daemon, endAll, freePort, startServer } from '../../programs/daemon';
+import { build, Daemon, endAll, startServer } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { widestCalls, type WidestCall } from './calls';
 import type { Words } from './fixtures';
 import { encodeAll, exchange, SIZE, Trial } from './trial';
@@ -18,7 +19,7 @@ const LEFT_OUT = /^(PROXY DRAIN|CONFIG REWRITE)$/;
 const ports: number[] = [];
 
 async function start(nodeOptions: string): Promise<number> {
-  const port = await freePort();
+  const port = freePort();
   const groups = ports.flatMap((each, i) => ['--group', `${i + 1} 127.0.0.1:${each}`]);
   const modes = ['--database-mode', '1 split', '--database-mode', '2 whole 1'];
   const settings = ['--enable-debug-command', 'yes', '--cluster-protocol', 'yes', '--server-timeout', '600000'];
@@ -52,7 +53,7 @@ const trial = new Trial({ start, allows, mayUseHeap });
 beforeAll(async () => {
   build();
   while (ports.length < 2) {
-    ports.push(await freePort());
+    ports.push(freePort());
     await startServer(ports.at(-1)!, '--save', '', '--enable-debug-command', 'yes');
   }
 });

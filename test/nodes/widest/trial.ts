@@ -6,7 +6,7 @@
  * two sizes. Compilation and garbage collection disturb both figures, so a call must exceed a bound three times.
  */
 import { connect } from 'node:net';
-import { freePort } from '../../programs/daemon';
+import { freePort } from '../../harness/ports';
 import type { WidestCall } from './calls';
 import { commandsOf, type Words } from './fixtures';
 
@@ -135,7 +135,7 @@ export class Trial {
   }
 
   private async start(): Promise<number> {
-    this.gaugePort = await freePort();
+    this.gaugePort = freePort();
     return this.subject.start(
       `${SMALL_HEAP} --import=${new URL('gauge.mjs', import.meta.url).href}?port=${this.gaugePort}`,
     );

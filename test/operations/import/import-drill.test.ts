@@ -6,7 +6,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { build, connectTo, Daemon, endAll, freePort } from '../../programs/daemon';
+import { build, connectTo, Daemon, endAll } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { CLOUDS, startRedis, startSentinels } from '../../parts/external/servers';
 import { addressOf, ctlOf, startStage } from '../../nodes/mirror/stage';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
@@ -32,7 +33,7 @@ async function startGuardedCluster() {
   });
   const daemons: Daemon[] = [];
   async function start(name: string, line: string) {
-    const port = await freePort();
+    const port = freePort();
     mkdirSync(join(folder, name));
     const words = `--port ${port} --bind 127.0.0.1 --loglevel debug ${line}`.split(' ');
     daemons.push(new Daemon(`dist/bin/cache-${name}.js`, words, join(folder, name)));
@@ -91,7 +92,7 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
     onTestFinished(() => removeFolder(own));
     const authority = new Authority(own, 'service');
     const { cert, key } = authority.issue('localhost');
-    const port = await freePort();
+    const port = freePort();
     const tls = `--tls-port ${port} --tls-cert-file ${cert} --tls-key-file ${key} --tls-auth-clients no`;
     const source = await startRedis({ password: 'other', settings: tls.split(' ') });
     await source.say('ACL', 'SETUSER', 'app', 'on', '>S3CRET/1@', '~*', '&*', '+@all');

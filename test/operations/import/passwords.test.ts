@@ -12,7 +12,7 @@ import { auditedImport, IMPORT_INPUT } from '../../../src/platform/admin/imports
 import type { Platform } from '../../../src/platform/admin/platform';
 import { perform } from '../../../src/nodes/config/api/commands';
 import { ConfigState } from '../../../src/nodes/config/state/state';
-import { freePort } from '../../programs/daemon';
+import { freePort } from '../../harness/ports';
 import { ctlOf } from '../../nodes/mirror/stage';
 
 const ROUTE = 'POST /clusters/{cluster}/control';
@@ -40,7 +40,7 @@ const REQUESTS = [
 ].map((line) => line.split(' '));
 
 test('by cachectl', async () => {
-  const ctl = ctlOf(`127.0.0.1:${await freePort()}`);
+  const ctl = ctlOf(`127.0.0.1:${freePort()}`);
   for (const line of [...MISTYPED.map((text) => `import ${text}`), URL, `dualwrite start ${URL}`, `dualwrite ${URL}`])
     expect(await ctl(line), line).toMatch(/^2 (?!.*S3CRET)/s);
 });

@@ -3,7 +3,7 @@
  */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { build, ROOT } from '../../programs/daemon';
+import { build, ROOT } from '../../harness/daemon';
 import { drillKill } from '../../drill/kill';
 import { ourTarget } from '../../drill/server-process';
 

@@ -3,7 +3,7 @@
  */
 import { beforeAll, expect, test } from 'vitest';
 import manifest from '../../../package.json';
-import { build, ROOT } from '../../programs/daemon';
+import { build, ROOT } from '../../harness/daemon';
 import { run } from '../installed/project';
 
 const evaluate = (program: string) => run(ROOT, process.execPath, '--input-type=module', '-e', program);

@@ -3,7 +3,7 @@
  */
 import { Redis } from 'ioredis';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { build } from '../../programs/daemon';
+import { build } from '../../harness/daemon';
 import { Testbed } from '../../platform/daemons/testbed';
 
 beforeAll(build);

@@ -8,7 +8,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import manifest from '../../../package.json';
-import { ROOT } from '../../programs/daemon';
+import { ROOT } from '../../harness/daemon';
 import { hasMachines, Machine } from './machine';
 import { blocksOf, inlineCode, PAGES, textOf } from './pages';
 import { emptyProject, install, pack, run } from './project';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import manifest from '../../../package.json';
-import { ROOT } from '../../programs/daemon';
+import { ROOT } from '../../harness/daemon';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack, run } from './project';
 

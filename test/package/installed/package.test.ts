@@ -6,7 +6,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import manifest from '../../../package.json';
-import { ROOT } from '../../programs/daemon';
+import { ROOT } from '../../harness/daemon';
 import { PAGES } from './pages';
 import { emptyProject, install, pack, run } from './project';
 

@@ -3,7 +3,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../../programs/daemon';
+import { ROOT } from '../../harness/daemon';
 
 export const PAGES = [
   'README.md',

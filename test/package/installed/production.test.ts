@@ -6,7 +6,7 @@ import { rmSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { realTimers } from '../../../src/base';
 import { Client } from '../../../src/net';
-import { Zones } from '../../drill/control/zones';
+import { Zones } from '../../harness/zones';
 import { hasMachines, Machine } from './machine';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack } from './project';

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { chmodSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ROOT } from '../../programs/daemon';
+import { ROOT } from '../../harness/daemon';
 
 /** Resolves with the standard output of a command. It does not inherit the variables of the npm that runs the tests. */
 export function run(cwd: string, program: string, ...args: string[]): Promise<string> {

@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import manifest from '../../../package.json';
-import { connectTo, freePort, hasProgram, ROOT } from '../../programs/daemon';
+import { connectTo, hasProgram, ROOT } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { exampleOf, EXAMPLES } from '../examples/example';
 import { emptyProject, install, pack, run } from './project';
 
@@ -108,7 +109,7 @@ test.skipIf(process.getuid?.() !== 0 || !hasProgram('setpriv'))(
 );
 
 test('slotcache starts a cluster whose ports follow --port, and the single programs', async () => {
-  const port = await freePort();
+  const port = freePort(700);
   const child = spawn('node_modules/.bin/slotcache', ['--port', `${port}`], { cwd: project });
   onTestFinished(async () => void (child.kill() && (await once(child, 'exit'))));
   let output = '';

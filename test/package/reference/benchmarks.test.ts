@@ -8,10 +8,10 @@ import { Pages } from '../../../bench/pages';
 import { Measurements, TABLES_PAGE, withReport } from '../../../bench/pages/sections';
 import { origin } from '../../../bench/pages/summary';
 import { type Report, row } from '../../../bench/table';
-import { Ledger } from '../../drill/availability/ledger';
 import { Trial } from '../../drill/availability/trial';
-import { figuresOf } from '../../drill/control/figures';
+import { measurementsOf } from '../../drill/control/figures';
 import { expectCurrent } from '../../generated';
+import { skipped } from '../../harness/report';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const committed = new Pages(ROOT);
@@ -97,45 +97,48 @@ test('the figures of the drill `control` become rows', async () => {
     aside: new Map(),
     problems: [],
   };
-  const output = figuresOf(
+  const values = measurementsOf(
     [10, 20, 3000].map((ms) => ({ ...rest, measured: Object.fromEntries(names.map((name) => [name, ms])) })),
   );
-  const [first] = await failoverRows(async () => output, '', 3);
+  const [first] = await failoverRows(async () => ({ kill: { figures: '', failures: [], values } }), '', 3);
   expect(first.slice(1)).toEqual(['3', '20', '3,000']);
-  await expect(failoverRows(async () => 'skipped', '', 3)).rejects.toThrow('has not printed');
+  await expect(failoverRows(async () => ({ kill: skipped('no root') }), '', 3)).rejects.toThrow('has not measured');
 });
 
 test.runIf(process.platform === 'linux')('the figures of the drill `availability` become rows', async () => {
   const silences = ['one silent master', 'two at once', 'again after 10 s'].map(
     (name) => `${name}: until the next write`,
   );
-  const { figures } = await Trial.run('', { seed: 1, checksTimes: false }, async (trial) => {
-    trial.figures.push('12 failovers', ...new Ledger().figures);
+  const report = await Trial.run('', { seed: 1, checksTimes: false }, async (trial) => {
+    trial['changes'].failovers = 12;
     for (const name of ['longest wait of a writer after a pause of 5 s', 'from kill -9 to the next write', ...silences])
       for (const ms of [10, 20, 3000]) trial.time(name, ms);
   });
-  expect((await disturbanceRows(async () => figures))[0].slice(1)).toEqual(['12', '0', '0', '3,000 ms']);
-  expect((await outageRows(async () => figures))[0].slice(1)).toEqual(['3', '20', '3,000']);
+  expect((await disturbanceRows(async () => ({ report })))[0].slice(1)).toEqual(['12', '0', '0', '3,000 ms']);
+  expect((await outageRows(async () => ({ report })))[0].slice(1)).toEqual(['3', '20', '3,000']);
 });
 
 test('the steps of the drill `kubernetes` become rows, each from its own scenario', () => {
-  const step = (name: string, seconds = 1): string =>
-    `${name}: ${seconds} s, 2 writes, longest pause 3 ms, 4 lost, 5 errors`;
+  const step = (name: string, seconds = 1, pauseMs = 3) =>
+    Object.entries({ seconds, writes: 2, pauseMs, lost: 4, errors: 5 }).map(([what, value]) => [
+      `${name}: ${what}`,
+      value,
+    ]);
   const scenarios = {
     lifecycle: [step('2 groups to 3'), step('3 groups to 2'), step('new image', 99)],
     standalone: [step('rollout restart', 77)],
     restart: [step('rollout restart'), step('new image')],
     evict: [step('eviction of each pod')],
     failover: ['deleted by force', 'silenced, killed and deleted'].flatMap((fault) =>
-      ['first', 'second'].flatMap((time) => [
-        step(`master ${fault}, ${time} time`),
-        '  its group took no write for 6 ms',
-      ]),
+      ['first', 'second'].map((time) => step(`master ${fault}, ${time} time`, 1, 6)),
     ),
     'lost-pods': [step('all pods deleted')],
   };
-  const reports = Object.entries(scenarios).map(([name, lines]) => `kubernetes ${name}, ours: ${lines.join('\n  ')}`);
-  const rows = kubernetesRows(reports.join('\n'));
+  const reports = Object.entries(scenarios).map(([name, steps]) => [
+    name,
+    { values: Object.fromEntries(steps.flat()) },
+  ]);
+  const rows = kubernetesRows(Object.fromEntries(reports));
   expect(rows[1]).toEqual(['a new image', '1 s', '2', '4', '5', '3 ms']);
   expect([rows[5][5], rows[10][1]]).toEqual(['6 ms', '77 s']);
 });

@@ -1,15 +1,13 @@
 /**
  * Real external servers of each kind: the newest installed Redis, or else the one on the PATH. `stopAll` stops them.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { CLUSTER_SLOT_COUNT } from '../../../src/parts/external';
-import { connectTo } from '../../programs/daemon';
+import { connectTo } from '../../harness/daemon';
 import { installedPeers } from '../../compatibility/peers/installed';
-import { randomPort, RedisPeer, stopLater, until, type Peer } from '../../nodes/server/replicas';
+import { freePort } from '../../harness/ports';
+import { RedisProcess } from '../../harness/redis';
+import { until } from '../../harness/until';
+import { RedisPeer, stopLater, type Peer } from '../../nodes/server/replicas';
 
 const HOST = '127.0.0.1';
 
@@ -67,7 +65,7 @@ export class RedisCluster {
     for (const [i, replica] of cluster.replicas.entries())
       await replica!.say('CLUSTER', 'REPLICATE', cluster.idOf(cluster.masters[i]));
     for (const [i, replica] of cluster.replicas.entries()) {
-      await until(() => says(replica!, 'INFO replication', 'master_link_status:up'), 'replication');
+      await until('replication', () => says(replica!, 'INFO replication', 'master_link_status:up'));
       await cluster.allSay('CLUSTER NODES', `slave ${cluster.idOf(cluster.masters[i])}`);
     }
     return cluster;
@@ -137,7 +135,7 @@ export class RedisCluster {
     this.replicas[index] = how === 'kill' ? undefined : master;
     const owns = async (node: Peer) =>
       ((await node.say('CLUSTER', 'SLOTS')) as number[][][]).some((range) => range[2][1] === replica.port);
-    for (const node of this.nodes.keys()) await until(() => owns(node), 'the failover');
+    for (const node of this.nodes.keys()) await until('the failover', () => owns(node));
   }
 
   async stop(): Promise<void> {
@@ -145,7 +143,7 @@ export class RedisCluster {
   }
 
   private async addNode(): Promise<RedisPeer> {
-    const busPort = randomPort();
+    const busPort = freePort();
     const own = `--cluster-enabled yes --cluster-port ${busPort} --cluster-node-timeout 4000`.split(' ');
     const node = await startRedis({ ...this.options, settings: [...own, ...(this.options.settings ?? [])] });
     await node.say('CLUSTER', 'SET-CONFIG-EPOCH', `${this.nodes.size + 1}`);
@@ -161,7 +159,7 @@ export class RedisCluster {
   }
 
   private async allSay(line: string, text: string): Promise<void> {
-    for (const node of this.nodes.keys()) await until(() => says(node, line, text), text);
+    for (const node of this.nodes.keys()) await until(text, () => says(node, line, text));
   }
 }
 
@@ -170,14 +168,14 @@ export async function startSentinels(given: ServerOptions & { count?: number; se
   const { count = 1, password, program = NEWEST_REDIS, sentinelPassword, settings = [] } = given;
   const master = await startRedis(given);
   const replica = await startRedis({ ...given, settings: [...settings, '--replicaof', HOST, `${master.port}`] });
-  await until(() => says(replica, 'INFO replication', 'master_link_status:up'), 'replication');
+  await until('replication', () => says(replica, 'INFO replication', 'master_link_status:up'));
   const lines = [`sentinel monitor shop ${HOST} ${master.port} 1`, 'sentinel down-after-milliseconds shop 5000'];
   if (password !== undefined) lines.push(`sentinel auth-pass shop ${password}`);
   const sentinels: Peer[] = [];
   while (sentinels.length < count) sentinels.push(await startSentinel(program, lines, sentinelPassword));
   for (const sentinel of sentinels) {
-    await until(() => says(sentinel, 'SENTINEL REPLICAS shop', 'master-link-status,ok'), 'the replica');
-    await until(() => says(sentinel, 'SENTINEL MASTER shop', `num-other-sentinels,${count - 1}`), 'the Sentinels');
+    await until('the replica', () => says(sentinel, 'SENTINEL REPLICAS shop', 'master-link-status,ok'));
+    await until('the Sentinels', () => says(sentinel, 'SENTINEL MASTER shop', `num-other-sentinels,${count - 1}`));
   }
 
   /** Lets the last Sentinel promote the replica. Unless the master is killed, it goes on accepting writes for a while. */
@@ -185,7 +183,7 @@ export async function startSentinels(given: ServerOptions & { count?: number; se
     const sentinel = sentinels.at(-1)!;
     if (how === 'kill') await master.stop();
     await sentinel.say('SENTINEL', 'FAILOVER', 'shop');
-    await until(() => says(sentinel, 'SENTINEL GET-MASTER-ADDR-BY-NAME shop', `${replica.port}`), 'the failover');
+    await until('the failover', () => says(sentinel, 'SENTINEL GET-MASTER-ADDR-BY-NAME shop', `${replica.port}`));
     await replica.reconnect();
     if (password !== undefined) await replica.say('AUTH', password);
   }
@@ -193,24 +191,9 @@ export async function startSentinels(given: ServerOptions & { count?: number; se
 }
 
 async function startSentinel(program: string, lines: readonly string[], password?: string): Promise<Peer> {
-  const port = randomPort();
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-sentinel-'));
-  const file = join(folder, 'sentinel.conf');
-  writeFileSync(file, [`port ${port}`, `bind ${HOST}`, `requirepass "${password ?? ''}"`, ...lines].join('\n'));
-  const child = spawn(program, [file, '--sentinel'], { cwd: folder, stdio: ['ignore', 'pipe', 'ignore'] });
-  const ended = once(child, 'exit');
-  let output = '';
-  child.stdout.on('data', (text) => (output += text));
-  const peer = stopLater<Peer>({
-    port,
-    say: (...words) => client.command(...words),
-    async stop() {
-      child.kill('SIGKILL');
-      await ended;
-      rmSync(folder, { recursive: true, force: true });
-    },
-  });
-  await until(() => output.includes('+monitor'), 'the start of a Sentinel');
+  const sentinel = await RedisProcess.sentinel([`requirepass "${password ?? ''}"`, ...lines], { program });
+  const { port } = sentinel;
+  const peer = stopLater<Peer>({ port, say: (...words) => client.command(...words), stop: () => sentinel.stop() });
   const client = await connectTo(port);
   if (password !== undefined) await client.command('AUTH', password);
   return peer;

@@ -4,7 +4,7 @@
  */
 import { differences } from '../../drill/keyspaces';
 import { LinkProxy } from '../../drill/link-proxy';
-import type { Folder } from '../../drill/folder';
+import type { Folder } from '../../harness/folder';
 import { Member, type SyncCounts } from '../../drill/member';
 import { PEER, type Settings, type Target } from '../../drill/server-process';
 import { AS_ORACLE } from '../../compatibility/oracle/oracle-stage';

@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { build, ROOT } from '../../programs/daemon';
+import { build, ROOT } from '../../harness/daemon';
 import { ourTarget } from '../../drill/server-process';
 import { oracleVersion, SEED } from '../../compatibility/oracle/oracle-stage';
 import { rounds } from '../../rounds';

@@ -10,12 +10,12 @@
  */
 import { Random } from '../../../src/base';
 import { datasetCommands } from '../../drill/dataset';
-import { Folder } from '../../drill/folder';
-import { sleep } from '../../drill/load';
+import { Folder } from '../../harness/folder';
 import type { Persistence, Member, SyncCounts } from '../../drill/member';
 import type { Target } from '../../drill/server-process';
 import { Traffic } from '../../drill/traffic';
 import { one } from '../../fuzz/words';
+import { sleep } from '../../harness/until';
 import { Group, type Expected, type Formation } from './group';
 
 export const FORMATIONS: readonly Formation[] = [

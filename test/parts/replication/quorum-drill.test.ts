@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { build, ROOT } from '../../programs/daemon';
+import { build, ROOT } from '../../harness/daemon';
 import { drillQuorum } from '../../drill/quorum';
 import { ourTarget } from '../../drill/server-process';
 

@@ -6,14 +6,14 @@ import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { build, hasProgram, ROOT } from '../../programs/daemon';
+import { build, hasProgram, ROOT } from '../../harness/daemon';
 import { datasetCommands, signatureOf, writeAll } from '../../drill/dataset';
-import { Folder } from '../../drill/folder';
+import { Folder } from '../../harness/folder';
 import { Member } from '../../drill/member';
 import { ourTarget } from '../../drill/server-process';
 import { AS_ORACLE } from '../../compatibility/oracle/oracle-stage';
 import { rounds } from '../../rounds';
-import { RealRedis } from '../../nodes/server/persistence/real-redis';
+import { startRedisIn } from '../../nodes/server/persistence/real-redis';
 
 const run = promisify(execFile);
 
@@ -33,7 +33,6 @@ describe.skipIf(!hasProgram('redis-cli') || !hasProgram('redis-server'))('redis-
     await writeAll(master.client, datasetCommands(1, 0));
   });
   afterEach(async () => {
-    await RealRedis.stopAll();
     await master.end('SIGKILL');
     folder.dispose();
   });
@@ -47,7 +46,7 @@ describe.skipIf(!hasProgram('redis-cli') || !hasProgram('redis-server'))('redis-
     const file = folder.at('dump.rdb');
     await run('redis-cli', ['-p', String(master.port), '--rdb', file]);
     expect((await run('redis-check-rdb', [file])).stdout).toContain('RDB looks OK');
-    const redis = await RealRedis.start(folder.path);
+    const redis = await startRedisIn(folder.path);
     expect(await signatureOf(redis.client)).toBe(await signatureOf(master.client));
   });
 

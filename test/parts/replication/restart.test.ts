@@ -4,8 +4,8 @@
  */
 import { afterEach, expect, test } from 'vitest';
 import { realClock } from '../../../src/base';
+import { until } from '../../harness/until';
 import { endAll, simulatedDisk, StoredNode } from '../../nodes/server/persistence/stored-node';
-import { until } from '../../nodes/server/replicas';
 
 afterEach(endAll);
 
@@ -46,6 +46,6 @@ test.each([
 });
 
 /** Waits for a number of keys. Expired keys count until they are deleted. */
-function reachesSize(stored: StoredNode, keys: number): Promise<void> {
+function reachesSize(stored: StoredNode, keys: number): Promise<unknown> {
   return until(async () => (await stored.say('DBSIZE')) === keys);
 }

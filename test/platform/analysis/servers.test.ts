@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { slotOf } from '../../../src/slots';
-import { hasProgram } from '../../programs/daemon';
+import { hasProgram } from '../../harness/daemon';
 import { OwnPeer, RedisPeer, stopAll, stopLater, type Peer } from '../../nodes/server/replicas';
 import { range } from '../../storage/rdb/values';
 import { analyse, countsOf } from './analyse';

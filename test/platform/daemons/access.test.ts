@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readRecords, RecordLog } from '../../../src/platform/admin/record-log';
 import { realFiles } from '../../../src/base';
+import { until } from '../../harness/until';
 import { loginAt } from './rotation-case';
-import { eventually, Testbed } from './testbed';
+import { Testbed } from './testbed';
 
 const PASSWORD = 'correct hörse battery';
 const SMALL = '--groups 1 --replicas 0 --configs 1 --proxies 1 --balancers 0 --maxmemory 16mb';
@@ -138,7 +139,7 @@ test('an old password of a cluster ends by itself, also after a restart of the a
   await testbed.cachectl('clusters rotate-password shop --grace 2s --yes');
   await testbed.kill('admin');
   testbed.launch('admin');
-  await eventually('the old password has ended', async () => (await loginAt(before)) === 'WRONGPASS');
+  await until('the old password has ended', async () => (await loginAt(before)) === 'WRONGPASS');
   expect(await loginAt(await testbed.cachectl('clusters url shop'))).toBe('OK');
 });
 
@@ -153,7 +154,7 @@ test('bad requests get an answer', async () => {
 
 test.each(['cut off', 'rewritten with a new chain'])('an audit log that was %s is noticed', async (how) => {
   const { head } = await testbed.call('GET /audit/verify');
-  await eventually('an agent has the head', () =>
+  await until('an agent has the head', () =>
     readFileSync(join(testbed.directory, 'a1', 'agent.json'), 'utf8').includes(head),
   );
   await testbed.kill('admin');

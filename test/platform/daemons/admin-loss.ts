@@ -4,7 +4,8 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HostIdentity } from '../../../src/platform/agent';
-import { eventually, type Testbed } from './testbed';
+import { until } from '../../harness/until';
+import type { Testbed } from './testbed';
 
 /** It is beside the admin's directory. */
 export const DESTINATION_ARGS = ['--backup-destination', '../destination'];
@@ -32,10 +33,7 @@ export async function rejoin(testbed: Testbed, { business, name, zone }: HostIde
   args[args.indexOf('--join-token') + 1] = token;
   await testbed.kill(name);
   testbed.launch(name, ['cache-agent.js', ...args]);
-  await eventually(
-    `${name} joins`,
-    async () => (await testbed.call('GET /hosts/{host}', { host: name })).state === 'ready',
-  );
+  await until(`${name} joins`, async () => (await testbed.call('GET /hosts/{host}', { host: name })).state === 'ready');
 }
 
 /** Copies state.log. The returned function kills the admin, and leaves that copy for its next start. */
@@ -51,14 +49,12 @@ export function copyState(testbed: Testbed): () => Promise<void> {
 }
 
 export async function untilAllPoll(testbed: Testbed): Promise<void> {
-  await eventually('all hosts poll', async () =>
-    (await testbed.call('GET /hosts')).every(({ version }) => version !== ''),
-  );
+  await until('all hosts poll', async () => (await testbed.call('GET /hosts')).every(({ version }) => version !== ''));
 }
 
 export async function untilManaged(testbed: Testbed, name: string): Promise<void> {
   await untilAllPoll(testbed);
-  await eventually(`${name} is adopted`, async () =>
+  await until(`${name} is adopted`, async () =>
     (await testbed.call('GET /clusters')).some(({ spec }) => spec.name === name),
   );
 }

@@ -5,7 +5,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import type { Fault, NodeSpec } from '../../../src/platform/agent';
-import { build, endAll, freePort } from '../../programs/daemon';
+import { build, endAll } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { FakeConfigServer } from '../../programs/fake-config-server';
 import { AgentHost, isFrozen, SOON } from './agent-host';
 import { FakeAdmin } from './fake-admin';
@@ -101,7 +102,7 @@ describeOnLinux('the end of a data node', () => {
   const runIdOf = async (spec: NodeSpec): Promise<string> => /run_id:(\w+)/.exec(await host.ask(spec, 'INFO'))![1];
 
   test('is attested for own and adopted processes, and never for a silent one', async () => {
-    const ports = [await freePort(), await freePort()];
+    const ports = [freePort(), freePort()];
     const configs = ports.map(() => new FakeConfigServer(([name]) => (name === 'AUTH' ? 'OK' : new Error('ERR no'))));
     await Promise.all(configs.map((config, i) => config.start(ports[i])));
     onTestFinished(async () => void (await Promise.all(configs.map((config) => config.stop()))));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { NodeKind, NodeSpec, NodeStatus } from '../../../src/platform/agent';
 import type { Client } from '../../../src/net';
-import { connectTo, Daemon } from '../../programs/daemon';
+import { connectTo, Daemon } from '../../harness/daemon';
 import { TOKEN, type FakeAdmin } from './fake-admin';
 
 export const SOON = { timeout: 30_000, interval: 20 };

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { nodeFlags } from '../../../src/programs/daemon/node-flags';
 import type { AgentCommand } from '../../../src/platform/agent';
-import { build, endAll, ROOT } from '../../programs/daemon';
+import { build, endAll, ROOT } from '../../harness/daemon';
 import { hasOpenssl, pemOf } from '../../net/authority';
 import { AgentHost, SOON } from './agent-host';
 import { FakeAdmin, TOKEN } from './fake-admin';

@@ -14,7 +14,7 @@ import { ruleFile } from '../../../src/platform/admin/alerts/rule-file';
 import { RULES, summaryOf } from '../../../src/platform/admin/alerts/rules';
 import { keyOf, labelsOf } from '../../../src/platform/admin/alerts/series';
 import { calmAndTrouble, disturbed, readingsAt, STEP_SECONDS, STEPS, type TestSeries } from '../admin/alerts/scenarios';
-import { hasProgram } from '../../programs/daemon';
+import { hasProgram } from '../../harness/daemon';
 
 const directory = mkdtempSync(join(tmpdir(), 'alert-rules-'));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -10,9 +10,11 @@ import { parsePromql, type Labels } from '../../../src/platform/admin/alerts/pro
 import { RULES } from '../../../src/platform/admin/alerts/rules';
 import { HostGauge } from '../../../src/platform/agent/metrics';
 import { realWorld } from '../../../src/base';
-import { build, connectTo, freePort, hasProgram } from '../../programs/daemon';
+import { build, connectTo, hasProgram } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
 import { serve } from './prometheus-programs';
-import { eventually, Testbed } from './testbed';
+import { Testbed } from './testbed';
 
 const [PROMETHEUS_CONFIG, INHIBIT_RULES] = Array.from(
   readFileSync('docs/guides/platform/alerts.md', 'utf8').matchAll(/```yaml\n(.*?)```/gs),
@@ -95,7 +97,7 @@ const hasPrograms = ['prometheus', 'prometheus-alertmanager'].every(hasProgram);
 
 test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', async () => {
   build();
-  const [startMs, port] = [Date.now(), await freePort()];
+  const [startMs, port] = [Date.now(), freePort()];
   const testbed = await Testbed.start({
     adminArgs: ['--scrape-interval-ms', '2000', '--alertmanager', `http://127.0.0.1:${port}`],
   });
@@ -118,7 +120,7 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
   await testbed.cachectl('backups create shop');
   const { nodes } = await testbed.cluster('shop');
   await expect.poll(() => instant('slotcache_node_up == 1'), POLL).toHaveLength(nodes.length);
-  await eventually('a hot key', async () => {
+  await until('a hot key', async () => {
     // On an overloaded machine the load balancer may close the connection.
     await sendTraffic(testbed).catch(() => undefined);
     return (await instant('slotcache_proxy_hot_key_qps')).length > 0;
@@ -140,14 +142,14 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
   await testbed.kill(proxy.host);
   for (const filter of [`alertname=SlotcacheHostDown`, `alertname=SlotcacheFailover`, `pod=${master.id}`]) {
     const [ofAdmin, ofPrometheus] = await Promise.all(
-      receivers.map((url) => eventually(`${filter} at ${url}`, async () => (await received(url, filter))[0])),
+      receivers.map((url) => until(`${filter} at ${url}`, async () => (await received(url, filter))[0])),
     );
     expect(ofAdmin).toMatchObject({ labels: ofPrometheus.labels, annotations: ofPrometheus.annotations });
     expect(Object.keys(ofAdmin.labels)).toEqual(Object.keys(ofPrometheus.labels));
   }
   const firing = async (name: string) =>
     (await alerts()).find(({ labels, state }) => labels['alertname'] === name && state === 'firing');
-  expect(await eventually('the proxy', () => firing('SlotcacheProxyDown'))).toMatchObject({
+  expect(await until('the proxy', () => firing('SlotcacheProxyDown'))).toMatchObject({
     mutedBy: `host ${proxy.host} down`,
   });
   await expect.poll(() => received(receivers[1], 'alertname=SlotcacheProxyDown'), POLL).toHaveLength(1);

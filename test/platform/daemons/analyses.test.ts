@@ -6,10 +6,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { AnalysisDescription, AnalysisRecord, ClusterDescription, Comparison } from '../../../src/public/admin';
 import { slotOf } from '../../../src/slots';
+import { until } from '../../harness/until';
 import { countsOf } from '../analysis/analyse';
-import { build, connectTo } from '../../programs/daemon';
+import { build, connectTo } from '../../harness/daemon';
 import { range } from '../../storage/rdb/values';
-import { eventually, Testbed } from './testbed';
+import { Testbed } from './testbed';
 
 type Node = ClusterDescription['nodes'][number];
 
@@ -54,7 +55,7 @@ async function write(keys: readonly string[]): Promise<void> {
   for (const master of await nodesIn('master')) {
     const size = await ask(master, 'DBSIZE');
     for (const replica of (await nodesIn('replica')).filter(({ group }) => group === master.group))
-      await eventually('the replica has all keys', async () => (await ask(replica, 'DBSIZE')) === size);
+      await until('the replica has all keys', async () => (await ask(replica, 'DBSIZE')) === size);
   }
 }
 
@@ -80,7 +81,7 @@ async function beginWaiting(): Promise<[string, Node]> {
     Promise.all(replicas.map(async (node) => /sync_full:\d+/.exec(await ask(node, 'INFO stats'))![0]));
   const before = await syncs();
   const { id } = await json<AnalysisRecord>('analyses run shop --no-wait');
-  const asked = await eventually('a replica is asked', async () => {
+  const asked = await until('a replica is asked', async () => {
     const now = await syncs();
     return replicas.find((_, i) => now[i] !== before[i]);
   });
@@ -169,7 +170,7 @@ test('can be cancelled, and fails if the admin is killed', async () => {
 test('keeps 20 of a cluster, and failures go first', async () => {
   for (let i = 0; i < 18; i++) {
     const { id } = await testbed.call('POST /clusters/{cluster}/analyses', { cluster: 'shop', groups: [1] });
-    await eventually('it ends', async () => (await recordOf(id)).endedAtMs > 0);
+    await until('it ends', async () => (await recordOf(id)).endedAtMs > 0);
   }
   const records = await json<AnalysisRecord[]>('analyses list');
   expect(records.map(({ state }) => state)).toEqual(range(20).map(() => 'done'));
@@ -185,7 +186,7 @@ test('takes the next replica if one is lost, and the master only if that is allo
   const others = (await nodesIn('replica')).filter((node) => node.id !== asked.id);
   for (const node of others) await ask(node, 'CONFIG SET repl-diskless-sync-delay 0');
   process.kill(asked.pid, 'SIGKILL');
-  await eventually('it ends', async () => (await recordOf(id)).endedAtMs > 0);
+  await until('it ends', async () => (await recordOf(id)).endedAtMs > 0);
   expect(await recordOf(id)).toMatchObject({ state: 'done', totals: { keys: KEYS.length + 2 } });
 
   await testbed.cachectl('clusters set shop --replicas 0 --yes');

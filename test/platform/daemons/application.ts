@@ -7,7 +7,8 @@ import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Redis, type RedisOptions } from 'ioredis';
 import { expect } from 'vitest';
-import { eventually, type Testbed } from './testbed';
+import { until } from '../../harness/until';
+import type { Testbed } from './testbed';
 
 const trusted: string[] = [];
 
@@ -88,7 +89,7 @@ export async function expectNothingLeftOver(testbed: Testbed): Promise<void> {
     expect(await listed('proxies', 'id')).toEqual(recorded('proxy'));
     expect(await listed('configs', 'address')).toEqual(recorded('config'));
     expect(await listed('groups', 'id')).toHaveLength(spec.groups);
-    await eventually('no problems', async () => (await testbed.cluster(spec.name)).problems.length === 0, 10_000);
+    await until('no problems', async () => (await testbed.cluster(spec.name)).problems.length === 0, 10_000);
   }
 }
 
@@ -111,7 +112,7 @@ export async function installRelease(testbed: Testbed, name: string, target = re
     mkdirSync(folder, { recursive: true });
     symlinkSync(target, join(folder, 'slotcache'));
   }
-  await eventually(`release ${name}`, async () =>
+  await until(`release ${name}`, async () =>
     (await testbed.call('GET /hosts')).every(({ releases }) => releases.includes(name)),
   );
 }

@@ -14,9 +14,10 @@ import { S3Destination } from '../../../src/platform/admin/backups/destinations/
 import { textsOf, type S3Client } from '../../../src/platform/admin/backups/destinations/s3-client';
 import { destinationOf } from '../../../src/platform/admin/backups/destinations/settings';
 import { MIB, realWorld } from '../../../src/base';
+import { until } from '../../harness/until';
 import { clientOf } from './application';
 import { hasMinio, startMinio, type Minio } from './minio';
-import { eventually, Testbed } from './testbed';
+import { Testbed } from './testbed';
 
 const isLong = process.env['MODE'] === 'crashes';
 const { signal } = new AbortController();
@@ -123,7 +124,7 @@ describe.skipIf(!hasMinio)('the platform (needs minio)', () => {
     await lost.stop();
 
     const testbed = await startPlatform();
-    const { id } = await eventually('the backup', async () => (await testbed.call('GET /backups')).at(0));
+    const { id } = await until('the backup', async () => (await testbed.call('GET /backups')).at(0));
     const warned = { exitCode: 0, err: expect.stringContaining('keys may be evicted') };
     expect(await testbed.attempt(`backups restore ${id} again --yes`)).toMatchObject(warned);
     const reader = await connect(testbed, 'again');
@@ -151,14 +152,14 @@ describe.skipIf(!hasMinio)('the platform (needs minio)', () => {
     };
     const task = () => testbed.call('GET /tasks/{id}', { id });
     for (const [i, victim] of ['admin', 'proxy', 'server'].entries()) {
-      await eventually('progress', async () => {
+      await until('progress', async () => {
         const { endedAtMs, progress } = await task();
         return endedAtMs > 0 || Number.parseInt(progress) > 15 * (i + 1);
       });
       if (victim === 'admin') await testbed.kill('admin').then(() => testbed.launch('admin'));
       else
         process.kill(
-          await eventually(
+          await until(
             'a pid',
             async () => (await testbed.cluster('copy')).nodes.find(({ kind }) => kind === victim)!.pid || null,
           ),

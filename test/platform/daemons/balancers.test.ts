@@ -15,8 +15,8 @@ import { balancerCommand, syncBackends } from '../../../src/platform/agent/balan
 import { ask, type BalancerNode } from '../../../src/platform/agent/balancers/engine';
 import { realWorld } from '../../../src/base';
 import type { Client } from '../../../src/net';
-import { build, connectTo, Daemon, endAll, ROOT } from '../../programs/daemon';
-import { until } from '../../nodes/server/replicas';
+import { build, connectTo, Daemon, endAll, ROOT } from '../../harness/daemon';
+import { until } from '../../harness/until';
 
 const NETWORK = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}`;
 const FRONT = { host: `${NETWORK}.100`, port: 7300 };
@@ -48,7 +48,7 @@ async function startProxy(number: number): Promise<Daemon> {
   const { host } = backend(number);
   const flags = `--bind ${host} --port 7200 --metrics-bind ${host} --metrics-port 7201 --protected-mode no --drain-timeout 3000`;
   const proxy = new Daemon('dist/bin/cache-proxy.js', [...flags.split(' '), '--group', `1 ${NETWORK}.50:7100`]);
-  await until(async () => (await statusOf(`http://${host}:7201/ready`)) === 200, 'a ready proxy');
+  await until('a ready proxy', async () => (await statusOf(`http://${host}:7201/ready`)) === 200);
   return proxy;
 }
 
@@ -93,7 +93,7 @@ class Balancer {
   async start(): Promise<this> {
     const [program, ...args] = balancerCommand(this.node);
     this.child = spawn(program, args, { cwd: this.node.directory, stdio: 'ignore' });
-    await until(async () => (await statusOf(`http://${FRONT.host}:7301/metrics`)) === 200, 'a running balancer');
+    await until('a running balancer', async () => (await statusOf(`http://${FRONT.host}:7301/metrics`)) === 200);
     await syncBackends(this.node);
     return this;
   }
@@ -119,10 +119,10 @@ class Balancer {
     return this.metric('server_current_sessions', `,server="proxy-${number}"`);
   }
 
-  sees(number: number, state: string): Promise<void> {
+  sees(number: number, state: string): Promise<unknown> {
     return until(
-      async () => (await this.metric('server_status', `,server="proxy-${number}",state="${state}"`)) === 1,
       state,
+      async () => (await this.metric('server_status', `,server="proxy-${number}",state="${state}"`)) === 1,
     );
   }
 }
@@ -148,7 +148,7 @@ class Load {
   async served(): Promise<void> {
     for (let round = 0; round < 2; round++) {
       const sinceMs = performance.now();
-      await until(() => this.repliedAtMs.every((atMs) => atMs > sinceMs), 'a reply for each client');
+      await until('a reply for each client', () => this.repliedAtMs.every((atMs) => atMs > sinceMs));
     }
   }
 
@@ -216,7 +216,7 @@ describe.for(['builtin', 'haproxy'] as const)('%s', (engine) => {
     expect(await balancer.sessions(1)).toBeNull();
     await load.served();
     expect(load.losers.size).toBe(CLIENTS / 2);
-    await until(async () => (await balancer.metric('backend_bytes_in_total'))! > 0, 'counted bytes');
+    await until('counted bytes', async () => (await balancer.metric('backend_bytes_in_total'))! > 0);
     expect(balancer.log).toEqual([]);
     report('backend removed', load);
   });
@@ -299,7 +299,7 @@ describe.for(['builtin', 'haproxy'] as const)('%s', (engine) => {
     const client = connect({ ...FRONT, allowHalfOpen: true });
     for (let i = 0; i < pieces; i++) client.write(piece);
     client.end();
-    await until(() => accepted.length === 1, 'a connection');
+    await until('a connection', () => accepted.length === 1);
     await sleep(1000);
     expect(client.writableFinished).toBe(false);
 

@@ -6,8 +6,9 @@ import { setTimeout } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { slotOf } from '../../../src/slots';
+import { until } from '../../harness/until';
 import { CHROMIUM, Visitor } from './browser';
-import { eventually, Testbed } from './testbed';
+import { Testbed } from './testbed';
 
 const PASSWORD = 'a long password';
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -194,7 +195,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.sees('cachectl --cluster orders moves resume');
     await visitor.press('Resume moves');
     await visitor.page.getByRole('row', { name: /^3 341 / }).waitFor();
-    await eventually('the end of the task', async () => (await testbed.call('GET /tasks'))[0].state === 'succeeded');
+    await until('the end of the task', async () => (await testbed.call('GET /tasks'))[0].state === 'succeeded');
     await visitor.page.getByText('Moving slots').waitFor({ state: 'detached' });
   });
 
@@ -275,7 +276,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     } finally {
       for (const { pid } of configs) process.kill(pid, 'SIGCONT');
     }
-    await eventually('a leader', async () => (await testbed.cluster('orders')).problems.length === 0);
+    await until('a leader', async () => (await testbed.cluster('orders')).problems.length === 0);
     await untilWhole();
   });
 
@@ -332,7 +333,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await testbed.attempt('accounts password bob', { password: PASSWORD });
     const before = await tokenCount();
     await visitor.page.getByRole('button', { name: 'Log out' }).click();
-    await eventually('the revocation', async () => (await tokenCount()) === before - 1);
+    await until('the revocation', async () => (await tokenCount()) === before - 1);
     await visitor.fill({ Name: 'bob', Password: PASSWORD });
     await visitor.press('Log in');
     await visitor.go('clusters/orders/keys');
@@ -351,7 +352,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
   }
 
   function untilWhole(): Promise<unknown> {
-    return eventually('all replicas in sync', async () =>
+    return until('all replicas in sync', async () =>
       (await testbed.cluster('orders')).nodes.every(({ health, kind }) => kind !== 'server' || health === 'up'),
     );
   }

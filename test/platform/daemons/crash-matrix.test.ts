@@ -9,11 +9,12 @@ import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Plan } from '../../../src/platform/admin';
+import { until } from '../../harness/until';
 import { copyState, untilAllPoll } from './admin-loss';
 import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
 import { importCase } from './import-case';
 import { expectSecretRotated, loginAt } from './rotation-case';
-import { eventually, Testbed } from './testbed';
+import { Testbed } from './testbed';
 
 /** The kills of the admin take most of the time, so only `npm run test:crashes` has them. */
 const IS_FULL = process.env['MODE'] === 'crashes';
@@ -69,7 +70,7 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     crashes++;
     await forgetClusters();
     if (victim !== 'admin') testbed.launch('admin');
-    await eventually('no orphan is left', async () => {
+    await until('no orphan is left', async () => {
       await untilAllPoll(testbed);
       const orphans = await testbed.call('GET /orphans');
       for (const { name } of orphans) await testbed.attempt(`clusters adopt ${name} --yes`);
@@ -81,7 +82,7 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
 
   /** Repeats a command that is no task, because the admin may crash before it answers. */
   async function insist(line: string): Promise<void> {
-    await eventually(line, async () => (await testbed.attempt(line)).exitCode === 0);
+    await until(line, async () => (await testbed.attempt(line)).exitCode === 0);
   }
 
   async function planOf(line: string): Promise<Plan> {
@@ -167,7 +168,7 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     await insist('--cluster shop moves pause');
     const plan = await planOf('clusters set shop --groups 1 --maxmemory 64mb');
     await testbed.call('POST /tasks', { plan: plan.id });
-    await eventually('slots wait', async () =>
+    await until('slots wait', async () =>
       (await testbed.call('GET /tasks/{id}', { id: plan.id })).progress.includes('%'),
     );
     await loseState();
@@ -188,7 +189,7 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     application = new Application(url, application!.written);
     if (victim === 'state') await loseState();
     await insist('clusters retire-password shop');
-    await eventually('the former password ends', async () => (await loginAt(former)) === 'WRONGPASS');
+    await until('the former password ends', async () => (await loginAt(former)) === 'WRONGPASS');
   });
 
   test('move a master, a config server and a proxy', async () => {

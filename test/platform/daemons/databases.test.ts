@@ -7,7 +7,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { realTimers } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { ClusterView } from '../../../src/slots';
-import { eventually, Testbed } from './testbed';
+import { until } from '../../harness/until';
+import { Testbed } from './testbed';
 
 const SMALL = 'name: shop\nreplicas: 0\nconfigs: 1\nproxies: 1\nbalancers: 0\nmaxmemory: 16mb\n';
 const EVENTS = 'notify-keyspace-events';
@@ -21,7 +22,7 @@ afterAll(() => testbed.stop());
 
 test('a scale-out or a restore that would divide a database is refused, until the plan makes it whole', async () => {
   await ask('shop', 'SELECT 1', 'SADD a 1', 'SADD d 1', 'SINTER a d');
-  await eventually('the use is noted', async () => (await viewOf('shop')).databases.entryOf(1)?.uses);
+  await until('the use is noted', async () => (await viewOf('shop')).databases.entryOf(1)?.uses);
   for (const line of ['clusters set shop', `backups restore ${await backUp()} copy`])
     await expect(testbed.cachectl(`${line} --groups 2 --dry-run`)).rejects.toThrow(/database 1.*SINTER.*--database/is);
   await apply('groups: 2\ndatabases:\n  1: whole\n');
@@ -56,7 +57,7 @@ test('a use that comes after the plan stops the task, which goes on after a choi
   await testbed.cachectl('clusters set copy --groups 1 --yes');
   const { id } = await testbed.call('POST /plans/set', { name: 'copy', groups: 2 });
   await ask('copy', 'SELECT 4', 'SINTER a d');
-  await eventually('the use is noted', async () => (await viewOf('copy')).databases.entryOf(4)?.uses);
+  await until('the use is noted', async () => (await viewOf('copy')).databases.entryOf(4)?.uses);
   await expect(testbed.cachectl(`tasks run ${id}`)).rejects.toThrow('databases set 4 whole');
   await testbed.cachectl('--cluster copy databases set 4 whole');
   expect(await testbed.cachectl(`tasks retry ${id}`)).toContain('succeeded');

@@ -5,8 +5,9 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import type { DrillRecord } from '../../../src/platform/admin/drills/records';
 import { api, drillStart } from '../../../src/platform/api';
-import { build, connectTo } from '../../programs/daemon';
-import { eventually, Testbed } from './testbed';
+import { build, connectTo } from '../../harness/daemon';
+import { until } from '../../harness/until';
+import { Testbed } from './testbed';
 
 let testbed: Testbed;
 
@@ -44,7 +45,7 @@ async function freezeMaster(seconds: number): Promise<{ id: string; pid: number 
   expect(warnings.join()).toContain('automatic failover is paused');
   const { pid } = (await testbed.cluster('shop')).nodes.find(({ id }) => id === nodes[0])!;
   const { id } = await testbed.send(drillStart(api('POST /clusters/{cluster}/drills', { ...dryRun, seconds }), nodes));
-  await eventually('the master is frozen', () => isFrozen(pid));
+  await until('the master is frozen', () => isFrozen(pid));
   return { id, pid };
 }
 
@@ -124,7 +125,7 @@ test('a fault that ends before the service is back does not pass', async () => {
 test('the agent ends the fault at the deadline if the admin is killed', async () => {
   const { id, pid } = await freezeMaster(6);
   await testbed.kill('admin');
-  await eventually('the master runs again', () => !isFrozen(pid));
+  await until('the master runs again', () => !isFrozen(pid));
   testbed.launch('admin');
   await expectInterrupted(id);
 });
@@ -139,7 +140,7 @@ test('an admin that starts again ends the fault before the deadline', async () =
 async function expectInterrupted(id: string): Promise<void> {
   const verdictOf = async (): Promise<string> => (await testbed.call('GET /drills/{id}', { id })).verdict;
   await expect.poll(verdictOf, { timeout: 90_000 }).toBe('interrupted');
-  await eventually(
+  await until(
     'a drill may run',
     async () => (await testbed.attempt('drills run shop server-hang --dry-run')).exitCode === 0,
   );

@@ -5,7 +5,8 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { build, connectTo, Daemon, endAll, freePort, startServer } from '../../programs/daemon';
+import { build, connectTo, Daemon, endAll, startServer } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
 
 const PATIENT = { timeout: 20_000 };
@@ -34,7 +35,7 @@ async function ask(port: number, ...words: string[]): Promise<unknown> {
 }
 
 async function startPair(way: string): Promise<{ master: number; replica: number; daemon: Daemon }> {
-  const [master, secure, replica] = [await freePort(), await freePort(), await freePort()];
+  const [master, secure, replica] = [freePort(), freePort(), freePort()];
   let [masterFlags, flags] = [[] as string[], ['--transport', way, '--replicaof', '127.0.0.1', `${master}`]];
   if (way === 'tls') {
     const authority = new Authority(folder, 'authority');
@@ -68,7 +69,7 @@ test('neither side sees a close or a refusal', async () => {
   setFault(CUT);
   await daemon.says(/fault of a drill begins/);
   // The replica closes its link, and connects to a port on which nothing listens.
-  await ask(replica, 'REPLICAOF', '127.0.0.1', `${await freePort()}`);
+  await ask(replica, 'REPLICAOF', '127.0.0.1', `${freePort()}`);
   await sleep(1500);
   expect(await ask(master, 'INFO', 'replication')).toContain('connected_slaves:1');
   expect(daemon.stdout).not.toMatch(/refused/i);
@@ -78,7 +79,7 @@ test('neither side sees a close or a refusal', async () => {
 });
 
 test('the workers of a proxy lose their servers, until the time of the fault is over', async () => {
-  const [server, port] = [await freePort(), await freePort()];
+  const [server, port] = [freePort(), freePort()];
   await startServer(server);
   const flags = ['--port', `${port}`, '--workers', '2', '--group', `1 127.0.0.1:${server}`, ...faultFlags()];
   const proxy = new Daemon('dist/bin/cache-proxy.js', flags);
@@ -95,7 +96,7 @@ test('the workers of a proxy lose their servers, until the time of the fault is 
 });
 
 test('a full disk fails the writes to files, and a damaged file is no fault', async () => {
-  const port = await freePort();
+  const port = freePort();
   const daemon = await startServer(port, ...faultFlags());
   for (const text of ['{"untilMs": 9e15, "isDiskFull": tr', 'null', '{"untilMs": "9e15", "isDiskFull": true}']) {
     setFault(text);

@@ -6,8 +6,9 @@ import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { ClusterHealthDetail, InputOf } from '../../../src/platform/admin';
-import { build } from '../../programs/daemon';
-import { eventually, Testbed } from './testbed';
+import { build } from '../../harness/daemon';
+import { until } from '../../harness/until';
+import { Testbed } from './testbed';
 
 const KEYS = 2000;
 const VALUE_BYTES = 1000;
@@ -18,8 +19,8 @@ const health = (): Promise<ClusterHealthDetail> => testbed.call('GET /clusters/{
 const series = (query: InputOf<'GET /clusters/{cluster}/series'>) =>
   testbed.call('GET /clusters/{cluster}/series', { cluster: 'shop', ...query });
 
-function until(what: string, holds: (detail: ClusterHealthDetail) => boolean): Promise<ClusterHealthDetail> {
-  return eventually(what, async () => {
+function healthWhen(what: string, holds: (detail: ClusterHealthDetail) => boolean): Promise<ClusterHealthDetail> {
+  return until(what, async () => {
     const detail = await health();
     return holds(detail) && detail;
   });
@@ -33,7 +34,7 @@ beforeAll(async () => {
 afterAll(() => testbed?.stop());
 
 test('a new idle cluster is healthy, and was never critical', async () => {
-  const { exam, now, riskySinceMs } = await until('healthy', ({ band }) => band === 'healthy');
+  const { exam, now, riskySinceMs } = await healthWhen('healthy', ({ band }) => band === 'healthy');
   expect([riskySinceMs, now.limitBytes]).toEqual([0, 128 * 2 ** 20]);
   expect(exam.filter(({ isPassed }) => !isPassed).map(({ detail }) => detail)).toEqual([
     expect.stringContaining('backups create'),
@@ -47,7 +48,7 @@ test('a new idle cluster is healthy, and was never critical', async () => {
 });
 
 test('a known load gives its requests, keys and memory', async () => {
-  await until('idle', ({ now }) => now.requests === 0 && now.tp99Ms === undefined);
+  await healthWhen('idle', ({ now }) => now.requests === 0 && now.tp99Ms === undefined);
   const url = (await testbed.cachectl('clusters url shop')).trim();
   const clients = Array.from({ length: 8 }, () => new Redis(url));
   onTestFinished(() => clients.forEach((client) => client.disconnect()));
@@ -56,9 +57,9 @@ test('a known load gives its requests, keys and memory', async () => {
     await Promise.all(clients.map((client, i) => client.set(`key:${key + i}`, 'x'.repeat(VALUE_BYTES))));
     await setTimeout(20);
   }
-  const { groups, now } = await until('all keys', (each) => each.now.keys === KEYS && each.now.requests === 0);
+  const { groups, now } = await healthWhen('all keys', (each) => each.now.keys === KEYS && each.now.requests === 0);
   // On a busy machine, a scrape may meet a connection of the probe.
-  await until('the connections', (each) => each.now.connections === clients.length);
+  await healthWhen('the connections', (each) => each.now.connections === clients.length);
   expect(groups[0].now.keys! + groups[1].now.keys!).toBe(KEYS);
   expect(now.usedBytes! / (KEYS * VALUE_BYTES)).toSatisfy((ratio: number) => ratio > 1 && ratio < 2);
 
@@ -76,7 +77,7 @@ test('a frozen replica lowers the score until it goes on', async () => {
   const { id, pid } = (await testbed.cluster('shop')).nodes.find(({ role }) => role === 'replica')!;
   process.kill(pid, 'SIGSTOP');
   try {
-    const { band, lost, now } = await until('risky', ({ riskySinceMs }) => riskySinceMs > 0);
+    const { band, lost, now } = await healthWhen('risky', ({ riskySinceMs }) => riskySinceMs > 0);
     expect([band, lost[0].title, now.keys]).toEqual(['critical', 'Node down', KEYS]);
     expect(lost.map(({ title }) => title)).toContain('No replica in sync');
     expect(await testbed.cachectl('clusters health shop')).toMatch(
@@ -88,7 +89,7 @@ test('a frozen replica lowers the score until it goes on', async () => {
   // On a busy machine, the latency of the earlier load still costs points.
   const isWhole = ({ band, lost }: ClusterHealthDetail): boolean =>
     band !== 'critical' && !lost.some(({ title }) => /down|replica|Redundancy/.test(title));
-  await until('whole again', isWhole);
+  await healthWhen('whole again', isWhole);
 });
 
 test('the history survives a restart of the admin', async () => {
@@ -99,7 +100,7 @@ test('the history survives a restart of the admin', async () => {
   admin.kill('SIGTERM');
   await once(admin, 'exit');
   testbed.launch('admin');
-  await eventually('the admin', () => health().catch(() => null));
-  await until('a score', ({ score }) => score !== null);
+  await until('the admin', () => health().catch(() => null));
+  await healthWhen('a score', ({ score }) => score !== null);
   expect(await series(query)).toEqual(before);
 });

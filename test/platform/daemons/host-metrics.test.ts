@@ -8,7 +8,7 @@ import { readExposition } from '../../../src/platform/admin/alerts/exposition';
 import { keyOf } from '../../../src/platform/admin/alerts/series';
 import { agentMetrics, HostGauge } from '../../../src/platform/agent/metrics';
 import { realWorld } from '../../../src/base';
-import { hasProgram } from '../../programs/daemon';
+import { hasProgram } from '../../harness/daemon';
 import { serve } from './prometheus-programs';
 
 const COLLECTORS = 'cpu loadavg meminfo vmstat netdev netclass netstat diskstats filesystem'.split(' ');

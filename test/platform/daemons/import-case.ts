@@ -3,7 +3,8 @@
  */
 import { expect, onTestFinished } from 'vitest';
 import type { Plan } from '../../../src/platform/admin';
-import { freePort, startServer } from '../../programs/daemon';
+import { startServer } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { clientOf, expectKeys } from './application';
 import type { Testbed } from './testbed';
 
@@ -11,7 +12,7 @@ export const SOURCE_PASSWORD = 'S3CRET:of/the@source';
 
 /** Starts a server that only the user `app` may use, with the keys that an Application has written. Returns its URL. */
 export async function startSource(written: number, ...args: string[]): Promise<string> {
-  const port = await freePort();
+  const port = freePort();
   const user = ['--user', 'app', 'on', `>${SOURCE_PASSWORD}`, '~*', '&*', '+@all'];
   const daemon = await startServer(
     port,

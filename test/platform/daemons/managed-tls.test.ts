@@ -6,9 +6,10 @@ import { spawnSync } from 'node:child_process';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { DrillRecord } from '../../../src/platform/admin';
 import { peerPortOf } from '../../../src/platform/admin/clusters/ports';
+import { until } from '../../harness/until';
 import { handshake } from '../admin/handshake';
 import { Application, expectKeys, installRelease, trust } from './application';
-import { eventually, Testbed } from './testbed';
+import { Testbed } from './testbed';
 
 const runs = process.env['MODE'] === 'crashes' && spawnSync('haproxy', ['-v']).status === 0;
 const cluster = 'vault';
@@ -27,10 +28,10 @@ async function start(): Promise<void> {
   await testbed.cachectl('certificates renew vault --authority');
   await testbed.kill('admin');
   void testbed.launch('admin');
-  await eventually('the retirement', async () => (await testbed.attempt('certificates retire vault')).exitCode === 0);
+  await until('the retirement', async () => (await testbed.attempt('certificates retire vault')).exitCode === 0);
   ca = await trust(testbed, cluster);
   application = new Application((await urls())[0]);
-  await eventually('a write', () => application.written > 0);
+  await until('a write', () => application.written > 0);
 }
 
 describe.skipIf(!runs)('under TLS (needs haproxy and npm run test:crashes)', () => {

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { S3Client } from '../../../src/platform/admin/backups/destinations/s3-client';
 import { realWorld } from '../../../src/base';
-import { freePort } from '../../../src/programs/local/ports';
-import { eventually } from './testbed';
+import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
 
 export const hasMinio = spawnSync('which', ['minio']).status === 0;
 
@@ -18,7 +18,7 @@ export type Minio = Awaited<ReturnType<typeof startMinio>>;
 
 export async function startMinio() {
   const home = mkdtempSync(join(tmpdir(), 'slotcache-minio-'));
-  const endpoint = new URL(`http://127.0.0.1:${await freePort('127.0.0.1', 0)}`);
+  const endpoint = new URL(`http://127.0.0.1:${freePort()}`);
   const keys = { accessKey: 'tester', secretKey: `+/${randomUUID()}` };
   const child = spawn('minio', ['server', '--address', endpoint.host, join(home, 'data')], {
     stdio: 'ignore',
@@ -42,7 +42,7 @@ export async function startMinio() {
     client
       .send({ method: 'PUT' }, new AbortController().signal)
       .catch((error: Error) => error.message.includes('AlreadyOwned'));
-  await eventually('a bucket', create).catch((error) => stop().then(() => Promise.reject(error)));
+  await until('a bucket', create).catch((error) => stop().then(() => Promise.reject(error)));
   const settings = {
     'backup-destination': 's3://vault/site=1/cache',
     'backup-s3-endpoint': endpoint.origin,

@@ -11,8 +11,9 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { Plan } from '../../../src/platform/admin';
 import { killNodes } from '../../../src/platform/agent';
 import { realFiles } from '../../../src/base';
+import { until } from '../../harness/until';
 import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
-import { eventually, Testbed } from './testbed';
+import { Testbed } from './testbed';
 
 const balancer = existsSync('/usr/sbin/haproxy') ? 'haproxy' : 'builtin';
 let testbed: Testbed;
@@ -138,13 +139,13 @@ test('the nodes of a lost host are replaced if the cluster allows it, and remove
   const { host, id } = (await testbed.cluster('shop')).nodes.find(({ role }) => role === 'replica')!;
   await testbed.kill(host);
   killNodes(realFiles, join(testbed.directory, host));
-  await eventually('lost', async () => (await testbed.call('GET /hosts/{host}', { host })).state === 'lost');
+  await until('lost', async () => (await testbed.call('GET /hosts/{host}', { host })).state === 'lost');
   expect(await refusalOf('clusters restart shop --yes')).toContain('is down, so no other node may restart');
   expect(await refusalOf(`hosts remove ${host}`)).toContain(`try: cachectl hosts drain ${host}`);
   expect((await planOf(`hosts drain ${host}`)).leaving).toContain(id);
   expect(await testbed.cachectl(`hosts show ${host}`)).toContain('its cluster has no auto-replace');
   await testbed.cachectl('clusters set shop --auto-replace yes --yes');
-  await eventually('the replacement', async () => {
+  await until('the replacement', async () => {
     const { nodes, task } = await testbed.cluster('shop');
     return task === null && nodes.every((node) => node.host !== host);
   });
@@ -152,7 +153,7 @@ test('the nodes of a lost host are replaced if the cluster allows it, and remove
     expect.objectContaining({ request: 'auto-replace' }),
   );
   testbed.launch(host);
-  await eventually('its nodes are removed', () => readdirSync(join(testbed.directory, host, 'nodes')).length === 0);
+  await until('its nodes are removed', () => readdirSync(join(testbed.directory, host, 'nodes')).length === 0);
 });
 
 test('all config servers can be replaced without a restart of the other nodes', async () => {
@@ -175,7 +176,7 @@ test('a drain leaves the load balancer of the application running, until it is r
   expect(application.errors).toEqual([]);
   url = await testbed.cachectl('clusters url shop');
   await testbed.cachectl(`clusters release shop ${node}`);
-  await eventually('it is removed', () => readdirSync(join(testbed.directory, host, 'nodes')).length === 0);
+  await until('it is removed', () => readdirSync(join(testbed.directory, host, 'nodes')).length === 0);
 });
 
 function configOf(host: string, id: string): string {

@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished } from 'vitest';
-import { freePort } from '../../programs/daemon';
+import { freePort } from '../../harness/ports';
 
 /** Resolves with its URL once it answers at `readyPath`. */
 export async function serve(
@@ -13,7 +13,7 @@ export async function serve(
   args: readonly string[],
   port?: number,
 ): Promise<string> {
-  const address = `127.0.0.1:${port ?? (await freePort())}`;
+  const address = `127.0.0.1:${port ?? freePort()}`;
   const child = spawn(program, [`--web.listen-address=${address}`, ...args], { stdio: 'ignore' });
   const ended = once(child, 'exit');
   onTestFinished(async () => {

@@ -3,8 +3,9 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { DrillRecord, Report } from '../../../src/public/admin';
-import { build } from '../../programs/daemon';
-import { eventually, Testbed } from './testbed';
+import { build } from '../../harness/daemon';
+import { until } from '../../harness/until';
+import { Testbed } from './testbed';
 
 let testbed: Testbed;
 
@@ -19,7 +20,7 @@ const create = async (words: string) => JSON.parse(await testbed.cachectl(`--jso
 
 test('reports are made, kept over a restart, exported, compared and deleted', async () => {
   // What the platform itself does must not count as use, or no cluster could ever be idle.
-  const first = await eventually('a quiet cluster', async () => {
+  const first = await until('a quiet cluster', async () => {
     const report = await create('--days 7');
     return (report.clusters[0].requestsMean ?? 1) < 1 && report.clusters[0].score !== null && report;
   });

@@ -12,15 +12,15 @@ import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../harness/until';
 import { hasOpenssl } from '../../net/authority';
-import { eventually } from './testbed';
 
 function start(program: string, ...args: string[]) {
   const child = spawn(process.execPath, [`dist/bin/${program}.js`, ...args]);
   onTestFinished(() => void child.kill('SIGKILL'));
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
-  return { child, says: (pattern: RegExp) => eventually(String(pattern), () => pattern.exec(output)) };
+  return { child, says: (pattern: RegExp) => until(String(pattern), () => pattern.exec(output)) };
 }
 
 function cachectl(env: object, line: string, input = ''): Promise<string> {
@@ -48,8 +48,8 @@ test.each(['SIGINT', 'SIGKILL'] as const)('what it prints works, and %s leaves n
   const { nodes } = JSON.parse(await cachectl(env, 'clusters show demo --json')) as { nodes: { pid: number }[] };
   child.kill(signal);
   expect((await once(child, 'exit'))[0]).toBe(signal === 'SIGINT' ? 0 : null);
-  await eventually('the directory is removed', () => !existsSync(directory));
-  await eventually('the nodes have ended', () => nodes.every(({ pid }) => !existsSync(`/proc/${pid}/cwd`)));
+  await until('the directory is removed', () => !existsSync(directory));
+  await until('the nodes have ended', () => nodes.every(({ pid }) => !existsSync(`/proc/${pid}/cwd`)));
 });
 
 test.skipIf(!hasOpenssl)('agents and cachectl speak HTTPS with an admin that they trust', async () => {

@@ -5,7 +5,6 @@
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import type { ClusterDescription } from '../../../src/platform/admin';
 import type { ApiRequest } from '../../../src/platform/api';
 import { runProgram } from '../../../src/programs/ctl/program';
@@ -72,13 +71,4 @@ export class Testbed extends SimulatedPlatform {
     const child = this.children.get(name)!;
     if (child.kill('SIGKILL')) await once(child, 'exit');
   }
-}
-
-/** Resolves with the first value that is not false, null or undefined. */
-export async function eventually<Value>(what: string, read: () => Promise<Value> | Value, limitMs = 90_000) {
-  for (const untilMs = Date.now() + limitMs; Date.now() < untilMs; await setTimeout(100)) {
-    const value = await read();
-    if (value !== false && value != null) return value as Exclude<Awaited<Value>, false | null | undefined>;
-  }
-  throw new Error(`not in time: ${what}`);
 }

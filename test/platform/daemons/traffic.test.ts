@@ -6,8 +6,9 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type * as Admin from '../../../src/platform/admin';
 import { slotOf, slotOfBytes } from '../../../src/slots';
-import { build } from '../../programs/daemon';
-import { eventually, Testbed } from './testbed';
+import { build } from '../../harness/daemon';
+import { until } from '../../harness/until';
+import { Testbed } from './testbed';
 
 const KEY_COUNT = 2000;
 const BINARY = Buffer.from([0xff, 0, 0x1b, 0x61]);
@@ -46,7 +47,7 @@ async function masterOf(group: number) {
 }
 
 function migrationWhen(what: string, isSo: (migration: Admin.Migration) => boolean): Promise<Admin.Migration> {
-  return eventually(what, async () => {
+  return until(what, async () => {
     const migration = await testbed.call('GET /clusters/{cluster}/migration', SHOP);
     return migration !== null && isSo(migration) && migration;
   });
@@ -62,7 +63,7 @@ test('hot keys and busy slots are those of all workers', async () => {
     }
   })();
   try {
-    const { keys, missing } = await eventually('three keys are hot', async () => {
+    const { keys, missing } = await until('three keys are hot', async () => {
       const answer = await testbed.call('GET /clusters/{cluster}/hot-keys', SHOP);
       const [first] = answer.keys;
       return answer.keys.length >= 3 && first.key === 'hot' && first.isCached && answer;
@@ -151,7 +152,7 @@ test('nodes that hang are missing, and the others are shown', async () => {
   const frozen = [nodes.find(({ role }) => role === 'replica')!, nodes.find(({ role }) => role === 'voter')!];
   for (const { pid } of frozen) process.kill(pid, 'SIGSTOP');
   try {
-    const { commands, missing } = await eventually('it is missing', async () => {
+    const { commands, missing } = await until('it is missing', async () => {
       const answer = await testbed.call('GET /clusters/{cluster}/slow-commands', SHOP);
       return answer.missing.length > 0 && answer;
     });
@@ -172,7 +173,7 @@ test('the rebalance of a task is one migration, which can be paused and resumed'
   expect(new Set(paused.moves.map(({ from, to }) => `${from}>${to}`))).toEqual(new Set(['1>3', '2>3']));
   await testbed.cachectl('--cluster shop moves resume');
   await testbed.cachectl(`tasks wait ${(await testbed.cluster('shop')).task}`);
-  await eventually('it is over', async () => (await testbed.call('GET /clusters/{cluster}/migration', SHOP)) === null);
+  await until('it is over', async () => (await testbed.call('GET /clusters/{cluster}/migration', SHOP)) === null);
   const { keys, owners } = await testbed.call('GET /clusters/{cluster}/slots', SHOP);
   expect([owners.filter((group) => group === 3).length, sum(keys)]).toEqual([341, KEY_COUNT + 1]);
 });
@@ -200,7 +201,7 @@ test('a planned switch and the death of a master have their phases', async () =>
   const [switched, killed] = [await masterOf(1), await masterOf(3)];
   await testbed.cachectl('--cluster shop groups switch 1');
   process.kill(killed.pid, 'SIGKILL');
-  const [automatic, planned] = await eventually('both are reported', async () => {
+  const [automatic, planned] = await until('both are reported', async () => {
     const failovers = await testbed.call('GET /clusters/{cluster}/failovers', SHOP);
     return failovers.length === 2 && failovers;
   });

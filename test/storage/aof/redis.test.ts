@@ -2,7 +2,7 @@
  * Compatibility with Redis: redis-check-aof accepts our files, redis-server loads them, and we load what it
  * appends.
  */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -12,13 +12,13 @@ import { realWorld } from '../../../src/base';
 import { AofDirectory } from '../../../src/storage/aof/directory';
 import { AofWriter } from '../../../src/storage/aof/writer';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
+import { RedisProcess } from '../../harness/redis';
 import { beginRewrite, finishRewrite, load, resp } from './files';
-import { randomPort } from '../../ports';
 
 describe.skipIf(oracleVersion === null)('with a real Redis', () => {
   const { files, log } = realWorld();
   let folder = '';
-  let server: ChildProcess | null = null;
+  let server: RedisProcess | null = null;
 
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'slotcache-aof-'));
@@ -41,18 +41,8 @@ describe.skipIf(oracleVersion === null)('with a real Redis', () => {
 
   /** Starts a redis-server on our files. Returns a function that sends commands to it. */
   async function start(): Promise<(line: string) => Promise<string>> {
-    const port = randomPort();
-    const words = `--port ${port} --bind 127.0.0.1 --dir ${folder} --appendonly yes`.split(' ');
-    const process = spawn('redis-server', [...words, '--save', ''], { stdio: ['ignore', 'pipe', 'ignore'] });
-    server = process;
-    await new Promise<void>((resolve, reject) => {
-      let text = '';
-      process.stdout.setEncoding('utf8').on('data', (piece: string) => {
-        text += piece;
-        if (text.includes('Ready to accept connections')) resolve();
-      });
-      process.once('exit', () => reject(new Error(text)));
-    });
+    server = await RedisProcess.start(['--appendonly', 'yes'], { directory: folder });
+    const { port } = server;
     return (line) =>
       new Promise((resolve, reject) => {
         const socket = createConnection(port, '127.0.0.1', () => socket.write(resp(line)));
@@ -64,10 +54,7 @@ describe.skipIf(oracleVersion === null)('with a real Redis', () => {
   }
 
   async function stop(): Promise<void> {
-    if (server === null || server.exitCode !== null) return;
-    const exit = new Promise((resolve) => server?.once('exit', resolve));
-    server.kill('SIGTERM');
-    await exit;
+    await server?.end('SIGTERM');
     server = null;
   }
 

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import { callApi } from './api';
 import { COMMANDS, FILES, KEY } from './configuration';
 import { signal } from './containers';
@@ -31,7 +31,7 @@ export async function startKubernetes(addOns: readonly string[]): Promise<void> 
   await untilApiSays(`/api/v1/nodes/${NODE_NAME}`, 'KubeletReady');
   startComponent('kube-proxy');
   await untilApiSays('/api/v1/namespaces/default/serviceaccounts/default', 'default');
-  await until('kube-proxy is ready', async () => (await fetch('http://127.0.0.1:10256/healthz')).ok, START_MS_MAX);
+  await insist('kube-proxy is ready', async () => (await fetch('http://127.0.0.1:10256/healthz')).ok, START_MS_MAX);
 }
 
 export async function startApiServer(): Promise<void> {
@@ -42,15 +42,15 @@ export async function startApiServer(): Promise<void> {
 export async function stopComponent(name: Component): Promise<void> {
   const pid = pidOf(name);
   signal(pid, 'SIGKILL');
-  await until(`${name} has ended`, () => !signal(pid, 0));
+  await insist(`${name} has ended`, () => !signal(pid, 0));
 }
 
 export function pidOf(name: Component | 'add-ons'): number {
   return Number(readFileSync(`${STATE}/${name}.pid`, 'utf8'));
 }
 
-function untilApiSays(path: string, word: string): Promise<void> {
-  return until(`${path} says ${word}`, async () => (await callApi('GET', path)).includes(word), START_MS_MAX);
+function untilApiSays(path: string, word: string): Promise<unknown> {
+  return insist(`${path} says ${word}`, async () => (await callApi('GET', path)).includes(word), START_MS_MAX);
 }
 
 async function writeFiles(): Promise<void> {

@@ -3,7 +3,7 @@
  * a stand-in with the same layout is made from this machine's Node, npm and a few tools.
  */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import { buildDockerfile, type Image } from './dockerfile';
 import { BUILD_CONTEXT, IMAGE, NPM, PAUSE_IMAGE } from './layout';
 import { outputOf } from './programs';
@@ -17,7 +17,7 @@ export async function loadImages(registry: string): Promise<void> {
   const newRoot = () => `${mkdtempSync(`${folder}/`)}/root`;
   try {
     const image = await buildDockerfile(BUILD_CONTEXT, registry, () => baseImage(newRoot()));
-    await until('containerd answers', async () => (await outputOf([...CTR, 'version'])) !== '');
+    await insist('containerd answers', async () => (await outputOf([...CTR, 'version'])) !== '');
     await load(
       image,
       [IMAGE.tag, IMAGE.nextTag].map((tag) => `${IMAGE.repository}:${tag}`),

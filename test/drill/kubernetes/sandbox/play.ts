@@ -1,7 +1,7 @@
 /** Plays one scenario in a Kubernetes namespace of its own, collects the evidence, and clears up for the next one. */
 import { linkSync, mkdirSync, readdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { realTimers, within } from '../../../../src/base';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import { FAKE_NODE, Kubernetes, type Scenario, type ScenarioOptions } from '../kubernetes';
 import { callApi } from './api';
 import { killContainers } from './containers';
@@ -35,7 +35,7 @@ export async function clearAfterScenario(namespace: string): Promise<void> {
   await callApi('DELETE', `/api/v1/namespaces/${namespace}`);
   await callApi('DELETE', `/api/v1/namespaces/${namespace}/pods?gracePeriodSeconds=0`);
   await callApi('DELETE', `/api/v1/nodes?labelSelector=${FAKE_NODE}`);
-  await until('the containers have ended', () => killContainers(namespace, null) === 0);
+  await insist('the containers have ended', () => killContainers(namespace, null) === 0);
 }
 
 /** The kubelet removes a log with its pod, so each gets a second link. Their numbers are the order of their starts. */

@@ -6,8 +6,8 @@ import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
-import { Folder } from '../../folder';
-import type { Report } from '../../report';
+import { Folder } from '../../../harness/folder';
+import type { Report } from '../../../harness/report';
 import type { ScenarioOptions } from '../kubernetes';
 import { BUILD_CONTEXT, CHART, COMPONENT_LOGS, DEBIAN, EVIDENCE, HOME, NPM, NPM_CACHE } from './layout';
 import { Namespaces, whyNoNamespaces } from './namespaces';
@@ -103,16 +103,16 @@ export class Sandbox {
       namespace,
       JSON.stringify(options),
     ]);
-    const { figures, failures }: Report = hasEnded
+    const report: Report = hasEnded
       ? JSON.parse(await this.namespaces.run(['cat', `${evidence}/report.json`]))
       : { figures: 'not completed', failures: ['the process of the scenario has failed'] };
     // After Ctrl-C this process exits here, before it keeps any evidence.
     await this.namespaces.run([...INSIDE, 'clear', namespace]);
-    if (failures.length === 0) return { figures, failures };
+    if (report.failures.length === 0) return report;
     const folder = new Folder();
     this.namespaces.copyOut(evidence, folder.path);
     this.namespaces.copyOut(COMPONENT_LOGS, folder.at('components'));
-    return { figures: `${figures}; logs and events are in ${folder.path}`, failures };
+    return { ...report, figures: `${report.figures}; logs and events are in ${folder.path}` };
   }
 
   private async boot(): Promise<void> {

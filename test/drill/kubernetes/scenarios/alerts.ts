@@ -5,7 +5,7 @@ import { parsePromql } from '../../../../src/platform/admin/alerts/promql';
 import { query } from '../../../../src/platform/admin/alerts/query';
 import { SeriesStore, type Reading } from '../../../../src/platform/admin/alerts/series';
 import { CHART_RULES } from '../../../deploy/chart-alerts';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import type { Pod } from '../kubernetes';
 import type { Release } from './release';
 
@@ -15,7 +15,7 @@ const OCCASIONAL = /hot_key|errors_total|last_failover|_moves_/;
 export async function checkAlerts(release: Release): Promise<void> {
   const rules = CHART_RULES.map(({ name, expr }) => ({ name, ...parsePromql(expr) }));
   const selectors = rules.flatMap((rule) => rule.selectors);
-  await until('all rules have their metrics, and none is true', async () => {
+  await insist('all rules have their metrics, and none is true', async () => {
     const readings = (await Promise.all((await release.pods()).map(scrape))).flat();
     const exported = new Set(readings.map(({ name }) => name));
     const missing = selectors.filter(({ name }) => !exported.has(name) && !OCCASIONAL.test(name));

@@ -1,6 +1,6 @@
 /** Scenarios of the ways to install the chart. */
 import assert from 'node:assert/strict';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import type { Scenario } from '../kubernetes';
 import { outputOf } from '../sandbox/programs';
 import { checkAlerts } from './alerts';
@@ -29,6 +29,7 @@ export const install: Scenario = async (kubernetes, { checksTimes }) => {
   await checkAlerts(release);
   return {
     figures: `from helm install to the first write: ${seconds} s`,
+    values: { seconds },
     failures: checksTimes && seconds > FIRST_WRITE_SECONDS_MAX ? [`the first write took ${seconds} s`] : [],
   };
 };
@@ -76,7 +77,7 @@ export const repair: Scenario = async (kubernetes) => {
   const release = new Release(kubernetes);
   const values = { groups: 1, proxies: 1 };
   await release.helm('install', { ...values, image: { tag: 'missing', pullPolicy: 'Never' } });
-  await until('the pods exist', async () => (await release.pods()).length === 6);
+  await insist('the pods exist', async () => (await release.pods()).length === 6);
   await release.uninstall();
   await release.install(values);
   return underWrites(release, async (writer) => {

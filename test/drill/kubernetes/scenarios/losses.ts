@@ -1,7 +1,7 @@
 /** Scenarios in which the cluster loses all its pods, volumes, DNS or the API server, and must recover without an operator. */
 import assert from 'node:assert/strict';
 import { realTimers, within } from '../../../../src/base';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import type { Pod, Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
 import { type Allowed, underWrites } from './writer';
@@ -68,7 +68,10 @@ export const lostApiServer: Scenario = async (kubernetes) => {
   const crash = new Crash();
   const failOver = async (): Promise<void> => {
     await crash.during(() => kubernetes.unplug(master));
-    await until('the replica is the master', async () => (await release.view()).group(1)!.master!.host !== master.name);
+    await insist(
+      'the replica is the master',
+      async () => (await release.view()).group(1)!.master!.host !== master.name,
+    );
   };
   return underWrites(release, async (writer) => {
     await kubernetes.withoutApiServer(() => writer.step('master cut off, without an API server', failOver, crash));
@@ -129,7 +132,7 @@ async function deleteAll(release: Release): Promise<void> {
 async function kill(release: Release, pods: readonly Pod[], crash: Crash): Promise<void> {
   await crash.during(() => pods.forEach((pod) => release.kubernetes.kill(pod)));
   const restarted = async (): Promise<Pod[]> => (await release.pods()).filter(({ restarts }) => restarts > 0);
-  await until('the containers have restarted', async () => (await restarted()).length >= pods.length, PATIENCE_MS);
+  await insist('the containers have restarted', async () => (await restarted()).length >= pods.length, PATIENCE_MS);
   await release.settled();
 }
 

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { Redis, type RedisOptions } from 'ioredis';
 import { sum } from '../../../../src/base';
 import { ClusterView } from '../../../../src/slots';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import type { Kubernetes, Pod } from '../kubernetes';
 import { list, type Resource } from '../sandbox/api';
 
@@ -71,7 +71,7 @@ export class Release {
 
   async uninstall(): Promise<void> {
     await this.kubernetes.helm(['uninstall', this.name]);
-    await until('all pods have ended', async () => (await this.pods()).length === 0, PATIENCE_MS);
+    await insist('all pods have ended', async () => (await this.pods()).length === 0, PATIENCE_MS);
   }
 
   async restart(): Promise<void> {
@@ -96,7 +96,7 @@ export class Release {
       const wanted = sum(workloads.map(({ spec }) => spec.replicas));
       return pods.length === wanted && pods.every(({ isReady, isLeaving }) => isReady && !isLeaving);
     };
-    await until('all pods are current and ready', isSettled, PATIENCE_MS);
+    await insist('all pods are current and ready', isSettled, PATIENCE_MS);
   }
 
   /** Reads a key of a Secret, and remembers it for the time without an API server. Empty if there is no such Secret. */
@@ -130,7 +130,7 @@ export class Release {
 
   async view(): Promise<ClusterView> {
     let text = '';
-    await until('a config server answers', async () => {
+    await insist('a config server answers', async () => {
       text = String(await this.ask(`${this.fullname}-config-0`, 'VIEW', 'GET'));
       return true;
     });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
 import { slotOf } from '../../../../src/slots';
 import { NEW_CLUSTER_SETTINGS } from '../../../../src/nodes/config/state/cluster-settings';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import type { Pod, Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
 import { secondsSince, underWrites } from './writer';
@@ -29,8 +29,8 @@ export const evict: Scenario = async (kubernetes) => {
     const pods = await release.pods();
     const granted = await Promise.all(pods.map((pod) => kubernetes.evict(pod)));
     assert.ok(granted.includes(false), 'the budgets let all pods go at once');
-    const evictSoon = (pod: Pod): Promise<void> =>
-      until(`${pod.name} is evicted`, () => setTimeout(250).then(() => kubernetes.evict(pod)), PATIENCE_MS);
+    const evictSoon = (pod: Pod): Promise<unknown> =>
+      insist(`${pod.name} is evicted`, () => setTimeout(250).then(() => kubernetes.evict(pod)), PATIENCE_MS);
     await Promise.all(pods.filter((_, i) => !granted[i]).map(evictSoon));
     await release.settled();
   };
@@ -62,6 +62,7 @@ export const failover: Scenario = async (kubernetes, { checksTimes }) => {
         await writer.step(`master ${name}, ${time} time`, strike, { errors: true, loss });
         const pauseMs = writer.longestPauseMs(struck.fromMs, (key) => view.ownerOf(slotOf(key))?.id === 1);
         writer.figures.push(`  its group took no write for ${pauseMs} ms`);
+        writer.values[`master ${name}, ${time} time: pauseMs`] = pauseMs;
         if (checksTimes && pauseMs > PAUSE_MS_MAX) writer.failures.push(`master ${name}: no write for ${pauseMs} ms`);
       }
     }

@@ -1,7 +1,8 @@
 /** Scenarios that change the number of groups and replicas. */
 import assert from 'node:assert/strict';
 import { SLOT_COUNT } from '../../../../src/slots';
-import { until, upTo } from '../../availability/cluster';
+import { upTo } from '../../../harness/cluster';
+import { insist } from '../../../harness/until';
 import type { Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
 import { changeImage } from './restarts';
@@ -86,7 +87,7 @@ async function killJobHalfway(release: Release): Promise<void> {
     const { length } = (await release.view()).slotsOf(3);
     return length > 50 && length < 290;
   };
-  await until('group 3 has a part of its slots', isHalfway, PATIENCE_MS);
+  await insist('group 3 has a part of its slots', isHalfway, PATIENCE_MS);
   const [job] = await release.pods('job');
   release.kubernetes.kill(job);
 }

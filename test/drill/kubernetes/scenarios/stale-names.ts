@@ -1,7 +1,7 @@
 /** A scenario in which the name of a member leads to a node of another group, and then to one of another cluster. */
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import type { Pod, Scenario } from '../kubernetes';
 import { Release } from './release';
 import { underWrites } from './writer';
@@ -35,7 +35,7 @@ async function misdirect(release: Release, target: Pod, complaint: string): Prom
   await kubernetes.pinName(release.hostOf(name), target.address);
   await kubernetes.kubectl(['delete', 'pod', name]);
   const sentence = `${name}:6379 ${complaint}`;
-  await until(`a config server logs "${sentence}"`, async () => {
+  await insist(`a config server logs "${sentence}"`, async () => {
     await setTimeout(1000);
     const selector = `${release.selector},app.kubernetes.io/component=config`;
     return (await kubernetes.kubectl(['logs', '--tail=-1', '--selector', selector])).includes(sentence);
@@ -43,7 +43,7 @@ async function misdirect(release: Release, target: Pod, complaint: string): Prom
   await setTimeout(STALE_MS);
   await kubernetes.pinName(release.hostOf(name), null);
   await release.settled();
-  await until(`${name} is found again`, async () => {
+  await insist(`${name} is found again`, async () => {
     const nodes = await release.ask(`${release.fullname}-config-0`, 'NODE', 'LIST');
     return !JSON.stringify(nodes).includes('wrong-node');
   });

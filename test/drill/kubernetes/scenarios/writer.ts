@@ -7,9 +7,10 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { groupBy } from '../../../../src/base';
-import { until, upTo } from '../../availability/cluster';
-import { timeOf } from '../../availability/ledger';
-import type { Report } from '../../report';
+import { upTo } from '../../../harness/cluster';
+import { timeOf } from '../../../harness/ledger';
+import type { Report } from '../../../harness/report';
+import { insist } from '../../../harness/until';
 import { PATIENCE_MS, type Release } from './release';
 
 const CONNECTIONS = 4;
@@ -26,6 +27,7 @@ export interface Allowed {
 
 export class Writer {
   readonly figures: string[] = [];
+  readonly values: Record<string, number> = {};
   readonly failures: string[] = [];
   /** The time of each acknowledgement by its key, which is also the value. */
   private readonly acknowledged = new Map<string, number>();
@@ -44,10 +46,15 @@ export class Writer {
     await action();
     const duration = secondsSince(startMs);
     await this.progress();
-    const writes = `${this.acknowledged.size - before} writes, longest pause ${this.longestPauseMs(startMs)} ms`;
+    const writes = this.acknowledged.size - before;
+    const pauseMs = this.longestPauseMs(startMs);
     const lost = await this.takeLost();
     const errors = this.errors.splice(0);
-    this.figures.push(`${name}: ${duration} s, ${writes}, ${lost.length} lost, ${errors.length} errors`);
+    this.figures.push(
+      `${name}: ${duration} s, ${writes} writes, longest pause ${pauseMs} ms, ${lost.length} lost, ${errors.length} errors`,
+    );
+    const values = { seconds: duration, writes, pauseMs, lost: lost.length, errors: errors.length };
+    for (const [what, value] of Object.entries(values)) this.values[`${name}: ${what}`] = value;
     const forbidden = lost.filter((atMs) => allowed.loss?.(atMs) !== true);
     if (forbidden.length > 0)
       this.failures.push(`${name}: ${forbidden.length} writes are lost, the first of ${timeOf(forbidden[0])}`);
@@ -72,7 +79,7 @@ export class Writer {
       errors = this.errors.length;
       return this.acknowledged.size >= goal;
     };
-    await until('writes succeed', isReached, PATIENCE_MS);
+    await insist('writes succeed', isReached, PATIENCE_MS);
   }
 
   stop(): void {
@@ -116,7 +123,7 @@ export async function underWrites(release: Release, play: (writer: Writer) => Pr
   const writer = new Writer(clients);
   await play(writer).catch((error: Error) => writer.failures.push(error.stack ?? error.message));
   writer.stop();
-  return { figures: writer.figures.join('\n  '), failures: writer.failures };
+  return { figures: writer.figures.join('\n  '), values: writer.values, failures: writer.failures };
 }
 
 /** The result is rounded up. */

@@ -1,6 +1,6 @@
 /** A scenario in which the real scheduler places the pods on nodes of three zones. No pod starts there. */
 import { groupBy } from '../../../../src/base';
-import { until } from '../../availability/cluster';
+import { insist } from '../../../harness/until';
 import { FAKE_NODE, type Pod, type Scenario } from '../kubernetes';
 import { Release } from './release';
 
@@ -17,7 +17,7 @@ export const zones: Scenario = async (kubernetes) => {
   for (const wish of ['preferred', 'required']) {
     const release = new Release(kubernetes, wish);
     await release.helm('install', { ...SHAPE, pods: ON_FAKE_NODES, spread: { hosts: wish, zones: wish } });
-    await until(
+    await insist(
       'all pods have nodes',
       async () => (await release.pods()).filter(({ node }) => node !== null).length === PODS,
     );

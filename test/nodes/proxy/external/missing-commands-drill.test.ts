@@ -6,11 +6,12 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { connectTo } from '../../../programs/daemon';
+import { connectTo } from '../../../harness/daemon';
+import { until } from '../../../harness/until';
 import { startRedis, without } from '../../../parts/external/servers';
 import { startStage } from '../../mirror/stage';
 import { oracleVersion } from '../../../compatibility/oracle/oracle-stage';
-import { infoOf, stopAll, until } from '../../server/replicas';
+import { infoOf, stopAll } from '../../server/replicas';
 
 const denying = (rules: string) => `--user default on nopass ~* &* +@all ${rules}`.split(' ');
 
@@ -59,7 +60,7 @@ async function startWaiters(port: number, key: string): Promise<() => Promise<vo
       [[`${key}:stream`, [['1-1', ['f', 'v']]]]],
       [`${key}:set`, 'm', 1.5],
     ]);
-    await until(() => messages.length === 2, 'the messages');
+    await until('the messages', () => messages.length === 2);
   };
 }
 
@@ -76,8 +77,8 @@ async function startCaches(port: number) {
   async function follow(write: (value: string) => Promise<unknown>): Promise<void> {
     for (const value of 'abc') {
       await write(value);
-      await until(async () => (await caching.get('cached')) === value, 'the value in RESP3');
-      await until(async () => (cached ??= await reader.get('cached')) === value, 'the value in RESP2');
+      await until('the value in RESP3', async () => (await caching.get('cached')) === value);
+      await until('the value in RESP2', async () => (cached ??= await reader.get('cached')) === value);
     }
   }
   return { broadcast, follow };
@@ -130,7 +131,7 @@ describe.skipIf(oracleVersion === null)('an external server', () => {
     await stage.must('dualwrite set-mode target-first');
 
     await caches.follow((value) => redis.say('SET', 'cached', value));
-    await until(() => caches.broadcast.status === 'end', 'the end of the client with BCAST');
+    await until('the end of the client with BCAST', () => caches.broadcast.status === 'end');
     await expect(proxy.say('CLIENT', 'TRACKING', 'ON', 'BCAST')).rejects.toThrow('without BCAST');
     const readOften = () => Promise.all(Array.from({ length: 1000 }, () => proxy.say('GET', 'cached')));
     while (node.localCache.entries.length === 0) await readOften();
@@ -157,7 +158,7 @@ describe.skipIf(oracleVersion === null)('an external server', () => {
     const stage = await startStage({ isPatient: true });
     await stage.begin('from', await withWholeSeconds(redis));
     const serve = await startWaiters(stage.proxies[0].port, 'key');
-    await until(async () => (await infoOf(redis, 'blocked_clients')) === '3', 'the blocked clients');
+    await until('the blocked clients', async () => (await infoOf(redis, 'blocked_clients')) === '3');
     await stage.must('dualwrite set-mode target-first');
     await serve();
   });

@@ -8,10 +8,11 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { clusterSlotOf, NO_ACCESS, sealAccess } from '../../../../src/parts/external';
 import type { DualWrite } from '../../../../src/slots';
 import { reachableReport } from '../../../../src/parts/views';
-import { connectTo } from '../../../programs/daemon';
+import { connectTo } from '../../../harness/daemon';
+import { until } from '../../../harness/until';
 import { RedisCluster, startRedis, startSentinels } from '../../../parts/external/servers';
 import { oracleVersion } from '../../../compatibility/oracle/oracle-stage';
-import { infoOf, stopAll, until, type Peer } from '../../server/replicas';
+import { infoOf, stopAll, type Peer } from '../../server/replicas';
 import { startPeers, startProxy, viewOver } from '../over-tcp';
 
 const password = 'a-long-secret';
@@ -86,7 +87,7 @@ function startPipelines(connect: () => Redis, tags: readonly string[]) {
   all.catch(() => undefined);
   return {
     advance(wanted = rounds + 10 * tags.length) {
-      return Promise.race([all, until(() => rounds > wanted, 'more writes')]);
+      return Promise.race([all, until('more writes', () => rounds > wanted)]);
     },
     stop() {
       isOver = true;
@@ -277,15 +278,15 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', () => {
     const keys = names(`{${tagAt(0, 'hold')}}`, 2);
     await client.mset(keys[0], 1, keys[1], 1);
     const results: Promise<unknown>[] = [connect().blpop(tagAt(1, 'hold'), 0)];
-    await until(() => hasBlocked(cluster.masters[1]), 'BLPOP');
+    await until('BLPOP', () => hasBlocked(cluster.masters[1]));
     results.push(connect().wait(5, 0));
-    await until(() => hasBlocked(cluster.masters[2]), 'WAIT');
+    await until('WAIT', () => hasBlocked(cluster.masters[2]));
     async function between(): Promise<void> {
       if (results.length > 2) return;
       results.push(client.eval(PUSH, 2, ...keys, 'a'));
-      await until(() => node.external.backends.some(({ owed }) => owed > 0), 'the script');
+      await until('the script', () => node.external.backends.some(({ owed }) => owed > 0));
       change({ phase: 'switching' });
-      await until(() => node.backends.isSettled && node.pinned.isSettled, 'the hold');
+      await until('the hold', () => node.backends.isSettled && node.pinned.isSettled);
       change({ phase: 'running', mode: 'target-first' });
     }
     await cluster.moveSlot(slotOf(keys[0]), cluster.masters[1], { batch: 1, between });
@@ -354,7 +355,7 @@ describe.skipIf(oracleVersion === null)('behind Sentinel', () => {
     await isReachable();
     const found = await scanAll(client, 100, async () => {
       await failOver('alive');
-      await until(() => node.external.backends.some(({ losses }) => losses > 0), 'the end of the connection');
+      await until('the end of the connection', () => node.external.backends.some(({ losses }) => losses > 0));
     });
     expect(new Set(found)).toEqual(new Set(keys));
     await say('SET after 1');

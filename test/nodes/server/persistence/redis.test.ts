@@ -5,15 +5,14 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { hasProgram } from '../../../programs/daemon';
+import { hasProgram } from '../../../harness/daemon';
 import { AS_ORACLE } from '../../../compatibility/oracle/oracle-stage';
 import { rounds } from '../../../rounds';
-import { RealRedis } from './real-redis';
+import { startRedisIn } from './real-redis';
 import { endAll, makeFolder, StoredNode } from './stored-node';
 
 afterEach(async () => {
   await endAll();
-  await RealRedis.stopAll();
 });
 
 type Say = (line: string) => Promise<unknown>;
@@ -70,7 +69,7 @@ describe.skipIf(!hasProgram('redis-server'))('with a real redis-server', () => {
       }
       const check = spawnSync('redis-check-rdb', [join(dir, 'dump.rdb')], { encoding: 'utf8' });
       expect(check.stdout).toContain('RDB looks OK');
-      const redis = await RealRedis.start(dir);
+      const redis = await startRedisIn(dir);
       expect(await redis.say('DEBUG DIGEST')).toBe(digest);
       await redis.say('SAVE');
       await redis.stop();
@@ -103,7 +102,7 @@ describe.skipIf(!hasProgram('redis-server'))('with a real redis-server', () => {
       const manifest = join(dir, 'appendonlydir', 'appendonly.aof.manifest');
       const check = spawnSync('redis-check-aof', [manifest], { encoding: 'utf8' });
       expect(check.stdout).toContain('All AOF files and manifest are valid');
-      const redis = await RealRedis.start(dir, '--appendonly', 'yes', '--aof-use-rdb-preamble', preamble);
+      const redis = await startRedisIn(dir, '--appendonly', 'yes', '--aof-use-rdb-preamble', preamble);
       expect(await redis.say('DEBUG DIGEST')).toBe(digest);
       await redis.say('RPUSH small-list theirs');
       const theirs = await redis.say('DEBUG DIGEST');
@@ -113,7 +112,7 @@ describe.skipIf(!hasProgram('redis-server'))('with a real redis-server', () => {
       await again.say('RPUSH small-list ours');
       const ours = await again.say('DEBUG DIGEST');
       await again.stop();
-      const redisAgain = await RealRedis.start(dir, '--appendonly', 'yes');
+      const redisAgain = await startRedisIn(dir, '--appendonly', 'yes');
       expect(await redisAgain.say('DEBUG DIGEST')).toBe(ours);
       await redisAgain.say('BGREWRITEAOF');
       while (!String(await redisAgain.say('INFO persistence')).includes('aof_rewrite_in_progress:0')) continue;

@@ -4,7 +4,7 @@
 import { realTimers } from '../../../../src/base';
 import { Client } from '../../../../src/net';
 import type { DataNode } from '../../../../src/nodes/server';
-import { until } from '../replicas';
+import { until } from '../../../harness/until';
 
 export const WAIT = " repeat until redis.call('INFO', 'clients'):find('maxclients:77') ";
 
@@ -16,8 +16,8 @@ export function clientOf(node: DataNode): (...words: string[]) => Promise<unknow
   return (...words) => client.command(...words).catch((error: Error) => error.message);
 }
 
-export function suspended(node: DataNode): Promise<void> {
-  return until(() => node.suspension.isActive, 'the script');
+export function suspended(node: DataNode): Promise<unknown> {
+  return until('the script', () => node.suspension.isActive);
 }
 
 export function release(node: DataNode): void {

@@ -4,7 +4,8 @@
  */
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { Client } from '../../../../src/net';
-import { build, connectTo, endAll, freePort, startServer } from '../../../programs/daemon';
+import { build, connectTo, endAll, startServer } from '../../../harness/daemon';
+import { freePort } from '../../../harness/ports';
 
 const LOOP = 'function() while true do end end';
 const SLOW_MATCH = "('a'):rep(60), ('a*'):rep(20) .. 'b'";
@@ -78,7 +79,7 @@ async function probe(name: string, ...words: string[]): Promise<string> {
 
 beforeAll(async () => {
   build();
-  port = await freePort();
+  port = freePort();
   vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=512 --disallow-code-generation-from-strings');
   await startServer(
     port,

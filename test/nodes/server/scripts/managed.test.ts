@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { Client, ConfigNode, configSettings, realWorld } from '../../../../src/public';
 import { realTimers } from '../../../../src/base';
+import { until } from '../../../harness/until';
 import { rounds } from '../../../rounds';
 import { endAll, makeFolder } from '../persistence/stored-node';
-import { OwnPeer, stopAll, stopLater, until, untilEqual } from '../replicas';
+import { OwnPeer, stopAll, stopLater, untilEqual } from '../replicas';
 import { clientOf, release, WAIT, within } from './held-script';
 
 afterEach(stopAll);
@@ -38,7 +39,7 @@ async function startBusyMaster() {
   const { config, operator, master, replica, caller } = await startGroup();
   const reply = caller('EVAL', `redis.call('INCR', 'first') ${WAIT} return redis.call('INCR', 'second')`, '0');
   const isBusy = async (): Promise<boolean> => String(await operator.command('NODE', 'LIST')).includes('health,busy');
-  await until(isBusy, 'health busy');
+  await until('health busy', isBusy);
   return { config, operator, master, replica, reply, isBusy };
 }
 
@@ -54,7 +55,7 @@ test('a busy master is shown as busy, and is not replaced', async () => {
 test('if an operator replaces it, the script is not acknowledged, and its writes are saved as lost', async () => {
   const { operator, master, replica, reply } = await startBusyMaster();
   await operator.command('GROUP', 'FAILOVER', 1, 'FORCE');
-  await until(() => !replica.node.isReplica, 'the promotion');
+  await until('the promotion', () => !replica.node.isReplica);
   expect(await within(300, reply)).toBe('nothing');
   release(master.node);
   expect(await reply).toMatch(/closed/);
@@ -72,12 +73,12 @@ test.each(['answers', 'is too late for a failover'])(
     target.node.pause('writes', 60_000);
     const reply = caller('MIGRATE', '127.0.0.1', String(target.port), 'k', '0', '60000');
     expect(await within(rounds(50, 2000), reply)).toBe('nothing');
-    await until(() => master.node.states.leaseRefusal === null, 'the lease');
+    await until('the lease', () => master.node.states.leaseRefusal === null);
     const isReplaced = end !== 'answers';
     if (isReplaced) await operator.command('GROUP', 'FAILOVER', 1, 'FORCE');
     else await target.say('CLIENT', 'UNPAUSE');
     expect(await reply).toMatch(isReplaced ? /closed|UNBLOCKED/ : 'OK');
     await until(async () => (await replica.say('EXISTS', 'k')) === Number(isReplaced));
-    await until(() => master.node.pauses.mode === 'none', 'the end of the pause');
+    await until('the end of the pause', () => master.node.pauses.mode === 'none');
   },
 );

@@ -4,8 +4,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../../harness/until';
 import { clientOf } from '../application';
-import { eventually } from '../testbed';
 import type { Stage } from './stage';
 
 const SHOP = { cluster: 'shop' };
@@ -13,7 +13,7 @@ const SHOP = { cluster: 'shop' };
 export function addressChapter(stage: Stage): void {
   const entrances = async () => (await stage.testbed.call('GET /clusters/{cluster}/address', SHOP)).entrances;
   const untilRemoved = ({ host, node }: { host: string; node: string }) =>
-    eventually(`the end of ${node}`, () => !existsSync(join(stage.testbed.directory, host, 'nodes', node)));
+    until(`the end of ${node}`, () => !existsSync(join(stage.testbed.directory, host, 'nodes', node)));
 
   test('after a drain, the old load balancer stays until the hook knows and its client has left', async () => {
     const { addressHook: hook, testbed, visitor } = stage;
@@ -24,8 +24,8 @@ export function addressChapter(stage: Stage): void {
     await visitor.press('Drain host');
     await visitor.fill({ Type: old.host });
     await visitor.press('Drain host');
-    await eventually('the retirement', async () => (await entrances()).some(({ state }) => state === 'retiring'));
-    await eventually('the end of the task', async () => (await testbed.cluster('shop')).task === null);
+    await until('the retirement', async () => (await entrances()).some(({ state }) => state === 'retiring'));
+    await until('the end of the task', async () => (await testbed.cluster('shop')).task === null);
     await visitor.sees('address-hook has not confirmed the change');
     await visitor.inspect('host-drained');
     expect(await testbed.cluster('shop')).toMatchObject({ risks: [], nodeCount: 12 });

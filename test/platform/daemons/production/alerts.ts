@@ -7,8 +7,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../../harness/until';
 import { clientOf } from '../application';
-import { eventually } from '../testbed';
 import type { Stage } from './stage';
 
 const SMALL = '--groups 1 --replicas 0 --configs 1 --proxies 1 --balancers 0 --maxmemory 16mb';
@@ -28,7 +28,7 @@ async function startChat(): Promise<{ url: string; lineWith: (pattern: RegExp) =
   onTestFinished(() => server.close().closeAllConnections());
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/hush-path`,
-    lineWith: (pattern) => eventually(String(pattern), () => lines.find((line) => pattern.test(line))),
+    lineWith: (pattern) => until(String(pattern), () => lines.find((line) => pattern.test(line))),
   };
 }
 
@@ -74,19 +74,19 @@ async function playProbe(stage: Stage): Promise<void> {
   await testbed.cachectl(`clusters create pages ${SMALL} --setting maxmemory-policy=volatile-lru --yes`);
   const health = () => testbed.call('GET /clusters/{cluster}/health', { cluster: 'pages' });
   await untilProbed(testbed, 'pages', 1);
-  await eventually('no requests', async () => (await health()).now.requests === 0);
+  await until('no requests', async () => (await health()).now.requests === 0);
   const client = clientOf(await stage.url('pages'));
   onTestFinished(() => client.disconnect());
   expect(await client.dbsize()).toBe(0);
 
   const value = 'x'.repeat(200_000);
   for (let i = 0; i < 100; i++) await client.set(`page:${i}`, value, 'EX', 3600);
-  await eventually('a full cache', async () => (await health()).now.usedBytes! > 15e6);
+  await until('a full cache', async () => (await health()).now.usedBytes! > 15e6);
   expect((await health()).lost.filter(({ title }) => /^Memory|Evictions|small/.test(title))).toEqual([]);
 
   // This policy cannot evict keys without a time to live.
   let count = 0;
-  await eventually('a failing probe', async () => {
+  await until('a failing probe', async () => {
     for (let i = 0; i < 10; i++) await client.set(`lasting:${count++}`, value).catch(() => undefined);
     return (await health()).lost.some(({ detail }) => detail.includes('OOM'));
   });
@@ -100,7 +100,7 @@ async function playProbe(stage: Stage): Promise<void> {
 /** On a busy or full machine, alerts of the hosts may fill the first rows. */
 async function seeConcern(visitor: Stage['visitor'], text: string): Promise<void> {
   await visitor.go('overview');
-  await eventually(text, async () => {
+  await until(text, async () => {
     const more = visitor.page.getByRole('button', { name: /^Show all/ });
     await more.evaluateAll((buttons) => buttons.forEach((button) => button.click()));
     return (await visitor.page.locator('.attention').getByText(text).count()) > 0;
@@ -109,5 +109,5 @@ async function seeConcern(visitor: Stage['visitor'], text: string): Promise<void
 
 async function untilProbed(testbed: Stage['testbed'], cluster: string, nodeCount: number): Promise<void> {
   const success = new RegExp(`^slotcache_admin_probe_success\\{cluster="${cluster}".* 1$`, 'gm');
-  await eventually('the probe', async () => (await testbed.call('GET /metrics')).match(success)?.length === nodeCount);
+  await until('the probe', async () => (await testbed.call('GET /metrics')).match(success)?.length === nodeCount);
 }

@@ -2,8 +2,8 @@
  * A scheduled backup is downloaded, uploaded, and restored with its users and settings.
  */
 import { expect, test } from 'vitest';
+import { until } from '../../../harness/until';
 import { clientOf, expectKeys, trust } from '../application';
-import { eventually } from '../testbed';
 import type { Stage } from './stage';
 
 export function backupsChapter(stage: Stage): void {
@@ -21,7 +21,7 @@ export function backupsChapter(stage: Stage): void {
     await page.getByRole('dialog').waitFor();
     await visitor.fill({ 'Back up every': '10m', 'Keep backups for': '2d' });
     await runPlan(stage);
-    const { id } = await eventually('a scheduled backup', async () => (await testbed.call('GET /backups')).at(0));
+    const { id } = await until('a scheduled backup', async () => (await testbed.call('GET /backups')).at(0));
     await testbed.cachectl(`tasks wait ${id}`);
     await testbed.cachectl('clusters set shop --backup-every 1d --yes');
 
@@ -42,7 +42,7 @@ export function backupsChapter(stage: Stage): void {
     await visitor.inspect('backups-upload');
     await input.setInputFiles(file);
     await visitor.press('Upload backup');
-    const copy = await eventually('the import', async () =>
+    const copy = await until('the import', async () =>
       (await testbed.call('GET /backups')).find(({ origin }) => origin === 'import'),
     );
 

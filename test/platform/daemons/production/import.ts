@@ -5,11 +5,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../../programs/daemon';
+import { freePort } from '../../../harness/ports';
+import { until } from '../../../harness/until';
 import { Authority, hasOpenssl } from '../../../net/authority';
 import { clientOf, expectKeys, expectNothingLeftOver } from '../application';
 import { SOURCE_PASSWORD, startSource } from '../import-case';
-import { eventually } from '../testbed';
 import type { Stage } from './stage';
 
 export function importChapter(stage: Stage): void {
@@ -22,7 +22,7 @@ async function importRedis(stage: Stage): Promise<void> {
   const { testbed, visitor } = stage;
   const authority = new Authority(testbed.directory, 'source-authority');
   const { cert, key } = authority.issue('source.example');
-  const port = String(await freePort());
+  const port = String(freePort());
   const tls = ['--tls-port', port, '--tls-cert-file', cert, '--tls-key-file', key, '--tls-auth-clients', 'no'];
   await stage.application.stop();
   await stage.redeploy(await startSource(stage.application.written, ...tls));
@@ -56,7 +56,7 @@ async function importRedis(stage: Stage): Promise<void> {
     (each) => each.labels['component'] === 'mirror',
   )!;
   const scrape = async () => (await fetch(`http://${targets[0]}/probe?node=${labels['pod']}`)).text();
-  await eventually('metrics of the mirror', async () => /dualwrite_following 1/.test(await scrape()));
+  await until('metrics of the mirror', async () => /dualwrite_following 1/.test(await scrape()));
 
   await visitor.press('Verify');
   await visitor.press('Verify dual write');

@@ -4,8 +4,8 @@
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { slotOf } from '../../../../src/slots';
+import { until } from '../../../harness/until';
 import { clientOf } from '../application';
-import { eventually } from '../testbed';
 import type { Stage } from './stage';
 
 const SHOP = { cluster: 'shop' };
@@ -107,7 +107,7 @@ async function showTraffic({ testbed, visitor }: Stage, client: Redis): Promise<
   await visitor.sees('checkout');
   await visitor.inspect('clients');
   await expect.poll(() => testbed.cachectl('clusters clients shop')).toMatch(/checkout +default .* EVALSHA/);
-  await eventually('traffic in both directions', async () => {
+  await until('traffic in both directions', async () => {
     const { lines } = await testbed.call('GET /clusters/{cluster}/series', {
       ...SHOP,
       metrics: 'receivedBytes,sentBytes',
@@ -118,7 +118,7 @@ async function showTraffic({ testbed, visitor }: Stage, client: Redis): Promise<
 
 async function showTimeline({ testbed, visitor }: Stage): Promise<void> {
   // On a busy machine, a switch is abandoned if the replica is late.
-  await eventually('a switch', async () => (await testbed.attempt('--cluster shop groups switch 1')).exitCode === 0);
+  await until('a switch', async () => (await testbed.attempt('--cluster shop groups switch 1')).exitCode === 0);
   const { host, id, pid } = (await testbed.cluster('shop')).nodes.find(
     ({ group, role }) => group === 2 && role === 'replica',
   )!;
@@ -134,7 +134,7 @@ async function showTimeline({ testbed, visitor }: Stage): Promise<void> {
   await visitor.go('clusters/shop/timeline');
   for (const text of ['Switch of group 1', `${id} ${ended}`, 'admin started the task create']) await visitor.sees(text);
   await visitor.inspect('timeline');
-  await eventually('all replicas follow again', async () =>
+  await until('all replicas follow again', async () =>
     (await testbed.cluster('shop')).nodes.every(
       ({ health, kind, state }) => state === 'running' && (kind !== 'server' || health === 'up'),
     ),

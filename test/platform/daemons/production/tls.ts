@@ -2,9 +2,9 @@
  * TLS: a further name, and a new authority while the agent of a host is away. No node restarts.
  */
 import { expect, test } from 'vitest';
+import { until } from '../../../harness/until';
 import { handshake } from '../../admin/handshake';
 import { trust } from '../application';
-import { eventually } from '../testbed';
 import type { Stage } from './stage';
 
 export function tlsChapter(stage: Stage): void {
@@ -61,7 +61,7 @@ export function tlsChapter(stage: Stage): void {
 
 /** Waits until exactly the nodes of these hosts lack the newest certificate. */
 async function untilOutdated({ testbed }: Stage, hosts: readonly string[]): Promise<void> {
-  await eventually('the new certificate', async () => {
+  await until('the new certificate', async () => {
     const { nodes } = await testbed.call('GET /clusters/{cluster}/certificates', { cluster: 'shop' });
     return nodes.every(({ host, state }) => (state !== 'current') === hosts.includes(host));
   });

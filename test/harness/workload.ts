@@ -5,14 +5,14 @@
  * proxies share these queues. At the end, each acknowledged value must be there once, and each job must have reached one
  * consumer once.
  */
-import { sum } from '../../../src/base';
-import type { CommandArgument, Reply } from '../../../src/resp';
-import { type ClusterView, slotOf } from '../../../src/slots';
-import { askOf, within } from '../control/formation';
-import { sleep } from '../load';
+import { sum } from '../../src/base';
+import type { CommandArgument, Reply } from '../../src/resp';
+import { type ClusterView, slotOf } from '../../src/slots';
 import { Caller } from './caller';
-import { type Cluster, PATIENCE_MS, until } from './cluster';
+import type { Cluster } from './cluster';
 import { audit, type Incident, type Ledger, type Outcome } from './ledger';
+import { askOf } from './node';
+import { insist, PATIENCE_MS, sleep, within } from './until';
 
 const PAUSE_MS = 20;
 /** A job that no consumer has got for so long after the last write is lost. */
@@ -102,7 +102,7 @@ export class Workload {
     const fromMs = performance.now();
     for (const { name, group, home, acknowledged } of [...this.writers, ...this.consumers]) {
       const isServed = (): boolean => (acknowledged.at(-1)?.sentMs ?? 0) > fromMs;
-      await until(`the ${name} of group ${group} at ${home.name} is served`, isServed);
+      await insist(`the ${name} of group ${group} at ${home.name} is served`, isServed);
     }
   }
 
@@ -120,7 +120,7 @@ export class Workload {
     this.isWriting = false;
     await within(Promise.all(this.writing), PATIENCE_MS);
     const areDelivered = (): boolean => this.auditJobs().every((each) => ledger.isAllowed(each));
-    await until('all jobs are delivered', areDelivered, DELIVERY_MS_MAX).catch(() => undefined);
+    await insist('all jobs are delivered', areDelivered, DELIVERY_MS_MAX).catch(() => undefined);
     ledger.incidents.push(...this.auditJobs());
     for (const { group, tag, values } of this.lanes) {
       const stored = (await askOf(cluster.proxies[0], ['LRANGE', `${tag}values`, 0, -1], PATIENCE_MS)) as string[];

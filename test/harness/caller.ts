@@ -4,11 +4,12 @@
  * A proxy that drains may close the connection. That is no error, and the unanswered command must not have run. The
  * caller then uses another proxy until its own is back.
  */
-import { CacheError } from '../../../src/base';
-import type { Client } from '../../../src/net';
-import type { CommandArgument, Reply } from '../../../src/resp';
-import type { Cluster, Node } from './cluster';
+import { CacheError } from '../../src/base';
+import type { Client } from '../../src/net';
+import type { CommandArgument, Reply } from '../../src/resp';
+import type { Cluster } from './cluster';
 import type { Ledger, Outcome } from './ledger';
+import type { Node } from './node';
 
 export class Caller {
   readonly acknowledged: { readonly sentMs: number; readonly atMs: number }[] = [];

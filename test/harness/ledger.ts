@@ -4,7 +4,7 @@
  * Nothing is allowed unless the scenario says so, for certain groups and a certain time. So the crash of one master
  * excuses nothing in another group or in another round.
  */
-import { groupBy } from '../../../src/base';
+import { groupBy } from '../../src/base';
 
 const KINDS = [
   'errors',
@@ -49,8 +49,12 @@ export class Ledger {
     );
   }
 
+  get counts(): Record<string, number> {
+    return Object.fromEntries(KINDS.map((kind) => [kind, this.incidents.filter((each) => each.kind === kind).length]));
+  }
+
   get figures(): string[] {
-    const counts = KINDS.map((kind) => `${this.incidents.filter((each) => each.kind === kind).length} ${kind}`);
+    const counts = Object.entries(this.counts).map(([kind, count]) => `${count} ${kind}`);
     const allowed = summarize(this.incidents.filter((each) => this.isAllowed(each)));
     return [counts.join(', '), ...allowed.map((line) => `allowed ${line}`)];
   }
