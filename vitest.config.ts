@@ -3,12 +3,14 @@
  *
  * - The quick run (`npm test`) has all files except those that are slow by nature. Its random tests play few rounds.
  * - The slow run (`--mode slow`) has the rest, and repeats with all rounds each file that imports test/rounds.ts.
- *   If it is given names, it runs those files, whatever their kind.
+ *   If it is given names, it runs those files, whatever their kind. `--mode all` has all files.
+ *
+ * All files run side by side, the longest first.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
-import { parseCLI } from 'vitest/node';
+import { BaseSequencer, parseCLI, type TestSpecification } from 'vitest/node';
 
 const ROOT = import.meta.dirname;
 
@@ -20,12 +22,8 @@ const SLOW_BY_NATURE = [
   /^test\/net\/sanitizer-fuzz\./,
 ];
 
-/** These have processes with deadlines, so in the slow run nothing runs beside them. Simulations and the widest calls have none. */
-const WITH_DEADLINES = [
-  /^test\/(?!sim\/|nodes\/widest\/|cluster\/forming\/(added|volumes)-).*-drill\.test\.ts$/,
-  /\/(programs|clients|mirror|net|platform\/daemons|replication|testing)\//,
-  /\/(installed\/production|proxy\/features|server\/replication-replica)\./,
-];
+/** These take minutes. If one began late, the other workers would have to wait for it. */
+const LONGEST = [/^test\/drill\/.*-drill\./, /\/(crash-matrix|production|console|documentation|applications-drill)\./];
 
 /**
  * These replace modules or globals, measure their process or need a quiet one, so each gets a process of its own.
@@ -45,16 +43,22 @@ function filesIn(folder: string, ending: string): string[] {
     .map((path) => `${folder}/${path.replaceAll('\\', '/')}`);
 }
 
-function testFiles(isSlow: boolean): string[] {
+function testFiles(mode: string): string[] {
   const all = filesIn('test', '.test.ts');
-  if (!isSlow) return all.filter((file) => !matches(file, SLOW_BY_NATURE));
+  if (mode === 'all') return all;
+  if (mode !== 'slow') return all.filter((file) => !matches(file, SLOW_BY_NATURE));
   const hasNames = parseCLI(['vitest', ...process.argv.slice(2)]).filter.length > 0;
   return all.filter((file) => hasNames || matches(file, SLOW_BY_NATURE) || hasRounds(file));
 }
 
-function projectOf(file: string, isSlow: boolean): string {
-  if (isSlow && matches(file, WITH_DEADLINES)) return 'alone';
-  return matches(file, ISOLATED) ? 'isolated' : 'shared';
+const projectOf = (file: string) => (matches(file, ISOLATED) ? 'isolated' : 'shared');
+
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rankOf = ({ moduleId }: TestSpecification): number =>
+      [ISOLATED, LONGEST, SLOW_BY_NATURE, [/./]].findIndex((patterns) => matches(relative(ROOT, moduleId), patterns));
+    return (await super.sort(files)).sort((a, b) => rankOf(a) - rankOf(b));
+  }
 }
 
 /**
@@ -86,11 +90,11 @@ const fastModules: Plugin = {
 };
 
 export default defineConfig(({ mode }) => {
-  const isSlow = ['slow', 'crashes', 'mutants'].includes(mode);
+  const isSlow = ['slow', 'all'].includes(mode);
   if (isSlow) process.env.SLOTCACHE_ROUNDS ??= 'full';
   // The limit only ends a test that hangs. Listing the public names alone takes over a minute on a busy machine.
   const timeoutMs = isSlow || process.env.SLOTCACHE_ROUNDS === 'full' ? 600_000 : 180_000;
-  const files = testFiles(isSlow);
+  const files = testFiles(mode);
   return {
     plugins: [fastModules],
     resolve: {
@@ -106,17 +110,14 @@ export default defineConfig(({ mode }) => {
       hookTimeout: timeoutMs,
       // The default of one second would assert a duration, which a loaded machine does not keep.
       expect: { poll: { timeout: 20_000 } },
-      // Many quick tests wait for timers or processes, so two workers would leave two cores idle for a quarter of the time.
-      maxWorkers: process.env.SLOTCACHE_ROUNDS === 'full' ? 2 : 3,
+      // Many tests wait for timers or processes, so two workers would leave two cores idle for a quarter of the time.
+      maxWorkers: 3,
+      sequence: { sequencer: LongestFirst },
       experimental: { fsModuleCache: true },
-      projects: [
-        { name: 'shared', isolate: false },
-        { name: 'isolated' },
-        { name: 'alone', maxWorkers: 1, sequence: { groupOrder: 1 } },
-      ].map((project) => ({
+      projects: [{ name: 'shared', isolate: false }, { name: 'isolated' }].map((project) => ({
         extends: true,
         mode,
-        test: { ...project, include: files.filter((file) => projectOf(file, isSlow) === project.name) },
+        test: { ...project, include: files.filter((file) => projectOf(file) === project.name) },
       })),
     },
   };

@@ -4,7 +4,7 @@
 #   docker build --tag slotcache deploy
 #
 # The prebuilt addons need glibc, so the base is Debian and not Alpine.
-ARG NODE_IMAGE=node:22-bookworm-slim
+ARG NODE_IMAGE=node:26-bookworm-slim
 FROM ${NODE_IMAGE}
 
 COPY slotcache-*.tgz /tmp/package/

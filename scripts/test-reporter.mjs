@@ -8,6 +8,14 @@ const PROGRESS_INTERVAL_MS = 15_000;
 const SLOWEST_FILES = 10;
 const NAMED_FILES_MAX = 4;
 
+/** With SLOTCACHE_SKIPS=listed, as in CI, a skip in any other file fails the run. */
+const ALLOWED_SKIPS = {
+  'test/values/bloom/module-drill.test.ts': 'no distribution has a package of RedisBloom',
+  'test/values/json-storage/valkey-drill.test.ts': 'nor one of valkey-json',
+  'test/platform/daemons/backup-s3.test.ts': 'a file of 5 GiB is left to test:all',
+  'test/platform/daemons/managed-tls.test.ts': 'the browser test has its shorter cases',
+};
+
 export const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
 
 export class SummaryReporter {
@@ -84,6 +92,12 @@ export class SummaryReporter {
       this.skips.get(reason).push(module.relativeModuleId);
       this.counts.skipped++;
     }
+  }
+
+  /** A file that has rounds is judged in the slow run. */
+  unlistedSkips(isQuick) {
+    const isRepeated = (file) => isQuick && /\/rounds';/.test(readFileSync(file, 'utf8'));
+    return [...new Set([...this.skips.values()].flat())].filter((file) => !(file in ALLOWED_SKIPS || isRepeated(file)));
   }
 
   printSummary() {

@@ -1,19 +1,21 @@
 /**
- * `npm test` builds the programs and runs the tests, with the checks of types, lint and format beside them.
+ * `npm test` builds the programs and runs the tests. If a file was edited, types, lint and format are checked beside them.
  * With a `--mode`, such as `slow`, it builds the whole package and runs only tests. Any failure fails the run.
  * Arguments go to vitest. The last line counts the tests.
  */
 import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { lstatSync, readdirSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { parseCLI, startVitest } from 'vitest/node';
 import { seconds, SummaryReporter } from './test-reporter.mjs';
 
+const EDITED = editedFiles();
 const CHECKS = {
-  // The linter has the compiler of tsgo inside, so one pass does both.
+  // The linter has the compiler of tsgo inside, so one pass does both. An edit can break the types of any other file.
   'types and lint': 'node_modules/oxlint/bin/oxlint --type-aware --type-check',
-  'format of edited files': `node_modules/prettier/bin/prettier.cjs --cache --check -u ${editedFiles().join(' ')}`,
+  'format of edited files': `node_modules/prettier/bin/prettier.cjs --cache --check -u ${EDITED.join(' ')}`,
 };
 
 const { filter, options } = parseCLI(['vitest', 'run', ...process.argv.slice(2)]);
@@ -21,14 +23,22 @@ const isQuick = options.mode === undefined;
 const reporter = new SummaryReporter({ printsEachFile: !isQuick });
 const failedSteps = [];
 
+if (options.mode === 'slow') {
+  process.env.SLOTCACHE_QUARTER ??= String(sourceHash() % 4);
+  console.log(`A quarter of the expensive cases is played: SLOTCACHE_QUARTER=${process.env.SLOTCACHE_QUARTER}`);
+}
 await Promise.all([buildAndTest(), isQuick && check()]);
+if (process.env.SLOTCACHE_SKIPS === 'listed')
+  failedSteps.push(...reporter.unlistedSkips(isQuick).map((file) => `skipped tests in ${file}`));
 reporter.printSummary();
 if (failedSteps.length > 0) console.log(`FAILED: ${failedSteps.join(', ')}`);
 // A process that a failed test has left behind must not keep the run from ending.
 process.stdout.write(`${reporter.countLine()}\n`, () => process.exit(failedSteps.length > 0 ? 1 : 0));
 
 async function buildAndTest() {
-  const isBuilt = await step('build', () => node(`scripts/build.mjs --if-stale${isQuick ? ' esm cjs' : ''}`));
+  const isBuilt = await step('build', () =>
+    node(`scripts/build.mjs --if-stale esm cjs${isQuick ? '' : ' types tools'}`),
+  );
   if (isBuilt) await step('tests', test);
 }
 
@@ -37,21 +47,29 @@ async function buildAndTest() {
  * priority they would hardly advance on a busy machine.
  */
 async function check() {
+  if (EDITED.length === 0)
+    return console.log('No file was edited, so types, lint and format are left to `npm run check`.');
   for (const [name, line] of Object.entries(CHECKS)) await step(name, () => node(line, { isInBackground: true }));
 }
 
-/** Checking the format of all files takes a minute, so that is left to CI. These are the files written since `npm ci`. */
+/** CI has checked what was cloned. These are the files written since `npm ci`. */
 function editedFiles() {
   const installedMs = lstatSync('node_modules/.package-lock.json').mtimeMs;
   const inFolders = ['bench', 'bin', 'console', 'docs', 'examples', 'scripts', 'src', 'test'].flatMap((folder) =>
     readdirSync(folder, { recursive: true }).map((name) => `${folder}/${name}`),
   );
-  const edited = [...readdirSync('.'), ...inFolders].filter((path) => {
+  return [...readdirSync('.'), ...inFolders].filter((path) => {
     const stat = lstatSync(path);
     return stat.isFile() && stat.mtimeMs > installedMs && !path.includes(' ');
   });
-  // Without any file, prettier would read its standard input.
-  return ['package.json', ...edited];
+}
+
+/** The same source always plays the same cases, so a run before a commit shows what CI will do. */
+function sourceHash() {
+  const hash = createHash('sha256');
+  for (const name of readdirSync('src', { recursive: true }).sort())
+    if (name.endsWith('.ts')) hash.update(readFileSync(`src/${name}`));
+  return hash.digest()[0];
 }
 
 async function test() {

@@ -67,6 +67,7 @@ export async function drillFlips(target: Target, kind: string, { rounds, seed }:
     const figures = [`${bits / 8} bytes, flips: ${flipped}`, cuts.length > 0 ? `cuts: ${cut}` : ''];
     return {
       figures: figures.filter((text) => text !== '').join('; '),
+      values: { bytes: bits / 8, flips: trials.length, cuts: cuts.length },
       failures: target.isOurs ? failures.map((failure) => `${failure}; the files: ${folder.path}`) : [],
     };
   } finally {

@@ -24,5 +24,9 @@ export async function drillReplicas(target: Target, name: string, { rounds, seed
     );
   }
   const seconds = (performance.now() - fromMs) / 1000;
-  return { figures: `${done} rounds of ${ALL_PHASES.length} phases in ${seconds.toFixed(0)} s`, failures };
+  return {
+    figures: `${done} rounds of ${ALL_PHASES.length} phases in ${seconds.toFixed(0)} s`,
+    values: { rounds: done, seconds },
+    failures,
+  };
 }

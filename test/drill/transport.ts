@@ -17,5 +17,9 @@ export async function drillTransport(transport: Transport, rounds: number): Prom
   }
   useTransport('node');
   const passed = rounds * cases.length - failures.length;
-  return { figures: `${passed} cases passed on Node ${process.versions.node}, ${process.arch}`, failures };
+  return {
+    figures: `${passed} cases passed on Node ${process.versions.node}, ${process.arch}`,
+    values: { passed },
+    failures,
+  };
 }

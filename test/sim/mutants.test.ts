@@ -3,14 +3,14 @@
  * with the seed that is recorded for it, or else within its budget of seeds.
  */
 import { expect, test } from 'vitest';
-import { rounds } from '../rounds';
+import { inTurn, rounds } from '../rounds';
 import { EVENTS, findMutant, isFound, MUTANTS } from './mutants';
 import { simulate } from '../../src/public/sim';
 
 const QUICK = ['vote-twice', 'ack-before-fsync', 'minority-is-enough', 'promote-before-lease-expiry'];
 const mutants = rounds(
   MUTANTS.filter(({ name }) => QUICK.includes(name)),
-  MUTANTS,
+  inTurn(MUTANTS),
 );
 
 test('there are at least 25 mutants with unique names', () => {

@@ -10,6 +10,7 @@ import { realTimers } from '../../../src/base';
 import { freePort } from '../../harness/ports';
 import { until } from '../../harness/until';
 import { Authority, makeFolder, removeFolder } from '../../net/authority';
+import { inTurn } from '../../rounds';
 import { SEED } from '../oracle/oracle-stage';
 import {
   follow,
@@ -36,7 +37,7 @@ test.skipIf(process.env['SLOTCACHE_PEERS'] === undefined)('SLOTCACHE_PEERS has v
   expect(PEERS).not.toEqual([]);
 });
 
-describe.each(PEERS)('$name', (installed) => {
+describe.each(inTurn(PEERS))('$name', (installed) => {
   const { level } = installed;
 
   /** Compares again if a key has expired between the two readings. */

@@ -1,9 +1,8 @@
 /**
  * The scenarios of `npm run drill -- availability` in a short form, without limits on times and without busy loops.
- * They mostly wait, so two run at a time.
  */
 import { join } from 'node:path';
-import { beforeAll, test, vi } from 'vitest';
+import { beforeAll, test } from 'vitest';
 import { build, ROOT } from '../../harness/daemon';
 import { drillAvailability } from './availability';
 import type { Sizes } from './trial';
@@ -25,17 +24,13 @@ const SHORT_FORMS: Readonly<Record<string, Sizes>> = {
   'move-then-crash': {},
 };
 
-vi.setConfig({ maxConcurrency: 2 });
 beforeAll(build);
 
-test.concurrent.for(Object.entries(SHORT_FORMS))(
-  'a cluster keeps its promises: %s',
-  async ([name, sizes], { expect }) => {
-    const { figures, failures } = await drillAvailability(join(ROOT, 'dist/bin'), name, {
-      ...sizes,
-      seed: 1,
-      checksTimes: false,
-    });
-    expect(failures, figures).toEqual([]);
-  },
-);
+test.for(Object.entries(SHORT_FORMS))('a cluster keeps its promises: %s', async ([name, sizes], { expect }) => {
+  const { figures, failures } = await drillAvailability(join(ROOT, 'dist/bin'), name, {
+    ...sizes,
+    seed: 1,
+    checksTimes: false,
+  });
+  expect(failures, figures).toEqual([]);
+});

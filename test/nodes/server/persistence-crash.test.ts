@@ -11,14 +11,14 @@ import { crashAtEveryOperation, workloads } from '../../fuzz/disk-crash-points';
 import type { DiskLife } from '../../fuzz/disk-life';
 import type { Kill, Source } from '../../fuzz/durability-model';
 import { RestartSequence } from '../../fuzz/restart-sequence';
-import { rounds } from '../../rounds';
+import { inTurn, rounds, seedsUpTo } from '../../rounds';
 
 const ROUNDS = rounds(10, 250);
 const ROUNDS_OF_LIES = 100;
 
 test('random sequences: every start succeeds and finds all durable writes', async () => {
   const trial = new DiskTrial();
-  for (let seed = 1; seed <= ROUNDS; seed++) {
+  for (const seed of seedsUpTo(ROUNDS)) {
     const { fault } = await trial.round(seed);
     expect(fault, `seed ${seed}`).toBeNull();
   }
@@ -34,7 +34,7 @@ test('a disk that wrongly reports a sync is detected', async () => {
 });
 
 test('the shortest workloads: a crash at every disk operation', async () => {
-  for (const workload of rounds([['write']], [...workloads(0), ...workloads(1)])) {
+  for (const workload of rounds([['write']], inTurn([...workloads(0), ...workloads(1)]))) {
     const { fault } = await crashAtEveryOperation(workload, 1);
     expect(fault).toBeNull();
   }
@@ -156,7 +156,7 @@ describe('sequences that once failed', () => {
   test.each(['always', 'everysec'])(
     'a start after a crash during a failed sync does not trust the file (%s)',
     async (appendfsync) => {
-      for (let seed = 1; seed <= rounds(2, 20); seed++) {
+      for (const seed of seedsUpTo(rounds(2, 20))) {
         const random = new Random(seed);
         const lives = new RestartSequence(random, new SimulatedDisk(random, { directories: ['/data'] }), 'aof');
         const values = { appendfsync, save: '' };
@@ -193,7 +193,7 @@ async function runAndRestart(
   kill: Kill,
   live: (life: DiskLife) => void,
 ): Promise<void> {
-  for (let seed = 1; seed <= rounds(2, 20); seed++) {
+  for (const seed of seedsUpTo(rounds(2, 20))) {
     const random = new Random(seed);
     const lives = new RestartSequence(random, new SimulatedDisk(random, { directories: ['/data'] }), source);
     const values = { appendfsync: policy, save: '' };

@@ -1,5 +1,5 @@
 /**
- * The shortest drill: one kill -9 of the built server in the middle of a load. test/programs/persistence-drill.test.ts has more.
+ * The shortest drill: one kill -9 of the built server in the middle of a load. test/drill/each-drill.test.ts has more.
  */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';

@@ -77,17 +77,17 @@ test.skipIf(!hasMachines)(
     await follow([proxies, level]);
     await follow(section('Dump and restore'));
 
-    await a.run('redis-cli -p 6380 SET greeting mistake');
-    await expectEverywhere('mistake');
-    const [copy, stop, start, promote, fetchFromRedis] = section('Restore');
-    const restore = [copy, stop, start, promote];
-    await follow(restore);
-    await expectEverywhere('hello');
+    for (const way of ['Restore the files', 'Start a group']) {
+      await a.run('redis-cli -p 6380 SET greeting mistake');
+      await expectEverywhere('mistake');
+      await follow(section(way));
+      await expectEverywhere('hello');
+    }
 
     await c.run(
       'redis-server --requirepass $PASSWORD --daemonize yes\nuntil redis-cli SET greeting moved; do sleep 1; done',
     );
-    await follow([fetchFromRedis, ...restore]);
+    await follow([...section('Take over'), ...section('Restore the files')]);
     await expectEverywhere('moved');
     expect([...untried]).toEqual([]);
   },

@@ -15,11 +15,12 @@ import { textsOf, type S3Client } from '../../../src/platform/admin/backups/dest
 import { destinationOf } from '../../../src/platform/admin/backups/destinations/settings';
 import { MIB, realWorld } from '../../../src/base';
 import { until } from '../../harness/until';
+import { QUARTER } from '../../rounds';
 import { clientOf } from './application';
 import { hasMinio, startMinio, type Minio } from './minio';
 import { Testbed } from './testbed';
 
-const isLong = process.env['MODE'] === 'crashes';
+const isLong = QUARTER === null;
 const { signal } = new AbortController();
 const SMALL = '--replicas 0 --configs 1 --proxies 1 --balancers 0 --yes';
 let minio: Minio;

@@ -7,27 +7,29 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Plan } from '../../../src/platform/admin';
 import { until } from '../../harness/until';
+import { QUARTER } from '../../rounds';
 import { copyState, untilAllPoll } from './admin-loss';
 import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
 import { importCase } from './import-case';
 import { expectSecretRotated, loginAt } from './rotation-case';
 import { Testbed } from './testbed';
 
-/** The kills of the admin take most of the time, so only `npm run test:crashes` has them. */
-const IS_FULL = process.env['MODE'] === 'crashes';
-const VICTIMS = IS_FULL ? ['admin', 'agents', 'state'] : ['agents'];
+const IS_FULL = QUARTER === null;
+const VICTIMS = ['admin', 'agents', 'state'];
 /** Other runs kill only the agents of one zone in each step of these tasks, and that of the mirror. */
 const BRIEF_KINDS = /import|rotate/;
 
-describe.each(VICTIMS)('with crashes of the %s', (victim) => {
+// A run with a quarter of the cases has one life, in which the victim changes with each test.
+describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s', (title) => {
+  let victim = '';
+  let turn = QUARTER ?? 0;
   let testbed: Testbed;
   let application: Application | null = null;
   let url = '';
   let crashes = 0;
-  let isOver = false;
   let forgetClusters: () => Promise<void>;
   /** How often each node should have started. */
   const starts = new Map<string, number>();
@@ -36,7 +38,13 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     testbed = await Testbed.start({ hostsPerZone: 3, adminArgs: ['--balancer-idle-seconds', '86400'] });
     await installRelease(testbed, 'next');
     forgetClusters = copyState(testbed);
-    if (victim !== 'admin') return;
+  });
+
+  beforeEach(async () => {
+    const next = IS_FULL ? title : (VICTIMS[turn++ % 4] ?? 'nobody');
+    const needsRestart = (victim === 'admin') !== (next === 'admin');
+    victim = next;
+    if (!needsRestart) return;
     await testbed.kill('admin');
     const env = {
       CRASH_LOG: join(testbed.directory, 'crashes'),
@@ -44,12 +52,14 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     };
     writeFileSync(env.CRASH_LOG, '');
     const launch = (): void =>
-      void testbed.launch('admin', undefined, env).once('exit', () => isOver || (crashes++, launch()));
-    launch();
+      void testbed.launch('admin', undefined, env).once('exit', () => victim === 'admin' && (crashes++, launch()));
+    if (victim === 'admin') launch();
+    else testbed.launch('admin');
+    await untilAllPoll(testbed);
   });
 
   afterAll(async () => {
-    isOver = true;
+    victim = '';
     await application?.stop();
     await testbed.stop();
   });
@@ -116,7 +126,7 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     const plan = typeof line === 'string' ? await planOf(line) : line;
     const crashesBefore = crashes;
     await follow(plan, cancelAt);
-    if (victim !== 'state')
+    if (victim === 'admin' || victim === 'agents')
       expect(crashes - crashesBefore).toBeGreaterThanOrEqual(victim === 'admin' ? 3 * plan.steps.length - 3 : 1);
     for (const { node } of plan.added) starts.set(node.id, 1);
     for (const step of plan.steps) if (step.does === 'restart') starts.set(step.node, starts.get(step.node)! + 1);
@@ -200,7 +210,7 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     expect(await control<{ kind: string }[]>('failover reports')).toMatchObject([{ kind: 'planned' }]);
   });
 
-  test.runIf(IS_FULL)('move a load balancer', () => run('clusters move shop shop-balancer-2'));
+  if (IS_FULL) test('move a load balancer', () => run('clusters move shop shop-balancer-2'));
 
   test('import, and cancel a move out', () =>
     importCase(testbed, run, {
@@ -216,6 +226,11 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     ]);
   });
 
+  test('load the backup into the same cluster', async () => {
+    const [{ id }] = await testbed.call('POST /backups/scan').then(() => testbed.call('GET /backups'));
+    await run(`clusters restore shop ${id} --no-backup`);
+  });
+
   test('delete, and restore the last backup', async () => {
     await application!.stop();
     const { written } = application!;
@@ -224,6 +239,6 @@ describe.each(VICTIMS)('with crashes of the %s', (victim) => {
     await run(`backups restore ${id} copy --groups 2 --replicas 0 --configs 1 --proxies 1 --balancers 0`);
     await expectKeys(await testbed.cachectl('clusters url copy'), written);
     expect(written).toBeGreaterThan(100);
-    console.log(`${crashes} crashes of the ${victim}; ${written} keys`);
+    console.log(`${crashes} crashes of the ${title}; ${written} keys`);
   });
 });

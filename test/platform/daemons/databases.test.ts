@@ -70,6 +70,22 @@ test('a new directive replaces a common setting', async () => {
   expect(await ask('shop', `CONFIG GET ${EVENTS}`)).toEqual([EVENTS, 'gE']);
 });
 
+test('a backup is loaded into its own cluster, which keeps its URL', async () => {
+  const url = await testbed.cachectl('clusters url shop');
+  const id = await backUp();
+  await ask('shop', 'FLUSHALL', 'MSET a changed new 3');
+  await expect(testbed.cachectl(`backups restore ${id} shop --yes`)).rejects.toThrow(`clusters restore shop ${id}`);
+  await testbed.cachectl(`clusters restore shop ${id} --yes`);
+  expect(await ask('shop', 'MGET a d new')).toEqual(['1', '2', '3']);
+
+  const before = (await testbed.call('GET /backups')).at(-1)!.id;
+  await testbed.cachectl(`clusters restore shop ${before} --flush --no-backup --yes`);
+  writeFileSync(join(testbed.directory, 'admin/backups', id, 'group-2.rdb'), 'REDIS0011');
+  await expect(testbed.cachectl(`clusters restore shop ${id} --flush --yes`)).rejects.toThrow('check the files');
+  expect(await ask('shop', 'MGET a d new')).toEqual(['changed', null, '3']);
+  expect(await testbed.cachectl('clusters url shop')).toBe(url);
+});
+
 function apply(fields: string): Promise<string> {
   const file = join(testbed.directory, 'shop.yaml');
   writeFileSync(file, SMALL + fields);

@@ -7,11 +7,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { DrillRecord } from '../../../src/platform/admin';
 import { peerPortOf } from '../../../src/platform/admin/clusters/ports';
 import { until } from '../../harness/until';
+import { QUARTER } from '../../rounds';
 import { handshake } from '../admin/handshake';
 import { Application, expectKeys, installRelease, trust } from './application';
 import { Testbed } from './testbed';
 
-const runs = process.env['MODE'] === 'crashes' && spawnSync('haproxy', ['-v']).status === 0;
+const runs = QUARTER === null && spawnSync('haproxy', ['-v']).status === 0;
 const cluster = 'vault';
 let testbed: Testbed;
 let application: Application;

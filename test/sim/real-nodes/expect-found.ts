@@ -1,16 +1,9 @@
 import { expect } from 'vitest';
 import { setFailpoint } from '../../../src/base/failpoints';
-import { rounds } from '../../rounds';
 import type { RealVerdict } from './cluster';
 
 /** Any change of the nodes changes what a seed does. So a bug is searched for in several seeds. */
 export const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
-
-/** The search for all bugs takes minutes, so it has its own script, `npm run test:mutants`. The slow run takes every fourth. */
-export function mutantsOfRun<Mutant>(all: readonly Mutant[]): readonly Mutant[] {
-  if (process.env['MODE'] === 'mutants') return all;
-  return rounds([], all).filter((_, i) => i % 4 === 0);
-}
 
 /** Expects that a seed breaks one of these rules with the failpoint, and none without it. */
 export async function expectFound(

@@ -11,13 +11,13 @@ import { Hash } from '../../../src/values/hash/hash';
 import { SortedSet } from '../../../src/values/sorted-set/sorted-set';
 import { StandardKeyspace } from '../../../src/values/standard';
 import { SnapshotTrial } from '../../fuzz/snapshots';
-import { rounds } from '../../rounds';
+import { rounds, seedsUpTo } from '../../rounds';
 import { Recorder } from './recorder';
 
 const TRIALS = rounds(2, 4);
 const ROUNDS = rounds(15, 500);
 
-test.each(Array.from({ length: TRIALS }, (_, i) => 1 + i * ROUNDS))(
+test.each(seedsUpTo(TRIALS).map((trial) => 1 + (trial - 1) * ROUNDS))(
   'is the state of one moment, under random commands, from seed %i on',
   (first) => {
     const trial = new SnapshotTrial(first);

@@ -37,8 +37,8 @@ export interface RunningGateway extends AsyncDisposable {
 }
 
 /**
- * Starts a proxy in this process, in which your own function can choose the server of each key. It does all that
- * cache-proxy does: RESP2 and RESP3, replies in order, transactions, Pub/Sub.
+ * Starts a proxy in this process, in which your own function can choose the server of each key. Like cache-proxy, it has
+ * RESP2 and RESP3, replies in order, transactions and Pub/Sub. It has no failover, moves or workers.
  * @throws CacheError BAD_SETTING, BAD_VIEW, LISTEN_FAILED (rejects)
  * @example
  * const [sessions, rest] = ['10.0.0.1:6379', '10.0.0.2:6379'];

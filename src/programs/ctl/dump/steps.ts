@@ -166,8 +166,8 @@ async function unpackInto(
         await keep(all);
         continue;
       }
-      if (inputs.length > 1) throw badInput('is not an RDB file, and a dump must be restored alone');
       if (magic.startsWith('\x1f\x8b')) throw badInput('is compressed; unpack it with gunzip');
+      if (inputs.length > 1) throw badInput('is not an RDB file, and a dump must be restored alone');
       for await (const pieces of unpack(all)) {
         if (unpacked.layout === STANDALONE_LAYOUT) unpacked.layout = (await readManifest(pieces)).layout;
         else await keep(pieces);

@@ -1,6 +1,6 @@
 /** Maintenance loses nothing and always ends, and the judge finds each deliberate bug in the case that shows it. */
 import { expect, test } from 'vitest';
-import { rounds } from '../../../rounds';
+import { inTurn, rounds, seedsUpTo } from '../../../rounds';
 import { expectFound } from '../expect-found';
 import { simulateMaintenance } from './maintenance';
 import type { Action, Plan, Step, Target } from './plan';
@@ -123,7 +123,7 @@ function planOf({ steps, files = 'rdb', hasQuorum = false, members = 2 }: Omit<C
   return { files, hasQuorum, members, syncDelaySeconds: 5, steps: steps.split(', ').map(stepOf) };
 }
 
-test.each(Object.keys(CASES).slice(0, rounds(1, Infinity)))('%s', (name) => {
+test.each(inTurn(Object.keys(CASES)).slice(0, rounds(1, Infinity)))('%s', (name) => {
   const { bug, breaks } = CASES[name];
   return expectFound(bug, breaks, (seed) => simulateMaintenance(seed, planOf(CASES[name])), [1, 2, 3]);
 });
@@ -156,7 +156,7 @@ test.runIf(rounds(false, true))('a demoted master that is promoted again feeds i
   expect((await simulateMaintenance(641, plan)).fault).toBeNull();
 });
 
-test.each(Array.from({ length: rounds(1, 30) }, (_, i) => i + 1))('seed %i breaks no promise', async (seed) => {
+test.each(seedsUpTo(rounds(1, 30)))('seed %i breaks no promise', async (seed) => {
   const { fault, probes } = await simulateMaintenance(seed);
   expect(fault).toBeNull();
   expect(probes.get('writes acknowledged')).toBeGreaterThan(10);

@@ -2,8 +2,8 @@
  * Moves and failovers keep their promises, and the simulator finds each deliberate bug by a promise that it breaks.
  */
 import { expect, test } from 'vitest';
-import { rounds } from '../../../rounds';
-import { expectFound, mutantsOfRun, SEEDS } from '../expect-found';
+import { inTurn, rounds } from '../../../rounds';
+import { expectFound, SEEDS } from '../expect-found';
 import { MASTER_FAULTS, type MasterFault } from './failovers';
 import type { Aim } from './nemesis';
 import { simulateMoves, type Plan } from './simulation';
@@ -43,7 +43,7 @@ const FAILOVER_MUTANTS: readonly { name: string; breaks: RegExp; fault: MasterFa
 
 const PLAN = rounds<Plan>({ moves: 2, failovers: ['kill master'] }, {});
 
-test.each(rounds([1], SEEDS))('seed %i breaks no promise', async (seed) => {
+test.each(rounds([1], inTurn(SEEDS)))('seed %i breaks no promise', async (seed) => {
   const { fault, probes } = await simulateMoves(seed, PLAN);
   expect(fault).toBeNull();
   expect(probes.get('writes')).toBeGreaterThan(100);
@@ -53,15 +53,18 @@ test.each(rounds([], [3]))('seed %i always does the same', async (seed) => {
   expect(await simulateMoves(seed)).toEqual(await simulateMoves(seed));
 });
 
-test.each(rounds([], [true, false]))('no fault of a master breaks a promise (write-quorum: %s)', async (hasQuorum) => {
-  expect((await simulateMoves(1, { moves: 0, failovers: MASTER_FAULTS, hasQuorum })).fault).toBeNull();
-});
+test.each(rounds([], inTurn([true, false])))(
+  'no fault of a master breaks a promise (write-quorum: %s)',
+  async (hasQuorum) => {
+    expect((await simulateMoves(1, { moves: 0, failovers: MASTER_FAULTS, hasQuorum })).fault).toBeNull();
+  },
+);
 
-test.each(mutantsOfRun(MUTANTS))('$name breaks $breaks', ({ aim, breaks, name, seeds }) =>
+test.each(rounds([], inTurn(MUTANTS)))('$name breaks $breaks', ({ aim, breaks, name, seeds }) =>
   expectFound(name, breaks, (seed) => simulateMoves(seed, { aim, failovers: [] }), seeds),
 );
 
-test.each(rounds(FAILOVER_MUTANTS.slice(0, 1), FAILOVER_MUTANTS))('$name breaks $breaks', (mutant) =>
+test.each(rounds(FAILOVER_MUTANTS.slice(0, 1), inTurn(FAILOVER_MUTANTS)))('$name breaks $breaks', (mutant) =>
   expectFound(mutant.name, mutant.breaks, (seed) =>
     simulateMoves(seed, { moves: 0, failovers: [mutant.fault], hasQuorum: mutant.hasQuorum }),
   ),

@@ -2,8 +2,8 @@
  * The whole system keeps its promises when faults overlap, and the simulation finds each deliberate bug.
  */
 import { expect, test } from 'vitest';
-import { rounds } from '../../../rounds';
-import { expectFound, mutantsOfRun } from '../expect-found';
+import { inTurn, rounds, seedsUpTo } from '../../../rounds';
+import { expectFound } from '../expect-found';
 import { aimed, MUTANTS, SEAMS } from './mutants';
 import { simulateSystem } from './system';
 
@@ -17,7 +17,7 @@ test('a failover in a move, and a dual write, break no promise', async () => {
   expect(['moves done', 'failovers done', 'sides compared', 'jobs'].filter((name) => !probes.has(name))).toEqual([]);
 });
 
-test.each(rounds([], [1, 2, 3, 4, 5, 6, 7, 8]))('seed %i breaks no promise', async (seed) => {
+test.each(rounds([], seedsUpTo(8)))('seed %i breaks no promise', async (seed) => {
   expect((await simulateSystem(seed)).fault).toBeNull();
 });
 
@@ -40,6 +40,6 @@ test.each(rounds([], [9]))('seed %i always does the same', async (seed) => {
   expect(await simulateSystem(seed)).toEqual(await simulateSystem(seed));
 });
 
-test.each(mutantsOfRun(Object.entries(MUTANTS)))('%s is found', (name, { breaks, plan }) =>
+test.each(rounds([], inTurn(Object.entries(MUTANTS))))('%s is found', (name, { breaks, plan }) =>
   expectFound(name, breaks, (seed) => simulateSystem(seed, plan)),
 );

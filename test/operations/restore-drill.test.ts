@@ -1,0 +1,112 @@
+/**
+ * `cachectl restore` with real processes: it is whole, or says that it is not. The tests share a cluster, and run in their order.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { Cluster } from '../harness/cluster';
+import { build, endAll, makeFolder, ROOT } from '../harness/daemon';
+import { askOf } from '../harness/node';
+import { insist, PATIENCE_MS, until } from '../harness/until';
+
+const KEYS = 60_000;
+const WHOLE = `restored ${KEYS.toLocaleString('en-US')} keys\n`;
+const folder = makeFolder();
+const dump = join(folder, 'dump');
+const files = ['1.rdb', '2.rdb'].map((name) => join(folder, name));
+const cluster = new Cluster(join(ROOT, 'dist/bin'), folder, {
+  configs: 1,
+  groups: [2, 2],
+  proxies: 2,
+  serverFlags: ['--save', ''],
+});
+
+const say = (line: string) => insist(line, () => askOf(cluster.proxies[1], line.split(' '), PATIENCE_MS));
+
+beforeAll(async () => {
+  build();
+  await cluster.start();
+  await cluster.ask('SET', 'failover-interval-ms', 0);
+  for (let first = 0; first < KEYS; first += 1000)
+    await say(`MSET ${Array.from({ length: 1000 }, (_, i) => `${first + i} ${'v'.repeat(200)}`).join(' ')}`);
+  await cluster.cachectl('dump', dump);
+  for (const [i, file] of files.entries()) {
+    const master = await cluster.masterOf(i + 1);
+    await askOf(master, ['SAVE'], PATIENCE_MS);
+    writeFileSync(file, readFileSync(join(master.dir, 'dump.rdb')));
+  }
+});
+beforeEach(() => say('FLUSHALL'));
+afterAll(() => cluster.stop().then(endAll));
+
+/** The restore is held while the fault happens, so that it cannot end first. */
+async function restoreDuring(fault: () => Promise<unknown>) {
+  const run = cluster.startCachectl('restore', dump);
+  await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 2000);
+  void run.kill('SIGSTOP');
+  expect(await say('DBSIZE'), run.log).toBeLessThan(KEYS);
+  await fault().finally(() => void run.kill('SIGCONT'));
+  await run.ended;
+  expect(run.stdout, run.stderr).toBe(WHOLE);
+  expect(await say('DBSIZE')).toBe(KEYS);
+  return run;
+}
+
+test('it starts over when a new master lacks acknowledged keys', async () => {
+  const [master, replica] = cluster.membersOf(1);
+  await say('WAIT 1 0');
+  await askOf(replica, ['CONFIG', 'SET', 'masterauth', 'wrong']);
+  await askOf(replica, ['CLIENT', 'KILL', 'TYPE', 'master']);
+  const { stderr } = await restoreDuring(() => master.kill());
+  expect(stderr).toContain('starts over');
+  await askOf(replica, ['CONFIG', 'SET', 'masterauth', '']);
+  await master.start();
+  await cluster.untilHealthy();
+});
+
+test('it goes on while slots move', async () => {
+  await restoreDuring(() => cluster.ask('SLOTS', 'MOVE', '0-99', 2));
+  await cluster.cachectl('moves', 'wait');
+  expect(await say('DBSIZE')).toBe(KEYS);
+});
+
+test('it takes another proxy', async () => {
+  const [{ id }] = JSON.parse(await cluster.cachectl('proxies', '--json'));
+  const used = cluster.proxies.find(({ address }) => address === id)!;
+  const other = cluster.proxies.find((proxy) => proxy !== used)!;
+  const run = cluster.startCachectl('restore', dump);
+  await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 0);
+  await used.kill();
+  await run.ended;
+  expect([run.stdout, await askOf(other, ['DBSIZE'])], run.stderr).toEqual([WHOLE, KEYS]);
+  await used.start();
+  await cluster.untilHealthy();
+});
+
+test('it takes RDB files of other slots, and deletes nothing before it has checked all', async () => {
+  await say('SET other 1');
+  const bytes = readFileSync(files[1]);
+  const bad = join(folder, 'bad');
+  for (const [contents, cause] of [
+    [bytes.subarray(0, -20), /bad: .*nothing was restored/],
+    [Buffer.concat([bytes, Buffer.from('*1\r\n$4\r\nPING\r\n')]), /append-only file/],
+    [readFileSync(dump), /restored alone/],
+    [gzipSync(bytes), /gunzip/],
+  ] as const) {
+    writeFileSync(bad, contents);
+    await expect(cluster.cachectl('restore', '--flush', files[0], bad)).rejects.toThrow(cause);
+  }
+  expect(await say('KEYS *')).toEqual(['other']);
+  expect(await cluster.cachectl('restore', '--flush', ...files)).toBe(WHOLE);
+  expect(await say('DBSIZE')).toBe(KEYS);
+});
+
+test('a full store fails, and a full cache counts its evictions', async () => {
+  for (const server of cluster.servers) await askOf(server, ['CONFIG', 'SET', 'maxmemory', '4mb']);
+  await expect(cluster.cachectl('restore', dump)).rejects.toThrow(/OOM.*Only a part is restored/s);
+  for (const server of cluster.servers) await askOf(server, ['CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru']);
+  const { evicted, keys } = JSON.parse(await cluster.cachectl('restore', '--replace', '--json', dump));
+  expect(keys).toBe(KEYS);
+  expect(evicted).toBeGreaterThan(KEYS / 4);
+});
