@@ -67,7 +67,7 @@ function editedFiles() {
 /** The same source always plays the same cases, so a run before a commit shows what CI will do. */
 function sourceHash() {
   const hash = createHash('sha256');
-  for (const name of readdirSync('src', { recursive: true }).sort())
+  for (const name of readdirSync('src', { recursive: true, encoding: 'utf8' }).sort())
     if (name.endsWith('.ts')) hash.update(readFileSync(`src/${name}`));
   return hash.digest()[0];
 }

@@ -3,7 +3,7 @@
  * its guards: a backup, a restore, and the steps of an import. `ConfigClient` is their way to the config servers.
  */
 export { badInput, pack, unpack } from './backup/archive';
-export { backUp, refuseStrays } from './backup/back-up';
+export { backUp } from './backup/back-up';
 export { snapshotOf } from './backup/fetch-rdb';
 export {
   divisionOf,

@@ -90,7 +90,7 @@ describe.each([
   describe('in redis-server', () => {
     let redis: RedisProcess;
     beforeAll(async () => {
-      if (hasRedis) redis = await RedisProcess.start([...(authenticated ? [] : ['--requirepass', 'secret'])]);
+      if (hasRedis) redis = await RedisProcess.start(authenticated ? [] : ['--requirepass', 'secret']);
     });
     afterAll(() => redis?.stop());
 

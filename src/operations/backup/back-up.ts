@@ -10,7 +10,7 @@ import { infoField } from '../../parts/metrics';
 import type { ClusterView } from '../../slots';
 import type { OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
-import { unlessUnknown } from '../control/refusal';
+import { refuseStrays } from '../control/strays';
 import { logIn, type NodeLogin } from '../login';
 import { Problem } from '../problem';
 import { snapshotOf } from './fetch-rdb';
@@ -68,16 +68,6 @@ async function readSources({ control, prefersReplicas }: BackupContext) {
     return member;
   });
   return { view, members, stamp: JSON.stringify([view.ranges(), list['first-id'], owners.map(({ epoch }) => epoch)]) };
-}
-
-/** Rejects if this group or one with a higher number has strays. */
-export async function refuseStrays(control: ConfigClient, firstGroup: number): Promise<void> {
-  const row = (await unlessUnknown(control.read('STRAYS LIST')))?.find(
-    ({ group, keys }) => group >= firstGroup && keys > 0,
-  );
-  if (row === undefined) return;
-  const remedy = "run 'cachectl strays move' first";
-  throw new Problem('refused', `group ${row.group} has ${row.keys} keys in slots of other groups; ${remedy}`);
 }
 
 /** Returns the INFO of a member. A process that the config servers have not seen yet may be empty, and is refused. */

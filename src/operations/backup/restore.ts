@@ -9,7 +9,7 @@ import { CacheError, MINUTE_MS, within } from '../../base';
 import type { Client } from '../../net';
 import { infoField } from '../../parts/metrics';
 import type { CommandArgument, Reply } from '../../resp';
-import { poll, type OperationContext } from '../context';
+import { poll, rest, type OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
 import { Problem } from '../problem';
 import { whyNotRestorable, type Layout } from './layout';
@@ -40,6 +40,8 @@ export interface Restored {
 
 const LOADS_MAX = 3;
 const CONFIRM_MS_MAX = 10_000;
+/** The config servers read the offset of each member twice in this time. */
+const OFFSETS_FRESH_AFTER_MS = 500;
 
 export async function restore(given: RestoreContext, plan: RestorePlan): Promise<Restored> {
   // The failover of a silent master takes longer than one request of cachectl may.
@@ -52,13 +54,13 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
       if (loads > 1) world.log('warning', 'A master has changed, so the restore starts over.');
       if (plan.flushes) await poll(context, () => ask(context, 'FLUSHALL'));
       const keys = await plan.load();
-      const confirmations = await ask(context, 'WAIT', before.replicas, CONFIRM_MS_MAX).catch(() => 0);
+      const late = await awaitReplicas(context, before.replicas);
       const after = await poll(context, () => readState(context));
       if (after.stamp === before.stamp) {
-        if (Number(confirmations) < before.replicas)
+        if (late.length > 0)
           world.log(
             'warning',
-            'Not all replicas have confirmed the restore. Until they catch up, a crash can lose keys.',
+            `The restore has not reached ${late.join(', ')} yet. Until then, a crash can lose keys.`,
           );
         const evicted = Math.max(0, after.evicted - before.evicted);
         if (evicted > 0)
@@ -98,22 +100,40 @@ export async function hasKeys(context: RestoreContext): Promise<boolean> {
   return /^db\d+:keys=[1-9]/m.test(await poll(context, () => completeInfo(context)));
 }
 
-/** The stamp changes with each change or restart of a master. `replicas` is the number that every owner of slots has. */
-async function readState(context: RestoreContext): Promise<{ stamp: string; replicas: number; evicted: number }> {
+/** The stamp changes with each change or restart of a master. `replicas` are those that follow their masters. */
+async function readState(context: RestoreContext): Promise<{ stamp: string; replicas: string[]; evicted: number }> {
   // The masters are asked first, because the config servers learn of a crash a moment later.
   await ask(context, 'DBSIZE');
   const info = await completeInfo(context);
   const evicted = Number(infoField(info, 'evicted_keys'));
-  if (context.control === null) return { stamp: infoField(info, 'run_id') ?? '', replicas: 0, evicted };
+  if (context.control === null) return { stamp: infoField(info, 'run_id') ?? '', replicas: [], evicted };
   const rows = await context.control.read('NODE LIST');
   const view = await context.control.view();
   const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
   const changing = owners.find(({ state }) => state !== 'serving');
   if (changing !== undefined) throw new CacheError('TIMEOUT', `group ${changing.id} is ${changing.state}`);
   const masters = view.groups.map(({ epoch, master }) => [epoch, rows.find(({ id }) => id === master?.id)?.['run-id']]);
-  const linked = rows.filter(({ health, link }) => health === 'up' && link === 'up');
-  const replicas = Math.min(...owners.map(({ id }) => linked.filter(({ group }) => group === id).length));
+  const replicas = rows.filter(({ link }) => link === 'up').map(({ id }) => id);
   return { stamp: JSON.stringify(masters), replicas, evicted };
+}
+
+/**
+ * Waits until these replicas have what their masters have now, and returns those that are late. WAIT would not do, because it
+ * covers only the writes of its own connection.
+ */
+async function awaitReplicas(context: RestoreContext, replicas: readonly string[]): Promise<string[]> {
+  const { control, world } = context;
+  if (control === null || replicas.length === 0) return [];
+  const readRows = () => poll(context, () => control.read('NODE LIST'));
+  await rest(context, OFFSETS_FRESH_AFTER_MS);
+  const masters = (await readRows()).filter(({ role }) => role === 'master');
+  const endMs = world.clock.monotonicMs() + CONFIRM_MS_MAX;
+  for (; ; await rest(context)) {
+    const late = (await readRows())
+      .filter(({ id, role }) => role !== 'master' && replicas.includes(id))
+      .filter(({ group, offset }) => masters.some((master) => master.group === group && master.offset > offset));
+    if (late.length === 0 || world.clock.monotonicMs() > endMs) return late.map(({ id }) => id);
+  }
 }
 
 /** The INFO of a proxy lacks the groups that answer late. */

@@ -2,7 +2,8 @@
  * Failure: an expected error of cachectl, with its exit code and a message for the user.
  */
 import { CacheError } from '../../base';
-import { Problem, Refusal } from '../../operations';
+import { Refusal } from '../../operations/control/refusal';
+import { Problem } from '../../operations/problem';
 
 /**
  * Exit codes. `refused`: a server replied with an error, or the outcome is unknown. `unreachable`: no config

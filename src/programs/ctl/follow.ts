@@ -8,7 +8,8 @@
  */
 import { realTimers, sleep } from '../../base';
 import type { EventRow } from '../../nodes/config';
-import { Caller, plainOf, type CallerOptions, type ConfigClient, type Plain } from '../../operations';
+import { Caller, type CallerOptions } from '../../operations/control/caller';
+import { plainOf, type ConfigClient, type Plain } from '../../operations/control/client';
 import { textOf } from './present';
 
 const POLL_MS = 250;

@@ -4,7 +4,7 @@
  */
 import { rebalanceStart } from '../../platform/api';
 import { realTimers, sleep, sum } from '../../base';
-import { type MoveListReply, type RebalancePlanReply, type StrayRow } from '../../nodes/config';
+import type { MoveListReply, RebalancePlanReply, StrayRow } from '../../nodes/config';
 import { EXIT, Failure } from './failure';
 import { movesText, planText, progressLine } from './move-texts';
 import { textOf } from './present';

@@ -7,7 +7,9 @@
  * config server or admin could answer, 4 not finished in time.
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { Caller, ConfigClient, Refusal, type CallerOptions, type Plain } from '../../operations';
+import { Caller, type CallerOptions } from '../../operations/control/caller';
+import { ConfigClient, type Plain } from '../../operations/control/client';
+import { Refusal } from '../../operations/control/refusal';
 import { CONTROL_WORDS } from '../../platform/api';
 import { decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../../base';
 import { joinAddresses, joinOptionAddresses } from './addresses';

@@ -48,6 +48,9 @@ const INSIDERS: Readonly<Record<string, readonly string[]>> = {
   'handlers of values': ['values', 'commands'],
   server: ['handlers of values'],
   daemon: ['net'],
+  // The entry point would load the storage engine for each verb.
+  ctl: ['operations'],
+  local: ['operations'],
 };
 
 /** These files take types, but no code, from a higher layer. */

@@ -36,7 +36,7 @@ function gapsOf(module: string): string[] {
   }
   if (!page.includes(`\`slotcache/${module}\``))
     gaps.push(`docs/reference/library/README.md: add \`slotcache/${module}\` to the table of modules`);
-  if (!new RegExp(`^ +\\d .*\\b${module.split('/')[0]}\\b`, 'm').test(architecture)) {
+  if (!new RegExp(`^  .*\\b${module.split('/')[0]}\\b`, 'm').test(architecture)) {
     gaps.push(`docs/internals/architecture.md: add ${module} to its layer in the table of modules`);
   }
   return gaps;

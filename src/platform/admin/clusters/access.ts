@@ -5,7 +5,7 @@
  */
 import { checkServerIdentity, createSecureContext, type SecureContext } from 'node:tls';
 import type { Timers } from '../../../base';
-import { type Client, type TlsContext } from '../../../net';
+import type { Client, TlsContext } from '../../../net';
 import { logIn, type ConnectOptions } from '../../../operations';
 import { trustedOf } from '../certificates/records';
 import { adminLoginOf, applicationLoginOf, type Login } from '../credentials/logins';

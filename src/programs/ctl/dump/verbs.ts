@@ -3,7 +3,7 @@
  * the storage engine.
  */
 import { CacheError } from '../../../base';
-import { Refusal } from '../../../operations';
+import { Refusal } from '../../../operations/control/refusal';
 import { EXIT, Failure } from '../failure';
 import { change, read, type Verb } from '../verb';
 

@@ -11,9 +11,11 @@
  * All progress is in the config servers. So a run may be killed anywhere, and the next one may have another goal. The
  * config servers refuse to remove a master or an owner of slots, so a round that acts on old facts does no harm.
  */
-import { isRefusal, Refusal, refuseStrays, type ChangeRequest } from '../../../operations';
 import { groupBy, SECOND_MS } from '../../../base';
 import type { MoveListReply, RebalancePlanReply, ShapeReply } from '../../../nodes/config';
+import { isRefusal, Refusal } from '../../../operations/control/refusal';
+import type { ChangeRequest } from '../../../operations/control/requests';
+import { refuseStrays } from '../../../operations/control/strays';
 import { whyDivided, type ClusterView } from '../../../slots';
 import type { MemberRow } from '../../../parts/views';
 import { EXIT, Failure } from '../failure';

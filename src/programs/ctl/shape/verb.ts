@@ -2,7 +2,7 @@
  * `cachectl shape`: its options. reshaping.ts does the work.
  */
 import { realTimers, SECOND_MS, shownWord, silentLog, sleep } from '../../../base';
-import { Caller } from '../../../operations';
+import { Caller } from '../../../operations/control/caller';
 import { GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../../slots';
 import { EXIT, Failure } from '../failure';
 import { callerOptions } from '../login';
