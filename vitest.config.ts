@@ -22,8 +22,21 @@ const SLOW_BY_NATURE = [
   /^test\/net\/sanitizer-fuzz\./,
 ];
 
+/**
+ * These run whole clusters, whose daemons need half a core even while they wait. With three such files on two cores,
+ * each takes up to seven times as long as alone (measured). So they run two at a time, before the others.
+ */
+const WITH_CLUSTERS = [
+  /^test\/drill\/.*-drill\./,
+  /\/platform\/daemons\//,
+  /\/(production|documentation|applications-drill)\./,
+];
+
 /** These take minutes. If one began late, the other workers would have to wait for it. */
-const LONGEST = [/^test\/drill\/.*-drill\./, /\/(crash-matrix|production|console|documentation|applications-drill)\./];
+const LONGEST = [
+  /^test\/drill\/.*-drill\./,
+  /\/(crash-matrix|production|console|documentation|applications-drill|package|sanitizer-fuzz|simulation)\./,
+];
 
 /**
  * These replace modules or globals, measure their process or need a quiet one, so each gets a process of its own.
@@ -51,7 +64,16 @@ function testFiles(mode: string): string[] {
   return all.filter((file) => hasNames || matches(file, SLOW_BY_NATURE) || hasRounds(file));
 }
 
-const projectOf = (file: string) => (matches(file, ISOLATED) ? 'isolated' : 'shared');
+const PROJECTS = [
+  { name: 'clusters', isolate: false, maxWorkers: 2, sequence: { groupOrder: 1 } },
+  { name: 'shared', isolate: false, sequence: { groupOrder: 2 } },
+  { name: 'isolated', sequence: { groupOrder: 2 } },
+];
+
+function projectOf(file: string): string {
+  if (matches(file, WITH_CLUSTERS) && matches(file, SLOW_BY_NATURE)) return 'clusters';
+  return matches(file, ISOLATED) ? 'isolated' : 'shared';
+}
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -114,7 +136,7 @@ export default defineConfig(({ mode }) => {
       maxWorkers: 3,
       sequence: { sequencer: LongestFirst },
       experimental: { fsModuleCache: true },
-      projects: [{ name: 'shared', isolate: false }, { name: 'isolated' }].map((project) => ({
+      projects: PROJECTS.map((project) => ({
         extends: true,
         mode,
         test: { ...project, include: files.filter((file) => projectOf(file) === project.name) },

@@ -12,6 +12,10 @@ const NAMED_FILES_MAX = 4;
 const ALLOWED_SKIPS = {
   'test/values/bloom/module-drill.test.ts': 'no distribution has a package of RedisBloom',
   'test/values/json-storage/valkey-drill.test.ts': 'nor one of valkey-json',
+  'test/compatibility/peers/modules-drill.test.ts': 'the same two modules',
+  'test/compatibility/transcripts/transcripts.test.ts': 'the same two modules, as oracles',
+  'test/compatibility/peers/newer-commands-drill.test.ts': 'each case is for some of the versions',
+  'test/compatibility/peers/newer-features.test.ts': 'likewise',
   'test/platform/daemons/backup-s3.test.ts': 'a file of 5 GiB is left to test:all',
   'test/platform/daemons/managed-tls.test.ts': 'the browser test has its shorter cases',
 };

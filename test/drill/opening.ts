@@ -6,6 +6,7 @@
 import { realTimers, realWorld } from '../../src/base';
 import { Client } from '../../src/net';
 import { DataNode, serverSettings } from '../../src/nodes/server';
+import { PATIENCE_MS } from '../harness/until';
 import { signatureOf } from './dataset';
 import { ServerProcess, type Settings, type Target } from './server-process';
 
@@ -18,7 +19,8 @@ export interface Opened {
 
 export type Opener = (settings: Settings) => Promise<Opened>;
 
-const READY_MS_MAX = 5000;
+/** A damaged file can make Redis hang. */
+const STOCK_READY_MS_MAX = 5000;
 
 export function openerInProcess(): Opener {
   return async (settings) => {
@@ -45,7 +47,7 @@ export function openerInProcess(): Opener {
 export function openerOf(target: Target): Opener {
   return async (settings) => {
     const server = new ServerProcess(target, settings);
-    if (!(await server.isReadyWithin(READY_MS_MAX))) {
+    if (!(await server.isReadyWithin(target.isOurs ? PATIENCE_MS : STOCK_READY_MS_MAX))) {
       await server.kill();
       return { signature: null, log: server.log };
     }

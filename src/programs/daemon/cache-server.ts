@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { cpus, loadavg } from 'node:os';
 import { currentTransport, fitClientsToOpenFiles, makeBatchThreads, REDIS_VERSION } from '../../net';
 import {
   attachWatchdog,
@@ -29,7 +30,7 @@ export const serverDaemon: Daemon<DataNode> = {
   check: (log) => fitClientsToOpenFiles(settings, log, false) ?? chooseTransport(values.transport, log),
   async make(world, configFile) {
     // The warm-up comes first, so that the objects of the node get the shapes for which the code was compiled.
-    await warmUp(world);
+    if (!isOverloaded()) await warmUp(world);
     const reason = currentTransport() === 'native' ? useBatchThreads() : null;
     if (reason !== null) world.log('verbose', `Background threads keep their scheduling policy: ${reason}`);
     const node = new DataNode(world, settings, configFile);
@@ -38,6 +39,14 @@ export const serverDaemon: Daemon<DataNode> = {
     return node;
   },
 };
+
+/**
+ * The warm-up costs most of a second of CPU, to save the first clients 20 ms. Where processes already wait for a core, that
+ * would delay the start by seconds, and slow down the nodes that serve. Both numbers are the host's, also in a container.
+ */
+function isOverloaded(): boolean {
+  return loadavg()[0] > 1.5 * cpus().length;
+}
 
 /**
  * Gives all threads of the process but the main one Linux's policy SCHED_BATCH. Returns null, or the reason why not.
