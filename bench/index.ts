@@ -26,6 +26,7 @@ import { benchMoves } from './moves';
 import { unmetNeeds } from './needs';
 import { Pages } from './pages';
 import { TABLES_PAGE } from './pages/sections';
+import { HEADLINE_BENCHES } from './pages/summary';
 import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
 import { benchRestore } from './restore';
@@ -80,6 +81,7 @@ Questions
   availability what writers notice of faults that need no failover
   kubernetes   restarts, scaling and lost pods of the Helm chart (root on Debian)
   builds       CPU per operation of managed servers and of the proxy, and idle memory: this build and that of --against
+  readme       those from which README takes its figures
   all          all of them except builds; the default with --renew
 
 Otherwise the default leaves out the benches from failover on, which run drills.
@@ -203,11 +205,11 @@ async function main(): Promise<void> {
 }
 
 function benchesOf(words: readonly string[], renews: boolean): readonly string[] {
-  const unknown = words.find((word) => word !== 'all' && !QUESTIONS.has(word));
+  const unknown = words.find((word) => word !== 'all' && word !== 'readme' && !QUESTIONS.has(word));
   if (unknown !== undefined) throw new BenchError(`there is no bench "${unknown}"\n\n${USAGE}`);
   const all = [...QUESTIONS.keys()].filter((name) => name !== 'builds');
   if (words.length === 0) return all.filter((name) => renews || !DRILLS.has(name));
-  return words.includes('all') ? all : words;
+  return words.includes('all') ? all : words.flatMap((word) => (word === 'readme' ? HEADLINE_BENCHES : word));
 }
 
 /** Returns whether a bench has all that it needs. Otherwise it prints what is missing. */

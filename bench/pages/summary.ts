@@ -7,6 +7,9 @@ import type { Measurements, Section } from './sections';
 const EXCEPTIONS_MAX = 3;
 const LIST = new Intl.ListFormat('en-GB');
 
+/** The benches from which the headline figures are taken. */
+export const HEADLINE_BENCHES = 'basket server proxy memory misses snapshot platform sentinel failover'.split(' ');
+
 export function headlines(measured: Measurements): string {
   const of = measured.figures.bind(measured);
   const each = (ratios: number[]): string => ratios.map((ratio) => figure(ratio, 2)).join(', ');
@@ -50,11 +53,11 @@ export function headlines(measured: Measurements): string {
   return `${renderTable({ columns: ['less is better', 'slotcache', 'peer'], rows }, 'left')}
 
 Unless it is named, the peer is the better of ${LIST.format(peers)}. Proxy and server together need ${together} times the CPU of Valkey alone.
-${origin(measured)}`;
+${origin({ sections: HEADLINE_BENCHES.map((name) => measured.section(name)) })}`;
 }
 
 /** Says whether all figures are from one run. */
-export function origin({ sections }: Measurements): string {
+export function origin({ sections }: Pick<Measurements, 'sections'>): string {
   const runs = [...groupBy(sections, ({ runId }) => runId ?? undefined).values()];
   const main = runs.sort((a, b) => b.length - a.length).at(0) ?? [];
   const others = sections.filter((section) => !main.includes(section));
