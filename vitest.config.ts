@@ -23,20 +23,16 @@ const SLOW_BY_NATURE = [
 ];
 
 /**
- * These run whole clusters, whose daemons need half a core even while they wait. With three such files on two cores,
+ * These run whole clusters for minutes, whose daemons need half a core even while they wait. With three such files on two cores,
  * each takes up to seven times as long as alone (measured). So they run two at a time, before the others.
  */
 const WITH_CLUSTERS = [
   /^test\/drill\/.*-drill\./,
-  /\/platform\/daemons\//,
-  /\/(production|documentation|applications-drill)\./,
+  /\/(crash-matrix|production|console|documentation|applications-drill)\./,
 ];
 
-/** These take minutes. If one began late, the other workers would have to wait for it. */
-const LONGEST = [
-  /^test\/drill\/.*-drill\./,
-  /\/(crash-matrix|production|console|documentation|applications-drill|package|sanitizer-fuzz|simulation)\./,
-];
+/** These take minutes too. If one began late, the other workers would have to wait for it. */
+const LONGEST = [/\/(crash-matrix|availability-drill|package|simulation|system|mutants)\./];
 
 /**
  * These replace modules or globals, measure their process or need a quiet one, so each gets a process of its own.
@@ -45,6 +41,14 @@ const LONGEST = [
 const ISOLATED = [
   /\/(base\/buffers|server\/blocking|testing\/(drop-in|examples|faked-timers)|transcripts\/transcripts)\./,
   /\/(arena|register-kernel|conformance|without-webassembly)\.test\.ts$/,
+];
+
+/** The workers fill the cores, so more threads for V8 would only take turns. They also run the same code again and again. */
+const WORKER_FLAGS = ['--v8-pool-size=1', '--min-semi-space-size=32', '--no-flush-bytecode'];
+/** Short tests end before optimised code pays: by default the optimiser takes a quarter of their CPU (measured, Node 20). */
+const LESS_COMPILING = [
+  '--no-turbo-inlining',
+  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=600000'] : []),
 ];
 
 const matches = (file: string, patterns: readonly RegExp[]) => patterns.some((pattern) => pattern.test(file));
@@ -127,13 +131,19 @@ export default defineConfig(({ mode }) => {
       ],
     },
     test: {
-      setupFiles: ['test/equal-bytes.ts', 'test/property-seed.ts', 'test/transport-choice.ts'],
+      setupFiles: [
+        'test/equal-bytes.ts',
+        'test/folder-removal.ts',
+        'test/property-seed.ts',
+        'test/transport-choice.ts',
+      ],
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
       // The default of one second would assert a duration, which a loaded machine does not keep.
       expect: { poll: { timeout: 20_000 } },
       // Many tests wait for timers or processes, so two workers would leave two cores idle for a quarter of the time.
       maxWorkers: 3,
+      execArgv: isSlow ? WORKER_FLAGS : [...WORKER_FLAGS, ...LESS_COMPILING],
       sequence: { sequencer: LongestFirst },
       experimental: { fsModuleCache: true },
       projects: PROJECTS.map((project) => ({

@@ -3,12 +3,11 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { build } from 'tsup';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { realFiles, RealFiles } from '../../src/public/base';
+import { makeFolder } from '../harness/folder';
 import { rounds } from '../rounds';
 import { expectFailure, fill, testFiles, textOf } from './files-conformance';
 
@@ -16,12 +15,9 @@ let directory: string;
 const running = new Set<ChildProcess>();
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'slotcache-files-'));
+  directory = makeFolder();
 });
-afterEach(async () => {
-  await Promise.all([...running].map(kill));
-  rmSync(directory, { recursive: true, force: true });
-});
+afterEach(() => Promise.all([...running].map(kill)));
 
 testFiles(() => ({ files: realFiles, directory, settle: () => {} }));
 
@@ -68,7 +64,7 @@ describe('the lock', () => {
   let bundle: string;
 
   beforeAll(async () => {
-    bundle = mkdtempSync(join(tmpdir(), 'slotcache-files-bundle-'));
+    bundle = makeFolder();
     await build({
       entry: { base: 'src/public/base.ts' },
       outDir: bundle,
@@ -78,7 +74,6 @@ describe('the lock', () => {
       silent: true,
     });
   });
-  afterAll(() => rmSync(bundle, { recursive: true, force: true }));
 
   /**
    * Starts a process that tries to lock the directory at a given time and prints the result. If it

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { adminSettings } from '../../src/platform/admin/settings';
 import { agentSettings } from '../../src/platform/agent/settings';
 import { loadSettings, parseCommandLine, rewriteSettingsFile, settingsFromDisk, type Setting } from '../../src/base';
@@ -8,12 +8,11 @@ import { configSettings } from '../../src/nodes/config/settings';
 import { mirrorSettings } from '../../src/nodes/mirror/settings';
 import { proxySettings } from '../../src/nodes/proxy/settings';
 import { serverSettings } from '../../src/nodes/server/settings';
-import { makeFolder, removeFolder } from '../net/authority';
+import { makeFolder } from '../harness/folder';
 
 const folder = makeFolder();
 const path = join(folder, 'secret');
 const PASSWORD = '#pä ss"\\n';
-afterAll(() => removeFolder(folder));
 
 function load(content: string | Buffer, ...more: string[]) {
   writeFileSync(path, content);

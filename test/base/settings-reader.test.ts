@@ -1,20 +1,19 @@
 /**
  * Configuration files on disk: the encodings that editors write, and patterns of `include`.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { decodeText, integer, loadSettings, parseCommandLine, Settings, settingsFromDisk, text } from '../../src/base';
+import { makeFolder } from '../harness/folder';
 
 const does = 'Serves as an example.';
 const FILE = '# für\ntimeout 5\n\ntitle "Grüße"\n';
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'settings-reader-'));
+  folder = makeFolder();
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 function load(name: string) {
   const settings = new Settings({

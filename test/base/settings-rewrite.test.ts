@@ -1,21 +1,10 @@
 /**
  * CONFIG REWRITE: which lines of a file stay, which change, and that the new file contains the same values.
  */
-import {
-  chownSync,
-  lstatSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chownSync, lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import {
   integer,
   loadSettingsText,
@@ -29,6 +18,7 @@ import {
   words,
   yesNo,
 } from '../../src/public/base';
+import { makeFolder } from '../harness/folder';
 
 const does = 'Serves as an example.';
 const none = { hardBytes: 0, softBytes: 0, softSeconds: 0 };
@@ -128,9 +118,8 @@ describe('rewriteSettingsText', () => {
 describe('rewriteSettingsFile', () => {
   let directory: string;
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'settings-'));
+    directory = makeFolder();
   });
-  afterEach(() => rmSync(directory, { recursive: true }));
 
   it('replaces the file, keeps its mode and leaves no other file', () => {
     const path = join(directory, 'my.conf');

@@ -1,7 +1,6 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   backOffMs,
   groupBy,
@@ -14,6 +13,7 @@ import {
   sum,
   within,
 } from '../../src/base';
+import { makeFolder } from '../harness/folder';
 
 test('a back-off doubles up to its limit', () => {
   expect([-1, 0, 1, 2, 3, 5000].map((failures) => backOffMs(10, 50, failures))).toEqual([10, 10, 20, 40, 50, 50]);
@@ -41,8 +41,7 @@ test('waiting ends with its time, its signal or its limit', async () => {
 });
 
 test('a file is replaced as a whole or not at all', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'slotcache-replace-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = makeFolder();
   const path = join(directory, 'file');
   function* broken(): Iterable<Buffer> {
     yield Buffer.from('half');

@@ -1,19 +1,18 @@
 /** What the chart renders. What needs a cluster, such as a refused upgrade, is in the drill `kubernetes`. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { parsePromql } from '../../src/platform/admin/alerts/promql';
 import { findProgram } from '../../src/platform/agent/processes';
 import { VERSION } from '../../src/base';
 import { METRICS } from '../../src/parts/prometheus/catalogue';
+import { makeFolder } from '../harness/folder';
 import { rounds } from '../rounds';
 import { CHART, helm, Rendering, type Manifest } from './chart-rendering';
 
 const lacksHelm = findProgram('helm') === null;
-const folder = mkdtempSync(join(tmpdir(), 'slotcache-chart-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = makeFolder();
 
 const enabled = { enabled: true };
 const OPTIONS = {

@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { build, connectTo, Daemon, endAll, hasProgram, makeFolder, ROOT } from '../harness/daemon';
+import { build, connectTo, Daemon, endAll, hasProgram, ROOT } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 
 interface Service {

@@ -8,7 +8,8 @@ import { connect } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { AdminClient, AdminRefusal } from '../../src/platform/agent/admin-client';
-import { build, connectTo, Daemon, endAll, makeFolder, ROOT, runServer } from '../harness/daemon';
+import { build, connectTo, Daemon, endAll, ROOT, runServer } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { Authority, hasOpenssl } from '../net/authority';
 

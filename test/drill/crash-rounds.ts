@@ -10,7 +10,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '../../src/base';
 import { Folder } from '../harness/folder';
-import { sleep } from '../harness/until';
+import { sleep, until } from '../harness/until';
 import { judge, Load, readState, type Outcome } from './load';
 import { lastLine, milliseconds, quantile, type Report, type Values } from '../harness/report';
 import { appendOnlySettings, ServerProcess, type Policy, type Settings, type Target } from './server-process';
@@ -118,13 +118,13 @@ class CrashRounds {
     const hasOperations = persistence === 'rdb' || random.below(2) === 0;
     const operations = hasOperations ? runAdminOperations(administrator, load, random, persistence) : Promise.resolve();
     await sleep(LOAD_MS_MIN + random.below(loadMsMax - LOAD_MS_MIN));
+    await until('the load has begun', () => load.acknowledged >= ACKNOWLEDGED_MIN);
     // The worst moment for a crash is right after a reply.
     await Promise.race([load.nextAnswer(), sleep(ANSWER_WITHIN_MS)]);
     const atMs = performance.now();
     const found = await disaster.strike(this.server, load);
     await operations;
     await load.close();
-    if (load.acknowledged < ACKNOWLEDGED_MIN) found.push(`only ${load.acknowledged} operations were acknowledged`);
 
     const copy = `found-in-round-${round}`;
     folder.copy(disaster.dir, copy);

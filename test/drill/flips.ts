@@ -10,6 +10,7 @@
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { Random } from '../../src/base';
+import { until } from '../harness/until';
 import { datasetCommands, signatureOf, writeAll } from './dataset';
 import { Folder } from '../harness/folder';
 import { inTurn } from '../rounds';
@@ -97,7 +98,7 @@ class Sample {
     await writeAll(client, datasetCommands(SEED_OF_DATA, 0));
     if (settings.appendonly === 'yes') {
       await client.command('BGREWRITEAOF');
-      while ((await infoOf(client)).aof_rewrite_in_progress === '1');
+      await until(async () => (await infoOf(client)).aof_rewrite_in_progress !== '1');
     }
     await writeAll(client, datasetCommands(SEED_OF_DATA, 1));
     const signatures = [await signatureOf(client)];

@@ -10,7 +10,7 @@ import { mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:
 import { basename, join } from 'node:path';
 import type { Client } from '../../src/net';
 import { Folder } from '../harness/folder';
-import { sleep } from '../harness/until';
+import { sleep, until } from '../harness/until';
 import type { RoundOptions } from './kill';
 import { judge, Load } from './load';
 import { mount, unmount, whyNoMount } from './mounts';
@@ -110,27 +110,21 @@ async function fullOnce(target: Target, policy: Policy, disk: string, seed: numb
 
 /** Resolves when the server refuses writes. */
 async function untilFull(client: Client): Promise<void> {
-  const endMs = performance.now() + FULL_WITHIN_MS;
-  while ((await refusal(client)) === null) {
-    if (performance.now() > endMs) throw new Error('the disk was not full in time');
-    await sleep(POLL_MS);
-  }
+  await until('the disk is full', () => refusal(client), FULL_WITHIN_MS);
   await client.close();
 }
 
 /** Returns what is wrong with the end of a snapshot that runs out of space. */
 async function leftOver(client: Client, snapshot: string, dir: string): Promise<string[]> {
-  const endMs = performance.now() + SNAPSHOT_MS_MAX;
   const temporaries = (): string[] =>
     readdirSync(dir, { recursive: true, encoding: 'utf8' }).filter((path) => basename(path).startsWith('temp-'));
-  for (;;) {
+  // Other threads remove the unfinished files.
+  const isOver = async (): Promise<boolean> => {
     const info = await infoOf(client);
-    const isOver = info.rdb_bgsave_in_progress === '0' && info.aof_rewrite_in_progress === '0';
-    // Other threads remove the unfinished files.
-    if (isOver && temporaries().length === 0) break;
-    if (performance.now() > endMs) return [`${snapshot} on a full disk leaves ${temporaries().join(', ')}`];
-    await sleep(POLL_MS);
-  }
+    return info.rdb_bgsave_in_progress === '0' && info.aof_rewrite_in_progress === '0' && temporaries().length === 0;
+  };
+  if (!(await until('its end', isOver, SNAPSHOT_MS_MAX).catch(() => false)))
+    return [`${snapshot} on a full disk leaves ${temporaries().join(', ')}`];
   const { aof_last_bgrewrite_status: rewritten, rdb_last_bgsave_status: saved } = await infoOf(client);
   const status = snapshot === 'BGSAVE' ? saved : rewritten;
   return status === 'err' ? [] : [`${snapshot} on a full disk ends with ${status}`];

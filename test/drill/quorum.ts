@@ -12,7 +12,7 @@
  * equal data.
  */
 import { Random } from '../../src/base';
-import { sleep } from '../harness/until';
+import { sleep, until } from '../harness/until';
 import { differences } from './keyspaces';
 import { Folder } from '../harness/folder';
 import type { RoundOptions } from './kill';
@@ -94,6 +94,7 @@ class QuorumDrill {
     await replica.setPersistence(PERSISTENCE_MODES[random.below(PERSISTENCE_MODES.length)]);
     const load = await Load.begin(master.server, random.uint32(), `round${round}`);
     await sleep(LOAD_MS_MIN + random.below(LOAD_MS_MAX - LOAD_MS_MIN));
+    await until('the load has begun', () => load.acknowledged >= ACKNOWLEDGED_MIN);
     await Promise.race([load.nextAnswer(), sleep(ANSWER_WITHIN_MS)]);
     const found = random.below(REPLICA_DIES_ONE_IN) === 0 ? await this.replicaDies(load) : await this.masterDies(load);
     found.push(...(await this.compare()));
@@ -138,7 +139,6 @@ class QuorumDrill {
     this.acknowledged += acknowledged;
     this.lost += lost;
     const found = [...problems];
-    if (acknowledged < ACKNOWLEDGED_MIN) found.push(`only ${acknowledged} operations were acknowledged`);
     if (lost > 0 && this.quorum !== 'none') {
       found.push(`${lost} acknowledged operations are lost, the oldest ${milliseconds(oldestLostMs)} old`);
     }

@@ -93,6 +93,7 @@ export async function drillSoak(binDirectory: string, transport: string, minutes
   const results = daemons.map(({ name, samples }) => judge(name, samples));
   return {
     figures: [`${visits} connections in ${minutes} minutes`, ...results.map(({ figures }) => figures)].join('; '),
+    values: Object.assign({ visits }, ...results.map(({ values }) => values)),
     failures: results.flatMap(({ failures }) => failures),
   };
 }
@@ -151,5 +152,6 @@ function judge(name: string, samples: readonly Sample[]): Report {
   const [descriptors, resident] = [medians('descriptors'), medians('residentMiB')];
   const figures = `${name}: ${descriptors.join(' → ')} descriptors, ${resident.join(' → ')} MiB`;
   const hasGrown = descriptors[1] > descriptors[0] || resident[1] > resident[0] + GROWTH_MIB_MAX;
-  return { figures, failures: hasGrown ? [`growth of the ${figures}`] : [] };
+  const values = { [`${name}: descriptors`]: descriptors, [`${name}: MiB`]: resident };
+  return { figures, values, failures: hasGrown ? [`growth of the ${figures}`] : [] };
 }

@@ -2,8 +2,9 @@
  * Strace: makes the disk of a running process fail or become slow. It injects faults into the system calls of
  * the process.
  */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { Child } from '../harness/child';
 
 const SYNCS = 'fsync,fdatasync';
 
@@ -15,14 +16,10 @@ export function whyNoStrace(): string | null {
 }
 
 export class Strace {
-  private readonly ended: Promise<void>;
-
   private constructor(
-    private readonly child: ChildProcess,
+    private readonly child: Child,
     private readonly output: string,
-  ) {
-    this.ended = new Promise((settle) => void child.once('close', () => settle()));
-  }
+  ) {}
 
   /**
    * Injects a fault into all later sync calls of a process.
@@ -31,19 +28,9 @@ export class Strace {
    */
   static async attach(pid: number, how: string, output: string): Promise<Strace> {
     const what = ['-e', `trace=${SYNCS}`, '-e', `inject=${SYNCS}:${how}`];
-    const child = spawn('strace', ['-f', '-p', String(pid), '-o', output, ...what], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    const strace = new Strace(child, output);
-    await new Promise<void>((settle, reject) => {
-      let said = '';
-      child.stderr.setEncoding('utf8').on('data', (text: string) => {
-        said += text;
-        if (said.includes('attached')) settle();
-      });
-      child.once('close', () => reject(new Error(`strace could not attach: ${said}`)));
-    });
-    return strace;
+    const child = new Child(['strace', '-f', '-p', String(pid), '-o', output, ...what]);
+    await child.says(/attached/);
+    return new Strace(child, output);
   }
 
   /** Whether a fault was injected into any call yet. */
@@ -52,7 +39,6 @@ export class Strace {
   }
 
   async detach(): Promise<void> {
-    this.child.kill('SIGTERM');
-    await this.ended;
+    await this.child.kill('SIGTERM');
   }
 }

@@ -15,6 +15,7 @@
  */
 import { families } from '../../src/public/commands';
 import { oracleVersion } from '../compatibility/oracle/oracle-stage';
+import { milliseconds, quantile } from '../harness/report';
 import { failUsage, readArguments } from '../program-arguments';
 import { SKIPPED } from './comparison';
 import { DiskTrial } from './disk';
@@ -112,7 +113,7 @@ async function fuzzDisk(): Promise<void> {
   reporter.end(progress());
   console.log(
     `everysec: ${lostMs.length} power losses lost acknowledged writes; the oldest one was ` +
-      `${percentile(lostMs, 0.5)} ms old in the median, ${percentile(lostMs, 0.99)} ms at p99, ${percentile(lostMs, 1)} ms at most`,
+      `${milliseconds(quantile(lostMs, 0.5))} old in the median, ${milliseconds(quantile(lostMs, 0.99))} at p99, ${milliseconds(quantile(lostMs, 1))} at most`,
   );
 }
 
@@ -155,12 +156,6 @@ async function fuzzSockets(): Promise<void> {
   reporter.end(progress());
   // A fault may have left sockets open.
   process.exit();
-}
-
-/** The smallest value that is not exceeded by this share of all values, rounded. 0 if there are no values. */
-function percentile(all: readonly number[], part: number): number {
-  const sorted = [...all].sort((a, b) => a - b);
-  return Math.round(sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? 0);
 }
 
 async function fuzzCommands(): Promise<void> {

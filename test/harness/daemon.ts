@@ -5,29 +5,15 @@
  * `npm test` builds dist/ first. `build()` is for running these test files alone.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { realTimers } from '../../src/base';
 import { Client, type Address } from '../../src/net';
 import { Child, READY } from './child';
+import { makeFolder } from './folder';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 
 const running = new Set<Daemon>();
-const folders: string[] = [];
-process.on('exit', removeFolders);
-
-/** Makes a working directory for one daemon, which may save its data there. */
-export function makeFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-daemon-'));
-  folders.push(folder);
-  return folder;
-}
-
-function removeFolders(): void {
-  for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true });
-}
 
 /** Builds the code in dist/ if it is outdated. Call it in `beforeAll`. */
 export function build(): void {
@@ -40,7 +26,6 @@ export function build(): void {
 /** Kills all daemons that were started. Call it in `afterEach`. */
 export async function endAll(): Promise<void> {
   await Promise.all([...running].map((daemon) => daemon.kill('SIGKILL')));
-  removeFolders();
 }
 
 export class Daemon extends Child {

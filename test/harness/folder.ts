@@ -1,11 +1,22 @@
-/**
- * Folder: a temporary directory of a drill. It is removed at the end, or kept if the drill failed; the failure
- * message then names it.
- */
+/** Temporary directories. */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+const made: string[] = [];
+process.on('exit', removeFolders);
+
+/** An empty directory. It is removed at the end of the test file, or else of the process. */
+export function makeFolder(): string {
+  made.push(mkdtempSync(join(tmpdir(), 'slotcache-test-')));
+  return made.at(-1)!;
+}
+
+export function removeFolders(): void {
+  for (const path of made.splice(0)) rmSync(path, { recursive: true, force: true, maxRetries: 3 });
+}
+
+/** The directory of a drill. It is removed at the end, or kept if the drill failed; the failure message then names it. */
 export class Folder {
   readonly path = mkdtempSync(join(tmpdir(), 'slotcache-drill-'));
   private isKept = false;

@@ -2,12 +2,12 @@
  * Authorities and certificates for tests, created by openssl in a separate folder when a test needs them.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Settings } from '../../src/base';
 import { tlsSettings } from '../../src/net';
 import { serverTls, type ServerTls } from '../../src/net/tls-context';
+import { makeFolder } from '../harness/folder';
 
 /** Elliptic curves, because RSA keys would take a second each. */
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'];
@@ -18,14 +18,6 @@ export const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 export interface Issued {
   readonly cert: string;
   readonly key: string;
-}
-
-export function makeFolder(): string {
-  return mkdtempSync(join(tmpdir(), 'slotcache-tls-'));
-}
-
-export function removeFolder(folder: string): void {
-  rmSync(folder, { recursive: true, force: true });
 }
 
 export class Authority {
@@ -77,9 +69,7 @@ export function anyServerTls(): ServerTls {
   const { cert, key } = new Authority(folder, 'authority').issue('server');
   const settings = new Settings(tlsSettings());
   settings.assign({ 'tls-cert-file': cert, 'tls-key-file': key, 'tls-auth-clients': 'no' });
-  const context = serverTls(settings.values);
-  removeFolder(folder);
-  return context;
+  return serverTls(settings.values);
 }
 
 /** The file name by which OpenSSL finds an authority in a directory. */

@@ -7,9 +7,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import * as net from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as tls from 'node:tls';
@@ -25,6 +24,7 @@ import {
   type Connection,
   type ConnectionHandler,
 } from '../../src/net';
+import { makeFolder } from '../harness/folder';
 import { until } from '../harness/until';
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 };
@@ -65,7 +65,7 @@ class End implements ConnectionHandler {
 /** The sockets of one case. */
 class Scene {
   readonly ends: End[] = [];
-  readonly folder = mkdtempSync(join(tmpdir(), 'slotcache-net-'));
+  readonly folder = makeFolder();
   private readonly cleanUps: (() => unknown)[] = [];
 
   /** @param context null for no TLS */
@@ -110,7 +110,6 @@ class Scene {
     for (const end of this.ends) end.connection.destroy();
     await Promise.all(this.cleanUps.map((cleanUp) => cleanUp()));
     for (const end of this.ends) await end.closing();
-    rmSync(this.folder, { recursive: true });
     for (const end of this.ends) assert.equal(end.closings.length, 1);
   }
 }

@@ -2,11 +2,10 @@
  * The prebuilt addons come from the committed source, and that source passes the fuzzer under AddressSanitizer and UBSan.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { hasProgram, ROOT } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
+import { QUARTER } from '../rounds';
 
 const node = (args: string[], env = {}): string =>
   execFileSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env } });
@@ -17,14 +16,16 @@ describe.skipIf(!hasProgram('clang-14'))('each addon (needs clang-14)', () => {
   });
 
   test('passes the fuzzer under the sanitizers', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'slotcache-sanitized-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const folder = makeFolder();
     node(['scripts/build.mjs', '--if-stale', 'esm', 'tools']);
     node(['scripts/build-native.mjs', '--sanitized', folder]);
     const runtime = execFileSync('clang-14', ['-print-file-name=libclang_rt.asan-x86_64.so'], { encoding: 'utf8' });
     // Node does not free its own memory at its end. The soak drill looks for leaks.
     const env = { LD_PRELOAD: runtime.trim(), ASAN_OPTIONS: 'detect_leaks=0' };
-    const rounds = process.env.ROUNDS ?? '40';
-    expect(node(['build/fuzz.js', 'sockets', '--addons', folder, '--rounds', rounds], env)).toMatch(/ 0 faults\n$/);
+    const seeds =
+      QUARTER === null || process.env.ROUNDS
+        ? ['--rounds', process.env.ROUNDS ?? '40']
+        : ['--rounds', '10', '--seed', `${1 + 10 * QUARTER}`];
+    expect(node(['build/fuzz.js', 'sockets', '--addons', folder, ...seeds], env)).toMatch(/ 0 faults\n$/);
   });
 });

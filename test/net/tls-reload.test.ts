@@ -8,9 +8,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DAY_MS, realWorld, Settings } from '../../src/base';
 import { Listeners, listenerSettings } from '../../src/net';
 import { reloadingClientTls } from '../../src/net/tls-reload';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { VirtualTime } from '../sim/virtual-time';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from './authority';
+import { Authority, hasOpenssl } from './authority';
 
 async function presentedName(port: number): Promise<unknown> {
   const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false });
@@ -22,7 +23,6 @@ async function presentedName(port: number): Promise<unknown> {
 
 test.skipIf(!hasOpenssl)('new connections use replaced files, as soon as these are complete and valid', async () => {
   const folder = makeFolder();
-  onTestFinished(() => removeFolder(folder));
   const authority = new Authority(folder, 'authority');
   const [used, renewed, expired] = [
     authority.issue('first'),

@@ -3,14 +3,15 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { CacheError, type SettingsInput } from '../../src/base';
 import { clientTls } from '../../src/net';
 import { serverTls } from '../../src/net/tls-context';
 import { serverSettings, type ServerSettings } from '../../src/nodes/server';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { TestNode } from '../nodes/server/nodes';
-import { Authority, hasOpenssl, hashedName, makeFolder, makeParameters, removeFolder } from './authority';
+import { Authority, hasOpenssl, hashedName, makeParameters } from './authority';
 
 type Input = SettingsInput<ServerSettings['table']>;
 
@@ -43,7 +44,6 @@ describe.skipIf(!hasOpenssl)('TLS settings', () => {
     writeFileSync(join(at('plain'), 'authority.pem'), readFileSync(authority.cert));
     good = { 'tls-cert-file': server.cert, 'tls-key-file': server.key, 'tls-ca-cert-file': authority.cert };
   });
-  afterAll(() => removeFolder(folder));
 
   /** Settings in which a value that begins with "@" is the name of a file in the folder. */
   const input = (given: Record<string, string>): Input =>

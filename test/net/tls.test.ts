@@ -27,18 +27,10 @@ import { serverTls } from '../../src/net/tls-context';
 import { TlsGate } from '../../src/net/tls';
 import { serverSettings, type ServerSettings } from '../../src/nodes/server';
 import { hasProgram } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { rounds } from '../rounds';
-import {
-  anyServerTls,
-  Authority,
-  hasOpenssl,
-  makeFolder,
-  makeParameters,
-  pemOf,
-  removeFolder,
-  type Issued,
-} from './authority';
+import { anyServerTls, Authority, hasOpenssl, makeParameters, pemOf, type Issued } from './authority';
 import { TLS_CONTRACT } from './contract';
 import { TRANSPORTS } from './transports';
 import { until } from '../harness/until';
@@ -75,7 +67,6 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
   });
   afterAll(() => {
     useTransport(before);
-    removeFolder(folder);
   });
 
   beforeEach(async () => {

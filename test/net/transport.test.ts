@@ -4,14 +4,14 @@
  */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import tls from 'node:tls';
 import { promisify } from 'node:util';
-import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { currentTransport, useTransport } from '../../src/net';
 import { build, connectTo, Daemon, endAll, ROOT, startServer } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { Authority, hasOpenssl } from './authority';
 import { CONTRACT } from './contract';
@@ -140,8 +140,7 @@ test.runIf(HAS_ADDON)('a daemon uses the addon by default', async () => {
 
 /** A copy of the package in which this addon is damaged. */
 function copyWithDamaged(addon: string): string {
-  const copy = mkdtempSync(join(tmpdir(), 'slotcache-copy-'));
-  onTestFinished(() => rmSync(copy, { recursive: true }));
+  const copy = makeFolder();
   for (const name of ['dist', 'native', 'package.json'])
     cpSync(join(ROOT, name), join(copy, name), { recursive: true });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));

@@ -3,14 +3,14 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CacheError, realTimers, realWorld, replaceFileLater, type World } from '../../src/base';
 import { snapshotOf, type NodeLogin, loadRdb } from '../../src/operations';
 import { connectTo } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { until } from '../harness/until';
 import { startPeers, startProxy, type Settings } from '../nodes/proxy/over-tcp';
 import { follow, type OwnPeer } from '../nodes/server/replicas';
@@ -26,8 +26,7 @@ function fetchRdb(from: World, source: NodeLogin, path: string, signal: AbortSig
 }
 
 function newPath(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-backup-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = makeFolder();
   return join(folder, 'group-1.rdb');
 }
 

@@ -7,7 +7,8 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { Child } from '../harness/child';
 import { Cluster } from '../harness/cluster';
-import { build, endAll, makeFolder, ROOT } from '../harness/daemon';
+import { build, endAll, ROOT } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { askOf } from '../harness/node';
 import { insist, PATIENCE_MS, sleep, until } from '../harness/until';
 

@@ -2,12 +2,13 @@
  * Who may connect to the real daemon and who is disconnected: addresses, unix sockets, passwords, and limits on
  * clients.
  */
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { networkInterfaces, tmpdir } from 'node:os';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { build, connectTo, Daemon, endAll, startServer } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 
 /** An address of this machine that is not of the loopback interface; undefined if there is none. */
@@ -20,13 +21,10 @@ let port: number;
 
 beforeAll(build);
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'slotcache-bin-'));
+  folder = makeFolder();
   port = freePort();
 });
-afterEach(async () => {
-  await endAll();
-  rmSync(folder, { recursive: true, force: true });
-});
+afterEach(endAll);
 
 /** Sends text. Resolves with everything that the server sends until it closes the connection. */
 function converse(text: string, host = '127.0.0.1'): Promise<string> {

@@ -1,12 +1,12 @@
 /**
  * `daemonize` and `pidfile`, as start scripts use them, and relative paths in settings.
  */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { nodeFlags } from '../../src/programs/daemon/node-flags';
 import { build, connectTo, Daemon, endAll, runServer, startServer } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 
 let folder: string;
@@ -16,14 +16,13 @@ const runningPid = (): number => Number(readFileSync(pidFile(), 'latin1'));
 
 beforeAll(build);
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'slotcache-bin-'));
+  folder = makeFolder();
   mkdirSync(join(folder, 'data'));
   port = freePort();
 });
 afterEach(async () => {
   if (existsSync(pidFile())) process.kill(runningPid(), 'SIGKILL');
   await endAll();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 function writeConfig(...lines: string[]): string {

@@ -2,14 +2,14 @@
  * cache-config as processes. Acknowledged changes survive a kill. A damaged log is never replaced silently by
  * an empty one. Unknown peers, and a second process on the same directory, are refused.
  */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Client } from '../../src/net';
 import type { Reply } from '../../src/resp';
 import { build, connectTo, Daemon, endAll } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { until } from '../harness/until';
 
@@ -20,14 +20,11 @@ let port: number;
 
 beforeAll(build);
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'slotcache-bin-'));
+  folder = makeFolder();
   mkdirSync(join(folder, 'state'));
   port = freePort();
 });
-afterEach(async () => {
-  await endAll();
-  rmSync(folder, { recursive: true, force: true });
-});
+afterEach(endAll);
 
 function launch(...args: string[]): Daemon {
   return new Daemon('dist/bin/cache-config.js', ['--port', String(port), '--dir', 'state', ...args], folder);

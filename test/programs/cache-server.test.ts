@@ -2,13 +2,14 @@
  * cache-server as a process: its command line, its configuration file, its output, and how it ends. Tools that
  * start servers (test containers, supervisors, service files) wait for exactly these words and exit codes.
  */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { build, connectTo, Daemon, endAll, runServer, startServer } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
+import { until } from '../harness/until';
 
 const DEBIAN_CONFIG = '/etc/redis/redis.conf';
 
@@ -17,13 +18,10 @@ let port: number;
 
 beforeAll(build);
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'slotcache-bin-'));
+  folder = makeFolder();
   port = freePort();
 });
-afterEach(async () => {
-  await endAll();
-  rmSync(folder, { recursive: true, force: true });
-});
+afterEach(endAll);
 
 function writeConfig(...lines: string[]): string {
   const file = join(folder, 'redis.conf');
@@ -258,9 +256,7 @@ describe('files', () => {
   test('logs to a file', async () => {
     const log = join(folder, 'server.log');
     const server = new Daemon('dist/bin/cache-server.js', ['--port', String(port), '--logfile', log]);
-    while (!existsSync(log) || !readFileSync(log, 'utf8').includes('Ready to accept connections')) {
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
+    await until(() => existsSync(log) && readFileSync(log, 'utf8').includes('Ready to accept connections'));
     await server.kill('SIGTERM');
     expect(readFileSync(log, 'utf8')).toMatch(/bye bye\.\.\.\n$/);
     expect(server.stdout).toBe('');

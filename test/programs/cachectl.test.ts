@@ -2,9 +2,6 @@
  * cachectl: the commands that it sends to config servers (fakes, here), how often, what it shows, and its exit
  * codes. Only tests that need it start a process.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { CONTROL_WORDS } from '../../src/platform/api';
 import { DUMP_VERBS } from '../../src/programs/ctl/dump/verbs';
 import { runProgram } from '../../src/programs/ctl/program';
@@ -13,6 +10,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest
 import { realWorld, silentLog } from '../../src/base';
 import { ConfigNode, configSettings, ConfigState, perform } from '../../src/public/config';
 import { build, Daemon, endAll } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { DROP, FakeConfigServer, LATER, type FakeConnection, type Script } from './fake-config-server';
 
@@ -318,7 +316,7 @@ test('completion scripts contain the tree of commands', async () => {
 });
 
 test('works with a real config server, from the first group to the last event', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-cachectl-'));
+  const folder = makeFolder();
   const settings = configSettings();
   settings.assign({ port: ports[0], bind: ['127.0.0.1'], dir: folder });
   const node = new ConfigNode(realWorld({ log: silentLog }), settings);
@@ -338,7 +336,6 @@ test('works with a real config server, from the first group to the last event', 
     expect((await run('events')).stdout).toContain('SLOTS SPREAD 1');
   } finally {
     await node.stop();
-    rmSync(folder, { recursive: true });
   }
 });
 

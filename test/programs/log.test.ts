@@ -1,16 +1,15 @@
 /**
  * The formats of a daemon's log, and `hide-user-data-from-log`.
  */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { makeLog } from '../../src/programs/daemon/log';
 import { serverSettings } from '../../src/nodes/server/settings';
+import { makeFolder } from '../harness/folder';
 
 function logged(message: string, ...pairs: string[]): string {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-log-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = makeFolder();
   const settings = serverSettings();
   const log = makeLog(join(folder, 'log'), { values: settings.values, roleMark: () => 'S', usesOutput: () => false });
   expect(settings.change(pairs, false)).toBeNull();

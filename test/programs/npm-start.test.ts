@@ -4,14 +4,15 @@
 import { execSync } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { Client } from '../../src/net';
 import { build, connectTo, Daemon, endAll, ROOT } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
+import { insist } from '../harness/until';
 
 /** Under load, a process may need some time to notice the end of another. */
 const PATIENCE = { timeout: 20_000, interval: 50 };
@@ -46,11 +47,7 @@ async function waitForListener(port: number, isExpected: boolean): Promise<void>
 
 /** Repeats a write until it succeeds. While a master is missing, writes to its slots are refused or fail. */
 async function writeAtLast(client: Client, key: string, value: string): Promise<void> {
-  for (;;) {
-    const reply = await client.command('SET', key, value).catch(() => null);
-    if (reply === 'OK') return;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  await insist('a write succeeds', async () => (await client.command('SET', key, value)) === 'OK');
 }
 
 test('starts a cluster, prints its addresses, survives the loss of a master, and leaves no process behind', async () => {
@@ -118,7 +115,7 @@ test('names the program on a port that is in use, and leaves no process behind a
 test('a daemon that cannot start ends, although its pipe to the parent is open', async () => {
   const port = freePort();
   const other = createServer().listen(port, '127.0.0.1');
-  const directory = mkdtempSync(join(tmpdir(), 'slotcache-'));
+  const directory = makeFolder();
   const folder = mkdtempSync(join(directory, 'config-'));
   await once(other, 'listening');
   const program = ['--import', './dist/bin/cluster/end-with-parent.js', 'dist/bin/cache-config.js'];
@@ -126,7 +123,6 @@ test('a daemon that cannot start ends, although its pipe to the parent is open',
   onTestFinished(() => {
     daemon.kill('SIGKILL');
     other.close();
-    rmSync(directory, { recursive: true, force: true });
   });
   await vi.waitFor(() => expect(daemon.exitCode).toBe(1), PATIENCE);
 });

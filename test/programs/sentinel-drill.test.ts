@@ -1,11 +1,11 @@
 /**
  * Three stock sentinels find our nodes and each other, and fail over.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { build, connectTo, Daemon, endAll, hasProgram, startServer } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { RedisProcess } from '../harness/redis';
 
@@ -29,8 +29,7 @@ async function infoOf(port: number): Promise<string> {
 test.skipIf(!hasProgram('redis-server'))('sentinels promote the replica of a killed master', async () => {
   const [masterPort, replicaPort] = [freePort(), freePort()];
   const master = await startServer(masterPort, '--repl-diskless-sync-delay', '0');
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-sentinel-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = makeFolder();
   const file = join(folder, 'redis.conf');
   writeFileSync(file, `port ${replicaPort}\nbind 127.0.0.1\nreplicaof 127.0.0.1 ${masterPort}\n`);
   await new Daemon('dist/bin/cache-server.js', [file]).says(/Ready to accept connections/);

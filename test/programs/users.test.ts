@@ -1,20 +1,19 @@
 /**
  * Users of a cache-server: their files, and their limits on every path to a command.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterEach, beforeAll, expect, test } from 'vitest';
 import { build, connectTo, Daemon, endAll, runServer, startServer } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 
 const APP = 'user app on >secret ~app:* +@all';
-const folder = mkdtempSync(join(tmpdir(), 'slotcache-users-'));
+const folder = makeFolder();
 const file = join(folder, 'users');
 
 beforeAll(build);
 afterEach(endAll);
-afterAll(() => rmSync(folder, { recursive: true }));
 
 async function start(users: string | Buffer) {
   const port = freePort();

@@ -9,8 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../net/authority';
+import { Authority, hasOpenssl } from '../net/authority';
 import { build, connectTo, endAll, ROOT, startServer } from '../harness/daemon';
 
 beforeAll(build);
@@ -46,7 +47,6 @@ test.skipIf(!hasOpenssl)('a long command is reported to every config server, by 
   for (const { text } of configs) expect(text()).toMatch(/^(NODE BUSY \w{40} \d+\r\n){2}/);
 
   const folder = makeFolder();
-  onTestFinished(() => removeFolder(folder));
   const authority = new Authority(folder, 'authority');
   const { cert, key } = authority.issue('node');
   const files = { cert: readFileSync(cert), key: readFileSync(key), ca: readFileSync(authority.cert) };

@@ -1,18 +1,16 @@
 /** Our log storages pass the conformance suite that the package exports. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, test } from 'vitest';
+import { describe, test } from 'vitest';
 import { Random, realFiles } from '../../src/base';
 import { logStorageConformance } from '../../src/raft/conformance-log-storage';
 import { DiskLog } from '../../src/raft/disk-log';
 import { MemoryLog } from '../../src/raft/memory-log';
 import { SimulatedDisk } from '../../src/public/sim';
+import { makeFolder } from '../harness/folder';
 
 const tools = { test: (name: string, run: () => Promise<void>) => test(name, run), assert };
-const root = mkdtempSync(join(tmpdir(), 'slotcache-raft-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = makeFolder();
 
 /** Small, so that the tests need several segments. */
 const segmentBytesMax = 600;

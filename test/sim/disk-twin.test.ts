@@ -2,14 +2,12 @@
  * Without faults, the simulated disk behaves like the real one. The same random operations run on both, and the
  * results are compared.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CacheError, Random, realFiles, type Files, type WritableFile } from '../../src/base';
 import { SimulatedDisk } from '../../src/public/sim';
 import { textOf } from '../base/files-conformance';
+import { makeFolder } from '../harness/folder';
 import { rounds } from '../rounds';
 
 const PATHS = ['a', 'b', 'inner', 'inner/a', 'inner/b', 'none/a'];
@@ -44,16 +42,12 @@ type Step = typeof step extends fc.Arbitrary<infer S> ? S : never;
 test('the same operations have the same results', () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 5, maxLength: 30 }), (steps) => {
-      const directory = mkdtempSync(join(tmpdir(), 'slotcache-twin-'));
+      const directory = makeFolder();
       const simulated = new SimulatedDisk(new Random(1), { directories: ['/data'] });
       realFiles.makeDirectory(`${directory}/inner`);
       simulated.makeDirectory('/data/inner');
-      try {
-        for (const each of steps) {
-          expect(perform(simulated, '/data', each), JSON.stringify(each)).toEqual(perform(realFiles, directory, each));
-        }
-      } finally {
-        rmSync(directory, { recursive: true });
+      for (const each of steps) {
+        expect(perform(simulated, '/data', each), JSON.stringify(each)).toEqual(perform(realFiles, directory, each));
       }
     }),
     { numRuns: rounds(50, 300) },

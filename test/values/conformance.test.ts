@@ -19,10 +19,11 @@ import { Digests, SnapshotWalk, TransferFormat, type Keyspace } from '../../src/
 import { crc64 } from '../../src/storage/rdb/crc64';
 import { VALUE_TYPES, type TypeName } from '../../src/values';
 import { connectTo } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
 import { startBareMirror } from '../nodes/mirror/bare-mirror';
 import { startPeers } from '../nodes/proxy/over-tcp';
 import { replayed } from '../nodes/server/journaled';
-import { endAll, makeFolder, StoredNode } from '../nodes/server/persistence/stored-node';
+import { endAll, StoredNode } from '../nodes/server/persistence/stored-node';
 import { emptyKeyspace, loadFed } from '../storage/rdb/rdb-files';
 import { load, Walked } from '../storage/snapshot/walked';
 import { inTurn, rounds } from '../rounds';

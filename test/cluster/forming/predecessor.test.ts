@@ -1,13 +1,12 @@
-import { linkSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { linkSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { realWorld } from '../../../src/base';
 import { awaitPredecessor } from '../../../src/programs/daemon/predecessor';
+import { makeFolder } from '../../harness/folder';
 
 test.skipIf(process.platform !== 'linux')('a container waits for its predecessor, and for no other', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'pod-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = makeFolder();
   let log: () => void = () => undefined;
   const waits = new Promise((resolve) => (log = () => resolve('waits')));
   const start = (role: string): Promise<() => void> => awaitPredecessor(realWorld({ log }), directory, role);

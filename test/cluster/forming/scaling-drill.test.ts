@@ -10,8 +10,9 @@ import { tlsOf } from '../../../src/programs/ctl/login';
 import { runProgram } from '../../../src/programs/ctl/program';
 import { Client, type ClientEvents, type TlsContext } from '../../../src/net';
 import { build, Daemon, endAll, startServer } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { Authority, hasOpenssl } from '../../net/authority';
 
 /** These names, and those of their lists, are in both halves of the slots. */
 const NAMES = Array.from({ length: 8 }, (_, i) => `${i}:name`);
@@ -85,7 +86,6 @@ describe.skipIf(!hasOpenssl)('a cluster without an admin', () => {
     vi.unstubAllEnvs();
     for (const client of clients) void client.close();
     await endAll();
-    removeFolder(folder);
   });
 
   test('scales out and in, and its clients get no error', async () => {

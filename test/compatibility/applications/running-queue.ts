@@ -4,9 +4,9 @@
  */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeFolder } from '../../harness/folder';
 import { environmentFor, type Command, type QueueFramework } from './frameworks';
 
 const LOG_CHARS_SHOWN = 4000;
@@ -36,7 +36,7 @@ class Program {
 export class RunningQueue {
   /** How many jobs were given to the producer. */
   sent = 0;
-  private readonly folder = mkdtempSync(join(tmpdir(), 'slotcache-queue-'));
+  private readonly folder = makeFolder();
   private readonly programs: Program[];
 
   constructor(
@@ -79,6 +79,5 @@ export class RunningQueue {
 
   async stop(): Promise<void> {
     for (const program of this.programs) await program.kill();
-    rmSync(this.folder, { recursive: true, force: true });
   }
 }

@@ -10,7 +10,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { until } from '../../harness/until';
+import { sleep, until } from '../../harness/until';
 import { EFFECTS } from './effects';
 import { entriesOf, JournaledNode, type DirectClient } from '../../nodes/server/journaled';
 import { command, type StageSession } from '../transcripts/session';
@@ -106,10 +106,6 @@ function momentOf(word: string, nowMs: number): string {
   return Math.abs(seconds) > 86_400 ? word : `now+${seconds}s${match[2] ?? ''}`;
 }
 
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
 const judge = new JudgedFile();
 
 describe.skipIf(judge.skipped !== null)('the journal and the append-only file of a redis-server', () => {
@@ -122,7 +118,7 @@ describe.skipIf(judge.skipped !== null)('the journal and the append-only file of
     for (const line of EFFECTS[topic]) {
       const say = typeof line === 'string' ? line : line.say;
       if (say === 'wait') {
-        await pause(60);
+        await sleep(60);
         continue;
       }
       const nowMs = Date.now();

@@ -4,12 +4,13 @@
 import { execFile } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { Client, ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../../src/public';
 import { realTimers } from '../../../src/base';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { until } from '../../harness/until';
-import { Authority, makeFolder, removeFolder } from '../../net/authority';
+import { Authority } from '../../net/authority';
 import { inTurn } from '../../rounds';
 import { SEED } from '../oracle/oracle-stage';
 import {
@@ -154,7 +155,6 @@ describe.each(inTurn(PEERS))('$name', (installed) => {
 
   test.skipIf(level < 6)('continues after each cut under TLS', async () => {
     const folder = makeFolder();
-    onTestFinished(() => removeFolder(folder));
     const authority = new Authority(folder, 'authority');
     const { cert, key } = authority.issue('node');
     const tls = {
@@ -226,7 +226,6 @@ function copyOf(directory: string): string {
 
 async function startControlPlane(): Promise<{ config: Peer; proxy: Peer }> {
   const dir = makeFolder();
-  onTestFinished(() => removeFolder(dir));
   const [ofConfig, ofProxy] = [configSettings(), proxySettings()];
   ofConfig.assign({ bind: HOST, port: freePort(), dir });
   const config = await startNode(new ConfigNode(realWorld(), ofConfig), ofConfig.values.port);

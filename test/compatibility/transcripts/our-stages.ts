@@ -2,25 +2,19 @@
  * Our own stages: a data node without sockets; one that reloads from its append-only file; one whose replica
  * answers reads; one behind TCP in both protocols; and three nodes behind a proxy.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Random, realWorld, type World } from '../../../src/base';
 import { commands, FLAG_READONLY } from '../../../src/commands';
 import type { MemoryEnd } from '../../../src/net';
 import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
 import { SimulatedDisk } from '../../../src/public/sim';
+import { makeFolder } from '../../harness/folder';
 import { command, WireSession, type Stage, type StageSession } from './session';
 import { TcpStage } from './tcp-stage';
 
-const folders: string[] = [];
-process.on('exit', () => folders.forEach((folder) => rmSync(folder, { recursive: true, force: true })));
-
 /** Makes a data node with the settings that transcripts need. It saves to a temporary folder of its own. */
 function makeNode(more: Readonly<Record<string, string>> = {}, world: Partial<World> = {}): DataNode {
-  const dir = mkdtempSync(join(tmpdir(), 'slotcache-transcripts-'));
-  folders.push(dir);
+  const dir = makeFolder();
   const settings = serverSettings();
   settings.assign({ port: 0, 'enable-debug-command': 'yes', save: '', dir, ...more });
   return new DataNode(realWorld(world), settings);

@@ -13,7 +13,7 @@ import { insist } from '../../harness/until';
 import type { RoundOptions } from '../kill';
 import { shuffled } from '../load';
 import type { Report } from '../../harness/report';
-import { type Cluster, startAll } from '../../harness/cluster';
+import { startAll, upTo, type Cluster } from '../../harness/cluster';
 import { Trial } from './trial';
 import { loseConfigs, terminate } from './unnoticed';
 import type { Workload } from '../../harness/workload';
@@ -41,16 +41,14 @@ export async function drillUpgrade(
   options: RoundOptions,
 ): Promise<Report> {
   const reports: Report[] = [];
-  for (let round = 0; round < (order === 'random' ? options.rounds : 1); round++) {
-    const seed = options.seed + round;
-    const { figures, failures } = await Trial.run(oldPrograms, { seed, checksTimes: true }, (trial) =>
-      upgrade(trial, newPrograms, ORDERS[order]),
-    );
-    reports.push({ figures: `seed ${seed} ${figures}`, failures: failures.map((each) => `seed ${seed}: ${each}`) });
-  }
+  const seeds = upTo(order === 'random' ? options.rounds : 1).map((round) => options.seed + round - 1);
+  const play = (trial: Trial) => upgrade(trial, newPrograms, ORDERS[order]);
+  for (const seed of seeds) reports.push(await Trial.run(oldPrograms, { seed, checksTimes: true }, play));
+  const names = Object.keys(reports[0].values ?? {});
   return {
-    figures: reports.map(({ figures }) => figures).join('\n'),
-    failures: reports.flatMap(({ failures }) => failures),
+    figures: reports.map(({ figures }, i) => `seed ${seeds[i]} ${figures}`).join('\n'),
+    values: Object.fromEntries(names.map((name) => [name, reports.flatMap(({ values }) => values?.[name] ?? [])])),
+    failures: reports.flatMap(({ failures }, i) => failures.map((each) => `seed ${seeds[i]}: ${each}`)),
   };
 }
 

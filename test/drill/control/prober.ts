@@ -7,7 +7,7 @@
  */
 import { realTimers, CacheError } from '../../../src/base';
 import { Client, type Address } from '../../../src/net';
-import { sleep } from '../../harness/until';
+import { sleep, until } from '../../harness/until';
 
 export interface ProbeResult {
   readonly acknowledged: readonly { readonly key: string; readonly sentMs: number; readonly ackedMs: number }[];
@@ -43,6 +43,12 @@ export class Prober {
   /** Returns the time of the first acknowledgement at or after `ms`, or null if there is none yet. */
   firstAckAfter(ms: number): number | null {
     return this.acknowledged.find(({ ackedMs }) => ackedMs >= ms)?.ackedMs ?? null;
+  }
+
+  /** A loaded machine may need longer for so many writes. If they never come, the round reports that. */
+  async untilAcknowledged(count: number, sinceMs: number): Promise<void> {
+    const hasEnough = () => (this.acknowledged.at(-count)?.ackedMs ?? -1) >= sinceMs;
+    await until('enough writes', hasEnough, 10_000).catch(() => undefined);
   }
 
   /** Stops writing. Resolves with all results that arrive within `patienceMs`. */

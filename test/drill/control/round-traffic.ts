@@ -31,6 +31,7 @@ export class Traffic {
       new Prober({ host: proxy.zone.host, port: proxy.port }, `${name}:${proxy.zone.number}`, perMs),
     ]);
     await sleep(BEFORE_MS + random.below(JITTER_MS));
+    for (const [, prober] of probers) await prober.untilAcknowledged(ACKNOWLEDGED_MIN, 0);
     return new Traffic(new Map(probers));
   }
 
@@ -46,6 +47,7 @@ export class Traffic {
   async end(struckMs: number): Promise<Written> {
     const repairedMs = performance.now();
     await sleep(AFTER_MS);
+    for (const prober of this.probers.values()) await prober.untilAcknowledged(ACKNOWLEDGED_MIN, repairedMs);
     const results = new Map<Node<Zone>, ProbeResult>();
     await Promise.all([...this.probers].map(async ([proxy, prober]) => results.set(proxy, await prober.end())));
     return new Written(results, struckMs, repairedMs);

@@ -4,20 +4,19 @@
  */
 import assert from 'node:assert';
 import net from 'node:net';
-import { afterAll, afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { realWorld, Settings, silentLog, type World } from '../../../src/base';
 import { PeerMesh, type PeerMeshOptions } from '../../../src/nodes/config/peers/peer-mesh';
 import { peerSockets } from '../../../src/nodes/config/peers/sockets';
 import { listenerSettings, type TlsSettings } from '../../../src/net';
 import { transportConformance, type NodeId, type Transport } from '../../../src/public/raft';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
-import { until } from '../../harness/until';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { sleep, until } from '../../harness/until';
+import { Authority, hasOpenssl } from '../../net/authority';
 
 const open: PeerMesh[] = [];
-afterEach(async () => {
-  await Promise.all(open.splice(0).map((mesh) => mesh.close()));
-});
+afterEach(() => Promise.all(open.splice(0).map((mesh) => mesh.close())));
 
 async function listening(
   id: number,
@@ -33,10 +32,6 @@ async function listening(
   return { mesh, address: `127.0.0.1:${port}`, port };
 }
 
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
 describe('over TCP', () => {
   transportConformance({ test: (name, run) => test(name, run), assert }, async (nodes) => {
     const made = await Promise.all(nodes.map((id) => listening(id)));
@@ -45,7 +40,7 @@ describe('over TCP', () => {
     await until(() => made.every(({ mesh }) => mesh.connected.length === nodes.length - 1));
     return {
       transports: made.map(({ mesh }) => transportOf(mesh)),
-      settle: () => pause(5),
+      settle: () => sleep(5),
       close: async () => void (await Promise.all(made.map(({ mesh }) => mesh.close()))),
     };
   });
@@ -99,7 +94,6 @@ describe('over TCP', () => {
 
 describe.skipIf(!hasOpenssl)('over TLS', () => {
   const folder = makeFolder();
-  afterAll(() => removeFolder(folder));
 
   test('both directions use certificates that were replaced after the start', async () => {
     const [former, trusted] = ['former', 'trusted'].map((name) => new Authority(folder, name));
@@ -132,7 +126,7 @@ describe.skipIf(!hasOpenssl)('over TLS', () => {
     made[0].mesh.send(2, answer);
     await until(() => heard.length > 0);
     expect(heard).toEqual([[1, answer]]);
-    await pause(100);
+    await sleep(100);
     expect(made.map(({ mesh }) => mesh.connected)).toEqual([[2], [1], [], []]);
   });
 });

@@ -1,17 +1,16 @@
 /**
  * The files of a backup mean the same to `cachectl recover`, however they were saved.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { RECOVER_VERB } from '../../../src/programs/ctl/recover';
 import type { VerbContext } from '../../../src/programs/ctl/verb';
+import { makeFolder } from '../../harness/folder';
 
 const VIEW = '{"version":3,"groups":[],"slots":[]}';
 const SETTINGS = '{"down-after-ms":1000,"lease-ms":800}';
-const directory = mkdtempSync(join(tmpdir(), 'backup-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = makeFolder();
 
 async function wordsFor(view: string | Buffer, settings: string | Buffer): Promise<readonly string[]> {
   const paths = { view: join(directory, 'view'), settings: join(directory, 'settings') };

@@ -7,8 +7,10 @@ import { ConfigState, type ConfigNode } from '../../../src/nodes/config';
 import { MirrorNode, mirrorSettings } from '../../../src/nodes/mirror';
 import { startCluster } from '../../../src/public/testing';
 import { build, connectTo, Daemon, endAll, startServer } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { Authority, hasOpenssl } from '../../net/authority';
+import { inTurn } from '../../rounds';
 import { startPeers } from '../proxy/over-tcp';
 import { infoOf, type Peer } from '../server/replicas';
 import { addressOf, startStage, startWriters } from './stage';
@@ -125,7 +127,7 @@ test('a switch is abandoned if the mirror freezes; another mirror takes over, an
   await stage.isVerified();
 });
 
-test.each(['to', 'from'] as const)(
+test.each(inTurn(['to', 'from'] as const))(
   'a change of master during a move %s another server loses nothing',
   async (direction) => {
     const [[external], { begin, isVerified, must, proxies }] = [await startPeers(1), await startStage()];
@@ -191,27 +193,23 @@ test('a mirror counts as no replica', async () => {
   await expect(external.say('SET', 'a', '2')).rejects.toThrow('NOREPLICAS');
 });
 
-test.skipIf(!hasOpenssl)(
-  'the external server has its own password and TLS, which each proxy must know',
-  async ({ onTestFinished }) => {
-    const [folder, port] = [makeFolder(), freePort()];
-    onTestFinished(() => removeFolder(folder));
-    const authority = new Authority(folder, 'authority');
-    const { cert, key } = authority.issue('node');
-    const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };
-    await startPeers(1, { ...files, 'tls-port': `${port}`, requirepass: 'secret' });
-    const access = { ...files, 'tls-dualwrite': 'yes', 'tls-dualwrite-name': 'node', 'dualwrite-password': 'secret' };
-    const { begin, ctl, isVerified, proxies } = await startStage({ mirror: access, proxy: access });
-    await proxies[1].say('CONFIG', 'SET', 'dualwrite-password', 'wrong');
-    expect(await ctl(`dualwrite start --from 127.0.0.1:${port}`)).toMatch(
-      new RegExp(`^1 .*proxy ${addressOf(proxies[1])} .*WRONGPASS`),
-    );
-    await proxies[1].say('CONFIG', 'SET', 'dualwrite-password', 'secret');
-    await begin('from', { port });
-    await proxies[1].say('SET', 'a', '1');
-    await isVerified();
-  },
-);
+test.skipIf(!hasOpenssl)('the external server has its own password and TLS, which each proxy must know', async () => {
+  const [folder, port] = [makeFolder(), freePort()];
+  const authority = new Authority(folder, 'authority');
+  const { cert, key } = authority.issue('node');
+  const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };
+  await startPeers(1, { ...files, 'tls-port': `${port}`, requirepass: 'secret' });
+  const access = { ...files, 'tls-dualwrite': 'yes', 'tls-dualwrite-name': 'node', 'dualwrite-password': 'secret' };
+  const { begin, ctl, isVerified, proxies } = await startStage({ mirror: access, proxy: access });
+  await proxies[1].say('CONFIG', 'SET', 'dualwrite-password', 'wrong');
+  expect(await ctl(`dualwrite start --from 127.0.0.1:${port}`)).toMatch(
+    new RegExp(`^1 .*proxy ${addressOf(proxies[1])} .*WRONGPASS`),
+  );
+  await proxies[1].say('CONFIG', 'SET', 'dualwrite-password', 'secret');
+  await begin('from', { port });
+  await proxies[1].say('SET', 'a', '1');
+  await isVerified();
+});
 
 test('a switch loses no write if a leader, a proxy or a master of the target dies in it', async ({
   onTestFinished,
@@ -221,7 +219,7 @@ test('a switch loses no write if a leader, a proxy or a master of the target die
   settings.assign({ dir, 'config-servers': [1, 2, 3].map((id) => addressOf(cluster.node(`config ${id}`))) });
   const mirror = new MirrorNode(realWorld(), settings);
   await mirror.start();
-  onTestFinished(() => mirror.stop().then(() => removeFolder(dir)));
+  onTestFinished(() => mirror.stop());
   await cluster.control('DUALWRITE', 'START', 'FROM', addressOf(external));
   const client = await connectTo(cluster.port);
   const proxy: Peer = { port: cluster.port, say: (...words) => client.command(...words), stop: () => client.close() };

@@ -3,14 +3,13 @@
  */
 import { readdirSync, writeFileSync } from 'node:fs';
 import fc from 'fast-check';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { realFiles } from '../../../src/base';
 import { keyNameOf } from '../../../src/nodes/mirror/key-name';
 import { KeyQueue } from '../../../src/nodes/mirror/key-queue';
-import { makeFolder, removeFolder } from '../../net/authority';
+import { makeFolder } from '../../harness/folder';
 
 const folder = makeFolder();
-afterAll(() => removeFolder(folder));
 
 function makeQueue(directory = folder, diskBytesMax = Infinity) {
   const drops: string[] = [];

@@ -6,18 +6,12 @@ import { runProgram } from '../../../src/programs/ctl/program';
 import { ConfigNode, configSettings, ProxyNode, proxySettings, realWorld } from '../../../src/public';
 import { MirrorNode, mirrorSettings } from '../../../src/nodes/mirror';
 import { connectTo } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
-import { makeFolder, removeFolder } from '../../net/authority';
 import { startPeers, type Settings } from '../proxy/over-tcp';
 import type { Peer } from '../server/replicas';
 
 export const addressOf = ({ port }: { port: number }): string => `127.0.0.1:${port}`;
-
-function folder(): string {
-  const made = makeFolder();
-  onTestFinished(() => removeFolder(made));
-  return made;
-}
 
 async function run<Node extends { start(): Promise<void>; stop(): Promise<void> }>(node: Node): Promise<Node> {
   await node.start();
@@ -27,7 +21,7 @@ async function run<Node extends { start(): Promise<void>; stop(): Promise<void> 
 
 export function startMirror(given: Settings) {
   const settings = mirrorSettings();
-  settings.assign({ dir: folder(), ...given });
+  settings.assign({ dir: makeFolder(), ...given });
   return run(new MirrorNode(realWorld(), settings));
 }
 
@@ -44,7 +38,7 @@ export function ctlOf(servers: string) {
 /** A config server, and cachectl for it. */
 export async function startControl(given: { proxy?: Settings; isPatient?: boolean } = {}) {
   const [ofConfig, configPort] = [configSettings(), freePort()];
-  ofConfig.assign({ port: configPort, bind: '127.0.0.1', dir: folder() });
+  ofConfig.assign({ port: configPort, bind: '127.0.0.1', dir: makeFolder() });
   const config = await run(new ConfigNode(realWorld(), ofConfig));
   const follows = { 'config-servers': addressOf({ port: configPort }) };
 

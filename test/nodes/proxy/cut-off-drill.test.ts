@@ -8,9 +8,9 @@ import { realWorld } from '../../../src/base';
 import { connect, type Connection } from '../../../src/net';
 import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { LEASE_LAPSED } from '../../../src/nodes/server/error-replies';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { startStage } from '../mirror/stage';
-import { makeFolder, removeFolder } from '../../net/authority';
 import { TextClient } from '../../net/text-client';
 import { infoOf } from '../server/replicas';
 import { startPeers, viewOver, type Settings } from './over-tcp';
@@ -19,7 +19,6 @@ const PATIENTLY = { timeout: 20_000 };
 
 function temporaryPath(): string {
   const folder = makeFolder();
-  onTestFinished(() => removeFolder(folder));
   return join(folder, 'file');
 }
 

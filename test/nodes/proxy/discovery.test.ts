@@ -6,9 +6,10 @@ import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseCard } from '../../../src/nodes/proxy/discovery/card';
 import { connectTo } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { TextClient } from '../../net/text-client';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { Authority, hasOpenssl } from '../../net/authority';
 import { startStage } from '../mirror/stage';
 import { rounds } from '../../rounds';
 import { startPeers, startProxy, type Settings } from './over-tcp';
@@ -116,7 +117,6 @@ test.skipIf(!hasOpenssl).each(['port', 'tls-port'] as const)(
   'TLS clients get TLS ports, if `siblings` has each %s',
   async (listed) => {
     const folder = makeFolder();
-    onTestFinished(() => removeFolder(folder));
     const authority = new Authority(folder, 'authority');
     const { cert, key } = authority.issue('node');
     const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };

@@ -7,9 +7,10 @@ import { createCluster } from 'redis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { commands } from '../../../src/commands';
 import { connectTo } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { startStage } from '../mirror/stage';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { Authority, hasOpenssl } from '../../net/authority';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
 import { rounds } from '../../rounds';
 import { infoOf, RedisPeer, type Peer } from '../server/replicas';
@@ -173,7 +174,6 @@ test('a client beyond pinned-max is refused, and a subscriber that does not read
 
 test.skipIf(!hasOpenssl)('shared and pinned connections use TLS', async () => {
   const [folder, port] = [makeFolder(), freePort()];
-  onTestFinished(() => removeFolder(folder));
   const authority = new Authority(folder, 'authority');
   const { cert, key } = authority.issue('node');
   const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };

@@ -2,8 +2,7 @@
  * A managed node changes its role: what a demotion saves, how writes are frozen, and that a restart harms no other
  * node.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { CacheError, realTimers, realWorld, type Files } from '../../../src/base';
@@ -13,6 +12,7 @@ import { encodeCommand } from '../../../src/resp';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { until } from '../../harness/until';
 import { fakeConfigServers } from '../../parts/views/virtual';
@@ -20,21 +20,11 @@ import { LEASE_MS, MANAGED, ManagedNode, FakeControlPlane, textOf } from './mana
 import { OwnPeer, RedisPeer, untilLinked } from './replicas';
 
 const nodes: { stop(): Promise<void> }[] = [];
-const folders: string[] = [];
-afterEach(async () => {
-  await Promise.all(nodes.splice(0).map((node) => node.stop()));
-  for (const folder of folders.splice(0)) rmSync(folder, { recursive: true });
-});
-
-function folder(): string {
-  const path = mkdtempSync(join(tmpdir(), 'slotcache-control-'));
-  folders.push(path);
-  return path;
-}
+afterEach(() => Promise.all(nodes.splice(0).map((node) => node.stop())));
 
 /** A master with its own directory and a replication backlog, as if it had a replica. */
 async function beginMaster(settings: Readonly<Record<string, string>> = {}): Promise<[ManagedNode, string]> {
-  const dir = folder();
+  const dir = makeFolder();
   const node = await ManagedNode.master({ dir, ...settings });
   nodes.push(node);
   node.node.replication.feeds.startReading();
@@ -269,7 +259,7 @@ class RealManaged {
 
 describe('a master that restarts', () => {
   test('continues from its data as a replica of its successor', async () => {
-    const dir = folder();
+    const dir = makeFolder();
     const settings = { dir, appendonly: 'yes', appendfsync: 'always' };
     const first = await RealManaged.start(settings);
     first.config.serve();
@@ -300,7 +290,7 @@ describe('a master that restarts', () => {
   });
 
   test('finds the writes that its successor lacks in its files', async () => {
-    const dir = folder();
+    const dir = makeFolder();
     const settings = { dir, appendonly: 'yes' };
     const first = await RealManaged.start(settings);
     first.config.serve();
@@ -331,7 +321,7 @@ describe('a master that restarts', () => {
     const redis = await RedisPeer.start();
     nodes.push(redis);
     await redis.say('SET', 'key', 'value');
-    const empty = await RealManaged.start({ dir: folder() });
+    const empty = await RealManaged.start({ dir: makeFolder() });
     const attempts = (): number => empty.node.statistics.failedCalls[commands.byName('PSYNC')!.id];
     await redis.say('REPLICAOF', '127.0.0.1', String(empty.port));
     await until('a second attempt', () => attempts() >= 2);

@@ -2,14 +2,12 @@
  * Faults of a master, or of the network before it: after any fault, an undisturbed connection makes the data of the
  * replica equal, and the replica never reports a connection while it has other data.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Random } from '../../../src/base';
 import { memoryPair, type Connection, type ConnectionHandler } from '../../../src/net';
 import type { Connect } from '../../../src/parts/replication';
 import { Digests } from '../../../src/storage';
+import { makeFolder } from '../../harness/folder';
 import { rounds } from '../../rounds';
 import { TestNode } from './nodes';
 
@@ -63,8 +61,7 @@ function damaged(bytes: Buffer, at: number, kind: Fault, random: Random): Buffer
   }
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'slotcache-faults-'));
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const directory = makeFolder();
 
 function digest({ node }: TestNode): string {
   return new Digests(node.keyspace).ofAll();

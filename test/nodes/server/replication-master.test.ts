@@ -1,11 +1,10 @@
 /**
  * A master as its replicas see it: connections in memory that send PSYNC by hand, and real redis-servers.
  */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
+import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
 import { TestNode, textOf } from './nodes';
 import { QUIET_MASTER, RawReplica } from './raw-replica';
@@ -18,11 +17,9 @@ async function field(node: TestNode, name: string): Promise<string> {
 
 const nodes: TestNode[] = [];
 const peers: Peer[] = [];
-const folders: string[] = [];
 afterEach(async () => {
   await Promise.all(nodes.splice(0).map(({ node }) => node.stop()));
   await Promise.all(peers.splice(0).map((peer) => peer.stop()));
-  for (const folder of folders.splice(0)) rmSync(folder, { recursive: true });
 });
 
 function begin(settings: Readonly<Record<string, string>> = {}): TestNode {
@@ -95,8 +92,7 @@ describe('a replica without data', () => {
   });
 
   it('that does not understand EOF marks gets a file with its length, and the stream directly after it', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'slotcache-sync-'));
-    folders.push(dir);
+    const dir = makeFolder();
     const node = begin({ dir });
     await node.client()('SET before sync');
     const replica = new RawReplica(node);

@@ -4,9 +4,10 @@
  */
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { until } from '../../harness/until';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { Authority, hasOpenssl } from '../../net/authority';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
 import { rounds } from '../../rounds';
 import {
@@ -306,21 +307,17 @@ describe.skipIf(oracleVersion === null)('a replica of a redis-server', () => {
 describe.skipIf(oracleVersion === null || !hasOpenssl)('a replica of a redis-server by TLS', () => {
   it('works as without TLS', async () => {
     const folder = makeFolder();
-    try {
-      const authority = new Authority(folder, 'authority');
-      const { cert, key } = authority.issue('node');
-      const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };
-      const tlsPort = freePort();
-      const words = Object.entries(files).flatMap(([name, path]) => [`--${name}`, path]);
-      const master = stopLater(await RedisPeer.start(['--tls-port', String(tlsPort), ...words]));
-      const replica = stopLater(await OwnPeer.start({ ...files, 'tls-replication': 'yes' }));
-      await fill(master);
-      await replica.say('REPLICAOF', '127.0.0.1', String(tlsPort));
-      await untilLinked(replica);
-      await write(master, 200);
-      await expectEqual(master, replica);
-    } finally {
-      removeFolder(folder);
-    }
+    const authority = new Authority(folder, 'authority');
+    const { cert, key } = authority.issue('node');
+    const files = { 'tls-cert-file': cert, 'tls-key-file': key, 'tls-ca-cert-file': authority.cert };
+    const tlsPort = freePort();
+    const words = Object.entries(files).flatMap(([name, path]) => [`--${name}`, path]);
+    const master = stopLater(await RedisPeer.start(['--tls-port', String(tlsPort), ...words]));
+    const replica = stopLater(await OwnPeer.start({ ...files, 'tls-replication': 'yes' }));
+    await fill(master);
+    await replica.say('REPLICAOF', '127.0.0.1', String(tlsPort));
+    await untilLinked(replica);
+    await write(master, 200);
+    await expectEqual(master, replica);
   });
 });

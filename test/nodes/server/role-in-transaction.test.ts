@@ -1,15 +1,15 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { makeFolder } from '../../harness/folder';
 import { TestNode } from './nodes';
 
 test.each(['PING', 'INCR n'])('the commands after REPLICAOF see the role, in a transaction with %s', async (first) => {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-role-'));
+  const folder = makeFolder();
   const file = join(folder, 'redis.conf');
   writeFileSync(file, '');
   const server = new TestNode({ 'replica-read-only': 'no' }, file);
-  onTestFinished(() => server.node.stop().then(() => rmSync(folder, { recursive: true })));
+  onTestFinished(() => server.node.stop());
   server.node.replication.replicaRole.connect = () => undefined;
   const say = server.client();
   const change = async (...changes: string[]): Promise<string[]> => {

@@ -2,6 +2,7 @@
  * WAIT and WAITAOF: the replies and their times. The syncs of the simulated disk end when the test says so.
  */
 import { afterEach, describe, expect, test } from 'vitest';
+import { until } from '../../harness/until';
 import { ReplicatedNode, Reply, settle, valuesOf } from './fake-replicas';
 import { endAll, simulatedDisk, StoredNode } from './persistence/stored-node';
 
@@ -157,7 +158,7 @@ describe('WAITAOF', () => {
     await client.command('SET', 'a', '1');
     const waiting = new Reply(client.command('WAITAOF', '1', '0', '0'));
     const { appendOnly } = node.node.persistence;
-    while (!appendOnly.isSyncUnderWay) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => appendOnly.isSyncUnderWay);
     // That sync does not include what is written now.
     const other = node.client();
     await other.command('SET', 'b', '1');
@@ -168,7 +169,7 @@ describe('WAITAOF', () => {
     await settle();
     expect(valuesOf([waiting, later])).toEqual([[1, 0], NONE]);
     expect(await node.client().command('WAITAOF', '1', '0', '0')).toEqual([1, 0]);
-    while (!appendOnly.isSyncUnderWay) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => appendOnly.isSyncUnderWay);
     disk.runPending();
     await settle();
     expect(later.value).toEqual([1, 0]);
@@ -193,7 +194,7 @@ describe('WAITAOF', () => {
     const waiting = new Reply(client.command('WAITAOF', '1', '0', '0'));
     disk.failNext('sync', 'EIO');
     const { appendOnly } = node.node.persistence;
-    while (!appendOnly.isSyncUnderWay) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => appendOnly.isSyncUnderWay);
     disk.runPending(1);
     await settle();
     expect(node.log).toContainEqual(expect.stringMatching(/^Fail to fsync the AOF file/));

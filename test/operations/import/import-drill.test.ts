@@ -7,10 +7,11 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { build, connectTo, Daemon, endAll } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { CLOUDS, startRedis, startSentinels } from '../../parts/external/servers';
 import { addressOf, ctlOf, startStage } from '../../nodes/mirror/stage';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { Authority, hasOpenssl } from '../../net/authority';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
 import { stopAll } from '../../nodes/server/replicas';
 
@@ -29,7 +30,6 @@ async function startGuardedCluster() {
   const mirrors = () => files().flatMap((path) => (path.endsWith('mirror.pid') ? Number(readFileSync(path)) : []));
   onTestFinished(() => {
     for (const pid of mirrors()) process.kill(pid, 'SIGKILL');
-    removeFolder(folder);
   });
   const daemons: Daemon[] = [];
   async function start(name: string, line: string) {
@@ -89,7 +89,6 @@ async function withSparseInfo({ port }: { port: number }): Promise<AddressInfo> 
 describe.skipIf(oracleVersion === null)('cachectl import', () => {
   test.skipIf(!hasOpenssl)('needs no setting and no mirror, can be interrupted, and leaves no password', async () => {
     const own = makeFolder();
-    onTestFinished(() => removeFolder(own));
     const authority = new Authority(own, 'service');
     const { cert, key } = authority.issue('localhost');
     const port = freePort();

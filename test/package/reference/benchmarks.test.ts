@@ -1,8 +1,7 @@
 /** The pages of the benchmarks, and the way from a report to them. Nothing is measured here. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { disturbanceRows, failoverRows, kubernetesRows, outageRows } from '../../../bench/faults';
 import { Pages } from '../../../bench/pages';
 import { Measurements, TABLES_PAGE, withReport } from '../../../bench/pages/sections';
@@ -11,6 +10,7 @@ import { type Report, row } from '../../../bench/table';
 import { Trial } from '../../drill/availability/trial';
 import { measurementsOf } from '../../drill/control/figures';
 import { expectCurrent } from '../../generated';
+import { makeFolder } from '../../harness/folder';
 import { skipped } from '../../harness/report';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
@@ -21,8 +21,7 @@ function reportOf(name: string, rows: string[][], origin = '2030-01-02, 4 × Chi
 }
 
 function copyOfPages() {
-  const root = mkdtempSync(join(tmpdir(), 'slotcache-pages-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = makeFolder();
   for (const path of committed.derived().keys()) cpSync(join(ROOT, path), join(root, path));
   return { root, pages: new Pages(root), read: (path: string) => readFileSync(join(root, path), 'utf8') };
 }

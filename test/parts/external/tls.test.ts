@@ -9,13 +9,13 @@ import { realWorld } from '../../../src/base';
 import { Endpoint } from '../../../src/parts/external';
 import { mirrorSettings } from '../../../src/nodes/mirror';
 import type { DualWrite } from '../../../src/slots';
-import { Authority, hasOpenssl, makeFolder, pemOf, removeFolder } from '../../net/authority';
+import { makeFolder } from '../../harness/folder';
+import { Authority, hasOpenssl, pemOf } from '../../net/authority';
 
 test.skipIf(!hasOpenssl)(
   'only a server with the right name and authority gets the password',
   async ({ onTestFinished }) => {
     const folder = makeFolder();
-    onTestFinished(() => removeFolder(folder));
     const [service, ours] = ['service', 'ours'].map((name) => new Authority(folder, name));
     const namesAtLogins: unknown[] = [];
     const server = createServer(pemOf(service.issue('localhost')), (socket) => {

@@ -2,9 +2,8 @@
  * Schedule, expiry, manifests, export and import, on a directory and with a clock that the test sets.
  */
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer, json } from 'node:stream/consumers';
@@ -29,6 +28,7 @@ import { PLANS, TASKS } from '../../../src/platform/admin/tasks/engine';
 import type { Task } from '../../../src/platform/admin/tasks/machine';
 import { DAY_MS, HOUR_MS, realWorld, silentLog } from '../../../src/base';
 import { transfer } from '../../../src/programs/ctl/platform/admin-caller';
+import { makeFolder } from '../../harness/folder';
 
 const SHOP: ClusterSpec = { ...DEFAULT_SPEC, name: 'shop' };
 const CLUSTER = { spec: SHOP, createdAtMs: 0 } as ClusterRecord;
@@ -42,17 +42,11 @@ const FACTS = {
 };
 const ANYBODY = { by: 'alice', sees: () => true };
 
-function newDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'slotcache-backups-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  return directory;
-}
-
-function newAdmin(destination = newDirectory()) {
+function newAdmin(destination = makeFolder()) {
   const time = { nowMs: 0 };
   const real = realWorld({ log: silentLog });
   const world = { ...real, clock: { ...real.clock, wallMs: () => time.nowMs, monotonicMs: () => 0 } };
-  const settings = { ...adminSettings().values, port: 0, dir: newDirectory(), 'backup-destination': destination };
+  const settings = { ...adminSettings().values, port: 0, dir: makeFolder(), 'backup-destination': destination };
   const store = new Store(world.files, settings.dir, () => undefined);
   onTestFinished(() => store.close());
   const platform = { world, settings, store, stopping: new AbortController().signal } as Platform;

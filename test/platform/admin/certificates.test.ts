@@ -34,7 +34,8 @@ import type { AgentCommand } from '../../../src/platform/agent';
 import { DAY_MS, Random, realWorld, Settings } from '../../../src/base';
 import { SimulatedDisk } from '../../../src/sim/disk';
 import { externalTls, tlsSettings } from '../../../src/net';
-import { hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { makeFolder } from '../../harness/folder';
+import { hasOpenssl } from '../../net/authority';
 import { VirtualTime } from '../../sim/virtual-time';
 import { handle } from './handlers';
 import { handshake } from './handshake';
@@ -73,7 +74,6 @@ async function verdict(served: TlsCluster, trusted: TlsCluster, servername = '')
 
 function fileOf(text: string): string {
   const folder = makeFolder();
-  onTestFinished(() => removeFolder(folder));
   writeFileSync(join(folder, 'file.pem'), text);
   return join(folder, 'file.pem');
 }

@@ -2,9 +2,6 @@
  * The users and passwords of a managed cluster, with a config server and a proxy in this process. The cluster begins as an
  * older admin has left it, and the tests build on each other.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { CLUSTERS, type ClusterRecord } from '../../../src/platform/admin/clusters/records';
 import { adminLoginOf, loginDirectivesOf } from '../../../src/platform/admin/credentials/logins';
@@ -26,13 +23,14 @@ import { commands, FLAG_ADMIN, FLAG_NOSCRIPT } from '../../../src/commands';
 import { ConfigNode, configSettings } from '../../../src/nodes/config';
 import { Client, type Address } from '../../../src/net';
 import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
+import { makeFolder } from '../../harness/folder';
 import { TextClient } from '../../net/text-client';
 import { startPeers, startProxy } from '../../nodes/proxy/over-tcp';
 
 const OLD = { password: 'old-password', secret: 'old-secret' };
 const ANY_PORT = { host: '127.0.0.1', port: 0 };
 const world = realWorld({ log: () => undefined });
-const folder = mkdtempSync(join(tmpdir(), 'slotcache-credentials-'));
+const folder = makeFolder();
 const store = new Store(world.files, folder, () => undefined);
 const platform = { world, store } as Platform;
 let config: ConfigNode;
@@ -82,7 +80,6 @@ afterAll(async () => {
   await proxy.stop();
   await config.stop();
   store.close();
-  rmSync(folder, { recursive: true });
 });
 
 /** Resolves with the last reply or the first error, as text. */

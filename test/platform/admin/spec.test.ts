@@ -1,16 +1,15 @@
 /**
  * The YAML file of a cluster, as people write and save it.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { readSpecFile } from '../../../src/programs/ctl/platform/spec-file';
 import { checked } from '../../../src/platform/admin/api/inputs';
 import { DEFAULT_SPEC, differencesOf, SPEC, SPEC_FIELDS, specOf } from '../../../src/platform/admin/clusters/spec';
+import { makeFolder } from '../../harness/folder';
 
-const folder = mkdtempSync(join(tmpdir(), 'slotcache-spec-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = makeFolder();
 
 async function read(contents: string | Buffer, base = DEFAULT_SPEC) {
   const path = join(folder, 'c.yaml');

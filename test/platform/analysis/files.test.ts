@@ -1,11 +1,10 @@
 /**
  * The analyzer on assembled files: every RDB type, any chunks, and damage.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { Analyzer, type Analysis } from '../../../src/platform/analysis';
 import { Scanner } from '../../../src/platform/analysis/scanner';
 import { runProgram } from '../../../src/programs/ctl/program';
@@ -14,6 +13,7 @@ import { OPCODE_SLOT_INFO, RDB_ARRAY, typeIn, typesByForm } from '../../../src/s
 import { RDB_MODULE_EARLY } from '../../../src/storage/rdb/format';
 import { VALUE_TYPES } from '../../../src/values';
 import { layoutsOf } from '../../../src/values/standard';
+import { makeFolder } from '../../harness/folder';
 import { rdbLength, streamOf, ziplistOf, zipmapOf } from '../../storage/rdb/old-forms';
 import { expiryAt, mended, rdbFile, save } from '../../storage/rdb/rdb-files';
 import { Values } from '../../storage/rdb/values';
@@ -159,8 +159,7 @@ test('every cut and every changed byte is reported with offset and opcode', () =
 });
 
 async function cachectl(files: readonly (Buffer | string)[], ...options: string[]) {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-analysis-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = makeFolder();
   const paths = files.map((_, i) => join(folder, `group-${i}.rdb`));
   files.forEach((file, i) => writeFileSync(paths[i], file));
   let [out, err] = ['', ''];

@@ -2,20 +2,20 @@
  * One real cache-agent with a fake admin, on a loopback address of its own.
  */
 import { randomInt } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, realpathSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { NodeKind, NodeSpec, NodeStatus } from '../../../src/platform/agent';
 import type { Client } from '../../../src/net';
 import { connectTo, Daemon } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { TOKEN, type FakeAdmin } from './fake-admin';
 
 export const SOON = { timeout: 30_000, interval: 20 };
 
 export class AgentHost {
   readonly address = `127.${randomInt(1, 255)}.${randomInt(1, 255)}.1`;
-  readonly directory = realpathSync(mkdtempSync(join(tmpdir(), 'slotcache-agent-')));
+  readonly directory = realpathSync(makeFolder());
   agent!: Daemon;
   private nextPort = 16_000;
 
@@ -90,7 +90,6 @@ export class AgentHost {
     this.admin.close();
     const killAll = (): number[] => this.processesOf('').filter((pid) => kill(pid));
     await expect.poll(killAll, SOON).toEqual([]);
-    rmSync(this.directory, { recursive: true, force: true });
   }
 }
 

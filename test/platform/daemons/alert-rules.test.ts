@@ -3,21 +3,20 @@
  * that promtool runs on the same series.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { PANELS } from '../../../src/platform/admin/alerts/dashboard';
 import { Evaluator } from '../../../src/platform/admin/alerts/evaluator';
 import type { Labels } from '../../../src/platform/admin/alerts/promql';
 import { ruleFile } from '../../../src/platform/admin/alerts/rule-file';
 import { RULES, summaryOf } from '../../../src/platform/admin/alerts/rules';
 import { keyOf, labelsOf } from '../../../src/platform/admin/alerts/series';
+import { makeFolder } from '../../harness/folder';
 import { calmAndTrouble, disturbed, readingsAt, STEP_SECONDS, STEPS, type TestSeries } from '../admin/alerts/scenarios';
 import { hasProgram } from '../../harness/daemon';
 
-const directory = mkdtempSync(join(tmpdir(), 'alert-rules-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = makeFolder();
 
 /** JSON is YAML too. */
 function promtool(verb: 'check' | 'test', contents: string | object) {

@@ -3,10 +3,9 @@
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -16,6 +15,7 @@ import { ask, type BalancerNode } from '../../../src/platform/agent/balancers/en
 import { realWorld } from '../../../src/base';
 import type { Client } from '../../../src/net';
 import { build, connectTo, Daemon, endAll, ROOT } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
 
 const NETWORK = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}`;
@@ -65,7 +65,7 @@ class Balancer {
   private child: ChildProcess | null = null;
 
   constructor(engine: BalancerSpec['engine'], backends: Backend[], folder = 'node') {
-    const root = mkdtempSync(join(tmpdir(), 'slotcache-balancer-'));
+    const root = makeFolder();
     const spec = {
       id: 'lb',
       kind: 'balancer',
@@ -86,7 +86,6 @@ class Balancer {
     mkdirSync(this.node.directory);
     onTestFinished(async () => {
       await this.stop('SIGKILL');
-      rmSync(root, { recursive: true });
     });
   }
 

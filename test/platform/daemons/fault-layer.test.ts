@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { build, connectTo, Daemon, endAll, startServer } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
-import { Authority, hasOpenssl, makeFolder, removeFolder } from '../../net/authority';
+import { Authority, hasOpenssl } from '../../net/authority';
 
 const PATIENT = { timeout: 20_000 };
 const CUT = { unreachable: ['127.0.0.1'] };
@@ -15,10 +16,7 @@ let folder: string;
 
 beforeAll(build);
 beforeEach(() => void (folder = makeFolder()));
-afterEach(async () => {
-  await endAll();
-  removeFolder(folder);
-});
+afterEach(endAll);
 
 function setFault(fault: object | string, durationMs = 60_000): void {
   const text = typeof fault === 'string' ? fault : JSON.stringify({ untilMs: Date.now() + durationMs, ...fault });

@@ -1,14 +1,13 @@
 /**
  * A real S3 server on loopback, with one bucket. `minio` must be on the PATH.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { S3Client } from '../../../src/platform/admin/backups/destinations/s3-client';
 import { realWorld } from '../../../src/base';
+import { Child } from '../../harness/child';
+import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { until } from '../../harness/until';
 
@@ -17,11 +16,10 @@ export const hasMinio = spawnSync('which', ['minio']).status === 0;
 export type Minio = Awaited<ReturnType<typeof startMinio>>;
 
 export async function startMinio() {
-  const home = mkdtempSync(join(tmpdir(), 'slotcache-minio-'));
+  const home = makeFolder();
   const endpoint = new URL(`http://127.0.0.1:${freePort()}`);
   const keys = { accessKey: 'tester', secretKey: `+/${randomUUID()}` };
-  const child = spawn('minio', ['server', '--address', endpoint.host, join(home, 'data')], {
-    stdio: 'ignore',
+  const child = new Child(['minio', 'server', '--address', endpoint.host, join(home, 'data')], {
     env: {
       PATH: process.env['PATH'],
       HOME: home,
@@ -31,12 +29,7 @@ export async function startMinio() {
       MINIO_ROOT_PASSWORD: keys.secretKey,
     },
   });
-  const ended = once(child, 'exit');
-  const stop = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    await ended;
-    rmSync(home, { recursive: true });
-  };
+  const stop = () => child.end();
   const client = new S3Client(realWorld(), { endpoint, name: 'vault', region: 'us-east-1', ca: undefined, ...keys });
   const create = () =>
     client

@@ -4,14 +4,14 @@
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { get } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
 import { hasOpenssl } from '../../net/authority';
 
@@ -53,8 +53,7 @@ test.each(['SIGINT', 'SIGKILL'] as const)('what it prints works, and %s leaves n
 });
 
 test.skipIf(!hasOpenssl)('agents and cachectl speak HTTPS with an admin that they trust', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-https-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, maxRetries: 3 }));
+  const folder = makeFolder();
   const [cert, key] = [join(folder, 'admin.crt'), join(folder, 'admin.key')];
   const request =
     'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=admin -addext subjectAltName=IP:127.0.0.1';

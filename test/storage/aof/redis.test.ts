@@ -3,15 +3,15 @@
  * appends.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { realWorld } from '../../../src/base';
 import { AofDirectory } from '../../../src/storage/aof/directory';
 import { AofWriter } from '../../../src/storage/aof/writer';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
+import { makeFolder } from '../../harness/folder';
 import { RedisProcess } from '../../harness/redis';
 import { beginRewrite, finishRewrite, load, resp } from './files';
 
@@ -21,13 +21,10 @@ describe.skipIf(oracleVersion === null)('with a real Redis', () => {
   let server: RedisProcess | null = null;
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'slotcache-aof-'));
+    folder = makeFolder();
   });
 
-  afterEach(async () => {
-    await stop();
-    rmSync(folder, { recursive: true });
-  });
+  afterEach(() => stop());
 
   const newDirectory = (): AofDirectory =>
     new AofDirectory(files, { directory: folder, dirname: 'appendonlydir', filename: 'appendonly.aof', log });

@@ -11,6 +11,7 @@ import { isSpoken, mustNotWait } from '../../fuzz/comparison';
 import { randomSentence, type Sentence } from '../../fuzz/sentences';
 import { OracleStage } from '../../compatibility/oracle/oracle-stage';
 import { openComparedSessions } from '../../compatibility/oracle/compared-sessions';
+import { until } from '../../harness/until';
 import { contentsOf, entriesOf, replayed } from '../../nodes/server/journaled';
 import { InProcessStage } from '../../compatibility/transcripts/our-stages';
 import { command } from '../../compatibility/transcripts/session';
@@ -146,7 +147,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('a real Redis', () => {
     const shown = await oracle.send(command('CONFIG', 'GET', 'dir'));
     const folder = /"(\/.*)"/.exec(shown)![1];
     const base = join(folder, 'appendonlydir', 'appendonly.aof.1.base.aof');
-    while (!existsSync(base)) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => existsSync(base));
     await oracle.send(command('CONFIG', 'SET', 'appendonly', 'no'));
     const isCommon = (line: string): boolean => !/^(?:ECHO|RESTORE|XCLAIM|XGROUP|XADD empty-stream) /.test(line);
     expect(linesOf(walked.finish()).filter(isCommon)).toEqual(linesOf(readFileSync(base)).filter(isCommon));

@@ -2,7 +2,7 @@
  * Makes the images and loads them into containerd, without a registry. The Dockerfile's base image cannot be fetched, so
  * a stand-in with the same layout is made from this machine's Node, npm and a few tools.
  */
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { insist } from '../../../harness/until';
 import { buildDockerfile, type Image } from './dockerfile';
 import { BUILD_CONTEXT, IMAGE, NPM, PAUSE_IMAGE } from './layout';
@@ -49,9 +49,9 @@ async function baseImage(root: string): Promise<Image> {
 
 /** Copies a program with its shared libraries. */
 async function copyProgram(source: string, root: string, target: string): Promise<void> {
-  cpSync(source, root + target, { dereference: true });
+  cpSync(realpathSync(source), root + target);
   for (const [library] of (await outputOf(['ldd', source])).matchAll(/\/\S+/g))
-    cpSync(library, root + library, { dereference: true });
+    cpSync(realpathSync(library), root + library);
 }
 
 /** Loads an image of one layer, in the format of `docker save`. */

@@ -5,7 +5,8 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { Random } from '../../../../src/base';
-import { endAll, makeFolder, simulatedDisk, StoredNode } from './stored-node';
+import { makeFolder } from '../../../harness/folder';
+import { endAll, simulatedDisk, StoredNode } from './stored-node';
 
 afterEach(endAll);
 

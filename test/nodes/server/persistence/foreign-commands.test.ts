@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { encodeCommand } from '../../../../src/resp';
 import { libraryName } from '../../../../src/nodes/server/scripts/library-codes';
-import { endAll, makeFolder, StoredNode } from './stored-node';
+import { makeFolder } from '../../../harness/folder';
+import { endAll, StoredNode } from './stored-node';
 
 type Command = (string | Buffer)[];
 

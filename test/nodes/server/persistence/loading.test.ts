@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import type { Clock } from '../../../../src/base';
 import { encodeCommand } from '../../../../src/resp';
-import { endAll, makeFolder, StoredNode } from './stored-node';
+import { makeFolder } from '../../../harness/folder';
+import { endAll, StoredNode } from './stored-node';
 
 afterEach(endAll);
 

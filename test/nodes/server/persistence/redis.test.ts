@@ -7,9 +7,10 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { hasProgram } from '../../../harness/daemon';
 import { AS_ORACLE } from '../../../compatibility/oracle/oracle-stage';
+import { makeFolder } from '../../../harness/folder';
 import { rounds } from '../../../rounds';
 import { startRedisIn } from './real-redis';
-import { endAll, makeFolder, StoredNode } from './stored-node';
+import { endAll, StoredNode } from './stored-node';
 
 afterEach(async () => {
   await endAll();

@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/base';
 import type { SimulatedDisk } from '../../../../src/public/sim';
-import { endAll, makeFolder, simulatedDisk, StoredNode } from './stored-node';
+import { makeFolder } from '../../../harness/folder';
+import { endAll, simulatedDisk, StoredNode } from './stored-node';
 
 afterEach(endAll);
 

@@ -1,29 +1,16 @@
 /**
  * A data node with files, for tests: in a new directory of the real disk, or on a simulated disk.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Random, realWorld, type World } from '../../../../src/base';
 import { Client } from '../../../../src/net';
 import { DataNode, serverSettings } from '../../../../src/nodes/server';
 import { SimulatedDisk } from '../../../../src/public/sim';
 
-const folders: string[] = [];
-
-/** A directory that `endAll` removes. */
-export function makeFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-persistence-'));
-  folders.push(folder);
-  return folder;
-}
-
 const nodes = new Set<StoredNode>();
 
-/** Stops all nodes and removes all directories. Must be called after each test. */
+/** Stops all nodes. Must be called after each test. */
 export async function endAll(): Promise<void> {
   await Promise.all([...nodes].map((each) => each.stop()));
-  for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true });
 }
 
 /** A simulated disk with the directory `/data`, to be given as `files`. */

@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { Client, ConfigNode, configSettings, realWorld } from '../../../../src/public';
 import { realTimers } from '../../../../src/base';
+import { makeFolder } from '../../../harness/folder';
 import { until } from '../../../harness/until';
 import { rounds } from '../../../rounds';
-import { endAll, makeFolder } from '../persistence/stored-node';
+import { endAll } from '../persistence/stored-node';
 import { OwnPeer, stopAll, stopLater, untilEqual } from '../replicas';
 import { clientOf, release, WAIT, within } from './held-script';
 

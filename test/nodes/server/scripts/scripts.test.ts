@@ -3,9 +3,10 @@
  */
 import { afterEach, expect, test } from 'vitest';
 import { sha1Of } from '../../../../src/nodes/server/scripts/redis-api';
+import { makeFolder } from '../../../harness/folder';
 import { entriesOf, JournaledNode } from '../journaled';
 import { TestNode } from '../nodes';
-import { endAll, makeFolder, StoredNode } from '../persistence/stored-node';
+import { endAll, StoredNode } from '../persistence/stored-node';
 import { follow, OwnPeer, stopAll, stopLater, untilEqual } from '../replicas';
 import { clientOf, within } from './held-script';
 

@@ -2,9 +2,10 @@
  * A script that spans many turns is as atomic as a short one: for clients, files and replicas.
  */
 import { afterEach, describe, expect, test } from 'vitest';
+import { makeFolder } from '../../../harness/folder';
 import { until } from '../../../harness/until';
 import { entriesOf } from '../journaled';
-import { endAll, makeFolder, StoredNode } from '../persistence/stored-node';
+import { endAll, StoredNode } from '../persistence/stored-node';
 import { follow, infoOf, OwnPeer, stopAll, stopLater, untilEqual } from '../replicas';
 import { clientOf, release, suspended, WAIT, within } from './held-script';
 

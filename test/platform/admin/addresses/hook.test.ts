@@ -1,10 +1,9 @@
 /**
  * What the hook is told, and when a replaced load balancer goes.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Plan } from '../../../../src/platform/admin';
 import { Announcer } from '../../../../src/platform/admin/addresses/announcer';
 import * as hook from '../../../../src/platform/admin/addresses/hook';
@@ -16,6 +15,7 @@ import { PLANS, TASKS } from '../../../../src/platform/admin/tasks/engine';
 import type { Task } from '../../../../src/platform/admin/tasks/machine';
 import { reversibilityOf } from '../../../../src/platform/admin/tasks/steps';
 import { whyUnusable } from '../../../../src/platform/agent/balancers/haproxy';
+import { makeFolder } from '../../../harness/folder';
 import { NAMES, SixHosts } from './six-hosts';
 
 async function announced(setting = '/hook') {
@@ -149,8 +149,7 @@ test.each([
 });
 
 function program(script: string): string {
-  const folder = mkdtempSync(join(tmpdir(), 'slotcache-hook-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = makeFolder();
   writeFileSync(join(folder, 'program'), `#!/bin/sh\n${script}\n`, { mode: 0o700 });
   return join(folder, 'program');
 }

@@ -2,11 +2,8 @@
  * The monitor on a clock that the test moves, with a real store, scripted agents, and an HTTP server as the receiver.
  */
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { adminSettings, type RouteName } from '../../../../src/platform/admin';
@@ -22,6 +19,7 @@ import { Store } from '../../../../src/platform/admin/store';
 import { PLANS, TASKS } from '../../../../src/platform/admin/tasks/engine';
 import type { Task } from '../../../../src/platform/admin/tasks/machine';
 import { realFiles, realTimers, realWorld } from '../../../../src/base';
+import { makeFolder } from '../../../harness/folder';
 import { handle } from '../handlers';
 
 const INTERVAL_MS = 10_000;
@@ -50,7 +48,7 @@ class Bed {
   private stopping = new AbortController();
   private nextRound = (): void => {};
   private onPause = (): void => {};
-  private readonly directory = mkdtempSync(join(tmpdir(), 'monitor-'));
+  private readonly directory = makeFolder();
 
   static async open(): Promise<Bed> {
     const bed = new Bed();
@@ -66,7 +64,6 @@ class Bed {
     onTestFinished(() => {
       bed.stop();
       server.close().closeAllConnections();
-      rmSync(bed.directory, { recursive: true });
     });
     await bed.start();
     const host = { name: 'h1', zone: 'a', business: 'sales', address: '127.0.0.1', port: 2 } as HostRecord;

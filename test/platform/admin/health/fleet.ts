@@ -3,9 +3,6 @@
  *
  * Each cluster has two groups (server-1 and -3 are the masters), two proxies, three config servers and a load balancer.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { NodeKind } from '../../../../src/platform/agent';
 import { adminSettings, type ClusterHealthDetail, type Metric, type RouteName } from '../../../../src/platform/admin';
 import type { AlertView } from '../../../../src/platform/admin/alerts/alert-book';
@@ -25,6 +22,7 @@ import { HOSTS, type HostRecord } from '../../../../src/platform/admin/hosts/rec
 import type { Platform } from '../../../../src/platform/admin/platform';
 import { Store } from '../../../../src/platform/admin/store';
 import { realFiles, realWorld } from '../../../../src/base';
+import { makeFolder } from '../../../harness/folder';
 import { handle } from '../handlers';
 
 export type Row = [name: string, value: number, labels?: Labels | undefined];
@@ -43,7 +41,7 @@ export class Fleet {
   /** By the id of a node: changes its rows. */
   readonly edits = new Map<string, (rows: Row[]) => Row[]>();
   readonly log: string[] = [];
-  readonly directory = mkdtempSync(join(tmpdir(), 'health-'));
+  readonly directory = makeFolder();
   readonly store = new Store(realFiles, this.directory, () => {});
   platform!: Platform;
   history!: History;
@@ -76,7 +74,6 @@ export class Fleet {
 
   close(): void {
     this.store.close();
-    rmSync(this.directory, { recursive: true });
   }
 
   create(name: string, business = 'shared'): ClusterRecord {

@@ -4,8 +4,7 @@
  * format-1.json.gz has files that the first release of the platform wrote: the state of an admin with the cluster `orders`,
  * and the files of its agents on a1, b1 and c1. The only config server is on b1. The passwords in it open nothing.
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { onTestFinished, vi } from 'vitest';
@@ -27,6 +26,7 @@ import { AGENT_PATHS, type HostIdentity, type NodeSpec, type PollAnswer } from '
 import { ClusterCopies } from '../../../../src/platform/agent/cluster-copies';
 import { readState } from '../../../../src/platform/agent/state-files';
 import { CacheError, realFiles, realWorld } from '../../../../src/base';
+import { makeFolder } from '../../../harness/folder';
 import { VirtualTime } from '../../../sim/virtual-time';
 
 const PACKED = readFileSync(join(import.meta.dirname, 'format-1.json.gz'));
@@ -35,7 +35,7 @@ const CAPACITY = { memoryBytes: 1, usedBytes: 0, cores: 1, cpuBusy: 0, networkBu
 const REPORT = { ...CAPACITY, port: 6398, version: '', releases: [], hasHaproxy: false, isSimulated: true };
 
 export class Site {
-  readonly directory = mkdtempSync(join(tmpdir(), 'recovery-'));
+  readonly directory = makeFolder();
   readonly time = new VirtualTime(2e12);
   readonly world = realWorld({ clock: this.time.clock, timers: this.time.timers, log: () => {} });
   readonly hosts: Host[];
@@ -44,7 +44,6 @@ export class Site {
   admin: Admin;
 
   constructor() {
-    onTestFinished(() => rmSync(this.directory, { recursive: true }));
     for (const [path, text] of Object.entries(FILES)) this.write(path, text);
     this.hosts = ['a1', 'b1', 'c1'].map((name, i) => new Host(this, name, `127.0.25.${i + 1}`));
     this.admin = new Admin(this, 'admin');

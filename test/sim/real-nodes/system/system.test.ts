@@ -21,7 +21,7 @@ test.each(rounds([], seedsUpTo(8)))('seed %i breaks no promise', async (seed) =>
   expect((await simulateSystem(seed)).fault).toBeNull();
 });
 
-test.each(rounds([], Object.entries(SEAMS)))('no promise is broken by %s', async (_, plan) => {
+test.each(rounds([], inTurn(Object.entries(SEAMS))))('no promise is broken by %s', async (_, plan) => {
   expect((await simulateSystem(1, plan)).fault).toBeNull();
 });
 
