@@ -23,16 +23,19 @@ const SLOW_BY_NATURE = [
 ];
 
 /**
- * These run whole clusters for minutes, whose daemons need half a core even while they wait. With three such files on two cores,
+ * These run whole clusters, whose daemons need half a core even while they wait. With three such files on two cores,
  * each takes up to seven times as long as alone (measured). So they run two at a time, before the others.
  */
 const WITH_CLUSTERS = [
   /^test\/drill\/.*-drill\./,
-  /\/(crash-matrix|production|console|documentation|applications-drill)\./,
+  /\/platform\/daemons\/|\/(production|documentation|applications-drill)\./,
 ];
 
-/** These take minutes too. If one began late, the other workers would have to wait for it. */
-const LONGEST = [/\/(crash-matrix|availability-drill|package|simulation|system|mutants)\./];
+/** These take minutes. If one began late, the other workers would have to wait for it. */
+const LONGEST = [
+  /^test\/drill\/.*-drill\./,
+  /\/(crash-matrix|production|console|documentation|applications-drill|package|simulation|system)\./,
+];
 
 /**
  * These replace modules or globals, measure their process or need a quiet one, so each gets a process of its own.
@@ -43,13 +46,12 @@ const ISOLATED = [
   /\/(arena|register-kernel|conformance|without-webassembly)\.test\.ts$/,
 ];
 
-/** The workers fill the cores, so more threads for V8 would only take turns. They also run the same code again and again. */
-const WORKER_FLAGS = ['--v8-pool-size=1', '--min-semi-space-size=32', '--no-flush-bytecode'];
-/** Short tests end before optimised code pays: by default the optimiser takes a quarter of their CPU (measured, Node 20). */
-const LESS_COMPILING = [
-  '--no-turbo-inlining',
-  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=600000'] : []),
-];
+/**
+ * Short tests end before optimised code pays: by default the optimiser takes a quarter of their CPU (measured, Node 20).
+ * The workers fill the cores, so more threads for V8 would only take turns.
+ */
+const QUICK_FLAGS = ['--no-turbo-inlining', '--no-flush-bytecode', '--min-semi-space-size=32', '--v8-pool-size=1'];
+if (process.version.startsWith('v20.')) QUICK_FLAGS.push('--interrupt-budget=600000');
 
 const matches = (file: string, patterns: readonly RegExp[]) => patterns.some((pattern) => pattern.test(file));
 const hasRounds = (file: string) => /from '(\.\.\/)+rounds'/.test(readFileSync(join(ROOT, file), 'utf8'));
@@ -143,7 +145,7 @@ export default defineConfig(({ mode }) => {
       expect: { poll: { timeout: 20_000 } },
       // Many tests wait for timers or processes, so two workers would leave two cores idle for a quarter of the time.
       maxWorkers: 3,
-      execArgv: isSlow ? WORKER_FLAGS : [...WORKER_FLAGS, ...LESS_COMPILING],
+      execArgv: isSlow ? [] : QUICK_FLAGS,
       sequence: { sequencer: LongestFirst },
       experimental: { fsModuleCache: true },
       projects: PROJECTS.map((project) => ({

@@ -99,7 +99,7 @@ test('a key that the target refuses prevents the switch, but not the copying of 
 });
 
 test('a switch is abandoned if the mirror freezes; another mirror takes over, and the first writes no more', async () => {
-  const [[external], stage] = [await startPeers(1), await startStage()];
+  const [[external], stage] = [await startPeers(1), await startStage({ leaseMs: 800 })];
   await stage.mirror.stop();
   const metricsPort = freePort();
   const first = new Daemon('dist/bin/cache-mirror.js', [
@@ -165,7 +165,7 @@ test('FORCE switches away from a source that is gone, and FORCE stops', async ()
 });
 
 test('a proxy of an older version prevents a switch, and gets no lease after one', async () => {
-  const [[external], { begin, config, ctl, must }] = [await startPeers(1), await startStage()];
+  const [[external], { begin, config, ctl, must }] = [await startPeers(1), await startStage({ leaseMs: 800 })];
   const renew = () => ctl(`raw LEASE RENEW PROXY old ${config.plane.state.view.version} --json`);
   await begin('to', external);
   await must('raw PROXY REGISTER old 127.0.0.1:1');

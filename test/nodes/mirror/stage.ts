@@ -55,13 +55,17 @@ export async function startControl(given: { proxy?: Settings; isPatient?: boolea
     return { ...peer, node };
   }
 
-  // All nodes share this process, which a large workload stops for longer than a usual lease.
+  // All nodes share this process, which a large workload stops for so long that a master would be replaced.
   if (given.isPatient) await must('settings set down-after-ms 10000');
   return { config, configPort, ctl, follows, must, startProxy };
 }
 
-export async function startStage(given: { mirror?: Settings; proxy?: Settings; isPatient?: boolean } = {}) {
+export async function startStage(
+  given: { mirror?: Settings; proxy?: Settings; isPatient?: boolean; leaseMs?: number } = {},
+) {
   const { config, configPort, ctl, follows, must, startProxy } = await startControl(given);
+  // On a loaded machine this process can pause for longer than the default lease, and a switch is then refused.
+  await must(`settings set lease-ms ${given.leaseMs ?? 2400}`);
   const show = async () => JSON.parse((await ctl('dualwrite show --json')).slice(2));
   const shows = (fields: object) => expect.poll(show).toMatchObject(fields);
 
