@@ -33,7 +33,7 @@ export async function benchSentinel(options: Options): Promise<Report> {
     name: 'sentinel',
     title: 'Redis with Sentinel',
     method: [
-      `Three servers and three Sentinels run with a quorum of 2 and \`down-after-milliseconds ${DOWN_AFTER_MS}\`. A client asks all Sentinels every 50 ms, and writes as soon as one names a new master.`,
+      `Three servers and three Sentinels run with a quorum of 2 and \`down-after-milliseconds ${DOWN_AFTER_MS}\`. A client asks all Sentinels with pauses of up to 100 ms, and writes as soon as one names a new master.`,
       ...(await circumstances([REDIS_SERVER], options)),
     ],
     columns: ['until the next write, ms', 'rounds', 'median'],

@@ -19,7 +19,7 @@ export interface Opened {
 
 export type Opener = (settings: Settings) => Promise<Opened>;
 
-/** A damaged file can make Redis hang. */
+/** A stock server is only measured, so a slow start that counts as a refusal fails nothing. */
 const STOCK_READY_MS_MAX = 5000;
 
 export function openerInProcess(): Opener {

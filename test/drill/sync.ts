@@ -7,9 +7,9 @@
 import { mkdirSync } from 'node:fs';
 import type { Client } from '../../src/net';
 import { Folder } from '../harness/folder';
-import { sleep, until } from '../harness/until';
+import { sleep } from '../harness/until';
 import { judge, Load } from './load';
-import { milliseconds, skipped, type Report, type Values } from '../harness/report';
+import { milliseconds, skipped, type Report } from '../harness/report';
 import { appendOnlySettings, ServerProcess, type Policy, type Settings, type Target } from './server-process';
 import { Strace, whyNoStrace } from './strace';
 
@@ -26,12 +26,13 @@ const AT_RISK_MS_MAX = 2000;
 const LATE_MS = 250;
 const POLL_MS = 10;
 
+type Measured = Pick<Report, 'figures' | 'values'>;
+
 interface Setup {
   readonly server: ServerProcess;
   readonly settings: Settings;
   readonly output: string;
   readonly failures: string[];
-  readonly values: Values;
 }
 
 export async function drillSync(target: Target, fault: SyncFault, seed: number): Promise<Report> {
@@ -43,21 +44,20 @@ export async function drillSync(target: Target, fault: SyncFault, seed: number):
   mkdirSync(dir);
   const settings = appendOnlySettings(dir, policy);
   const server = await ServerProcess.start(target, settings);
-  const setup: Setup = { server, settings, output: folder.at('strace'), failures: [], values: {} };
+  const setup: Setup = { server, settings, output: folder.at('strace'), failures: [] };
   try {
     const act = { 'always-fails': alwaysFails, 'everysec-fails': everysecFails, 'everysec-hangs': everysecHangs }[
       fault
     ];
-    const figures = await act(setup, target, seed);
-    return { figures, values: setup.values, failures: target.isOurs ? setup.failures : [] };
+    const measured = await act(setup, target, seed);
+    return { ...measured, failures: target.isOurs ? setup.failures : [] };
   } finally {
     await server.kill();
     folder.dispose();
   }
 }
 
-async function alwaysFails(setup: Setup, target: Target, seed: number): Promise<string> {
-  const { server, output, failures, values } = setup;
+async function alwaysFails({ server, output, failures }: Setup, target: Target, seed: number): Promise<Measured> {
   const before = await Load.begin(server, seed, 'before');
   await sleep(WARM_MS);
   before.end();
@@ -72,13 +72,13 @@ async function alwaysFails(setup: Setup, target: Target, seed: number): Promise<
   await server.kill();
   await after.settled();
   if (after.acknowledged > 0) failures.push(`${after.acknowledged} operations were acknowledged that were not synced`);
-  Object.assign(values, { before: before.acknowledged, after: after.acknowledged });
   const ending = endedInTime ? `ends with code ${server.child.exitCode}` : 'continues';
-  return `${before.acknowledged} acknowledged before; then EIO: ${after.acknowledged} acknowledged, ${ending}`;
+  const figures = `${before.acknowledged} acknowledged before; then EIO: ${after.acknowledged} acknowledged, ${ending}`;
+  return { figures, values: { before: before.acknowledged, after: after.acknowledged } };
 }
 
-async function everysecFails(setup: Setup, target: Target, seed: number): Promise<string> {
-  const { server, settings, output, failures, values } = setup;
+async function everysecFails(setup: Setup, target: Target, seed: number): Promise<Measured> {
+  const { server, settings, output, failures } = setup;
   const load = await Load.begin(server, seed, 'load');
   const client = await server.connect();
   await sleep(WARM_MS);
@@ -98,18 +98,17 @@ async function everysecFails(setup: Setup, target: Target, seed: number): Promis
   await again.kill();
   failures.push(...problems);
   if (lost > 0) failures.push(`${lost} acknowledged operations are lost`);
-  Object.assign(values, { acknowledged, lost, refusedMs: refusedMs ?? [], recoveredMs: recoveredMs ?? [] });
   const refused =
     refusedMs === null ? 'writes are still accepted' : `writes are refused after ${milliseconds(refusedMs)}`;
   const recovered =
     recoveredMs === null
       ? 'and never accepted again'
       : `accepted again ${milliseconds(recoveredMs)} after the disk works again`;
-  return `${acknowledged} acknowledged, ${refused}, ${recovered}, ${lost} lost after kill -9`;
+  const figures = `${acknowledged} acknowledged, ${refused}, ${recovered}, ${lost} lost after kill -9`;
+  return { figures, values: { acknowledged, lost, refusedMs: refusedMs ?? [], recoveredMs: recoveredMs ?? [] } };
 }
 
-async function everysecHangs(setup: Setup, _target: Target, seed: number): Promise<string> {
-  const { server, output, failures, values } = setup;
+async function everysecHangs({ server, output, failures }: Setup, _target: Target, seed: number): Promise<Measured> {
   const load = await Load.begin(server, seed, 'load');
   await sleep(WARM_MS);
   const strace = await Strace.attach(server.pid, `delay_enter=${HANG_MS * 1000}`, output);
@@ -137,15 +136,25 @@ async function everysecHangs(setup: Setup, _target: Target, seed: number): Promi
   if (!hasStalled) failures.push('replies have not stopped, or have not continued');
   if (stalledAfterMs > AT_RISK_MS_MAX + LATE_MS)
     failures.push(`replies stopped only after ${milliseconds(stalledAfterMs)}`);
-  Object.assign(values, { acknowledged, stalledAfterMs, silenceMs });
   const stall = `replies stop ${milliseconds(stalledAfterMs)} after syncs begin to hang, for ${milliseconds(silenceMs)}`;
-  return `${acknowledged} acknowledged, ${hasStalled ? stall : 'replies never stop'}`;
+  const figures = `${acknowledged} acknowledged, ${hasStalled ? stall : 'replies never stop'}`;
+  return { figures, values: { acknowledged, stalledAfterMs, silenceMs } };
 }
 
 /** Measures how long it takes until writes are accepted (or refused). Returns null if it takes too long. */
 async function timeUntil(client: Client, areAccepted: boolean, withinMs: number): Promise<number | null> {
   const fromMs = performance.now();
-  const hasChanged = async () =>
-    ((await client.command('SET', 'probe', 'x').catch(() => null)) !== null) === areAccepted;
-  return (await until('the change', hasChanged, withinMs).catch(() => false)) ? performance.now() - fromMs : null;
+  for (;;) {
+    const elapsedMs = performance.now() - fromMs;
+    if ((await isAccepted(client)) === areAccepted) return elapsedMs;
+    if (elapsedMs > withinMs) return null;
+    await sleep(POLL_MS);
+  }
+}
+
+function isAccepted(client: Client): Promise<boolean> {
+  return client.command('SET', 'probe', 'x').then(
+    () => true,
+    () => false,
+  );
 }

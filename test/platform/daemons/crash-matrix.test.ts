@@ -9,7 +9,8 @@ import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Plan } from '../../../src/platform/admin';
-import { insist as untilAnswered, until } from '../../harness/until';
+import { adminClient } from '../../../src/programs/ctl/platform/admin-caller';
+import { until } from '../../harness/until';
 import { QUARTER } from '../../rounds';
 import { copyState, untilAllPoll } from './admin-loss';
 import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
@@ -21,9 +22,6 @@ const IS_FULL = QUARTER === null;
 const VICTIMS = ['admin', 'agents', 'state'];
 /** Other runs kill only the agents of one zone in each step of these tasks, and that of the mirror. */
 const BRIEF_KINDS = /import|rotate/;
-
-/** An admin that dies at each commit may get through many steps before it lives long enough to answer. */
-const patiently = <Answer>(call: () => Promise<Answer>) => untilAnswered('the admin answers', call, 300_000);
 
 // A run with a quarter of the cases has one life, in which the victim changes with each test.
 describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s', (title) => {
@@ -103,7 +101,9 @@ describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s',
   }
 
   async function follow(plan: Plan, cancelAt: string): Promise<void> {
-    let task = await patiently(() => testbed.call('POST /tasks', { plan: plan.id }));
+    // An admin that dies at each commit may get through many steps before it lives long enough to answer.
+    const call = adminClient({ url: new URL(testbed.url), token: testbed.token, ca: undefined, timeoutMs: 300_000 });
+    let task = await call('POST /tasks', { plan: plan.id });
     for (let seen = ''; /^(running|rolling-back)$/.test(task.state);) {
       const step = task.steps.findIndex(({ state }) => state === 'running' || state === 'undoing');
       const isNew = seen !== `${task.state} ${step}`;
@@ -118,7 +118,7 @@ describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s',
       await setTimeout(20);
       // So can the record of a task that has just ended. The checks that follow show what it has done.
       if (victim === 'state' && !(await testbed.call('GET /tasks')).some(({ id }) => id === plan.id)) return;
-      task = await patiently(() => testbed.call('GET /tasks/{id}', { id: plan.id }));
+      task = await call('GET /tasks/{id}', { id: plan.id });
     }
     const errors = task.errors.filter((error) => !error.includes('lost during this deletion'));
     expect([task.state, ...errors]).toEqual(cancelAt === '' ? ['succeeded'] : ['rolled-back', 'cancelled by admin']);

@@ -9,7 +9,6 @@ import { realTimers } from '../../../../src/base';
 import { makeFolder } from '../../../harness/folder';
 import { until } from '../../../harness/until';
 import { rounds } from '../../../rounds';
-import { endAll } from '../persistence/stored-node';
 import { OwnPeer, stopAll, stopLater, untilEqual } from '../replicas';
 import { clientOf, release, WAIT, within } from './held-script';
 
@@ -20,7 +19,7 @@ async function startGroup() {
   settings.assign({ port: 0, dir: makeFolder() });
   const config = new ConfigNode(realWorld(), settings);
   await config.start();
-  onTestFinished(() => config.stop().then(endAll));
+  onTestFinished(() => config.stop());
   const address = (await config.listen({ host: '127.0.0.1', port: 0 })) as { host: string; port: number };
   const operator = await Client.connect(address, realTimers);
   await operator.command('GROUP', 'CREATE', 1);
