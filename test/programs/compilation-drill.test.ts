@@ -5,6 +5,7 @@ import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { Child } from '../harness/child';
 import { freePort } from '../harness/ports';
+import { until } from '../harness/until';
 
 test('no compilation is aborted again and again after RESTORE of compressed strings', async () => {
   const port = freePort();
@@ -15,9 +16,15 @@ test('no compilation is aborted again and again after RESTORE of compressed stri
   await client.set('text', 'x'.repeat(100));
   const payload = await client.dumpBuffer('text');
   const commands = Array.from({ length: 1000 }, (_, i) => ['restore', `key:${i}`, 0, payload, 'REPLACE']);
+  // If the dispatcher saw only one command, V8 might inline it there, and never compile it under its own name.
+  commands.push(['get', 'text'], ['ttl', 'text']);
   for (let round = 0; round < 100; round++) await client.pipeline(commands).exec();
+  // The compiler has a thread of its own, which may lag on a loaded machine. Its result is installed only while code runs.
+  await until('RESTORE is optimised', async () => {
+    await client.pipeline(commands).exec();
+    return /completed optimizing.*RESTORE/.test(server.stdout);
+  });
   client.disconnect();
   await server.kill('SIGTERM');
-  expect(server.stdout).toMatch(/completed optimizing.*RESTORE/);
   expect(server.stdout.split('Maps became deprecated').length).toBeLessThan(20);
 });
