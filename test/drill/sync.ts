@@ -21,6 +21,7 @@ const END_MS_MAX = 5000;
 const REFUSED_MS_MAX = 3000;
 const RECOVERY_MS_MAX = 10_000;
 const HANG_MS = 5000;
+const HANGS_MAX = 6;
 /** The maximum time of writes at risk, and how late this process may notice a reply. */
 const AT_RISK_MS_MAX = 2000;
 const LATE_MS = 250;
@@ -118,7 +119,9 @@ async function everysecHangs({ server, output, failures }: Setup, _target: Targe
   let acknowledged = load.acknowledged;
   // The longest time without replies is the stall.
   let silenceMs = 0;
-  while (performance.now() - attachedMs < AT_RISK_MS_MAX + HANG_MS + 1000) {
+  const hasStalled = (): boolean => silenceMs > HANG_MS / 5;
+  // If a rewrite is changing files just now, replies wait for several syncs in a row.
+  while (performance.now() - attachedMs < (hasStalled() ? AT_RISK_MS_MAX + HANG_MS + 1000 : HANGS_MAX * HANG_MS)) {
     await sleep(POLL_MS);
     if (load.acknowledged === acknowledged) continue;
     acknowledged = load.acknowledged;
@@ -132,12 +135,11 @@ async function everysecHangs({ server, output, failures }: Setup, _target: Targe
   load.end();
   if (!strace.hasStruck) failures.push('no sync was slow');
   await strace.detach();
-  const hasStalled = silenceMs > HANG_MS / 5;
-  if (!hasStalled) failures.push('replies have not stopped, or have not continued');
+  if (!hasStalled()) failures.push('replies have not stopped, or have not continued');
   if (stalledAfterMs > AT_RISK_MS_MAX + LATE_MS)
     failures.push(`replies stopped only after ${milliseconds(stalledAfterMs)}`);
   const stall = `replies stop ${milliseconds(stalledAfterMs)} after syncs begin to hang, for ${milliseconds(silenceMs)}`;
-  const figures = `${acknowledged} acknowledged, ${hasStalled ? stall : 'replies never stop'}`;
+  const figures = `${acknowledged} acknowledged, ${hasStalled() ? stall : 'replies never stop'}`;
   return { figures, values: { acknowledged, stalledAfterMs, silenceMs } };
 }
 

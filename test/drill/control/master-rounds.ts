@@ -49,7 +49,8 @@ export const both: Round = (formation, random, number) =>
 /**
  * The master's process is frozen for some seconds and then continues. A client writes to it directly all the
  * time. The process executes the commands that wait in its socket when it wakes, but must not acknowledge them
- * (F2).
+ * (F2). A pause may also begin between the check of the lease and the system call that sends a reply. Such a reply is only
+ * late: its write was sent to the replicas before, so the new master must have it.
  */
 export const freeze: Round = async (formation, random, number) => {
   const { zone, port } = await formation.master();
@@ -65,8 +66,12 @@ export const freeze: Round = async (formation, random, number) => {
       master.thaw();
       await insist('the old master is a replica', async () => (await infoOf(master))?.role === 'slave');
       const result = await direct.end();
-      const woken = result.acknowledged.filter(({ ackedMs }) => ackedMs >= thawedMs).length;
-      if (result.acknowledged.length - woken < ACKNOWLEDGED_MIN)
+      const late = result.acknowledged.filter(({ ackedMs }) => ackedMs >= thawedMs);
+      const successor = await formation.master();
+      let woken = 0;
+      for (const { key, sentMs } of late)
+        if (sentMs >= frozenMs || (await askOf(successor, ['GET', key])) !== key) woken++;
+      if (result.acknowledged.length - late.length < ACKNOWLEDGED_MIN)
         problems.push('hardly any direct traffic to the master');
       // A stock server cannot be prevented from replying to clients that are connected to it directly.
       if (woken > 0 && formation.engine === 'slotcache')
