@@ -3,9 +3,9 @@
  * refused the directory and why. Our server can run in this process, which takes milliseconds; a separate
  * process takes half a second.
  */
-import { realTimers, realWorld } from '../../src/base';
-import { Client } from '../../src/net';
+import { realWorld } from '../../src/base';
 import { DataNode, serverSettings } from '../../src/nodes/server';
+import { memoryClient } from '../harness/memory-client';
 import { PATIENCE_MS } from '../harness/until';
 import { signatureOf } from './dataset';
 import { ServerProcess, type Settings, type Target } from './server-process';
@@ -33,9 +33,7 @@ export function openerInProcess(): Opener {
     } catch (error) {
       return { signature: null, log: [...lines, (error as Error).message].join('\n') };
     }
-    const end = node.connectInMemory();
-    const client = Client.over(end.connection, realTimers);
-    end.attach(client);
+    const client = memoryClient(node);
     const signature = await signatureOf(client);
     await client.close();
     await node.stop();

@@ -7,15 +7,12 @@ import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../src/net';
 import { build, connectTo, Daemon, endAll, ROOT } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { insist } from '../harness/until';
-
-/** Under load, a process may need some time to notice the end of another. */
-const PATIENCE = { timeout: 20_000, interval: 50 };
 
 beforeAll(build);
 afterEach(endAll);
@@ -42,7 +39,7 @@ async function waitForListener(port: number, isExpected: boolean): Promise<void>
       (client) => client.close().then(() => true),
       () => false,
     );
-  await vi.waitFor(async () => expect(await isListening()).toBe(isExpected), PATIENCE);
+  await expect.poll(isListening).toBe(isExpected);
 }
 
 /** Repeats a write until it succeeds. While a master is missing, writes to its slots are refused or fail. */
@@ -109,7 +106,7 @@ test('names the program on a port that is in use, and leaves no process behind a
   const processes = Array.from(table.matchAll(/127\.0\.0\.1:\d+ +(\d+)/g), ([, pid]) => Number(pid));
   expect(processes.map(isAlive)).toEqual([true, true, true, true]);
   await cluster.kill('SIGKILL');
-  await vi.waitFor(() => expect(processes.filter(isAlive)).toEqual([]), PATIENCE);
+  await expect.poll(() => processes.filter(isAlive)).toEqual([]);
 });
 
 test('a daemon that cannot start ends, although its pipe to the parent is open', async () => {
@@ -124,7 +121,7 @@ test('a daemon that cannot start ends, although its pipe to the parent is open',
     daemon.kill('SIGKILL');
     other.close();
   });
-  await vi.waitFor(() => expect(daemon.exitCode).toBe(1), PATIENCE);
+  await expect.poll(() => daemon.exitCode).toBe(1);
 });
 
 test('ends during its start on Ctrl-C, also if that comes twice', async () => {

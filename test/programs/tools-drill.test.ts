@@ -1,10 +1,11 @@
 /**
  * The monitoring tools of Redis and Valkey against a cache-server.
  */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { Child } from '../harness/child';
 import { build, connectTo, endAll, hasProgram, startServer } from '../harness/daemon';
 import { freePort } from '../harness/ports';
 
@@ -43,9 +44,10 @@ for (const cli of ['redis-cli', VALKEY_CLI || 'valkey-cli']) {
       expect(String(execFileSync(cli, ['-p', `${port}`, option]))).toMatch(expected);
     });
 
-    test('--stat', () => {
-      const { stdout } = spawnSync('stdbuf', ['-oL', cli, '-p', `${port}`, '--stat'], { timeout: 700 });
-      expect(String(stdout)).toMatch(/^1 +[\d.]+M +\d+ +0 +\d+/m);
+    test('--stat', async () => {
+      const stat = new Child(['stdbuf', '-oL', cli, '-p', `${port}`, '--stat']);
+      onTestFinished(() => stat.end());
+      await expect.poll(() => stat.stdout).toMatch(/^1 +[\d.]+M +\d+ +0 +\d+/m);
     });
   });
 }
@@ -56,16 +58,15 @@ test('the metrics port has what dashboard 763 needs', async () => {
 
 test.skipIf(!hasProgram(EXPORTER))('so has redis_exporter, which logs no error', async () => {
   const at = freePort();
-  const exporter = spawn(EXPORTER, [
+  const exporter = new Child([
+    EXPORTER,
     `-redis.addr=127.0.0.1:${port}`,
     `-web.listen-address=127.0.0.1:${at}`,
     '-export-client-list',
     '-check-keys=b*',
   ]);
-  onTestFinished(() => void exporter.kill());
-  let log = '';
-  exporter.stderr.on('data', (text) => (log += text));
+  onTestFinished(() => exporter.end());
   await expect.poll(() => scrape(at)).toContain('redis_exporter_last_scrape_error{err=""} 0');
   expect(missingIn(await scrape(at))).toEqual([]);
-  expect(log).not.toContain('level=error');
+  expect(exporter.log).not.toContain('level=error');
 });

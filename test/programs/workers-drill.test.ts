@@ -11,7 +11,6 @@ const USERS = [
   'config on >pw +ping +info +replicaof +client +config|rewrite +slotcache',
   'proxy on >pw ~* &* +@all -@admin +slotcache|epoch +client|unblock',
 ].flatMap((line) => ['--user', line]);
-const PATIENTLY = { timeout: 20_000 };
 
 beforeAll(build);
 afterEach(endAll);
@@ -61,8 +60,8 @@ test('clients see one proxy, with the users and slot rules of the cluster', asyn
   expect(
     (await (await get('/metrics')).text()).match(/^slotcache_proxy_connections_active{worker="\d"}/gm),
   ).toHaveLength(2);
-  await expect.poll(() => say('WAIT 1 100'), PATIENTLY).toBe('1');
-  await expect.poll(() => cachectl('groups switch 1 --json'), PATIENTLY).toContain('"master"');
+  await expect.poll(() => say('WAIT 1 100')).toBe('1');
+  await expect.poll(() => cachectl('groups switch 1 --json')).toContain('"master"');
   await say('RPUSH bull:q:b job');
   await say('PUBLISH news hello');
   expect([await popper.until('job'), await subscriber.until('hello')]).toEqual([
@@ -119,9 +118,7 @@ test('workers are replaced and added without a refused connection, and drain at 
     while (!load.isOver) expect(await say('INCR n')).toBe(`${++load.count}`);
   })();
   proxy.child.kill('SIGUSR2');
-  await expect
-    .poll(async () => (await cachectl('proxies list')).match(/\/\d/g)!.sort(), PATIENTLY)
-    .toEqual(['/3', '/4']);
+  await expect.poll(async () => (await cachectl('proxies list')).match(/\/\d/g)!.sort()).toEqual(['/3', '/4']);
   await say('CONFIG SET workers 3');
   await proxy.says(/Workers: 3 4 \d/);
   load.isOver = true;

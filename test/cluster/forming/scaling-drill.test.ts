@@ -12,6 +12,7 @@ import { Client, type ClientEvents, type TlsContext } from '../../../src/net';
 import { build, Daemon, endAll, startServer } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
+import { insist } from '../../harness/until';
 import { Authority, hasOpenssl } from '../../net/authority';
 
 /** These names, and those of their lists, are in both halves of the slots. */
@@ -77,7 +78,7 @@ async function startCluster(): Promise<void> {
   expect(await cachectl('shape --groups 1 --replicas 0')).toMatch(/^0 /);
   proxyPort = await start('proxy', { ...toConfigs, ...toServers });
   const client = await connect();
-  await vi.waitFor(() => client.command('FUNCTION', 'LOAD', 'REPLACE', LIBRARY), 60_000);
+  await insist('the library is loaded', () => client.command('FUNCTION', 'LOAD', 'REPLACE', LIBRARY), 60_000);
 }
 
 describe.skipIf(!hasOpenssl)('a cluster without an admin', () => {
@@ -113,10 +114,15 @@ describe.skipIf(!hasOpenssl)('a cluster without an admin', () => {
     await scaled;
     for (const name of NAMES) await client.command('RPUSH', `list:${name}`, 'job');
     expect(await popped).toEqual(NAMES.map((name) => [`list:${name}`, 'job']));
-    await vi.waitFor(async () => {
-      for (const name of NAMES) await client.command('PUBLISH', name, 'news');
-      expect(heard).toEqual(new Set(NAMES));
-    }, 60_000);
+    await expect
+      .poll(
+        async () => {
+          for (const name of NAMES) await client.command('PUBLISH', name, 'news');
+          return heard;
+        },
+        { timeout: 60_000 },
+      )
+      .toEqual(new Set(NAMES));
   });
 
   test('is restored from a dump, but not from a part of one', async () => {

@@ -11,7 +11,7 @@ import { addressOf, startWriters } from '../../nodes/mirror/stage';
 import { SEED } from '../../compatibility/oracle/oracle-stage';
 import { contentsOf, write } from '../../compatibility/peers/workload';
 import { infoOf, untilEqual } from '../../nodes/server/replicas';
-import { fill, PATIENCE, startMoveStage } from './stage';
+import { fill, startMoveStage } from './stage';
 
 const LIBRARY = "#!lua name=answers\nredis.register_function('answer', function() return 42 end)";
 const SLOT = slotOf('t');
@@ -177,7 +177,7 @@ describe('while slots arrive', () => {
     await must('databases divide 0');
     expect(await script()).toContain('non local key');
     await must('settings set strict-scripts 0');
-    await expect.poll(script, PATIENCE).toContain(`CLUSTERDOWN Slot ${SLOT} belongs to another group`);
+    await expect.poll(script).toContain(`CLUSTERDOWN Slot ${SLOT} belongs to another group`);
     await finish();
     expect([await target.say('DBSIZE'), await infoOf(target, 'slotcache_moved_keys_in')]).toEqual([100, '100']);
   });
@@ -197,7 +197,7 @@ describe('while slots arrive', () => {
     const { finish, proxies, source, target } = await copying(({ proxies: [proxy] }) => fill(proxy, 100, '{t}'));
     await source.say('FLUSHALL');
     await proxies[0].say('SET', '{t}later', 'v');
-    await expect.poll(() => infoOf(target, 'slotcache_hidden_keys'), PATIENCE).toBe('1');
+    await expect.poll(() => infoOf(target, 'slotcache_hidden_keys')).toBe('1');
     await target.say('FLUSHALL');
     await finish();
     expect(await proxies[0].say('KEYS', '*')).toEqual(['{t}later']);
@@ -225,7 +225,7 @@ describe('while slots arrive', () => {
     expect(await ctl('moves')).toMatch(/0 of 1 moves done[^]*copying +100 % .* no replica/);
     await must('moves pause --now');
     await waitsBecause(/^paused$/);
-    await expect.poll(() => target.say('INFO', 'keyspace'), PATIENCE).not.toMatch(/db0/);
+    await expect.poll(() => target.say('INFO', 'keyspace')).not.toMatch(/db0/);
     await must('moves resume');
     await waitsBecause(/no replica/);
     await must('moves cancel 1');
@@ -303,7 +303,7 @@ describe('a target that cannot take the slots harms no client', () => {
       await waitsBecause(/no replica/);
       await target.say('CLIENT', 'PAUSE', '20000', 'WRITE');
       await fill(proxies[0], 50, '{t}', 'v'.repeat(100_000));
-      await expect.poll(() => infoOf(source, 'slotcache_moves_out'), PATIENCE).toBe('0');
+      await expect.poll(() => infoOf(source, 'slotcache_moves_out')).toBe('0');
       await target.say('CLIENT', 'UNPAUSE');
     }
     await overrun();
@@ -354,7 +354,7 @@ test('a replica is not read from before it has the keys that have moved to its g
     await proxies[0].say('GET', 'other'),
     Number(await infoOf(proxies[0], 'slotcache_replica_reads'))
   );
-  await expect.poll(readsAtReplica, PATIENCE).toBeGreaterThan(0);
+  await expect.poll(readsAtReplica).toBeGreaterThan(0);
   await proxies[0].say('SET', 't', 'old');
   late.node.replication.replicaRole.disconnect();
   await must(`slots move ${SLOT} 2`);

@@ -8,8 +8,6 @@ import { addressOf, startControl } from '../../nodes/mirror/stage';
 import { startPeers, type Settings } from '../../nodes/proxy/over-tcp';
 import type { Peer } from '../../nodes/server/replicas';
 
-export const PATIENCE = { timeout: 20_000 };
-
 export async function startMoveStage(proxy: Settings = {}) {
   const { config, ctl, follows, must, startProxy } = await startControl({ isPatient: true, proxy });
   const proxies: Peer[] = [];
@@ -26,8 +24,7 @@ export async function startMoveStage(proxy: Settings = {}) {
 
   const ours = (count = 1, settings: Settings = {}) => startPeers(count, { ...follows, ...settings });
   const list = async (): Promise<MoveListReply> => JSON.parse((await ctl('moves --json')).slice(2));
-  const waitsBecause = (reason: RegExp) =>
-    expect.poll(async () => (await list()).moves[0]?.why, PATIENCE).toMatch(reason);
+  const waitsBecause = (reason: RegExp) => expect.poll(async () => (await list()).moves[0]?.why).toMatch(reason);
   const ownerOf = (key: string) => config.plane.state.view.ownerOf(slotOf(key))!.id;
   return {
     addGroup,

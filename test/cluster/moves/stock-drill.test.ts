@@ -11,7 +11,7 @@ import { installedPeers } from '../../compatibility/peers/installed';
 import { contentsOf, write } from '../../compatibility/peers/workload';
 import { RedisPeer, stopAll, stopLater, type Peer } from '../../nodes/server/replicas';
 import { inTurn } from '../../rounds';
-import { fill, PATIENCE, startMoveStage } from './stage';
+import { fill, startMoveStage } from './stage';
 
 const SLOT = slotOf('t');
 const AT_ONCE = ['--repl-diskless-sync-delay', '0'];
@@ -45,9 +45,9 @@ describe.skipIf(oracleVersion === null)('stock servers', () => {
     await fill(proxies[0], 500);
     await must('databases set 0 whole');
     await must('databases move 0 2');
-    await expect.poll(sizes, PATIENCE).toEqual([0, 500]);
+    await expect.poll(sizes).toEqual([0, 500]);
     await must(`databases move 0 1 ${via}`);
-    await expect.poll(sizes, PATIENCE).toEqual([500, 0]);
+    await expect.poll(sizes).toEqual([500, 0]);
   });
 
   test.each(KINDS)('$name gives slots to ours and to its own kind, and takes them back', async ({ level, start }) => {
@@ -159,7 +159,7 @@ describe.skipIf(oracleVersion === null)('stock servers', () => {
   test('a key that the target has expired too early is not lost, and not left in part', async () => {
     const { finish, proxies, target } = await copying((proxy) => proxy.say('HSET', '{t}hash', 'a', '1'));
     await proxies[0].say('PEXPIRE', '{t}hash', '1900');
-    await expect.poll(() => target.say('PTTL', '{t}hash'), PATIENCE).toBeGreaterThan(0);
+    await expect.poll(() => target.say('PTTL', '{t}hash')).toBeGreaterThan(0);
     await target.say('DEL', '{t}hash');
     await Promise.all([proxies[0].say('HSET', '{t}hash', 'b', '2'), proxies[0].say('PERSIST', '{t}hash')]);
     await finish();

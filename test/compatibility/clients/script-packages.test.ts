@@ -21,7 +21,6 @@ import { targets, type RunningTarget } from './targets';
 
 const require = createRequire(import.meta.url);
 const BULLMQ_SCRIPTS = Object.values<{ name: string; content: string }>(require('bullmq/dist/cjs/scripts'));
-const PATIENTLY = { timeout: 20_000 };
 
 describe.each(targets)('$name', (target) => {
   let server: RunningTarget;
@@ -144,7 +143,7 @@ describe.each(targets)('$name', (target) => {
         await active.removeUnprocessedChildren();
         return Object.values<number>(await active.getChildrenValues()).reduce((a, b) => a + b);
       });
-      await expect.poll(async () => (await queue.getJob(job.id!))?.returnvalue, PATIENTLY).toBe(3);
+      await expect.poll(async () => (await queue.getJob(job.id!))?.returnvalue).toBe(3);
     });
 
     test('schedulers', async () => {
@@ -152,7 +151,7 @@ describe.each(targets)('$name', (target) => {
       await queue.upsertJobScheduler('tick', { every: 20, limit: 3 });
       expect(await queue.getJobScheduler('tick')).toMatchObject({ every: 20 });
       newWorker(() => Promise.resolve());
-      await expect.poll(() => queue.getCompletedCount(), PATIENTLY).toBe(3);
+      await expect.poll(() => queue.getCompletedCount()).toBe(3);
       expect(await queue.removeJobScheduler('tick')).toBe(true);
     });
 
@@ -161,13 +160,13 @@ describe.each(targets)('$name', (target) => {
       const received: unknown[] = [];
       const subscription = await relay.subscribe('orders.*', ({ data }) => void received.push(data));
       await relay.publish('orders.new', { id: 1 }, { retain: 60_000 });
-      await expect.poll(() => received, PATIENTLY).toEqual([{ id: 1 }]);
+      await expect.poll(() => received).toEqual([{ id: 1 }]);
       expect(await relay.getCounts()).toMatchObject({ nodes: 1, retained: 1 });
       expect([await relay.getNamespaces(), await relay.deleteRetained('orders.new')]).toEqual([
         [relay.namespace],
         true,
       ]);
-      await expect.poll(async () => (await unusedScripts()).join(), PATIENTLY).not.toMatch(/relay(Heart|Sweep|Trim)/);
+      await expect.poll(async () => (await unusedScripts()).join()).not.toMatch(/relay(Heart|Sweep|Trim)/);
       await subscription.unsubscribe();
     });
 

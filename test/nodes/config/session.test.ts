@@ -2,13 +2,13 @@
  * Client connections to a config server: clients of Redis can connect to it as to a Redis server.
  */
 import { createConnection } from 'node:net';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { HEAP, realTimers, realWorld } from '../../../src/base';
 import { ConfigNode, configSettings } from '../../../src/nodes/config';
 import { Client, type Address } from '../../../src/net';
+import { makeFolder } from '../../harness/folder';
 
 let folder: string;
 let node: ConfigNode;
@@ -16,7 +16,7 @@ let address: Address;
 const lines: string[] = [];
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'slotcache-config-'));
+  folder = makeFolder();
   const settings = configSettings();
   settings.assign({ port: 0, dir: folder, requirepass: 'secret', maxclients: 3 });
   node = new ConfigNode({ ...realWorld(), log: (_, line) => lines.push(line) }, settings);
@@ -24,10 +24,7 @@ beforeEach(async () => {
   address = await node.listen({ host: '127.0.0.1', port: 0 });
 });
 
-afterEach(async () => {
-  await node.stop();
-  await rm(folder, { recursive: true });
-});
+afterEach(() => node.stop());
 
 const connect = (): Promise<Client> => Client.connect(address, realTimers);
 
@@ -147,7 +144,7 @@ test('reads wait for the leader together, changes alone, and answers come in ord
   socket.setEncoding('latin1').on('data', (chunk: string) => (text += chunk));
   // VIEW ACK has no reply, so it need not wait.
   socket.write(['AUTH secret', first, 'VIEW ACK 1', second, change, last, 'PING', ''].join('\r\n'));
-  const isWaiting = (...lines: string[]) => vi.waitFor(() => expect([...waiting.keys()]).toEqual(lines));
+  const isWaiting = (...lines: string[]) => expect.poll(() => [...waiting.keys()]).toEqual(lines);
   await isWaiting(first, second);
   waiting.get(second)!();
   waiting.get(first)!();
@@ -155,7 +152,7 @@ test('reads wait for the leader together, changes alone, and answers come in ord
   waiting.get(change)!();
   await isWaiting(last);
   waiting.get(last)!();
-  await vi.waitFor(() => expect(text).toContain('PONG'));
+  await expect.poll(() => text).toContain('PONG');
   expect(text.match(/(?<=did ).*(?=\r)/g)).toEqual([first, second, change, last]);
   socket.destroy();
 });

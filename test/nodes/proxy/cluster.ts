@@ -2,13 +2,14 @@
  * A small cluster in one process for the tests of the proxy. The servers are data nodes. The network between them and
  * the proxy can delay replies, cut them anywhere, stop, or fail.
  */
-import { Random, realTimers, realWorld, type World } from '../../../src/base';
+import { Random, realWorld, type World } from '../../../src/base';
 import { Client, type Address, type ConnectionHandler } from '../../../src/net';
 import { ProxyNode, proxySettings, type Dial } from '../../../src/public/proxy';
 import type { Reply } from '../../../src/resp';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
 import type { Planned } from '../../../src/public/sim';
 import { ClusterView, slotOf, spread } from '../../../src/slots';
+import { memoryClient } from '../../harness/memory-client';
 import { VirtualNetwork, type VirtualConnection } from '../../sim/virtual-network';
 import { VirtualTime } from '../../sim/virtual-time';
 
@@ -114,9 +115,7 @@ export class TestCluster {
   }
 
   async client(protocol: 2 | 3 = 2): Promise<Client> {
-    const end = this.proxy.connectInMemory();
-    const client = Client.over(end.connection, realTimers);
-    end.attach(client);
+    const client = memoryClient(this.proxy);
     this.clients.push(client);
     if (protocol === 3) await client.command('HELLO', 3);
     return client;
@@ -175,10 +174,7 @@ export class Model {
   }
 
   client(): Client {
-    const end = this.node.connectInMemory();
-    const client = Client.over(end.connection, realTimers);
-    end.attach(client);
-    return client;
+    return memoryClient(this.node);
   }
 
   stop(): Promise<void> {

@@ -15,8 +15,6 @@ import { TextClient } from '../../net/text-client';
 import { infoOf } from '../server/replicas';
 import { startPeers, viewOver, type Settings } from './over-tcp';
 
-const PATIENTLY = { timeout: 20_000 };
-
 function temporaryPath(): string {
   const folder = makeFolder();
   return join(folder, 'file');
@@ -25,7 +23,7 @@ function temporaryPath(): string {
 async function startWithIds(given: Parameters<typeof startStage>[0] = {}) {
   const stage = await startStage(given);
   const { backends } = stage.proxies[0].node;
-  await expect.poll(() => backends.masters.every(({ node }) => node !== undefined), PATIENTLY).toBe(true);
+  await expect.poll(() => backends.masters.every(({ node }) => node !== undefined)).toBe(true);
   return stage;
 }
 
@@ -60,10 +58,10 @@ test.each(['managed', 'fixed'])('a delayed write does not overwrite a later one 
   });
   node.acceptView(view);
   await client.ask('SET k older', 'UNKNOWNOUTCOME');
-  await expect.poll(() => node.backends.owners(2).some(({ isAway }) => isAway), PATIENTLY).toBe(false);
+  await expect.poll(() => node.backends.owners(2).some(({ isAway }) => isAway)).toBe(false);
   await client.ask('SET k newer', 'OK');
   deliver();
-  await expect.poll(() => isClosed, PATIENTLY).toBe(true);
+  await expect.poll(() => isClosed).toBe(true);
   expect(await client.ask('GET k', 'er')).toBe('newer');
 });
 
@@ -71,13 +69,11 @@ test('a proxy serves by its stored view, until a dual write begins that it does 
   const { begin, configPort, servers } = await startWithIds();
   const file = { 'view-file': temporaryPath() };
   const first = await startProxy({ ...file, 'config-servers': `127.0.0.1:${configPort}` });
-  await expect.poll(() => existsSync(file['view-file']), PATIENTLY).toBe(true);
+  await expect.poll(() => existsSync(file['view-file'])).toBe(true);
   await first.node.stop();
   const { client, node } = await startProxy({ ...file, 'config-servers': `127.0.0.1:${freePort()}` });
   await client.ask('SET k v; DEL k; BLPOP queue 0', '+OK :1');
-  await expect
-    .poll(() => Promise.all(servers.map((each) => infoOf(each, 'blocked_clients'))), PATIENTLY)
-    .toContain('1');
+  await expect.poll(() => Promise.all(servers.map((each) => infoOf(each, 'blocked_clients')))).toContain('1');
   node.settings.assign({ 'hold-timeout': 200 });
   await begin('from', (await startPeers(1))[0]);
   await client.until('view of this proxy is too old');
@@ -89,7 +85,7 @@ test('a script whose lease ends after its first write gets no refusal, which a p
   const { node } = server;
   const wait = 'for i = 1, 5e7 do end';
   const reply = server.say('EVAL', `redis.call('incr', 'n') ${wait} return redis.call('incr', 'n')`, '0');
-  await expect.poll(() => node.suspension.isActive, { ...PATIENTLY, interval: 1 }).toBe(true);
+  await expect.poll(() => node.suspension.isActive, { interval: 1 }).toBe(true);
   node.states.leaseRefusal = LEASE_LAPSED;
   node.replication.updateStates();
   expect(await reply).toBe(2);

@@ -6,8 +6,6 @@ import { follow, infoOf, untilEqual } from '../server/replicas';
 import { FakeCluster, LOWER, UPPER } from './fake-cluster';
 import { startPeers, startProxy, viewOver } from './over-tcp';
 
-const PATIENTLY = { timeout: 20_000 };
-
 function fake(settings = {}) {
   const cluster = new FakeCluster(settings);
   cluster.push({ epoch: 1, master: 'a' });
@@ -122,7 +120,7 @@ test('reads go to a current replica nearby, else to the master, else to a remote
     await untilEqual(master, replica);
     await replica.say('MSET', 'who', name, 'other', name);
   }
-  await expect.poll(() => say('GET who'), PATIENTLY).toBe('near');
+  await expect.poll(() => say('GET who')).toBe('near');
   expect(await say('GET other')).toBe('master');
   await say('READONLY');
   expect(await say('GET other')).toBe('near');
@@ -131,9 +129,9 @@ test('reads go to a current replica nearby, else to the master, else to a remote
   await say('PROXY READ-YOUR-WRITES ON');
   expect([await say('INCR n'), await say('GET n')]).toEqual([2, '2']);
   await near.say('REPLICAOF', 'NO', 'ONE');
-  await expect.poll(() => say('GET who'), PATIENTLY).toBe('master');
+  await expect.poll(() => say('GET who')).toBe('master');
   await master.stop();
-  await expect.poll(() => say('GET who'), PATIENTLY).toBe('far');
+  await expect.poll(() => say('GET who')).toBe('far');
 });
 
 test.each(['lease', 'view'])('no reply passes a pinned connection after the %s has fenced its server', (fence) => {

@@ -1,14 +1,12 @@
 /**
  * Tests where the proxy gets its view from: `group` lines, or config servers that push each change.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { realTimers, realWorld } from '../../../src/base';
 import { ConfigNode, configSettings } from '../../../src/nodes/config';
 import { Client } from '../../../src/net';
 import { ProxyNode, proxySettings, staticView } from '../../../src/public/proxy';
+import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
 
 test('group lines add up to a view with the slots spread evenly', () => {
@@ -45,7 +43,7 @@ test('a program can give groups as lines', () => {
 });
 
 test('views are pushed by a config server, acknowledged, and requested again after it was restarted', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'slotcache-proxy-'));
+  const directory = makeFolder();
   const startConfig = async (port: number): Promise<{ config: ConfigNode; port: number }> => {
     const settings = configSettings();
     settings.assign({ port: 0, dir: directory });
@@ -81,5 +79,4 @@ test('views are pushed by a config server, acknowledged, and requested again aft
   await until(() => proxy.router.view.group(2) !== null);
   await proxy.stop();
   await again.config.stop();
-  await rm(directory, { recursive: true });
 });

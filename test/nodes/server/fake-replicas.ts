@@ -5,6 +5,7 @@ import { realTimers, realWorld, type Timers } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
+import { memoryClient } from '../../harness/memory-client';
 
 interface Task {
   readonly atMs: number;
@@ -92,10 +93,7 @@ export class ReplicatedNode {
   }
 
   client(): Client {
-    const end = this.node.connectInMemory();
-    const client = Client.over(end.connection, this.node.world.timers);
-    end.attach(client);
-    return client;
+    return memoryClient(this.node);
   }
 
   /** A client for commands as lines, with blanks between the arguments. The commands of one call are sent together. */

@@ -4,11 +4,11 @@
  */
 import { Random, type World } from '../../../src/base';
 import type { SimulatedDisk } from '../../../src/sim/disk';
-import { Client, type Connection } from '../../../src/net';
 import type { Reply } from '../../../src/resp';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
 import { SLOT_COUNT } from '../../../src/slots';
+import { memoryClient } from '../../harness/memory-client';
 import { fakeConfigServers, VirtualTime, type FakeServer } from '../../parts/views/virtual';
 
 export const LEASE_MS = 800;
@@ -149,9 +149,7 @@ export class ManagedNode {
 
   /** A new client, which sends commands as lines. The outcome is filled in as time passes. */
   client(): (line: string) => Outcome {
-    const end = this.node.connectInMemory();
-    const client = Client.over(end.connection as Connection, this.time.timers);
-    end.attach(client);
+    const client = memoryClient(this.node);
     return (line) => {
       const outcome: Outcome = { reply: undefined };
       client.command(...line.split(' ')).then(

@@ -5,6 +5,7 @@ import { realWorld, type LogLevel, type World } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
+import { memoryClient } from '../../harness/memory-client';
 
 export type Say = (line: string) => ReturnType<Client['command']>;
 
@@ -25,9 +26,7 @@ export class TestNode {
 
   /** A new client. It sends a line as one command, with blanks between the arguments. */
   client(): Say {
-    const end = this.node.connectInMemory();
-    const client = Client.over(end.connection, this.world.timers);
-    end.attach(client);
+    const client = memoryClient(this.node);
     return (line) => client.command(...line.split(' '));
   }
 

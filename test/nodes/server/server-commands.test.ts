@@ -2,10 +2,10 @@
  * Commands about the server, as far as transcripts cannot show them: SHUTDOWN, the settings file, and commands that
  * settings permit.
  */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
+import { makeFolder } from '../../harness/folder';
 import { TestNode, textOf } from './nodes';
 
 const nodes: TestNode[] = [];
@@ -33,18 +33,13 @@ test('SHUTDOWN ends the node and closes the connection without a reply', async (
 });
 
 test('CONFIG REWRITE writes the file that the server was started with', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'slotcache-test-'));
-  try {
-    const path = join(folder, 'redis.conf');
-    await writeFile(path, '# mine\ntimeout 5\n');
-    const say = start({ timeout: '5' }, path).client();
-    await say('CONFIG SET timeout 7');
-    expect(await say('CONFIG REWRITE')).toBe('OK');
-    expect(await readFile(path, 'utf8')).toContain('# mine\ntimeout 7\n');
-    expect(await textOf(say('INFO server'))).toContain(`config_file:${path}\r\n`);
-  } finally {
-    await rm(folder, { recursive: true });
-  }
+  const path = join(makeFolder(), 'redis.conf');
+  await writeFile(path, '# mine\ntimeout 5\n');
+  const say = start({ timeout: '5' }, path).client();
+  await say('CONFIG SET timeout 7');
+  expect(await say('CONFIG REWRITE')).toBe('OK');
+  expect(await readFile(path, 'utf8')).toContain('# mine\ntimeout 7\n');
+  expect(await textOf(say('INFO server'))).toContain(`config_file:${path}\r\n`);
 });
 
 test('CONFIG REWRITE without a file', async () => {

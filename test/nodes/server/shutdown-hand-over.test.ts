@@ -2,8 +2,8 @@
  * The shutdown of managed nodes, in a cluster of real nodes on virtual time.
  */
 import { expect, test } from 'vitest';
-import { Client } from '../../../src/net';
 import { play, type VirtualStage } from '../../cluster/moves/virtual-stage';
+import { memoryClient } from '../../harness/memory-client';
 import { IS_FULL_RUN, rounds } from '../../rounds';
 import type { Cluster } from '../../sim/real-nodes/cluster';
 import type { Server } from '../../sim/real-nodes/process';
@@ -27,9 +27,7 @@ function started(scenario: (parts: Started) => Promise<void>): Promise<void> {
 }
 
 function send({ node }: Server, line: string): { reply: unknown } {
-  const end = node.connectInMemory();
-  const client = Client.over(end.connection, node.world.timers);
-  end.attach(client);
+  const client = memoryClient(node);
   const outcome: { reply: unknown } = { reply: undefined };
   const settle = (reply: unknown): unknown => (outcome.reply = reply);
   client.command(...line.split(' ')).then(settle, settle);

@@ -6,6 +6,7 @@ import { Bytes, realWorld } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
+import { memoryClient } from '../../harness/memory-client';
 
 const NOW_MS = 1_700_000_000_123;
 
@@ -17,9 +18,7 @@ beforeEach(() => {
   nowMs = NOW_MS;
   const world = realWorld({ clock: { wallMs: () => nowMs, monotonicMs: () => nowMs } });
   node = new DataNode(world, serverSettings());
-  const end = node.connectInMemory();
-  client = Client.over(end.connection, world.timers);
-  end.attach(client);
+  client = memoryClient(node);
 });
 
 afterEach(async () => {

@@ -2,13 +2,12 @@
  * The test kit and `npx slotcache` of the installed package, in each test runner and module system. A run that leaves
  * something open does not end. The programs of examples/ share this installation.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import manifest from '../../../package.json';
+import { Child } from '../../harness/child';
 import { connectTo, hasProgram, ROOT } from '../../harness/daemon';
 import { freePort } from '../../harness/ports';
 import { inTurn } from '../../rounds';
@@ -117,11 +116,9 @@ test.skipIf(process.getuid?.() !== 0 || !hasProgram('setpriv'))(
 
 test('slotcache starts a cluster whose ports follow --port, and the single programs', async () => {
   const port = freePort(700);
-  const child = spawn('node_modules/.bin/slotcache', ['--port', `${port}`], { cwd: project });
-  onTestFinished(async () => void (child.kill() && (await once(child, 'exit'))));
-  let output = '';
-  child.stdout.on('data', (text) => (output += text));
-  await expect.poll(() => output, { timeout: 30_000 }).toContain('Ctrl-C');
+  const cluster = new Child(['node_modules/.bin/slotcache', '--port', `${port}`], { cwd: project });
+  onTestFinished(() => cluster.end('SIGTERM'));
+  await expect.poll(() => cluster.stdout, { timeout: 30_000 }).toContain('Ctrl-C');
   expect(await (await connectTo(port)).command('INCR', 'a')).toBe(1);
   expect(await runLine(`npx --no -- slotcache ctl --servers 127.0.0.1:${port + 10} groups`)).toContain(
     `:${port + 621} master`,

@@ -2,10 +2,11 @@
  * redis-cli as a replica of our server. `--rdb` writes a file that Redis' own tool and server accept.
  * `--replica` prints the stream.
  */
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { Child } from '../../harness/child';
 import { build, hasProgram, ROOT } from '../../harness/daemon';
 import { datasetCommands, signatureOf, writeAll } from '../../drill/dataset';
 import { Folder } from '../../harness/folder';
@@ -51,25 +52,15 @@ describe.skipIf(!hasProgram('redis-cli') || !hasProgram('redis-server'))('redis-
   });
 
   test('--replica', async () => {
-    const cli = spawn('redis-cli', ['-p', String(master.port), '--replica'], { stdio: ['ignore', 'pipe', 'ignore'] });
-    let printed = '';
-    const hasPrinted = (text: string): Promise<void> =>
-      new Promise((resolve, reject) => {
-        cli.stdout.setEncoding('utf8').on('data', (more: string) => {
-          printed += more;
-          if (printed.includes(text)) resolve();
-        });
-        cli.once('exit', () => reject(new Error(`redis-cli has ended: ${printed}`)));
-      });
-    const end = hasPrinted('"end"');
+    const cli = new Child(['redis-cli', '-p', String(master.port), '--replica']);
     await master.until('replication', ({ slave0 }) => slave0?.includes('state=online') === true);
     await master.client.command('SELECT', 3);
     await master.client.command('SET', 'greeting', 'hello', 'EX', '100');
     await master.client.command('SELECT', 2);
     await master.client.command('SET', 'end', '1');
-    await end;
+    await cli.says(/"end","1"/);
     // redis-cli skips the first SELECT, also with a redis-server.
-    expect(printed).toMatch(/"SET","greeting","hello","PXAT","\d+"\n"SELECT","2"\n"SET","end","1"/);
-    cli.kill('SIGKILL');
+    expect(cli.stdout).toMatch(/"SET","greeting","hello","PXAT","\d+"\n"SELECT","2"\n"SET","end","1"/);
+    await cli.end();
   });
 });

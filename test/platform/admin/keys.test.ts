@@ -8,8 +8,9 @@ import type { FoundKeys } from '../../../src/platform/admin';
 import { KEY_TEXT, nameOf, nameText } from '../../../src/platform/admin/keys/names';
 import { findKeys, readFacts, type Search } from '../../../src/platform/admin/keys/search';
 import { readValue } from '../../../src/platform/admin/keys/value-view';
-import { MIB, realClock, realTimers } from '../../../src/base';
+import { MIB, realClock } from '../../../src/base';
 import { Client } from '../../../src/net';
+import { memoryClient } from '../../harness/memory-client';
 import { TestCluster } from '../../nodes/proxy/cluster';
 
 let cluster: TestCluster;
@@ -17,9 +18,7 @@ let client: Client;
 
 beforeAll(async () => {
   cluster = new TestCluster();
-  const end = cluster.proxy.connectInMemory();
-  client = Client.over(end.connection, realTimers, {}, { binary: true });
-  end.attach(client);
+  client = memoryClient(cluster.proxy, { binary: true });
   await client.command('HELLO', 3);
 });
 beforeEach(() => client.pipeline([['SELECT', 0], ['FLUSHALL']]));

@@ -3,10 +3,10 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { AnalysisDescription, AnalysisRecord, ClusterDescription, Comparison } from '../../../src/public/admin';
 import { slotOf } from '../../../src/slots';
-import { until } from '../../harness/until';
+import { insist, until } from '../../harness/until';
 import { countsOf } from '../analysis/analyse';
 import { build, connectTo } from '../../harness/daemon';
 import { range } from '../../storage/rdb/values';
@@ -44,14 +44,11 @@ async function write(keys: readonly string[]): Promise<void> {
     (await testbed.call('GET /clusters/{cluster}/urls', { cluster: 'shop' }))[0],
   );
   // On a busy machine the proxy can lose its lease for a moment.
-  await vi.waitFor(
-    async () => {
-      const client = await connectTo({ host: hostname, port: Number(port) });
-      await client.command('AUTH', password);
-      await Promise.all(keys.map((key) => client.command('SET', key, 'value'))).finally(() => client.close());
-    },
-    { timeout: 90_000, interval: 500 },
-  );
+  await insist('the keys are written', async () => {
+    const client = await connectTo({ host: hostname, port: Number(port) });
+    await client.command('AUTH', password);
+    return Promise.all(keys.map((key) => client.command('SET', key, 'value'))).finally(() => client.close());
+  });
   for (const master of await nodesIn('master')) {
     const size = await ask(master, 'DBSIZE');
     for (const replica of (await nodesIn('replica')).filter(({ group }) => group === master.group))

@@ -10,7 +10,6 @@ import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { Authority, hasOpenssl } from '../../net/authority';
 
-const PATIENT = { timeout: 20_000 };
 const CUT = { unreachable: ['127.0.0.1'] };
 let folder: string;
 
@@ -45,7 +44,7 @@ async function startPair(way: string): Promise<{ master: number; replica: number
   await startServer(master, '--repl-diskless-sync-delay', '0', ...masterFlags);
   const daemon = await startServer(replica, ...faultFlags(), ...flags);
   await ask(master, 'SET', 'key', 'before');
-  await expect.poll(() => ask(replica, 'GET', 'key'), PATIENT).toBe('before');
+  await expect.poll(() => ask(replica, 'GET', 'key')).toBe('before');
   return { master, replica, daemon };
 }
 
@@ -59,7 +58,7 @@ test.each(['auto', 'node', ...(hasOpenssl ? ['tls'] : [])])('replication goes si
   expect(await ask(replica, 'INFO', 'replication')).toContain('master_link_status:up');
   endFault();
   await daemon.says(/fault of a drill ends/);
-  await expect.poll(() => ask(replica, 'GET', 'key'), PATIENT).toBe('during');
+  await expect.poll(() => ask(replica, 'GET', 'key')).toBe('during');
 });
 
 test('neither side sees a close or a refusal', async () => {
@@ -72,8 +71,8 @@ test('neither side sees a close or a refusal', async () => {
   expect(await ask(master, 'INFO', 'replication')).toContain('connected_slaves:1');
   expect(daemon.stdout).not.toMatch(/refused/i);
   endFault();
-  await expect.poll(() => ask(master, 'INFO', 'replication'), PATIENT).toContain('connected_slaves:0');
-  await expect.poll(() => daemon.stdout, PATIENT).toMatch(/refused/i);
+  await expect.poll(() => ask(master, 'INFO', 'replication')).toContain('connected_slaves:0');
+  await expect.poll(() => daemon.stdout).toMatch(/refused/i);
 });
 
 test('the workers of a proxy lose their servers, until the time of the fault is over', async () => {
@@ -90,7 +89,7 @@ test('the workers of a proxy lose their servers, until the time of the fault is 
   await sleep(500);
   expect(await ask(server, 'GET', 'key')).toBe('before');
   await Promise.all(writes);
-  await expect.poll(() => ask(port, 'SET', 'key', 'after'), PATIENT).toBe('OK');
+  await expect.poll(() => ask(port, 'SET', 'key', 'after')).toBe('OK');
 });
 
 test('a full disk fails the writes to files, and a damaged file is no fault', async () => {

@@ -5,6 +5,7 @@ import { Random, realWorld, type World } from '../../../../src/base';
 import { Client } from '../../../../src/net';
 import { DataNode, serverSettings } from '../../../../src/nodes/server';
 import { SimulatedDisk } from '../../../../src/public/sim';
+import { memoryClient } from '../../../harness/memory-client';
 
 const nodes = new Set<StoredNode>();
 
@@ -43,10 +44,7 @@ export class StoredNode {
 
   /** A new client. */
   client(): Client {
-    const end = this.node.connectInMemory();
-    const client = Client.over(end.connection, this.node.world.timers);
-    end.attach(client);
-    return client;
+    return memoryClient(this.node);
   }
 
   /** Sends a command, with blanks between the arguments. */

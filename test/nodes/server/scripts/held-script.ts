@@ -1,18 +1,15 @@
 /**
  * Scripts that run until a test ends them. They wait for a setting, which the test changes without a command.
  */
-import { realTimers } from '../../../../src/base';
-import { Client } from '../../../../src/net';
 import type { DataNode } from '../../../../src/nodes/server';
+import { memoryClient } from '../../../harness/memory-client';
 import { until } from '../../../harness/until';
 
 export const WAIT = " repeat until redis.call('INFO', 'clients'):find('maxclients:77') ";
 
 /** A new client. An error is a reply like any other: its message. */
 export function clientOf(node: DataNode): (...words: string[]) => Promise<unknown> {
-  const end = node.connectInMemory();
-  const client = Client.over(end.connection, realTimers);
-  end.attach(client);
+  const client = memoryClient(node);
   return (...words) => client.command(...words).catch((error: Error) => error.message);
 }
 
