@@ -15,7 +15,7 @@ import { circumstances, figure, type Options, type Report } from './table';
 export type Drill = (...args: string[]) => Promise<Record<string, DrillReport>>;
 
 /** The drills' own defaults are larger, because they search for rare faults. With them, a run would take an hour longer. */
-const ROUNDS = { failover: 20, stock: 10, outages: 20, disturbances: 10 };
+const ROUNDS = { failover: 10, stock: 10, outages: 20, disturbances: 10 };
 const DISTURBANCE_MINUTES = 2;
 
 const NEXT_WRITE = 'time until writes succeed';

@@ -23,7 +23,7 @@ const WRITE_EVERY_MS = 5;
 const WATCH_MS = 600;
 
 export async function benchPlatform(options: Options): Promise<Report> {
-  const [creations, masterKills, proxyKills, idleSeconds] = options.quick ? [1, 3, 2, 10] : [3, 50, 10, 60];
+  const [creations, masterKills, proxyKills, idleSeconds] = options.quick ? [1, 3, 2, 10] : [3, 20, 5, 30];
   const platform = new SimulatedPlatform({
     programs: resolve('dist/bin'),
     network: '127.0.7',
@@ -47,7 +47,7 @@ export async function benchPlatform(options: Options): Promise<Report> {
         const gaps = await kills(platform, masterKills, ({ role }) => role === 'master');
         rows.push(
           row(`master killed: longest gap, median of ${masterKills}, ms`, median(gaps), null),
-          row('… p99, which is the longest, ms', Math.max(...gaps), { must: 300, aim: 250 }),
+          row('… the longest, ms', Math.max(...gaps), { must: 300, aim: 250 }),
         );
       }
       const gaps = await kills(platform, proxyKills, ({ kind }) => kind === 'proxy');

@@ -194,7 +194,7 @@ export async function run(command: string, args: readonly string[], remedy: stri
   const child = new Child([command, ...args]);
   const { code } = await within(child.ended, RUN_MS_MAX).catch(() => child.kill());
   if (code !== 0) throw failureOf(command, child, remedy);
-  return (child.stderr + child.stdout).slice(-LAST_OUTPUT_LENGTH);
+  return child.stderr + child.stdout;
 }
 
 /** Says how a process has ended. */
