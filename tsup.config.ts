@@ -85,6 +85,8 @@ const declarationsOf = (clause: string, value: string): string =>
  * - An entry point imports chunks of which it uses nothing. The library has no side effects, so these imports go.
  * - Node reads every export of a built-in module, and so loads what it would load lazily, such as WebCrypto.
  * - Node scans the text of a CommonJS module for its exports. It need not scan those that a short file requires.
+ *
+ * Built-in modules are also taken past the `require` of a test runner, which may return mocks of them.
  */
 const cheapenImports: typeof foldConstants = {
   name: 'cheapen-imports',
@@ -95,7 +97,8 @@ const cheapenImports: typeof foldConstants = {
     const body = code.replace(IMPORT, (line, clause?: string) => {
       const source = line.split('"')[1];
       if (clause === undefined) return '';
-      if (this.format === 'cjs') return line;
+      // The `createRequire` of Jest must find ioredis, so that the kit and the test share it.
+      if (this.format === 'cjs' && (!isBuiltin(source) || source === 'module')) return line;
       if (isBuiltin(source)) {
         heads.add(GET_BUILTIN);
         return declarationsOf(clause, `$builtin("${source}")`);

@@ -183,7 +183,7 @@ function valuesOf({ values = {} }: DrillReport, name: string): number[] {
   return [found].flat();
 }
 
-async function passedDrill(...args: string[]): ReturnType<Drill> {
+export async function passedDrill(...args: string[]): ReturnType<Drill> {
   const reports = await runDrill(...args);
   for (const { failures, figures } of Object.values(reports)) {
     console.error(figures);

@@ -19,6 +19,8 @@ import { benchDualWrite } from './dual-write';
 import { benchExpiry } from './expiry';
 import { benchAvailability, benchFailover, benchKubernetes, benchOutages, benchStock } from './faults';
 import { benchLarge } from './large';
+import { benchLibrary } from './library';
+import { benchLimits } from './limits';
 import { benchMemory } from './memory';
 import { benchMisses } from './misses';
 import { benchModules } from './modules';
@@ -73,12 +75,14 @@ Questions
   restore      the restore of a backup: its duration, and the longest stall of cache-admin
   console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
+  library      what middleware costs a proxy, and createCache beside lru-cache
   testing      the test kit: time and memory to start servers and clusters
   sentinel     the time of a failover with Redis Sentinel
   failover     the times of failovers and switches in three zones (root)
   stock        the same with redis-server as the data node (root)
   outages      how long writers wait for a lost master, with default settings
   availability what writers notice of faults that need no failover
+  limits       peak memory under hard work, and what a heavy client costs the others
   kubernetes   restarts, scaling and lost pods of the Helm chart (root on Debian)
   builds       CPU per operation of managed servers and of the proxy, and idle memory: this build and that of --against
   readme       those from which README takes its figures
@@ -115,6 +119,7 @@ const DRILLS: ReadonlyMap<string, Bench> = new Map([
   ['stock', benchStock],
   ['outages', benchOutages],
   ['availability', benchAvailability],
+  ['limits', benchLimits],
   ['kubernetes', benchKubernetes],
 ]);
 
@@ -140,6 +145,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['snapshot', benchSnapshot],
   ['turns', benchTurns],
   ['replication', benchReplication],
+  ['library', benchLibrary],
   ['testing', benchTestKit],
   ['control', benchControl],
   ['platform', benchPlatform],

@@ -4,10 +4,10 @@
 import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../test/harness/until';
 import { infoField } from './gauge';
 import { ask } from './loader';
-import { BenchError, scratchDirectory, ServerProcess, type Program } from './processes';
+import { scratchDirectory, ServerProcess, type Program } from './processes';
 import { RANDOM, redisBenchmark } from './redis-benchmark';
 import { median, row } from './table';
 
@@ -60,10 +60,8 @@ export async function hotKeyCounting(program: Program): Promise<string[][]> {
   for (const key of ['hot1', 'hot2', 'hot3', 'hot4', 'hot5']) {
     const startMs = performance.now();
     const hot = redisBenchmark(proxy.port, { ...get(16, 30_000), words: ['GET', key], clients: 3 });
-    while (!(await ask(proxy.port, 'PROXY HOTKEYS REQUESTS 1')).includes(key)) {
-      if (performance.now() - startMs > DETECTION_MS_MAX) throw new BenchError('the hot key was not found');
-      await sleep(20);
-    }
+    const isFound = async (): Promise<boolean> => (await ask(proxy.port, 'PROXY HOTKEYS REQUESTS 1')).includes(key);
+    await until('the hot key is found', isFound, DETECTION_MS_MAX, 20);
     delays.push(performance.now() - startMs);
     await hot;
   }

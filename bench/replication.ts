@@ -8,7 +8,7 @@
  */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../test/harness/until';
 import { compareMeasurements, describeRounds, rowOf } from './cost-comparison';
 import { FakeMaster } from './fake-master';
 import { expectReply, Gauge } from './gauge';
@@ -137,11 +137,8 @@ async function followed(master: ServerProcess, program: Program, settings: reado
 }
 
 async function untilUp(replica: ServerProcess, msMax: number): Promise<void> {
-  const deadlineMs = performance.now() + msMax;
-  while (!(await ask(replica.port, 'INFO replication')).includes('master_link_status:up')) {
-    if (performance.now() > deadlineMs) throw new BenchError(`${replica.name} is not in sync after ${msMax / 1000} s`);
-    await sleep(20);
-  }
+  const isUp = async (): Promise<boolean> => (await ask(replica.port, 'INFO replication')).includes('link_status:up');
+  await until(`${replica.name} is in sync`, isUp, msMax, 20);
 }
 
 // ── a full sync ────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -1,57 +1,30 @@
 /**
- * A custom gateway from single modules: resp + slots + commands + net. This one reads commands, logs the slots
- * of their keys, and answers every command itself. Where it calls `reply.ok()`, a real gateway would forward
- * the unchanged bytes of the command: those of `parser.buffer` from `commandStart` to `commandEnd`.
+ * A gateway with tenants, a limit, a loader and a middleware of its own.
  */
-import { Output, realTimers } from 'slotcache/base';
-import { commands, findKeys, KeyPositions } from 'slotcache/commands';
-import { Client, listen, Turn } from 'slotcache/net';
-import { COMMAND, CommandParser, defaultProtocolLimits, NEED_MORE, ReplyWriter } from 'slotcache/resp';
-import { slotOfBytes } from 'slotcache/slots';
+import { connect, keyPrefix, rateLimit, readThrough, startGateway, startServer } from 'slotcache';
 
-const turn = new Turn(realTimers);
-const limits = defaultProtocolLimits();
-const keys = new KeyPositions();
+const server = await startServer();
+const gateway = await startGateway({
+  servers: [server.url],
+  use: [
+    (command, next) => (command.name === 'WHOAMI' ? command.user : next(command)),
+    rateLimit({ perSecond: 1000 }),
+    keyPrefix(({ user }) => `${user}:`),
+    readThrough({ load: async (key) => `loaded ${key}`, ttlMs: 60_000 }),
+  ],
+  settings: { user: ['ada', 'on', '>secret', '~*', '&*', '+@all'] },
+});
 
-const accept = (connection) => {
-  const parser = new CommandParser(limits);
-  const out = new Output();
-  const reply = new ReplyWriter(out);
-  const flushable = { inTurn: false, flush: () => out.flush(connection) };
-  return {
-    received(buffer, start, end) {
-      parser.feed(buffer, start, end);
-      let answer = parser.next();
-      for (; answer === COMMAND; answer = parser.next()) {
-        const spec = commands.find(parser.buffer, parser.starts[0], parser.ends[0]);
-        if (spec === null) {
-          reply.error('ERR unknown command');
-          continue;
-        }
-        const count = findKeys(spec, parser, keys);
-        for (let i = 0; i < count; i++) {
-          const at = keys.positions[i];
-          console.log(`${spec.name} slot ${slotOfBytes(parser.buffer, parser.starts[at], parser.ends[at])}`);
-        }
-        reply.ok();
-      }
-      if (answer !== NEED_MORE) reply.error(`ERR ${parser.errorText}`);
-      turn.join(flushable);
-    },
-    closed: () => out.clear(),
-  };
-};
+const ada = await connect(`redis://ada:secret@127.0.0.1:${gateway.port}`);
+console.log(await ada.command('WHOAMI'));
+console.log(await ada.command('GET', 'profile'));
+console.log(await ada.command('KEYS', '*'));
 
-const listener = await listen({ host: '127.0.0.1', port: 0 }, {}, accept);
-const client = await Client.connect(listener.address, realTimers);
-console.log(String(await client.command('SET', 'user:1', 'Ada')));
-console.log(String(await client.command('MGET', '{user}:1', '{user}:2')));
-await client.close();
-await listener.close();
+await ada.close();
+await gateway.stop();
+await server.stop();
 
 // prints:
-// SET slot 642
-// OK
-// MGET slot 585
-// MGET slot 585
-// OK
+// ada
+// loaded ada:profile
+// [ 'profile' ]

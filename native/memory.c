@@ -21,8 +21,19 @@ static napi_value dropPages(napi_env env, napi_callback_info info) {
   return number(env, start < end && madvise((void *)start, end - start, MADV_DONTNEED) < 0 ? -errno : 0);
 }
 
+/* musl lacks this function, and does not need it. */
+extern int malloc_trim(size_t pad) __attribute__((weak));
+
+/* Frees the pages that malloc keeps for later. */
+static napi_value trimMalloc(napi_env env, napi_callback_info info) {
+  return number(env, malloc_trim == NULL ? 0 : malloc_trim(0));
+}
+
 __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_env env, napi_value exports) {
-  napi_property_descriptor method = {.utf8name = "dropPages", .method = dropPages};
-  napi_define_properties(env, exports, 1, &method);
+  napi_property_descriptor methods[] = {
+      {.utf8name = "dropPages", .method = dropPages},
+      {.utf8name = "trimMalloc", .method = trimMalloc},
+  };
+  napi_define_properties(env, exports, 2, methods);
   return exports;
 }

@@ -15,9 +15,10 @@
  * ones: one of them is enough to keep a slab.
  */
 import { widen, wordsOf } from './bytes';
-import { discard, discardGradually } from './discard';
+import { discard, discardPart, discardGradually } from './discard';
 import { assert } from './errors';
 import { BLOCK_BYTES, Slab } from './slab';
+import { MIB } from './units';
 import { realClock, realTimers } from './world';
 
 /** The least size for which malloc always asks the operating system (DEFAULT_MMAP_THRESHOLD_MAX of glibc). */
@@ -41,6 +42,8 @@ class PooledSlab extends Slab {
   /** The memory while no buffer is in use; else null. */
   unused: ArrayBuffer | null;
   unusedSinceMs = 0;
+  /** Whether a buffer was released since the last purge. */
+  isDirty = false;
 
   constructor(memory: ArrayBuffer) {
     super(memory.byteLength / BLOCK_BYTES);
@@ -50,7 +53,15 @@ class PooledSlab extends Slab {
   }
 }
 
+/** For a command that has changed nothing yet, and is about to allocate. Throws if `memory-limit` has no room for that. */
+export function requireScratch(bytes: number): void {
+  if (bytes >= MIB) BufferPool.onLargeTake?.(bytes, true);
+}
+
 export class BufferPool {
+  /** @internal Is told before this thread takes megabytes at once, from a pool or as scratch. It may throw. */
+  static onLargeTake: ((bytes: number, isScratch: boolean) => void) | null = null;
+
   /** From the oldest to the newest. The first one with room is used, so that the newest ones become free. */
   private readonly slabs: PooledSlab[] = [];
   private readonly slabOf = new WeakMap<ArrayBufferLike, PooledSlab>();
@@ -70,6 +81,7 @@ export class BufferPool {
       const spare = this.spare.pop();
       if (spare !== undefined) return spare;
     }
+    if (bytes > FIRST_SLAB_BYTES) BufferPool.onLargeTake?.(bytes, false);
     if (bytes > SLAB_BYTES) return widen(Buffer.from(new ArrayBuffer(bytes)));
     const blocks = Math.ceil(bytes / BLOCK_BYTES);
     const recent = blocks <= RECENT_BLOCKS_MAX ? this.recent[blocks] : null;
@@ -138,6 +150,21 @@ export class BufferPool {
     return null;
   }
 
+  /** @internal Returns all free memory at once, for a process that is near its limit. */
+  purge(): void {
+    for (const slab of this.slabs.filter(({ isDirty }) => isDirty)) {
+      const memory = slab.memory.deref();
+      slab.isDirty = false;
+      if (slab.unused !== null && slab !== this.slabs[0]) {
+        this.slabs.splice(this.slabs.indexOf(slab), 1);
+        discard(slab.unused);
+      } else if (memory !== undefined) {
+        for (const [first, end] of slab.gaps())
+          discardPart(new Uint8Array(memory, first * BLOCK_BYTES, (end - first) * BLOCK_BYTES));
+      }
+    }
+  }
+
   private slabsInUse(): PooledSlab[] {
     return this.slabs.filter(({ used }) => used > 0);
   }
@@ -157,6 +184,7 @@ export class BufferPool {
       return;
     }
     slab.release(Math.floor(byteOffset / BLOCK_BYTES));
+    slab.isDirty = true;
     if (slab.used > 0) return;
     slab.unused = buffer as ArrayBuffer;
     slab.unusedSinceMs = realClock.monotonicMs();

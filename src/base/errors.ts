@@ -60,3 +60,10 @@ const REASONS: Readonly<Record<string, string>> = {
   EPERM: 'Operation not permitted',
   EROFS: 'Read-only file system',
 };
+
+/** The machine has the memory, but `memory-limit` does not allow it. */
+export class MemoryLimitReached extends CacheError {
+  constructor(bytes: number) {
+    super('OUT_OF_MEMORY', `'memory-limit' leaves no room for ${bytes} more bytes`);
+  }
+}

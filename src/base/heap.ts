@@ -23,6 +23,9 @@ const STATED_OLD_BYTES = statedOldBytes();
 class Heap {
   /** The last measurement found no room at all. */
   isFull = false;
+  /** @internal The account of a process that has a memory limit. */
+  account: { readonly heapBytesMax: number; readonly marginBytes: number; hasRoom(bytes: number): boolean } | null =
+    null;
   private collectAtMs = 0;
   private unmeasuredBytes = 0;
   private collector: (() => void) | null = null;
@@ -33,7 +36,7 @@ class Heap {
 
   /** How full the heap may be made by clients. @internal */
   get usableBytes(): number {
-    return usablePartOf(heapStatistics().heap_size_limit);
+    return this.usablePartOf(heapStatistics().heap_size_limit);
   }
 
   /** As `hasRoom`, but cheap enough for each command: small amounts are added up before the heap is measured. @internal */
@@ -47,8 +50,10 @@ class Heap {
 
   /** Whether so many more bytes may be allocated. */
   hasRoom(bytes: number): boolean {
+    // Callers allocate some megabytes more before they ask again.
+    if (this.account?.hasRoom(bytes + this.account.marginBytes / 2) === false) return false;
     const { heap_size_limit: limit, used_heap_size: used } = heapStatistics();
-    const usable = usablePartOf(limit);
+    const usable = this.usablePartOf(limit);
     if (used <= usable) this.isFull = false;
     if (!this.isFull && used + bytes <= usable * COLLECT_FACTOR) return true;
     if (bytes > usable || (this.isFull && realClock.monotonicMs() < this.collectAtMs)) return false;
@@ -68,18 +73,19 @@ class Heap {
     (this.collector ??= findCollector())();
     return this.usedBytes;
   }
+
+  private usablePartOf(limitBytes: number): number {
+    const oldBytesMin = Math.max(limitBytes / 3, limitBytes - YOUNG_BYTES_MAX);
+    const oldBytes = Math.max(oldBytesMin, STATED_OLD_BYTES < limitBytes ? STATED_OLD_BYTES : 0);
+    return Math.min(oldBytes * USABLE_PART, this.account?.heapBytesMax ?? Infinity);
+  }
 }
 
 export const HEAP = new Heap();
 
 /** The error reply to a command that the heap has not admitted. */
 export function noHeapRoomFor(what: string): string {
-  return `OOM the JavaScript heap has no room for ${what}; its size is set by --max-old-space-size in NODE_OPTIONS`;
-}
-
-function usablePartOf(limitBytes: number): number {
-  const oldBytesMin = Math.max(limitBytes / 3, limitBytes - YOUNG_BYTES_MAX);
-  return Math.max(oldBytesMin, STATED_OLD_BYTES < limitBytes ? STATED_OLD_BYTES : 0) * USABLE_PART;
+  return `OOM the JavaScript heap has no room for ${what}; its size is set by ${HEAP.account === null ? '' : "'memory-limit' and by "}--max-old-space-size in NODE_OPTIONS`;
 }
 
 function findCollector(): () => void {

@@ -1,13 +1,13 @@
 export { AwakeClock } from './awake-clock';
 export { byteAt, decodeUtf8, encodeUtf8, flatCopy, HEAP_STRING_MAX, stringOfBytes, writeString } from './byte-strings';
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from './bits';
-export { BufferPool, buffers, lastingBuffers } from './buffers';
+export { BufferPool, buffers, lastingBuffers, requireScratch } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
 export { Cgroup, memoryLimitBytes, numberAfter, systemFile } from './system/cgroup';
 export { daemonSettings } from './settings/daemon-settings';
-export { discardBy, type DropPages } from './discard';
+export { discardBy, type DropPages, discardPart, moveBytes } from './discard';
 export { parseDouble, POWERS_OF_TEN, readDouble, storeAsDoubles } from './doubles';
-export { assert, CacheError, systemReason, type CacheErrorCode } from './errors';
+export { assert, CacheError, MemoryLimitReached, systemReason, type CacheErrorCode } from './errors';
 export { fileFailed, readWhole, type Files, type ReadableFile, type WritableFile } from './files';
 export {
   cutToInt64,
@@ -25,7 +25,7 @@ export { addLongDoubles, formatLongDouble, isFiniteLongDouble, parseLongDouble }
 export { addDecimals, DECIMAL_SUM_BYTES_MAX, isShortDecimal, NO_SUM } from './long-double-sum';
 export { isFailpointOn } from './failpoints';
 export { Output, type ByteSink } from './output';
-export { openFilesMax, ProcessGauge } from './system/process-gauge';
+export { openFilesMax, ProcessGauge, residentBytes } from './system/process-gauge';
 export { quote, splitArguments, UNBALANCED, unquoteArguments } from './quoting';
 export { Random } from './random';
 export { copyShort, sameShort } from './short-ranges';
@@ -81,3 +81,6 @@ export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
 export { similarName } from './settings/advice';
 export { formatExponential, formatFixed, formatGeneral } from './float-format';
+export { MemoryAccount, tightBytesOf, type AccountOwner } from './system/memory-account';
+export { checkOptions, demand, isPlainObject } from './settings/options';
+export { JsonFields } from './json-fields';

@@ -40,6 +40,9 @@ interface FullChunk {
 }
 
 export class Output {
+  /** @internal Is told before any output of this thread takes a further chunk. It may throw, or clear the output. */
+  static onGrowth: ((out: Output, bytes: number) => void) | null = null;
+
   buffer: Uint8Array = EMPTY_BUFFER;
   position = 0;
   /** The chunks before the current one, in order; null if there are none, which is the usual case. */
@@ -83,6 +86,7 @@ export class Output {
   }
 
   private nextChunk(count: number): void {
+    if (this.position > 0 || count > CHUNK_BYTES) Output.onGrowth?.(this, Math.max(count, LATER_CHUNK_BYTES));
     const { buffer, position } = this;
     const laterBytes = Math.min(Math.max(4 * this.length, LATER_CHUNK_BYTES), GROWN_CHUNK_BYTES_MAX);
     if (this.full === null && position > 0 && position <= COPIED_BYTES_MAX && position + count <= laterBytes) {
@@ -91,8 +95,9 @@ export class Output {
       buffers.release(buffer);
       return;
     }
+    const next = buffers.take(Math.max(count, this.full === null && position === 0 ? CHUNK_BYTES : laterBytes));
     this.closeChunk();
-    this.buffer = buffers.take(Math.max(count, this.full === null ? CHUNK_BYTES : laterBytes));
+    this.buffer = next;
     this.position = 0;
   }
 
@@ -190,6 +195,18 @@ export class Output {
     other.fullBytes = 0;
     other.buffer = EMPTY_BUFFER;
     other.position = 0;
+  }
+
+  /** @internal Discards all but the first `length` bytes. */
+  truncate(length: number): void {
+    while (this.full !== null && this.fullBytes >= length) {
+      const last = this.full.pop()!;
+      buffers.release(this.buffer);
+      this.buffer = last.buffer;
+      this.fullBytes -= last.length;
+      if (this.full.length === 0) this.full = null;
+    }
+    this.position = length - this.fullBytes;
   }
 
   /** Discards the content. */

@@ -58,6 +58,15 @@ export class Slab {
     this.mark(first, blocks, true);
   }
 
+  /** Yields the first block and the end of each free range. */
+  *gaps(): Generator<[first: number, end: number]> {
+    for (let block = 0; block < this.count; block += this.lengths[block] ?? 0) {
+      const first = block;
+      while (block < this.count && this.lengths[block] === 0) block++;
+      if (block > first) yield [first, block];
+    }
+  }
+
   /** Marks a range that begins where a node does which is at least as long. */
   private mark(first: number, blocks: number, isFree: boolean): void {
     const { count, free } = this;

@@ -4,7 +4,7 @@
  * No code of the library outside bin/ uses `Date`, `Math.random`, a timer or data files directly; it receives a
  * `World`. The real one is `realWorld()`. The simulator creates its own, in which the same classes run unchanged.
  */
-import { randomBytes } from 'node:crypto';
+import { randomFillSync } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import nodeTimers from 'node:timers';
 import type { Files } from './files';
@@ -48,6 +48,17 @@ export interface World {
   readonly random: Random;
   readonly files: Files;
   readonly log: Log;
+  /** @internal Only a node that has its process to itself gets this, and keeps to `memory-limit`. */
+  readonly memory?: ProcessMemory;
+}
+
+/** @internal */
+export interface ProcessMemory {
+  /** The limit of the container; null if there is none. */
+  readonly limitBytes: number | null;
+  residentBytes(): number;
+  /** From now on memory matters more than speed. */
+  economise?(): void;
 }
 
 /**
@@ -107,7 +118,8 @@ export function realWorld(overrides: Partial<World> = {}): World {
   return {
     clock: realClock,
     timers: realTimers,
-    random: new Random(randomBytes(4).readInt32LE()),
+    // Tests of tokens put a spy on `randomBytes`, which an embedded server must not call.
+    random: new Random(randomFillSync(new Int32Array(1))[0]),
     files: realFiles,
     log: silentLog,
     ...overrides,

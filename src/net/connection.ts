@@ -74,3 +74,17 @@ export function addressOf(text: string): { host: string; port: number } {
   const colon = text.lastIndexOf(':');
   return { host: text.slice(0, colon).replace(/^\[(.*)\]$/, '$1'), port: Number(text.slice(colon + 1)) };
 }
+
+/** For a session whose client is a part of the node. It discards what is written. */
+export const NO_CONNECTION: Connection = {
+  remoteAddress: '',
+  localAddress: '',
+  isLocal: false,
+  unsentBytes: 0,
+  write: () => true,
+  pauseReading() {},
+  resumeReading() {},
+  end() {},
+  finish() {},
+  destroy() {},
+};

@@ -3,6 +3,7 @@ export { Client, type ClientEvents } from './client';
 export {
   addressOf,
   addressText,
+  NO_CONNECTION,
   type Address,
   type Connection,
   type ConnectionHandler,
@@ -14,12 +15,12 @@ export { clientSettings, listenerSettings, protocolLimitsOf, REDIS_VERSION } fro
 export { memoryPair, type MemoryEnd } from './memory';
 export { rememberNames, useNameCache } from './name-cache';
 export { type ListenOptions } from './sockets';
-export { fitClientsToOpenFiles } from './open-files';
+export { fitClientsToOpenFiles, RESERVED_FILES } from './open-files';
 export { connect, listen, networkOf, systemNetwork, type Network } from './transport';
 export { makeBatchThreads } from './native/addon';
 export { currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, peerCheckOf, TlsGate } from './tls';
-export { clientTls, externalTls, serverTls, type TlsContext } from './tls-context';
+export { clientTls, externalTls, namingOf, serverTls, type TlsContext } from './tls-context';
 export { readCertificates } from './tls-files';
 export { tlsSettings, type TlsSettings } from './tls-settings';
 export { Turn, type Flushable } from './turn';

@@ -12,7 +12,7 @@ import type { ListenerSettings } from './listener-settings';
  * Files that are not for clients. A data node without clients has 23 open; a save, a rewrite and the synchronisation of
  * replicas need some 15 more at the same time (measured, Node 20).
  */
-const RESERVED_FILES = 64;
+export const RESERVED_FILES = 64;
 
 /** Largest number of files that a proxy or a config server keeps for its connections to data nodes. */
 const SERVER_FILES_MAX = 1024;

@@ -142,7 +142,7 @@ function isForClients({ cert }: Partial<Identity>): boolean {
   return cert !== undefined && (new X509Certificate(cert).keyUsage?.includes(CLIENT_AUTH_OID) ?? true);
 }
 
-function namingOf(names: readonly string[]): ReturnType<NonNullable<TlsContext['naming']>> {
+export function namingOf(names: readonly string[]): ReturnType<NonNullable<TlsContext['naming']>> {
   return {
     // TLS does not allow an IP address here.
     servername: names.find((name) => isIP(name) === 0) ?? '',

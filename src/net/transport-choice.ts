@@ -5,7 +5,7 @@
  * returned to the system, because `node` must load no addon.
  */
 import { CacheError, discardBy, realTimers, type Log, type Timers } from '../base';
-import { loadDropPages } from './native/memory-addon';
+import { loadMemoryAddon } from './native/memory-addon';
 import { NativeNetwork } from './native/network';
 
 export type Transport = 'native' | 'node';
@@ -22,9 +22,9 @@ export function useTransport(wanted: Transport | 'auto', log?: Log): Transport {
   if (!['auto', 'native', 'node'].includes(wanted))
     throw new CacheError('BAD_SETTING', `The transport must be auto, native or node, not '${wanted}'`);
   try {
-    const dropPages = wanted === 'node' ? null : loadDropPages();
+    const [dropPages, trimMalloc] = wanted === 'node' ? [null] : loadMemoryAddon();
     chosen = wanted === 'node' ? null : (loaded ??= new NativeNetwork());
-    discardBy(dropPages);
+    discardBy(dropPages, trimMalloc);
   } catch (cause) {
     const reason = `The native transport cannot be loaded: ${(cause as Error).message.split('\n')[0]}`;
     if (wanted === 'native') throw new CacheError('BAD_SETTING', reason, { cause });
@@ -44,5 +44,6 @@ export function nativeNetwork(): NativeNetwork | null {
 
 /** As `timers.endOfTurn`. The native transport knows when its last socket is read, which saves a `setImmediate`. */
 export function atEndOfTurn(timers: Timers, task: () => void): void {
-  if (timers !== realTimers || loaded?.poller.deferToEnd(task) !== true) timers.endOfTurn(task);
+  if (timers !== realTimers || loaded === null) timers.endOfTurn(task);
+  else if (!loaded.poller.deferToEnd(task)) timers.endOfTurn(loaded.poller.runAsTurn.bind(loaded.poller, task));
 }

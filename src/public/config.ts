@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '../nodes/config/api/cluster-status';
-import type { ForwardedRequest } from '../nodes/config/control-host';
 import type { ForkPoint } from '../nodes/config/state/records';
+import type { ForwardedRequest } from '../parts/peers';
 
 export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from '../nodes/config/state/cluster-settings';
 export { type ControlIdentity } from '../nodes/config/peers/peer-directory';
@@ -14,16 +14,13 @@ export {
   type Figures,
   type LeaseAnswer,
   type LinkReply,
-  type Opinions,
   type PartsMaker,
-  type ForwardedRequest,
-  type PeerMessage,
-  type PeerNetwork,
   type ServerDialer,
   type ServerLink,
   type ServerLinkEvents,
   type SwitchOutcome,
 } from '../nodes/config/control-host';
+export type { Opinions, ForwardedRequest, PeerMessage, PeerNetwork } from '../parts/peers/messages';
 export { controlParts } from '../nodes/config/control-parts';
 export { ControlPlane, type ControlOptions, type ControlPorts } from '../nodes/config/control-plane';
 export { type ControlAnswer } from '../nodes/config/api/request-forwarder';

@@ -25,3 +25,7 @@ export { proxyMetrics } from '../nodes/proxy/reports/metrics';
 export type { WorkerChannel, WorkerQuestion } from '../nodes/proxy/workers/workers';
 export type { GatewayCommand } from '../nodes/proxy/gateway/command-hooks';
 export { startGateway, type GatewayOptions, type RunningGateway } from '../nodes/proxy/gateway/start-gateway';
+export { keyPrefix } from '../nodes/proxy/gateway/included/key-prefix';
+export { rateLimit } from '../nodes/proxy/gateway/included/rate-limit';
+export { readThrough } from '../nodes/proxy/gateway/included/read-through';
+export type { Command, Middleware } from '../nodes/proxy/gateway/middleware';

@@ -51,3 +51,4 @@ export {
   WIRE_VERSION,
 } from '../raft/wire';
 export type { RaftNodeOptions } from '../raft/node-options';
+export { startRaft, type Machine, type RaftService, type RaftServiceOptions } from '../nodes/raft-service';

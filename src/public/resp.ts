@@ -18,6 +18,7 @@ export {
   writeHead,
   type CommandArgument,
 } from '../resp/encode';
+export { encodeReply } from '../resp/encode-reply';
 export {
   COMMAND,
   defaultProtocolLimits,

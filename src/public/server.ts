@@ -6,3 +6,4 @@ export { REDIS_VERSION } from '../net';
 export { serverMetrics } from '../nodes/server/metrics';
 export type { Interceptor } from '../nodes/server/dispatch';
 export { LocalClient } from '../nodes/server/local-client';
+export { createCache, type Cache, type CacheOptions } from '../nodes/server/embedded/cache';

@@ -110,7 +110,7 @@ export class CommandParser extends MessageAssembler {
    */
   nextBatch(batch: CommandBatch): number {
     this.returnToChunk();
-    if (this.owned || this.argumentsTotal !== 0) return 0;
+    if (this.hasPendingChunk || this.argumentsTotal !== 0) return 0;
     const { data, limit } = this;
     const words = wordsOf(data);
     const { argumentsMax } = this.limits;

@@ -58,6 +58,8 @@ export type Reply =
 export interface DecodeOptions {
   /** Returns strings as Buffers with their own memory instead of UTF-8 text. */
   binary?: boolean;
+  /** With `binary`, simple strings such as OK stay text, so that `encodeReply` can tell them from values. */
+  statusAsText?: boolean;
 }
 
 /** Deepest nesting that `decodeReply` accepts; Redis' own replies have fewer than ten levels. */
@@ -65,7 +67,7 @@ export const DECODE_DEPTH_MAX = 128;
 
 /** The value of the reply in `buffer[start, end)`, which must contain exactly one. @throws CacheError PROTOCOL */
 export function decodeReply(buffer: Uint8Array, start = 0, end = buffer.length, options: DecodeOptions = {}): Reply {
-  const decoder = new Decoder(buffer, start, end, options.binary ?? false);
+  const decoder = new Decoder(buffer, start, end, options);
   const reply = decoder.value(0);
   if (decoder.position !== end) throw malformed('bytes after the reply');
   return reply;
@@ -78,7 +80,7 @@ class Decoder {
     private readonly buffer: Uint8Array,
     public position: number,
     private readonly end: number,
-    private readonly binary: boolean,
+    private readonly options: DecodeOptions,
   ) {}
 
   value(depth: number): Reply {
@@ -86,7 +88,8 @@ class Decoder {
     const kind = this.position < this.end ? this.buffer[this.position] : 0;
     switch (kind) {
       case type.SIMPLE:
-        return (this.passLine(), this.string(this.lineStart, this.lineEnd));
+        this.passLine();
+        return this.options.statusAsText ? this.text() : this.string(this.lineStart, this.lineEnd);
       case type.ERROR:
         return new ReplyError(this.lineText());
       case type.INTEGER:
@@ -165,7 +168,7 @@ class Decoder {
   }
 
   private string(start: number, end: number): string | Buffer {
-    if (!this.binary) return asBuffer(this.buffer).toString('utf8', start, end);
+    if (!this.options.binary) return asBuffer(this.buffer).toString('utf8', start, end);
     const copy = Buffer.allocUnsafe(end - start);
     copyBytes(this.buffer, start, end, copy, 0);
     return copy;

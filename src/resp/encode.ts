@@ -5,6 +5,7 @@
  * an Output. Both write an array of bulk strings, the only form that every server accepts. Text is
  * encoded as UTF-8, numbers as decimal text.
  */
+import { isUint8Array } from 'node:util/types';
 import { copyBytes, copyShort, integerLength, widen, wordsOf, writeInteger, type Output } from '../base';
 
 export type CommandArgument = string | number | Uint8Array;
@@ -33,6 +34,17 @@ export function encodeCommand(args: readonly CommandArgument[]): Buffer {
     message[at++] = LF;
   }
   return message;
+}
+
+/** For words from a program without types. `encodeCommand` would send undefined as text. @throws TypeError */
+export function checkWords(words: readonly CommandArgument[]): readonly CommandArgument[] {
+  if (words.length === 0) throw new TypeError('a command needs a name');
+  for (const word of words)
+    if (typeof word !== 'string' && typeof word !== 'number' && !isUint8Array(word))
+      throw new TypeError(
+        `keys and values are strings, numbers or Buffers, not ${word === null ? 'null' : typeof word}`,
+      );
+  return words;
 }
 
 /** Appends the command to `out`. */

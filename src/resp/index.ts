@@ -9,6 +9,7 @@ export { CommandParser } from './command-parser';
 export { decodeReply, PushReply, ReplyError, type DecodeOptions, type Reply } from './decode';
 export { DOUBLE_TEXT_MAX, doubleText, shortestText, writeDouble } from './double';
 export {
+  checkWords,
   encodeCommand,
   HEAD_BYTES_MAX,
   headLength,
@@ -17,6 +18,7 @@ export {
   writeHead,
   type CommandArgument,
 } from './encode';
+export { encodeReplyLike, errorReplyText, isReplyError } from './encode-reply';
 export { COMMAND, defaultProtocolLimits, NEED_MORE, NO_LIMITS, REPLY, type ProtocolLimits } from './limits';
 export { ReplyParser } from './reply-parser';
 export { AggregateHead, replyEnd } from './reply-ranges';

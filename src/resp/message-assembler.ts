@@ -16,11 +16,13 @@
  * - Each byte is moved a bounded number of times, so that a message costs linear time however it is split.
  * - If `ownBuffer` is larger than `OWN_BYTES_KEPT`, it is released as soon as its message has been processed.
  */
-import { buffers, copyBytes, EMPTY_BUFFER, widen } from '../base';
+import { buffers, copyBytes, EMPTY_BUFFER, moveBytes, widen } from '../base';
 
 /** How many bytes to copy at a time while a message's length is still unknown. */
 const PIECE_BYTES = 1024;
 const OWN_BYTES_KEPT = 16 * 1024;
+const LONG_BYTES_MIN = 256 * 1024;
+const LONG_GROWTH = 32;
 
 export abstract class MessageAssembler {
   protected data: Uint8Array = EMPTY_BUFFER;
@@ -42,7 +44,7 @@ export abstract class MessageAssembler {
    */
   feed(chunk: Uint8Array, start: number, end: number): void {
     if (this.failed) return;
-    if (this.unread() > 0) {
+    if (this.unreadBytes > 0) {
       this.retain();
       this.chunk = chunk;
       this.chunkStart = start;
@@ -67,6 +69,16 @@ export abstract class MessageAssembler {
   /** Unread bytes in our own memory. `client-query-buffer-limit` limits this number. */
   get bufferedBytes(): number {
     return this.owned ? this.limit - this.messageStart : 0;
+  }
+
+  /** @internal The bytes that follow the last message. */
+  get unreadBytes(): number {
+    return this.limit - this.messageStart + (this.chunkEnd - this.chunkAt);
+  }
+
+  /** @internal Whether `data` continues in a borrowed chunk. */
+  protected get hasPendingChunk(): boolean {
+    return this.chunkEnd > 0;
   }
 
   /** Bytes of memory that this object keeps allocated for messages. */
@@ -119,10 +131,6 @@ export abstract class MessageAssembler {
     this.ownBuffer = buffer;
   }
 
-  private unread(): number {
-    return this.limit - this.messageStart + (this.chunkEnd - this.chunkAt);
-  }
-
   private borrow(chunk: Uint8Array, start: number, end: number): void {
     this.owned = false;
     this.data = chunk;
@@ -166,7 +174,9 @@ export abstract class MessageAssembler {
 
   private moveTo(target: Uint8Array): void {
     const { messageStart } = this;
-    this.limit = copyBytes(this.data, messageStart, this.limit, target, 0);
+    if (this.owned) moveBytes(this.data, messageStart, this.limit, target);
+    else copyBytes(this.data, messageStart, this.limit, target, 0);
+    this.limit -= messageStart;
     this.data = target;
     this.messageStart = 0;
     this.moved(messageStart);
@@ -181,10 +191,12 @@ function allocate(bytes: number): Uint8Array {
 /**
  * The capacity to allocate if `required` bytes are needed now. It is twice that number, so that growth
  * costs linear time. If the end of a long argument is known, and is far enough away to count as
- * growth, the capacity does not go far beyond that end.
+ * growth, the capacity does not go far beyond that end. A long argument gets all its room early, because moving
+ * it would stall the other clients, and pages take no memory before they are written.
  */
 function capacityFor(required: number, used: number, missing: number): number {
   const doubled = Math.max(PIECE_BYTES, required * 2);
   const known = used + missing + PIECE_BYTES;
-  return missing > required / 2 && known >= required ? Math.min(doubled, known) : doubled;
+  if (missing <= required / 2 || known < required) return doubled;
+  return required >= LONG_BYTES_MIN && known <= required * LONG_GROWTH ? known : Math.min(doubled, known);
 }

@@ -3,7 +3,7 @@
  *
  * A small collection is packed: the value in its key's record is one listpack (or intset) in Redis' own format. A large
  * collection has a *root*: a block in the arena that contains the words of its tables and trees. The value in the
- * record is then the address of the root. A root does not move during the life of its collection, so changes inside
+ * record is then the address of the root. Only the compactor moves a root, so changes inside
  * affect neither the record nor the index.
  *
  * A Collection object is a cursor: a handler points it at one key after the other (`open`). A missing key is an empty
@@ -77,6 +77,14 @@ export abstract class Collection {
   /** Returns a new root with a copy of everything in `root`. */
   abstract duplicate(root: Address): Address;
 
+  /**
+   * @internal Moves a few blocks of a large collection out of evacuated segments. The first position is 0. Returns the next
+   * one, or Infinity at the end. The value may change between two calls, so every position must be safe.
+   */
+  relocate(_position: number): number {
+    return Infinity;
+  }
+
   /** Removes the key and all its elements. */
   removeKey(): void {
     if (this.record === 0) return;
@@ -134,6 +142,18 @@ export abstract class Collection {
     this.place(encoding, ROOT_BYTES, false);
     this.records.setRoot(this.record, root);
     this.root = root;
+  }
+
+  /** @internal Whether a snapshot holds the address of the root, and perhaps those of other blocks. */
+  protected get isFrozen(): boolean {
+    return this.keyspace.walks.isFrozen(this.root);
+  }
+
+  /** @internal Moves the root, which has so many bytes, out of an evacuated segment. Returns its address. */
+  protected relocateRoot(bytes: number): Address {
+    if (!this.isFrozen) this.root = this.arena.relocate(this.root, bytes);
+    this.records.setRoot(this.record, this.root);
+    return this.root;
   }
 
   /** Must be called before a change inside a large collection, or in place inside a packed one. */

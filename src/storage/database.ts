@@ -11,6 +11,7 @@
  * removals that no command asked for.
  */
 import { Bytes, copyBytes, storeAsDoubles } from '../base';
+import { memoryUsage } from './memory-usage';
 import type { Address } from './memory/arena';
 import { KeyIndex } from './tables/key-index';
 import type { KeyProbe } from './key-probe';
@@ -19,6 +20,8 @@ import { NO_EXPIRY, TYPE_FIRST_MODULE, TYPE_STRING, type Records } from './memor
 
 /** How many expired keys that may not be deleted `randomRecord` draws before it returns one of them. */
 const EXPIRED_DRAWS_MAX = 100;
+/** The size of a value that is copied is estimated from so many elements. */
+const COPY_SAMPLES = 64;
 
 /**
  * The index of an internal database. Clients cannot select it, and observers are not notified of its changes. See
@@ -149,6 +152,7 @@ export class Database {
   /**
    * Like `putMissing`, for a key whose record was just found. Changes the record in place if possible. With
    * `keepValue`, the first bytes of the old value are kept, as many as fit. Returns the record, which may be a new one.
+   * `start` and `end` are the kept bytes that the caller may overwrite.
    */
   putFound(
     record: Address,
@@ -157,8 +161,10 @@ export class Database {
     valueLength: number,
     expiryAtMs: number,
     keepValue: boolean,
+    start = 0,
+    end = keepValue ? Infinity : 0,
   ): Address {
-    this.changing(record);
+    this.changing(record, start, end);
     const stamp = this.keyspace.writtenStamp(record);
     const isPlain = type === TYPE_STRING && expiryAtMs === NO_EXPIRY;
     const isDone = isPlain && this.records.restampString(record, encoding, valueLength, stamp);
@@ -180,7 +186,13 @@ export class Database {
     const oldExpiry = records.expiry(record);
     // What the old value owns is given up only when the new record exists, because there may be no memory for that.
     const discards = !keepValue && (records.root(record) !== 0 || records.hasFieldExpiries(record));
-    if (!discards && records.type(record) === type && records.resizeInPlace(record, valueLength, expiryAtMs)) {
+    const isShared = !keepValue && this.keyspace.walks.isFrozen(record);
+    if (
+      !discards &&
+      !isShared &&
+      records.type(record) === type &&
+      records.resizeInPlace(record, valueLength, expiryAtMs)
+    ) {
       records.stamp(record, encoding, expiryAtMs, stamp);
       if (oldExpiry !== expiryAtMs) this.changeExpiry(record, oldExpiry, expiryAtMs);
       return record;
@@ -199,7 +211,7 @@ export class Database {
     this.countType(records.type(record), -1);
     this.countType(type, 1);
     if (oldExpiry !== expiryAtMs) this.changeExpiry(fresh, oldExpiry, expiryAtMs);
-    records.free(record);
+    this.free(record);
     return fresh;
   }
 
@@ -234,7 +246,7 @@ export class Database {
   setExpiry(record: Address, expiryAtMs: number): Address {
     const records = this.records;
     const value = records.value(record, this.scratch);
-    return this.putFound(record, records.type(record), records.encoding(record), value.length, expiryAtMs, true);
+    return this.putFound(record, records.type(record), records.encoding(record), value.length, expiryAtMs, true, 0, 0);
   }
 
   /**
@@ -245,6 +257,8 @@ export class Database {
     const { keyspace, records } = this;
     const type = records.type(record);
     if (records.root(record) === 0) return void this.putShallowCopy(key, record);
+    // A copy that fails halfway would not be freed.
+    keyspace.arena.requireRoom(memoryUsage({ keyspace }, this, record, COPY_SAMPLES));
     // The contents are copied first. Otherwise a lack of memory would leave two keys with one root.
     const root = keyspace.types.cursor(type).duplicate(records.root(record));
     try {
@@ -263,7 +277,7 @@ export class Database {
     this.putShallowCopy(key, record);
     const old = source.peek(sourceKey);
     // Observers must be notified while the old key still has its value.
-    source.changing(old);
+    source.changing(old, 0, 0);
     if (this.records.root(old) !== 0) {
       source.forgetFieldExpiries(old);
       this.records.forgetRoot(old);
@@ -294,12 +308,14 @@ export class Database {
 
   /**
    * Must be called before the value of a record is changed in place. All other methods notify the observer themselves.
+   * If only the bytes from `start` to `end` of a long string change, a snapshot need not copy the others.
    */
-  changing(record: Address): void {
+  changing(record: Address, start = 0, end = Infinity): void {
     this.stampChange(record);
     const { observer } = this.keyspace;
     if (observer === null || this.index === INTERNAL_DATABASE) return;
     observer.keyChanging(this, this.records.key(record, this.scratch));
+    if (this.keyspace.walks.isFrozen(record)) this.keyspace.walks.bytesChanging(record, start, end);
   }
 
   /** Like `changing`, but notifies only snapshot walks. */
@@ -412,13 +428,25 @@ export class Database {
 
   private removeFound(record: Address, expiry: number): void {
     this.probe?.removed(this);
-    this.changing(record);
+    this.changing(record, 0, 0);
     this.keys.removeFound();
     this.size--;
     this.countType(this.records.type(record), -1);
     if (expiry !== NO_EXPIRY) this.noteExpiry(expiry, NO_EXPIRY);
     this.discardValue(record);
-    this.records.free(record);
+    this.free(record);
+  }
+
+  private free(record: Address): void {
+    if (this.keyspace.walks.isFrozen(record)) this.freeAfterWalks(record);
+    else this.records.free(record);
+  }
+
+  private freeAfterWalks(record: Address): void {
+    this.keyspace.walks.retain(record, () => {
+      this.records.free(record);
+      return true;
+    });
   }
 
   private countType(type: number, change: 1 | -1): void {

@@ -14,7 +14,7 @@ export type { KeyProbe } from './key-probe';
 export { Keyspace, type KeyspaceObserver, type RemovalListener } from './keyspace';
 export { DEFAULT_LIMITS, type PackingLimits } from './limits';
 export { memoryUsage, TABLE_ENTRY_BYTES, ValueSizes } from './memory-usage';
-export { blockBytes, type Address } from './memory/arena';
+export { blockBytes, SEGMENT_BYTES, type Address } from './memory/arena';
 export {
   ENCODING_EMBSTR,
   ENCODING_INT,

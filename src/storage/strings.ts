@@ -100,8 +100,7 @@ export class Strings {
     const { records } = this.keyspace;
     const oldLength = records.value(record, this.value).length;
     const length = Math.max(oldLength, offset + bytes.length);
-    const grown = database.putFound(record, TYPE_STRING, ENCODING_RAW, length, records.expiry(record), true);
-    const value = records.value(grown, this.value);
+    const value = this.resize(database, record, length, offset, offset + bytes.length);
     if (offset > oldLength) value.buffer.fill(0, value.start + oldLength, value.start + offset);
     copyBytes(bytes.buffer, bytes.start, bytes.end, value.buffer, value.start + offset);
     return length;
@@ -122,9 +121,10 @@ export class Strings {
    * Enlarges a string to at least `length` bytes, filled with zeros, and returns its bytes. The caller may change
    * them until the next write. The string counts as "raw" from now on. `record` is the result of the lookup of the
    * key (0 if it does not exist). The key keeps its expiry. If the string is already long enough, nothing has
-   * changed yet: a caller that changes it must call `database.changing` first.
+   * changed yet: a caller that changes it must call `database.changing` first. The bytes before
+   * `changedFrom` must stay as they are.
    */
-  stretch(database: Database, key: Bytes, record: Address, length: number): Bytes {
+  stretch(database: Database, key: Bytes, record: Address, length: number, changedFrom = 0): Bytes {
     const { records } = this.keyspace;
     if (record === 0) {
       const made = this.replace(database, key, 0, ENCODING_RAW, length);
@@ -136,10 +136,17 @@ export class Strings {
       records.setEncoding(record, ENCODING_RAW);
       return this.value;
     }
-    const grown = database.putFound(record, TYPE_STRING, ENCODING_RAW, length, records.expiry(record), true);
-    const value = records.value(grown, this.value);
+    const value = this.resize(database, record, length, changedFrom, Infinity);
     value.buffer.fill(0, value.start + oldLength, value.end);
     return value;
+  }
+
+  /** Keeps the bytes and the expiry of a string, of which the caller will change the bytes from `start` to `end`. */
+  private resize(database: Database, record: Address, length: number, start: number, end: number): Bytes {
+    const { records } = this.keyspace;
+    const expiryAtMs = records.expiry(record);
+    const grown = database.putFound(record, TYPE_STRING, ENCODING_RAW, length, expiryAtMs, true, start, end);
+    return records.value(grown, this.value);
   }
 }
 

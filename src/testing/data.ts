@@ -2,7 +2,7 @@
  * The data of a test as JavaScript values, and the commands that store them.
  */
 import { isMap, isPromise, isSet, isUint8Array } from 'node:util/types';
-import { demand, isPlainObject } from './mistakes';
+import { demand, isPlainObject } from '../base';
 
 type Scalar = string | number | Uint8Array;
 

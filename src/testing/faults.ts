@@ -2,7 +2,7 @@
  * Faults: rules by which commands of clients fail instead of running. The first rule that matches applies.
  */
 import { isRegExp, isUint8Array } from 'node:util/types';
-import { globMatch } from '../base';
+import { checkOptions, demand, globMatch } from '../base';
 import {
   commands,
   findKeys,
@@ -15,7 +15,6 @@ import {
   type CommandSpec,
 } from '../commands';
 import type { Interceptor } from '../nodes/server';
-import { checkOptions, demand } from './mistakes';
 
 /** Which commands `fail` affects, and what their clients get. */
 export interface Fault {

@@ -1,10 +1,10 @@
 /**
  * The code of clusters and gateways is loaded at their first use, because most tests need only a server.
  */
+import { demand, isPlainObject } from '../base';
 import type { GatewayOptions, RunningGateway } from '../nodes/proxy';
 import type { ClusterOptions } from './cluster/formation';
 import type { TestCluster } from './cluster/test-cluster';
-import { demand } from './mistakes';
 
 /**
  * Starts config servers, data nodes and proxies in this process. Resolves when every group serves.
@@ -17,13 +17,13 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
 }
 
 /**
- * Starts a proxy with your own routing, as `startGateway` of `slotcache/proxy` does.
+ * Starts a proxy with your own middleware or routing, as `startGateway` of `slotcache/proxy` does.
  * @example
  * await using gateway = await startGateway({ servers: [server], deny: ['KEYS'] });
  */
-export async function startGateway<Server extends GatewayOptions['servers'][number]>(
+export async function startGateway<Server extends NonNullable<GatewayOptions['servers']>[number]>(
   options: GatewayOptions<Server>,
 ): Promise<RunningGateway> {
-  demand(Array.isArray(options?.servers), 'startGateway() takes an object such as { servers: [server] }');
+  demand(isPlainObject(options), 'startGateway() takes an object such as { servers: [server] }');
   return (await import('../nodes/proxy')).startGateway(options);
 }

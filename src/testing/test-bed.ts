@@ -1,13 +1,12 @@
 /**
  * TestBed: what a test can do with a single server and with a cluster alike.
  */
-import { CacheError, disposable, realClock, realTimers, sleep, type Log } from '../base';
+import { CacheError, checkOptions, demand, disposable, realClock, realTimers, sleep, type Log } from '../base';
 import { LocalClient, type DataNode } from '../nodes/server';
 import { ExpiryCycle } from '../storage';
 import { commandsOf, type Data } from './data';
 import { keepRunning } from './faked-globals';
 import { Faults, type Fault } from './faults';
-import { checkOptions, demand } from './mistakes';
 import { HOST } from './runtime/endpoint';
 import { TestNetwork } from './runtime/test-network';
 import type { TestProcess } from './runtime/test-process';

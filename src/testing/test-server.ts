@@ -3,7 +3,16 @@
  */
 import { tmpdir, platform } from 'node:os';
 import { join } from 'node:path';
-import { CacheError, Random, realTimers, type ReadableFile, type SettingsInput, type Timers } from '../base';
+import {
+  CacheError,
+  demand,
+  isPlainObject,
+  Random,
+  realTimers,
+  type ReadableFile,
+  type SettingsInput,
+  type Timers,
+} from '../base';
 import { addressText, memoryPair, type Connection, type ConnectionHandler, type MemoryEnd } from '../net';
 import type { CommandArgument, Reply } from '../resp';
 import { DataNode, LocalClient, serverSettings, type ServerSettings } from '../nodes/server';
@@ -11,7 +20,7 @@ import { SimulatedDisk } from '../sim/disk';
 import { RDB_VERSION_PACKED_SETS, RdbLoader, SnapshotStream } from '../storage';
 import { connectorClass, type ConnectorClass } from './connector';
 import { isScalar } from './data';
-import { checkSettings, demand, isPlainObject } from './mistakes';
+import { checkSettings } from './mistakes';
 import { HOST, urlOf } from './runtime/endpoint';
 import { acceptIn } from './runtime/test-network';
 import { TestProcess } from './runtime/test-process';
@@ -44,6 +53,8 @@ export function startServer(options: ServerOptions = {}): Promise<TestServer & A
 
 /** Suites that were written for a mock never close their clients. */
 const SEALED_CLIENTS_MAX = 1_000_000;
+/** A mock takes any number for a database. */
+const SEALED_DATABASES = 256;
 
 export class TestServer extends TestBed {
   /** The node itself, for its keyspace and its statistics. */
@@ -85,7 +96,10 @@ export class TestServer extends TestBed {
 
   /** @internal Starts a server that serves at once, opens no socket, and does not keep the process alive. */
   static startSealed(timers: Timers): TestServer {
-    const server = new TestServer({ followFakeTimers: true, maxclients: SEALED_CLIENTS_MAX }, timers);
+    const server = new TestServer(
+      { followFakeTimers: true, maxclients: SEALED_CLIENTS_MAX, databases: SEALED_DATABASES },
+      timers,
+    );
     const { node } = server;
     server.network.isSealed = true;
     // Without ports and files the start cannot fail, and has nothing to load.

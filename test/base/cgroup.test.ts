@@ -34,6 +34,11 @@ test.each(Object.entries(LIMITED))('the agent reports the limits of %s', (_, gro
   expect(usage).toMatchObject({ memoryBytes: 4096, usedBytes: 1000, cores: 0.5 });
 });
 
+test('finds the limit of an ancestor that a task cannot see', () => {
+  const group = cgroup('4:memory:/ecs/task\n', { 'memory/memory.stat': 'hierarchical_memory_limit 4096' });
+  expect(group.memory()).toMatchObject({ limitBytes: 4096 });
+});
+
 test('finds no limit where none is below the machine', () => {
   const groups = [
     cgroup('', {}),

@@ -32,6 +32,18 @@ test('append moves the content of another output, which can then be reused', () 
   );
 });
 
+test('truncate keeps the first bytes, and the output can be continued', () => {
+  fc.assert(
+    fc.property(fc.array(write), fc.array(write), fc.array(write), (kept, dropped, later) => {
+      const output = new Output();
+      const first = fill(output, kept, 1);
+      fill(output, dropped, 50);
+      output.truncate(first.length);
+      expect(Buffer.concat([first, fill(output, later, 100)]).equals(output.take())).toBe(true);
+    }),
+  );
+});
+
 /** Copies the bytes at once, or keeps the memory and only reads it when `arrived` is called. */
 class KeepingSink implements ByteSink {
   keeps = false;

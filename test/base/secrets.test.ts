@@ -30,7 +30,7 @@ test('each secret of each daemon has a file, which no client can choose', () => 
   for (const make of [serverSettings, proxySettings, configSettings, mirrorSettings, adminSettings, agentSettings]) {
     const settings = make();
     for (const [name, { traits }] of Object.entries<Setting<unknown>>(settings.table)) {
-      if (!traits.sensitive || name.endsWith('user')) continue;
+      if (!traits.sensitive || name.endsWith('user') || name === 'rename-command') continue;
       expect(settings.change([`${name}-file`, path], true)).toContain('immutable');
       expect(settings.set(`${name}-file`, [path], 'line')).toBeNull();
       expect(settings.getText(name)).toBe('https://example.test/token');

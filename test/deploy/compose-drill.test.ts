@@ -6,11 +6,12 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { build, connectTo, Daemon, endAll, hasProgram, ROOT } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
+import { insist } from '../harness/until';
 
 interface Service {
   readonly entrypoint: string;
@@ -21,7 +22,6 @@ interface Service {
 }
 
 const FILE = join(ROOT, 'deploy/compose.yaml');
-const PATIENCE = { timeout: 90_000, interval: 300 };
 const run = promisify(execFile);
 const { services } = parse(readFileSync(FILE, 'utf8'), { merge: true }) as { services: Record<string, Service> };
 const names = Object.keys(services);
@@ -55,22 +55,22 @@ async function up(folder: string): Promise<Daemon[]> {
     const words = services[name].healthcheck.test
       .slice(2)
       .map((word) => local(word).replace('127.0.0.1', hostOf(name)));
-    await vi.waitFor(() => run(process.execPath, words), PATIENCE);
+    await insist(`${name} is healthy`, () => run(process.execPath, words));
   }
   return daemons;
 }
 
 /** On a busy machine a lease may end at any time, so the command is repeated. */
-function expectReply(command: string[], expected: string): Promise<void> {
-  return vi.waitFor(async () => {
+function expectReply(command: string[], expected: string): Promise<true> {
+  return insist(`${command[0]} returns ${expected}`, async () => {
     const client = await connectTo({ host: hostOf('proxy'), port: Number(local('6379')) });
     try {
       await client.command('AUTH', 'the-password');
-      expect(String(await client.command(...command))).toBe(expected);
+      return String(await client.command(...command)) === expected;
     } finally {
       await client.close();
     }
-  }, PATIENCE);
+  });
 }
 
 test.skipIf(!hasProgram('docker-compose'))('Compose accepts the file', async () => {
@@ -86,7 +86,7 @@ test.skipIf(process.platform !== 'linux')(
     const keys = Array.from({ length: 20 }, (_, i) => `key${i}`);
     const daemons = await up(folder);
     await expectReply(['MSET', ...keys.flatMap((key) => [key, key])], 'OK');
-    await expectReply(['CONFIG', 'GET', 'maxmemory'], `maxmemory,${196 * 2 ** 20}`);
+    await expectReply(['CONFIG', 'GET', 'maxmemory'], `maxmemory,${257 * 2 ** 20}`);
     for (const kind of ['proxy', 'server', 'config'])
       await Promise.all(daemons.filter((_, i) => names[i].startsWith(kind)).map((daemon) => daemon.kill('SIGTERM')));
     await up(folder);

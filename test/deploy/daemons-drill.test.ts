@@ -6,14 +6,13 @@ import { copyFileSync, mkdtempSync, readFileSync, renameSync, symlinkSync, write
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { pathToFileURL } from 'node:url';
-import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { AdminClient, AdminRefusal } from '../../src/platform/agent/admin-client';
 import { build, connectTo, Daemon, endAll, ROOT, runServer } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
+import { insist, until } from '../harness/until';
 import { Authority, hasOpenssl } from '../net/authority';
-
-const PATIENCE = { timeout: 60_000, interval: 100 };
 
 beforeAll(build, 120_000);
 afterEach(endAll);
@@ -74,10 +73,10 @@ test.skipIf(!hasOpenssl)(
     const agent = await AdminClient.open(`https://localhost:${admin}`, join(folder, 'ca'));
     onTestFinished(() => [server, proxy, agent].forEach((client) => void client.close()));
     const expectService = async (files: typeof first): Promise<void> => {
-      for (const port of ports) await vi.waitFor(() => handshake(port, files), PATIENCE);
+      for (const port of ports) await insist('a handshake', () => handshake(port, files).then(() => true));
       await server.command('CLIENT', 'KILL', 'TYPE', 'normal');
-      await vi.waitFor(async () => expect(String(await proxy.command('SET', 'key', 'value'))).toBe('OK'), PATIENCE);
-      await vi.waitFor(() => expect(agent.post('/none', null, {})).rejects.toBeInstanceOf(AdminRefusal), PATIENCE);
+      await insist('a write', async () => String(await proxy.command('SET', 'key', 'value')) === 'OK');
+      await until(async () => (await agent.post('/none', null, {}).catch((error) => error)) instanceof AdminRefusal);
     };
     await expectService(first);
 

@@ -6,6 +6,7 @@ import { runDrill } from '../harness/report';
 import { inTurn, QUARTER } from '../rounds';
 import { RECOVERIES } from './admin';
 import { FILE_KINDS } from './flips';
+import { MEMORY_SCENARIOS } from './limits/memory';
 import { POLICIES } from './server-process';
 import { SYNC_FAULTS } from './sync';
 
@@ -39,5 +40,14 @@ test.for(DRILLS.flatMap(([name, variants, rounds]) => variants.map((variant) => 
     if (skipped !== undefined) skip(skipped);
     expect(failures, figures).toEqual([]);
     if (['kill', 'quorum', 'power', 'full'].includes(name)) expect(values).toMatchObject({ rounds });
+  },
+);
+
+// The scenarios for memory take longer, so they take turns.
+test.for(['late-readers', 'burst', 'deaf-subscribers', 'mixed', ...inTurn(Object.keys(MEMORY_SCENARIOS))])(
+  'limits %s',
+  async (name) => {
+    const reports = await runDrill('limits', name, '--mib', '320', '--seconds', name === 'mixed' ? '10' : '1');
+    expect(reports[name].failures, reports[name].figures).toEqual([]);
   },
 );

@@ -10,6 +10,7 @@
  * `-redis` means stock Redis servers. `--peer` runs the same drills with redis-server, only to measure it.
  */
 import { dirname, resolve } from 'node:path';
+import { MIB } from '../../src/base';
 import type { Transport } from '../../src/net';
 import { failUsage, readArguments } from '../program-arguments';
 import { drillAdmin, RECOVERIES } from './admin';
@@ -24,6 +25,8 @@ import { drillFull } from './full';
 import { drillKill } from './kill';
 import { KubernetesDrill } from './kubernetes/drill';
 import { SCENARIOS as KUBERNETES_SCENARIOS } from './kubernetes/scenarios';
+import { LIMIT_SCENARIOS } from './limits/scenarios';
+import { Stage } from './limits/stage';
 import { drillMoves, MOVE_VARIANTS } from './moves/moves';
 import { drillPower } from './power';
 import { drillQuorum, QUORUMS, type Quorum } from './quorum';
@@ -56,12 +59,15 @@ Drills (default: all), each with its policies
   admin     cache-admin loses its directory, and is recovered (Linux): ${Object.keys(RECOVERIES).join(', ')}
   availability  faults of a cluster with default settings, under writers and blocked consumers (Linux):
 ${scenarioLines(SCENARIOS)}
+  limits        memory-limit, and what heavy clients cost the others (Linux):
+${scenarioLines(LIMIT_SCENARIOS)}
   kubernetes    the image and the Helm chart in a Kubernetes of its own (root on Debian):
 ${scenarioLines(KUBERNETES_SCENARIOS)}
 
 Options
   --rounds N       how often each fault is tried
-  --seconds N      availability: how long the fault lasts
+  --seconds N      availability, limits: how long the fault or the load lasts
+  --mib N          limits: the memory-limit of each daemon (1024)
   --loops N        availability: the number of busy loops
   --from DIR       upgrade, admin adopt: a built checkout of the older version
   --shell LINE     kubernetes: no scenario, but this command with kubectl, helm and $CHART; try bash
@@ -75,12 +81,13 @@ Options
   --server SCRIPT  the cache-server to drill (dist/bin/cache-server.js)
   --help           this text`;
 
-const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loops', 'sandbox', 'seed'], {
+const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loops', 'mib', 'sandbox', 'seed'], {
   allowPositionals: true,
   options: {
     rounds: { type: 'string' },
     seconds: { type: 'string' },
     loops: { type: 'string' },
+    mib: { type: 'string', default: '1024' },
     from: { type: 'string' },
     shell: { type: 'string' },
     sandbox: { type: 'string' },
@@ -193,6 +200,18 @@ const DRILLS: Readonly<Record<string, Drill>> = {
         seconds: numberOf(values.seconds),
         loops: numberOf(values.loops),
       }),
+  },
+  limits: {
+    rounds: 1,
+    variants: Object.keys(LIMIT_SCENARIOS),
+    run({ isOurs }, name, _rounds, seed) {
+      const seconds = numberOf(values.seconds) ?? (name === 'mixed' ? 1800 : 8);
+      return new Stage(
+        programs,
+        { isPeer: !isOurs, limitBytes: Number(values.mib) * MIB, seconds, seed },
+        LIMIT_SCENARIOS[name],
+      ).run();
+    },
   },
   kubernetes: {
     rounds: 1,

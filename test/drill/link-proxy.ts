@@ -19,6 +19,9 @@ interface Link {
 export class LinkProxy {
   /** Whether new connections of replicas are refused. */
   isDown = false;
+  /** The speed towards replicas. */
+  bytesPerMs = Infinity;
+  private freeAtMs = 0;
   private readonly links = new Set<Link>();
   private isHeld = false;
   /** How many more bytes go to replicas before the links are cut. */
@@ -96,6 +99,7 @@ export class LinkProxy {
     master.setNoDelay(true);
     replica.on('data', (bytes) => master.write(bytes));
     master.on('data', (bytes) => this.handOn(bytes, replica));
+    master.on('data', ({ length }) => this.pace(master, length));
     for (const [from, to] of [
       [replica, master],
       [master, replica],
@@ -107,6 +111,14 @@ export class LinkProxy {
       });
     }
     if (this.isHeld) this.hold();
+  }
+
+  private pace(master: Socket, bytes: number): void {
+    const nowMs = performance.now();
+    this.freeAtMs = Math.max(this.freeAtMs, nowMs) + bytes / this.bytesPerMs;
+    if (this.freeAtMs < nowMs + 10) return;
+    master.pause();
+    setTimeout(() => this.isHeld || master.resume(), this.freeAtMs - nowMs - 5);
   }
 
   private handOn(bytes: Buffer, replica: Socket): void {

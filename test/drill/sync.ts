@@ -7,7 +7,7 @@
 import { mkdirSync } from 'node:fs';
 import type { Client } from '../../src/net';
 import { Folder } from '../harness/folder';
-import { sleep } from '../harness/until';
+import { sleep, until } from '../harness/until';
 import { judge, Load } from './load';
 import { milliseconds, skipped, type Report } from '../harness/report';
 import { appendOnlySettings, ServerProcess, type Policy, type Settings, type Target } from './server-process';
@@ -146,12 +146,8 @@ async function everysecHangs({ server, output, failures }: Setup, _target: Targe
 /** Measures how long it takes until writes are accepted (or refused). Returns null if it takes too long. */
 async function timeUntil(client: Client, areAccepted: boolean, withinMs: number): Promise<number | null> {
   const fromMs = performance.now();
-  for (;;) {
-    const elapsedMs = performance.now() - fromMs;
-    if ((await isAccepted(client)) === areAccepted) return elapsedMs;
-    if (elapsedMs > withinMs) return null;
-    await sleep(POLL_MS);
-  }
+  const elapsed = async () => (await isAccepted(client)) === areAccepted && performance.now() - fromMs;
+  return until('the change', elapsed, withinMs, POLL_MS).catch(() => null);
 }
 
 function isAccepted(client: Client): Promise<boolean> {

@@ -2,6 +2,7 @@
  * Child: a process that a test, a drill or a benchmark has started. It is killed when this process exits.
  */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 
 export interface Ending {
   readonly code: number | null;
@@ -50,6 +51,11 @@ export class Child {
 
   get pid(): number {
     return this.child.pid!;
+  }
+
+  /** The largest resident size so far, as Linux reports it. */
+  get peakBytes(): number {
+    return 1024 * Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${this.pid}/status`, 'latin1'))![1]);
   }
 
   get log(): string {

@@ -29,6 +29,7 @@ export interface Shape<Where extends Place = Place> {
   readonly owners?: readonly number[];
   readonly engine?: EngineName;
   readonly serverFlags?: readonly string[];
+  readonly proxyFlags?: readonly string[];
   /** Puts each node into a zone. `index` counts the nodes of its kind from 0. */
   readonly placeOf?: (kind: Kind, index: number) => Where;
   /** How long one config server may take before the next is asked. */
@@ -61,7 +62,9 @@ export class Cluster<Where extends Place = Place> {
     this.lastResponder = this.configs[0];
     this.follows = ['--config-servers', ...this.configs.map(({ address }) => address)];
     for (const [i, size] of shape.groups.entries()) for (const _ of upTo(size)) this.spareOf(i + 1);
-    this.proxies = upTo(shape.proxies).map((id) => this.newNode('proxy', id, this.follows));
+    this.proxies = upTo(shape.proxies).map((id) =>
+      this.newNode('proxy', id, [...this.follows, ...(shape.proxyFlags ?? [])]),
+    );
   }
 
   get groups(): readonly number[] {

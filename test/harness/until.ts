@@ -8,25 +8,24 @@ export { sleep };
 
 /** A guard against hanging, not an assertion about speed. */
 export const PATIENCE_MS = 90_000;
-const PAUSE_MS_MAX = 100;
 
 type Read<Value> = () => Promise<Value> | Value;
 type Found<Value> = Promise<Exclude<Awaited<Value>, false | null | undefined>>;
 
 /**
  * Resolves with the first value that is not false, null or undefined. An error of `read` ends the wait. The pauses grow with
- * the time waited, so that a short wait is precise and a long one is cheap.
+ * the time waited, so that a short wait is precise and a long one is cheap. A measurement sets a lower `pauseMsMax`.
  */
 export function until<Value>(read: Read<Value>): Found<Value>;
-export function until<Value>(what: string, read: Read<Value>, limitMs?: number): Found<Value>;
-export async function until(what: string | Read<unknown>, read = what as Read<unknown>, limitMs = PATIENCE_MS) {
+export function until<Value>(what: string, read: Read<Value>, limitMs?: number, pauseMsMax?: number): Found<Value>;
+export async function until(what: unknown, read = what as Read<unknown>, limitMs = PATIENCE_MS, pauseMsMax = 100) {
   const startMs = performance.now();
   for (;;) {
     const value = await read();
     if (value !== false && value != null) return value;
     const waitedMs = performance.now() - startMs;
     if (waitedMs > limitMs) throw new Error(`not in time: ${String(what)}`);
-    await sleep(Math.min(PAUSE_MS_MAX, 1 + waitedMs / 10));
+    await sleep(Math.min(pauseMsMax, 1 + waitedMs / 10));
   }
 }
 

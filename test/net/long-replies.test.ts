@@ -1,7 +1,7 @@
 /** Long replies do not wait for the end of the turn unless they must. */
 import { expect, test } from 'vitest';
+import { NO_CONNECTION } from '../../src/net';
 import { encodeCommand } from '../../src/resp';
-import { NO_CONNECTION } from '../../src/nodes/server/replay';
 import { Session } from '../../src/nodes/server/session';
 import { JournaledNode } from '../nodes/server/journaled';
 

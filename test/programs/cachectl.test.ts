@@ -265,18 +265,22 @@ test('--follow continues after the loss of a config server, and shows each event
       return answer;
     };
   // A server may reply to a subscription (the first one here) or only push events (the second).
-  await serve(0, script('OK', 2, 1));
-  await serve(1, script(LATER, 5, 4, 3, 2, 1));
+  let first = script('OK', 2, 1);
+  await serve(0, (words, connection) => first(words, connection));
+  const second = await serve(1, script(LATER, 5, 4, 3, 2, 1));
   const daemon = cachectl('events', '--follow', '--json');
   await daemon.says(/change 2/);
   subscriber!.push(['event', event(3)]);
   await daemon.says(/change 3/);
-  await started[0].stop();
+  // A server that is going down may still accept a connection.
+  first = () => DROP;
+  subscriber!.connection.destroy();
   await daemon.says(/change 5/);
   subscriber!.push(['event', event(5)]);
   subscriber!.push(['event', event(6)]);
   await daemon.says(/change 6/);
   expect(daemon.stdout.match(/\d(?=\})|(?<=change )\d/g)).toEqual(['1', '2', '3', '4', '5', '6']);
+  expect(second.asked.filter((words) => words[1] === 'SUBSCRIBE')).toHaveLength(1);
   await daemon.kill('SIGTERM');
 });
 

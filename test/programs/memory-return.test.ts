@@ -22,7 +22,8 @@ test.skipIf(process.platform !== 'linux')('after FLUSHALL, and after a client ha
   const empty = await resident();
   await Promise.all(Array.from({ length: 1000 }, (_, key) => client.command('SETRANGE', key, 99_999, 'x')));
   const slowReader = connect(port, '127.0.0.1');
-  slowReader.write(`${'GET 0\r\n'.repeat(1000)}QUIT\r\n`);
+  // Single commands would wait until the client reads.
+  slowReader.write(`MULTI\r\n${'GET 0\r\n'.repeat(1000)}EXEC\r\nQUIT\r\n`);
   await expect.poll(resident).toBeGreaterThan(empty + 150 * MB);
   await once(slowReader.resume(), 'close');
   await client.command('FLUSHALL');

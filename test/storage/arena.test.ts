@@ -224,11 +224,11 @@ test('an allocation that fails for lack of memory does not damage the arena', ()
   attempt(100);
   attempt(4 * MIB);
   vi.unstubAllGlobals();
-  while (marked.arena.committedBytes < 2 * SEGMENT_BYTES) marked.allocate(600 * KIB);
+  while (marked.arena.committedBytes < 2 * SEGMENT_BYTES) marked.allocate(200 * KIB);
   exhaust();
-  for (let i = 0; i < 80; i++) {
+  for (let i = 0; i < 240; i++) {
     try {
-      marked.allocate(600 * KIB);
+      marked.allocate(200 * KIB);
     } catch {
       break;
     }
@@ -321,4 +321,10 @@ describe('blocks of an index', () => {
     for (let i = 0; i < 15_000; i++) arena.allocateForIndex(1024);
     expect(arena.committedBytes).toBe(committedBytes);
   });
+});
+
+test.each([300 * KIB, 1400 * KIB, 1900 * KIB])('blocks of %i bytes between short ones leave no large gaps', (bytes) => {
+  const arena = new Arena();
+  for (let i = 0; i < 100; i++) for (const size of [bytes, 600, 5000]) arena.allocate(size);
+  expect(arena.committedBytes - arena.usedBytes).toBeLessThan(3 * SEGMENT_BYTES);
 });

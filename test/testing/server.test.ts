@@ -18,7 +18,7 @@ test('mistakes are named', async () => {
   await expect(startCluster({ serverSettings: { maxmemory: 'much' } })).rejects.toThrow('maxmemory');
   await using server = await startServer({ appendonly: true });
   await expect(startServer({ port: server.port })).rejects.toThrow('EADDRINUSE');
-  await expect(startGateway({ servers: [server.url] })).rejects.toThrow('host:port');
+  await expect(startGateway({ servers: ['http://cache'] })).rejects.toThrow('host:port');
   await expect(startGateway({ servers: [server], deny: ['KEY'] })).rejects.toThrow("no command 'KEY'");
   await expect(server.advance(-1)).rejects.toThrow('whole milliseconds');
   expect(() => server.fail({ command: 'GETT' })).toThrow("no command 'GETT'");

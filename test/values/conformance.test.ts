@@ -64,7 +64,7 @@ const CATEGORIES: Record<string, string> = {
   toyledger: 'write',
 };
 
-/** A large value has a root and is written in parts, and is still short enough for the compactor. */
+/** A large value has a root and is written in parts. */
 const SIZES = { small: 3, large: 600 };
 const KEYS = ['small', 'large'] as const;
 const EXPIRY_MS = 4_000_000_000_000;
@@ -178,7 +178,7 @@ describe.each(VALUE_TYPES)('$name', ({ name, events, parts, tag }) => {
     else node.walk = new SnapshotWalk(node.keyspace, new TransferFormat(node.keyspace));
     node.say(add('large', SIZES.large), add('small', SIZES.large));
     const root = node.keyspace.records.root(node.keyspace.database(0).peek(Bytes.of('large')));
-    expect(node.walk!.frozenOf(root) !== undefined).toBe(parts !== null);
+    expect(node.walk!.frozenOf(root) !== undefined).toBe(parts !== null && root !== 0);
     for (let i = 1; !node.slice(1); i++) {
       node.say(i === 5 ? 'DEL large' : add('large', SIZES.large + i));
       node.keyspace.reclaim(() => false);

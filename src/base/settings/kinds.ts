@@ -268,6 +268,8 @@ export function formatMemory(bytes: number): string {
 export function decimal(value: number): string {
   if (Number.isSafeInteger(value)) return String(value);
   if (value === 2 ** 63) return String(LONG_MAX);
+  // A program may pass any number. Its text is then refused with the name of the setting.
+  if (!Number.isInteger(value)) return String(value);
   return value === 2 ** 64 ? String(UNSIGNED_LONG_MAX) : String(BigInt(value));
 }
 

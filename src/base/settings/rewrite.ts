@@ -3,7 +3,7 @@
  *
  * Comments, blank lines and the order of lines stay. A line whose meaning is still correct is not changed; otherwise
  * it is replaced at its position. A setting without a line is appended after a comment that says so, if it differs
- * from its default. Directives that are not settings (`include`, `rename-command`, `user`) stay unchanged.
+ * from its default. Directives that are not settings (`include`, `loadmodule`) stay unchanged.
  * A secret that has a file of its own is never written.
  *
  * The file keeps its owner, its mode and the way its lines end. A link to the file stays a link. UTF-16 becomes UTF-8;

@@ -41,7 +41,11 @@ export class Cgroup {
     // Above `memory.high` a process is slowed so much that it loses its lease.
     const files = ['memory.max', 'memory.high', 'memory.limit_in_bytes'];
     const lowest = this.lowest('memory', machineBytes, (folder) =>
-      Math.min(...files.map((file) => Number(read(`${folder}/${file}`)) || Infinity)),
+      Math.min(
+        ...files.map((file) => Number(read(`${folder}/${file}`)) || Infinity),
+        // A task of ECS has its limit in an ancestor that it cannot see.
+        numberAfter('hierarchical_memory_limit', read(`${folder}/memory.stat`)) ?? Infinity,
+      ),
     );
     if (lowest === null) return null;
     const { folder, limit } = lowest;

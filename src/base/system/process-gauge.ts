@@ -31,11 +31,11 @@ class ProcLine {
 
   constructor(private readonly path: string) {}
 
-  /** Reads the line, unless it was read within the last tick of Linux's counters. Returns false if that is impossible. */
-  read(): boolean {
+  /** Reads the line, unless it was read within this time. Returns false if that is impossible. */
+  read(ageMsMax = CLOCK_TICK_MICROSECONDS / 1000): boolean {
     if (process.platform !== 'linux') return false;
     const nowMs = realClock.monotonicMs();
-    if (nowMs - this.readAtMs < CLOCK_TICK_MICROSECONDS / 1000) return this.length > 0;
+    if (nowMs - this.readAtMs < ageMsMax) return this.length > 0;
     this.readAtMs = nowMs;
     try {
       this.descriptor ??= openSync(this.path, 'r');
@@ -61,8 +61,8 @@ const memoryLine = new ProcLine('/proc/self/statm');
 const mainThreadLine = new ProcLine(`/proc/self/task/${process.pid}/stat`);
 let pageBytes: number | null = null;
 
-function residentBytes(): number {
-  const pages = memoryLine.read() ? memoryLine.numberAfter(1) : 0;
+export function residentBytes(ageMsMax?: number): number {
+  const pages = memoryLine.read(ageMsMax) ? memoryLine.numberAfter(1) : 0;
   if (pages === 0) return process.memoryUsage.rss();
   // Node does not tell the size of a page, which is a power of two and at least 4 KiB.
   pageBytes ??= Math.max(4096, 2 ** Math.round(Math.log2(process.memoryUsage.rss() / pages)));

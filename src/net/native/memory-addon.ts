@@ -7,10 +7,11 @@ import { openAddon } from './addon';
 export interface MemoryAddon {
   /** Returns 0, or a negative errno. */
   readonly dropPages: (bytes: Uint8Array) => number;
+  readonly trimMalloc: () => number;
 }
 
 /** @throws Error if the addon does not run here */
-export function loadDropPages(): DropPages {
+export function loadMemoryAddon(): [DropPages, trimMalloc: () => void] {
   const addon = openAddon<MemoryAddon>('memory');
-  return (bytes) => addon.dropPages(bytes) === 0;
+  return [(bytes) => addon.dropPages(bytes) === 0, () => void addon.trimMalloc()];
 }

@@ -76,6 +76,17 @@ export class Poller {
     return this.takesTasks;
   }
 
+  /** Runs the end of a turn that no socket has begun, and sends its writes together too. */
+  runAsTurn(task: () => void): void {
+    this.isInTurn = true;
+    try {
+      task();
+    } finally {
+      this.isInTurn = false;
+      this.outbox.flush();
+    }
+  }
+
   private runTurn(): void {
     if (this.nextRow === this.endRow) {
       this.turn++;

@@ -23,6 +23,7 @@ import {
   type Connection,
   type ConnectionHandler,
 } from '../../net';
+import { PeerMesh, RefusalLog, peerSockets } from '../../parts/peers';
 import { NOBODY } from '../../raft';
 import { defaultProtocolLimits, type ProtocolLimits } from '../../resp';
 import type { ClusterView } from '../../slots';
@@ -35,13 +36,10 @@ import { ControlPlane } from './control-plane';
 import { DeprecatedConfigNode } from './deprecated';
 import { readViewFile, retireViewFile, ownIdentity, type OwnIdentity } from './peers/own-identity';
 import type { ControlIdentity } from './peers/peer-directory';
-import { PeerMesh } from './peers/peer-mesh';
-import { peerSockets } from './peers/sockets';
 import { initialCluster } from './forming/settings';
 import { serverDialer } from './failover/server-link';
 import type { ConfigSettings } from './settings';
 import type { ConfigEvent } from './state/state-parts';
-import { RefusalLog } from './peers/refusal-log';
 
 export interface ConfigNodeEvents {
   ready: (addresses: readonly Address[]) => void;

@@ -15,8 +15,8 @@
  * `isLeader` is true only after this node has applied everything that its predecessors decided, because its state may
  * be old before. `leaderSinceMs` counts from the election nevertheless, because leases are counted from there.
  */
-import { CONTENT_BYTES_MAX } from './peers/frames';
 import { CacheError, type World } from '../../base';
+import { type ForwardedRequest, type PeerMessage, type PeerNetwork, CONTENT_BYTES_MAX } from '../../parts/peers';
 import {
   membersOf,
   membershipOf,
@@ -33,16 +33,7 @@ import { PeerDirectory, announcementOf, foundingState, type ControlIdentity } fr
 import { perform, treatmentOf } from './api/commands';
 import { ConfigMachine, encodeCommand, type Applied } from './state/config-machine';
 import { printable } from './api/config-reply';
-import type {
-  ControlHost,
-  ControlPart,
-  ControlParts,
-  PartsMaker,
-  ForwardedRequest,
-  PeerMessage,
-  PeerNetwork,
-  ServerDialer,
-} from './control-host';
+import type { ControlHost, ControlPart, ControlParts, PartsMaker, ServerDialer } from './control-host';
 import { MembershipReconciler } from './peers/membership-reconciler';
 import { handOver } from './peers/hand-over';
 import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';

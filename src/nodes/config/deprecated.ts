@@ -2,8 +2,8 @@
  * Names that this module exported earlier. They still work; use the new ones.
  */
 import { EventEmitter } from 'eventemitter3';
+import type { RefusalLog } from '../../parts/peers';
 import type { ConfigNodeEvents } from './config-node';
-import type { RefusalLog } from './peers/refusal-log';
 
 /** Members of ConfigNode under their earlier names. */
 export abstract class DeprecatedConfigNode extends EventEmitter<ConfigNodeEvents> {

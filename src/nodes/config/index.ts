@@ -18,7 +18,8 @@
 export { CLUSTER_SETTINGS, DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './state/cluster-settings';
 export { treatmentOf } from './api/commands';
 export { ConfigNode } from './config-node';
-export { type LinkReply, type PeerMessage, type PeerNetwork, type ServerDialer } from './control-host';
+export { type LinkReply, type ServerDialer } from './control-host';
+export type { PeerMessage, PeerNetwork } from '../../parts/peers';
 export { controlParts } from './control-parts';
 export { ControlPlane } from './control-plane';
 export { type ControlAnswer } from './api/request-forwarder';

@@ -18,7 +18,7 @@ import type { MirroredServer } from './servers/mirrored-server';
 import { allEnded, type ServerClient } from './servers/server-client';
 import type { Side } from './servers/side';
 import { UnknownTypes } from './unknown-types';
-import { readValues, Value, writeValues } from './values';
+import { readValues, TEXT_BYTES_MAX, Value, writeValues } from './values';
 
 const BATCH_KEYS_MAX = 8192;
 const BATCH_BYTES = 4 * 1024 * 1024;
@@ -59,7 +59,8 @@ export class Copier {
 
   constructor(private readonly mirror: Mirror) {
     const { settings, spoolDirectory, world } = mirror.node;
-    this.large = new LargeValues(settings.values['mirror-queue-bytes']);
+    const queueBytes = Math.min(settings.values['mirror-queue-bytes'], mirror.node.shareBytes);
+    this.large = new LargeValues(queueBytes);
     this.payloads = new Payloads(world.random);
     this.transfers = new Transfers(mirror, (value, restMs) => this.ended(value, restMs));
     this.unknown = new UnknownTypes(mirror);
@@ -69,7 +70,7 @@ export class Copier {
     this.queue = new KeyQueue({
       files: world.files,
       directory: spoolDirectory,
-      memoryBytesMax: settings.values['mirror-queue-bytes'],
+      memoryBytesMax: queueBytes,
       diskBytesMax: mirror.node.spoolBytesMax,
       dropped: (count, reason) => {
         this.counts.dropped += count;
@@ -136,7 +137,10 @@ export class Copier {
   /** A batch or page of so many keys is over. */
   adaptBatch(keys: number): void {
     const fitting = Math.ceil((BATCH_BYTES * Math.max(1, keys)) / (1 + this.readBytes));
-    this.batchKeys = Math.min(BATCH_KEYS_MAX, 2 * this.batchKeys, fitting);
+    const { account, shareBytes } = this.mirror.node;
+    account.check(this.mirror.nowMs);
+    // The next values may all be as long as a batch allows.
+    this.batchKeys = Math.min(BATCH_KEYS_MAX, 2 * this.batchKeys, fitting, Math.ceil(shareBytes / TEXT_BYTES_MAX));
     this.readBytes = 0;
   }
 
@@ -236,6 +240,7 @@ export class Copier {
   }
 
   private noteChange(name: KeyName, sinceMs: number): void {
+    this.mirror.node.account.check(sinceMs);
     if (this.unchanged.size > 0) this.unchanged.delete(name);
     this.queue.add(name, sinceMs);
   }

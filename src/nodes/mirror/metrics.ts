@@ -1,7 +1,7 @@
 /**
  * The metrics of a mirror. Their names begin like those of a proxy, because dashboards show them together.
  */
-import type { MetricsSource } from '../../parts/metrics';
+import { accountSamples, type MetricsSource } from '../../parts/metrics';
 import type { Sample } from '../../parts/prometheus';
 import type { MirrorNode } from './mirror-node';
 
@@ -13,6 +13,7 @@ export function mirrorMetrics(node: MirrorNode): MetricsSource {
     *samples(): Iterable<Sample> {
       const { mirror } = node;
       yield [`${PREFIX}mode`, 1, { mode: mirror?.dualWrite.mode ?? 'off' }];
+      yield* accountSamples(node.account);
       if (mirror === null) return;
       const { copied, dropped, failed, lagMs, problem, queued, spooledBytes, state } = mirror.report();
       yield [`${PREFIX}following`, state === 'following'];

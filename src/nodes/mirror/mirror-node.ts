@@ -5,7 +5,7 @@
  * because each new Mirror begins by comparing all keys.
  */
 import { join } from 'node:path';
-import { CacheError, sleep, type World } from '../../base';
+import { CacheError, MemoryAccount, sleep, type World } from '../../base';
 import { addressOf, networkOf } from '../../net';
 import type { Reply } from '../../resp';
 import type { ClusterView } from '../../slots';
@@ -24,6 +24,7 @@ export class MirrorNode implements ViewFollower {
   readonly runId: string;
   readonly addresses = [];
   /** @internal */ readonly spoolDirectory: string;
+  /** @internal */ readonly account: MemoryAccount;
   /** @internal */ mirror: Mirror | null = null;
   /** The version of the hold that all proxies obey. @internal */
   heldVersion = -1;
@@ -42,6 +43,7 @@ export class MirrorNode implements ViewFollower {
     readonly settings: MirrorSettings,
   ) {
     const { values } = settings;
+    this.account = new MemoryAccount(world, { parts: () => ({}) });
     this.runId = world.random.identifier();
     this.spoolDirectory = join(values.dir, 'spool');
     this.link = new ViewLink(
@@ -56,6 +58,7 @@ export class MirrorNode implements ViewFollower {
   async start(): Promise<void> {
     if (this.settings.values['config-servers'].length === 0)
       throw new CacheError('BAD_SETTING', 'a mirror needs the setting config-servers');
+    this.account.open(this.settings.values['memory-limit']);
     this.openSpool();
     this.link.start();
     // A script may start a dual write as soon as this has resolved.
@@ -77,6 +80,11 @@ export class MirrorNode implements ViewFollower {
     }
   }
 
+  /** What each of these may take of `memory-limit`: the queue, the changes of large values, and one batch. @internal */
+  get shareBytes(): number {
+    return Math.floor(this.account.limitBytes / 16);
+  }
+
   /** @internal */ get spoolBytesMax(): number {
     return this.unlock === null ? 0 : this.settings.values['mirror-spool-bytes'];
   }
@@ -90,6 +98,7 @@ export class MirrorNode implements ViewFollower {
       await sleep(timers, FINISH_CHECK_MS);
     await new Promise<void>((done) => this.link.stop(null, done));
     this.endMirror();
+    this.account.close();
     this.unlock?.();
     this.unlock = null;
   }

@@ -17,10 +17,14 @@ const table = withSecretFiles({
   'mirror-feed': oneOf('auto', ['auto', 'tracking', 'notifications'], {
     does: 'How changes at the external server are noticed, unless the dual write names a feed. auto: by the first that works of PSYNC, CLIENT TRACKING and keyspace notifications.',
   }),
+  'memory-limit': memory(0, {
+    immutable: true,
+    does: 'Resident memory that the daemon stays within; 0 for the limit of its container (cgroup).',
+  }),
   'mirror-queue-bytes': memory(64 * MIB, {
     min: 1024,
     max: 1024 * MIB,
-    does: 'Memory for the names of changed keys. As much again may be used for changes of large values.',
+    does: 'Memory for the names of changed keys, at most a sixteenth of `memory-limit`. As much again may be used for changes of large values.',
   }),
   'shutdown-timeout': integer(5, {
     max: 86_400,

@@ -15,7 +15,7 @@ import type { Side } from './servers/side';
 
 /** This is the smallest `proto-max-bulk-len`. A RESTORE of this size takes some tens of milliseconds at most. */
 export const WHOLE_BYTES_MAX = MIB;
-const TEXT_BYTES_MAX = 16 * KIB;
+export const TEXT_BYTES_MAX = 16 * KIB;
 /** The values of one round of DUMP have about so many bytes together. */
 const ROUND_BYTES = 2 * MIB;
 const SAMPLES = 32;

@@ -71,8 +71,12 @@ export class ControlPlaneClient implements ViewFollower {
   private storedView: StoredView | null = null;
   private busy: readonly string[] = [];
   private answeredMs = -Infinity;
+  private leaderVersion = Infinity;
+  private onCaughtUp = (): void => undefined;
   /** When the leader last confirmed that there is no newer view, monotonic ms; null before that. */
   viewConfirmedMs: number | null = null;
+  /** Resolves when the proxy first has a view that is as new as the leader's. Another config server may lag. @internal */
+  readonly caughtUp = new Promise<void>((resolve) => (this.onCaughtUp = resolve));
 
   /** @param connect opens connections to config servers; null for what the settings say */
   constructor(
@@ -157,7 +161,11 @@ export class ControlPlaneClient implements ViewFollower {
     this.uses.repeat();
     this.busy = busy;
     this.answeredMs = arrivedMs;
-    if (Number(answer[1]) <= this.host.knownVersion) this.viewConfirmedMs = sentMs;
+    this.leaderVersion = Number(answer[1]);
+    if (this.leaderVersion <= this.host.knownVersion) {
+      this.viewConfirmedMs = sentMs;
+      this.onCaughtUp();
+    }
     if (leaseMs > 0) this.granted(sentMs, arrivedMs, leaseMs);
     if (refusal !== '' && refusal !== this.refusalReason)
       this.host.world.log('warning', `The config servers grant no lease: ${refusal}`);
@@ -191,6 +199,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.uses.follow(view);
     if (view.groups.length > 0) this.cluster = view.cluster;
     this.storedView?.write(view);
+    if (this.leaderVersion <= view.version) this.onCaughtUp();
   }
 
   /** @param isSettled whether `version` is in force (see `Backends.isSettled`) */

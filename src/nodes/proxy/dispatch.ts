@@ -41,7 +41,6 @@ import {
   WRONG_ARITY,
 } from './routing/route';
 import type { Backend } from './servers/backend';
-import type { ProxySettings } from './settings';
 
 /** Commands that the proxy answers itself are limited, because their arguments become strings on the V8 heap. */
 const LOCAL_COMMAND_BYTES_MAX = 64 * 1024 * 1024;
@@ -82,8 +81,9 @@ export class Dispatch {
   }
 
   perform(session: Session, command: ReceivedCommand): void {
-    const { backends, route, statistics } = this.node;
+    const { backends, lanes, route, statistics } = this.node;
     const decision = route.plan(command, session.database);
+    if (lanes.separatesReaders && decision < WRONG_ARITY && !session.flow.chooseLane(route.spec, command)) return;
     if (
       decision !== FORWARD ||
       !this.isPlain ||
@@ -95,7 +95,7 @@ export class Dispatch {
       return;
     }
     if (session.lastSpec !== route.spec) session.lastSpec = route.spec;
-    this.forward(session, backends.of(route.slot, session.reply.protocol), command);
+    this.forward(session, backends.of(route.slot, session.lane), command);
     if (session.parkedCommand !== null) return;
     statistics.ran(route.spec.id);
     statistics.slotRequests[route.slot]++;
@@ -188,7 +188,7 @@ export class Dispatch {
     if (session.isSubscriber && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name))
       return notForSubscribers(replyName(spec));
     const redirection = drain.isLeaving && decision === FORWARD ? siblings.redirection(session, spec) : null;
-    return redirection ?? hiddenAccessOf(session, spec, settings) ?? this.misplacementOf(session, spec, decision);
+    return redirection ?? hiddenAccessOf(session, spec) ?? this.misplacementOf(session, spec, decision);
   }
 
   /** Whether the command is a SWAPDB that one server may be able to run. */
@@ -212,9 +212,9 @@ export class Dispatch {
 
   /** Sends a command whose places may be used together. */
   private forwardByPlaces(session: Session, spec: CommandSpec): void {
-    const { command, database, reply } = session;
+    const { command, database, lane } = session;
     const places = placesOf(this.node.route.rules, database, spec, command);
-    this.forward(session, this.placement.serverOf(places, database, reply.protocol));
+    this.forward(session, this.placement.serverOf(places, database, lane));
   }
 
   private run(session: Session, spec: CommandSpec, decision: number): void {
@@ -233,7 +233,7 @@ export class Dispatch {
     if (isForHome || hasSeveralPlaces(spec, decision)) return this.forwardByPlaces(session, spec);
     // The keys cannot be found. Any server words the error better than the proxy could.
     if (decision === INVALID_ARGUMENTS || decision === REFUSED)
-      return session.forward(node.backends.any(session.reply.protocol), session.command);
+      return session.forward(node.backends.any(session.lane), session.command);
     session.endRun();
     if (decision === SPLIT) return divide(session, node);
     if (decision === ALL_GROUPS) return askAll(session, node, spec.merge!);
@@ -262,18 +262,14 @@ function reject(session: Session, error: string, isExec: boolean): void {
   session.refuse(isExec ? execAborted(error) : error);
 }
 
-const SCRIPTS_DENIED =
-  "NOPERM a script could bypass the rules of this user; with 'trust-scripts yes' cache-proxy checks only its declared keys";
 const PATTERNS_DENIED = 'ERR BY and GET options of SORT denied due to insufficient ACL permissions.';
 
 /**
- * Some commands reach more than their arguments name. A server checks that access against its own user, which is the
+ * SORT can reach more keys than its arguments name. A server checks that access against its own user, which is the
  * proxy's. So this returns an error if the command could bypass the rules of the client's user, and else null.
  */
-function hiddenAccessOf({ command, user }: Session, spec: CommandSpec, { values }: ProxySettings): string | null {
+function hiddenAccessOf({ command, user }: Session, spec: CommandSpec): string | null {
   if (user.isUnrestricted) return null;
-  if (spec.family === 'scripting' && spec.movableKeys)
-    return values['trust-scripts'] || user.mayRunAnyScript ? null : SCRIPTS_DENIED;
   // No pattern stays in a slot that does not exist.
   const hasPatterns = spec.declaration.proxy === 'key patterns' && !patternsStayIn(command, -1);
   return hasPatterns && !user.mayReadAllKeysWith(spec, command) ? PATTERNS_DENIED : null;

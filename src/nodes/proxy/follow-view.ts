@@ -26,6 +26,7 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   node.dispatch.placement.follow(whole);
   backends.follow(router, before);
   node.heldSlots.follow(view);
+  node.lanes.review();
   node.replicas.follow(view);
   node.pinned.review(String(view.rules.texts) !== String(before.rules.texts));
   node.sideLinks.follow(view, before);
@@ -51,7 +52,7 @@ function reviewCommands(node: ProxyNode, before: ClusterView, dualWrite: DualWri
   const isForced = dualWrite?.phase === 'forcing' || dualWrite?.phase === 'stopping';
   // The proxy may have missed a switch to the other side and back.
   const mayHaveSwitched = dualWrite?.version !== external.version && router.view.version > before.version + 1;
-  for (const backend of [...backends.owners(2), ...backends.owners(3)]) {
+  for (const backend of backends.allOwners) {
     const { group, id } = backend;
     const now = router.view.group(group.id);
     const isLost = isForced || mayHaveFailedOver(group, now);

@@ -7,3 +7,4 @@ export { ProxyNode } from './proxy-node';
 export { proxyMetrics } from './reports/metrics';
 export { proxySettings, type ProxySettings } from './settings';
 export type { WorkerChannel, WorkerQuestion } from './workers/workers';
+export { middlewareOf } from './gateway/middleware';

@@ -9,7 +9,7 @@
  * commands/ has the handlers for all that is not simply forwarded.
  */
 import { AccessControl, Users } from '../../parts/acl';
-import { Output, ProcessGauge, Settings, type World } from '../../base';
+import { CacheError, Output, ProcessGauge, Settings, type World } from '../../base';
 import { commands, type CommandSpec } from '../../commands';
 import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import {
@@ -42,8 +42,11 @@ import { Dispatch } from './dispatch';
 import { ExternalServer, routingViewOf } from './dual-write';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
 import { followView } from './follow-view';
+import { GatewaySession } from './gateway/gateway-session';
+import type { Middleware } from './gateway/middleware';
 import { HeldSlots } from './held-slots';
 import { LeaseFence } from './lease-fence';
+import { ProxyMemory } from './proxy-memory';
 import { Broker } from './pushes/broker';
 import { Monitors } from './pushes/monitors';
 import { Tracking } from './pushes/tracking';
@@ -58,6 +61,8 @@ import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
 import { AbandonedConnections } from './servers/abandoned';
 import type { Backend } from './servers/backend';
 import { Backends } from './servers/backends';
+import { Delays } from './servers/delays';
+import { Lanes } from './servers/lanes';
 import { dialAsSet, type Dial } from './servers/link';
 import { CHECK_EVERY_MS } from './servers/patience';
 import { PinnedPool } from './servers/pinned-pool';
@@ -78,7 +83,7 @@ export interface ProxyNodeEvents {
 }
 
 const BATCH_MAX = 16;
-/** How long `start` waits for the first view before it opens the listeners. */
+/** How long `start` waits for the newest view before it opens the listeners. */
 const FIRST_VIEW_TIMEOUT_MS = 2000;
 
 /** A proxy, as cache-proxy runs it. It sends each command to the group that owns the slot of its keys. */
@@ -90,6 +95,9 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly route = new Route(commands, new Set(HANDLING_BY_NAME.keys()));
   readonly router = new SlotRouter();
   /** @internal */ readonly backends = new Backends(this);
+  /** @internal */ readonly lanes: Lanes = new Lanes(this);
+  /** @internal */ readonly delays: Delays = new Delays(this);
+  /** @internal */ readonly memory: ProxyMemory;
   /** @internal */ readonly dispatch: Dispatch = new Dispatch(this);
   /** @internal */ readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
   /** @internal */ readonly partialReplies: PartialReplies = new PartialReplies(this);
@@ -139,6 +147,8 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** The connection to the config servers; null if the proxy follows none. @internal */
   readonly controlPlane: ControlPlaneClient | null;
 
+  /** @internal */ middleware: readonly Middleware[] | null = null;
+
   private readonly sentinelSockets: Listeners;
   private nextSessionId = 1;
   private hasView = false;
@@ -159,6 +169,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     dialConfig: Connect | null = null,
   ) {
     super();
+    this.memory = new ProxyMemory(this);
     this.external = new ExternalServer(this, dial);
     const inside = dial ?? dialAsSet(this);
     this.dial = (address, ...rest) =>
@@ -209,13 +220,19 @@ export class ProxyNode extends DeprecatedProxyNode {
   }
 
   /**
-   * Uses the static view or follows the config servers, and opens the listeners. Waits a short time for the first
+   * Uses the static view or follows the config servers, and opens the listeners. Waits a short time for the newest
    * view.
    * @throws CacheError BAD_VIEW (rejects) if `group` lines contradict each other, LISTEN_FAILED
    */
   async start(): Promise<void> {
     const { values } = this.settings;
+    this.memory.open();
     this.users.loadAtStart();
+    if (values.middleware !== '' && this.middleware === null)
+      throw new CacheError(
+        'BAD_SETTING',
+        "only cache-proxy reads 'middleware'; a program passes `use` to startGateway",
+      );
     if (this.workers.channel !== null) await this.workers.channel.join(this);
     const view = staticView(values['group'], values['zone'], values['slot-rules']);
     if (values['database-mode'].length > 0) await this.fixedModes.start(view, values['database-mode']);
@@ -278,6 +295,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     for (const cancel of this.cancelBackground) cancel();
     this.turn.flush();
     const closed = [this.stopListening()];
+    this.memory.account.close();
     this.siblings.stop();
     for (const session of this.sessions.values()) session.kill();
     this.broker.upstream.setWanted(false);
@@ -324,12 +342,13 @@ export class ProxyNode extends DeprecatedProxyNode {
   }
 
   /**
-   * The first client should find a view. But if the config servers are down, clients must get an error, not silence.
+   * The first client should find the newest view, which has its user. But if the config servers are down, clients must get
+   * an error, not silence.
    */
   private async viewKnownWithin(waitMs: number): Promise<void> {
     let cancel = (): void => undefined;
     const timeout = new Promise<void>((resolve) => (cancel = this.world.timers.after(waitMs, resolve, true)));
-    await Promise.race([this.viewKnown(), timeout]);
+    await Promise.race([this.controlPlane!.caughtUp, timeout]);
     cancel();
     if (!this.hasView) this.controlPlane!.useStoredView();
     if (!this.hasView)
@@ -382,13 +401,16 @@ export class ProxyNode extends DeprecatedProxyNode {
       this.statistics.countRejection(refusal);
       return rejectConnection(connection, refusal);
     }
-    const session = new Session(this.workers.firstClientId + this.nextSessionId++, this, connection, mode);
+    const id = this.workers.firstClientId + this.nextSessionId++;
+    const isPlain = mode !== null || !this.middleware?.length;
+    const session = isPlain ? new Session(id, this, connection, mode) : new GatewaySession(id, this, connection);
     this.sessions.set(session.id, session);
     return session;
   }
 
   /** @internal */ sessionClosed(session: Session): void {
     this.sessions.delete(session.id);
+    this.lanes.share(session);
   }
 
   /** @internal */ requiresPassword(): boolean {
@@ -435,11 +457,14 @@ export class ProxyNode extends DeprecatedProxyNode {
     const timeoutMs = this.settings.values['timeout'] * 1000;
     for (const session of this.sessions.values()) {
       session.checkReading();
+      session.flow.review(nowMs);
       const isIdle = session.owed === 0 && !session.isWaiting && !session.isSubscriber && !session.isMonitor;
       if (timeoutMs > 0 && isIdle && nowMs - session.lastActiveMs > timeoutMs) session.kill();
     }
     for (const link of this.sideLinks.all) link.checkTimeout(nowMs);
     this.pinned.closeIdle(nowMs);
+    this.lanes.closeUnused(nowMs);
+    this.memory.account.check(nowMs);
     this.backends.checkTimeouts(nowMs);
   }
 
@@ -450,6 +475,7 @@ export class ProxyNode extends DeprecatedProxyNode {
       this.turnStartMs = this.world.clock.monotonicMs();
       this.turn.join(this.endOfTurn);
       this.controlPlane?.checkLease(this.turnStartMs);
+      this.memory.account.check(this.turnStartMs);
     }
     return this.turnStartMs;
   }

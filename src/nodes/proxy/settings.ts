@@ -63,7 +63,7 @@ const FEATURE_SETTINGS = {
     does: 'Shows the names of hot keys at `metrics-port`, instead of their CRC-32.',
   }),
   'pubsub-gap': oneOf('ignore', ['ignore', 'close'], {
-    does: 'What happens to subscribers that may have missed messages.',
+    does: 'What happens to subscribers that may have missed messages because a master was lost.',
   }),
   'cluster-protocol': yesNo(false, { does: 'Answers as a node of a Redis Cluster.' }),
   siblings: commaList([], {
@@ -89,8 +89,16 @@ const FEATURE_SETTINGS = {
     immutable: true,
     does: 'Patterns of settings that CONFIG passes on to the servers.',
   }),
+  middleware: text('', {
+    immutable: true,
+    does: 'JavaScript file whose default export is a middleware, or an array of them; empty for none.',
+  }),
+  'middleware-timeout': integer(10_000, {
+    min: 1,
+    does: 'Milliseconds that middleware may take before it passes a command on, and again after the reply.',
+  }),
   'trust-scripts': yesNo(false, {
-    does: 'Lets restricted users run scripts, of which only the declared keys are checked.',
+    does: 'Lets restricted users run scripts at stock servers too, where only the declared keys are checked.',
   }),
   'enable-debug-command': oneOf('no', ['no', 'yes', 'local'], {
     immutable: true,
@@ -136,6 +144,10 @@ const table = {
     min: MIB,
     does: 'Bytes of replies that may wait for a client before it is closed. Large values get more room while it reads.',
   }),
+  'memory-limit': memory(0, {
+    immutable: true,
+    does: 'Resident memory that the daemon stays within, with all its workers; 0 for the limit of its container (cgroup).',
+  }),
   databases: integer(16, {
     min: 1,
     immutable: true,
@@ -162,7 +174,9 @@ const table = {
   'breaker-timeout': integer(250, {
     does: 'Milliseconds of silence after which new commands for a server wait in the proxy; 0 for never.',
   }),
-  'pinned-max': integer(1000, { min: 1, does: 'Most connections to one server for clients that block or WATCH.' }),
+  'pinned-max': integer(0, {
+    does: 'Most connections to one server for clients that block or WATCH; 0 for as many as the clients need.',
+  }),
   'slot-rules': words([], {
     immutable: true,
     check: SlotRules.check,

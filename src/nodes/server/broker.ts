@@ -1,11 +1,12 @@
 /**
  * Broker: the subscribers of each channel and pattern, and the delivery of messages.
  *
- * A message is encoded once and copied to each subscriber. Each pattern is matched against each message, as in Redis.
+ * A short message is encoded once and copied to each subscriber. Each pattern is matched against each message, as in Redis.
  */
 import { Bytes, globMatch, NameMap, stringOfBytes } from '../../base';
 import { replyBulk } from '../../commands';
-import type { Pushes } from './replies/pushes';
+import type { ReplyWriter } from '../../resp';
+import { COLLECTED_BYTES_MAX, type Pushes } from './replies/pushes';
 import type { Session } from './session';
 import { NAME_BYTES_MAX, Subscriptions, TOPIC_KINDS, type TopicKind } from '../../parts/sessions';
 
@@ -72,12 +73,23 @@ export class Broker {
   }
 
   private deliver({ pattern, subscribers }: Topic, type: string, channel: Bytes, message: Bytes): number {
-    const encoder = this.pushes.toAll(subscribers);
-    encoder.array(pattern === null ? 3 : 4);
-    replyBulk(encoder, type);
-    if (pattern !== null) encoder.bulk(pattern);
-    encoder.bulk(channel);
-    encoder.bulk(message);
-    return subscribers.size;
+    const { size } = subscribers;
+    if (message.length <= COLLECTED_BYTES_MAX) {
+      writeMessage(this.pushes.toAll(subscribers), type, pattern, channel, message);
+      return size;
+    }
+    for (const session of subscribers) {
+      const writer = this.pushes.to(session, message.length);
+      if (writer !== null) writeMessage(writer, type, pattern, channel, message);
+    }
+    return size;
   }
+}
+
+function writeMessage(writer: ReplyWriter, type: string, pattern: Bytes | null, channel: Bytes, message: Bytes): void {
+  writer.push(pattern === null ? 3 : 4);
+  replyBulk(writer, type);
+  if (pattern !== null) writer.bulk(pattern);
+  writer.bulk(channel);
+  writer.bulk(message);
 }

@@ -32,7 +32,8 @@ import { ProxySessions } from './control/proxy-sessions';
 import { DeprecatedDataNode } from './deprecated';
 import { Dispatch } from './dispatch';
 import { Gate } from './gate';
-import { MemoryGauge } from './memory-gauge';
+import { NodeMemory } from './memory/node-memory';
+import { Throttle } from './memory/throttle';
 import type { SlotGate } from './moves/slot-gate';
 import { SlotMoves } from './moves/slot-moves';
 import { Pauses } from './pauses';
@@ -45,11 +46,12 @@ import type { Downgrader } from './replication/downgrader';
 import { Replication } from './replication/replication';
 import type { WriteQuorum } from './replication/write-quorum';
 import { DiskHold } from './replies/disk-hold';
+import { isOverOutputLimit } from './replies/output-limits';
 import { Pushes } from './replies/pushes';
 import { ReplyGate } from './replies/reply-gate';
 import { Scripting } from './scripts/scripting';
 import { Suspension } from './scripts/suspension';
-import { isOverOutputLimit, Session } from './session';
+import { Session } from './session';
 import type { ServerSettings } from './settings';
 import { bindEviction, bindPacking } from './settings/keyspace';
 import { bindAutoMemory } from './settings/memory-limit';
@@ -75,10 +77,6 @@ export interface DataNodeEvents {
   stopped: () => void;
 }
 
-/** How long one write may evict keys. Later writes continue if memory is still over the limit. */
-const EVICTION_MS_MAX = 0.5;
-const KEY_BYTES_MIN = 16;
-
 /** A Redis-compatible server, as cache-server runs it. `startServer` makes and starts one in a single call. */
 export class DataNode extends DeprecatedDataNode {
   readonly keyspace: Keyspace;
@@ -95,7 +93,9 @@ export class DataNode extends DeprecatedDataNode {
   readonly replyGate: ReplyGate;
   /** @internal */ readonly dispatch: Dispatch;
   /** @internal */ readonly limits: ProtocolLimits;
-  /** @internal */ readonly memory: MemoryGauge;
+  /** @internal */ readonly memory: NodeMemory;
+  /** @internal */ readonly throttle: Throttle = new Throttle(this);
+  /** @internal */ readonly periodicWork: PeriodicWork;
   /** @internal */ readonly hitEstimator: HitEstimator;
   /** @internal Runs internal work between two commands. */
   readonly tasks: BackgroundTasks;
@@ -151,16 +151,6 @@ export class DataNode extends DeprecatedDataNode {
   turnStartMs = 0;
   /** @internal */ nextSessionId = 1;
 
-  private readonly periodicWork: PeriodicWork;
-  /** A copy of the setting `maxmemory`. Every write reads it, and a field is faster than a setting. */
-  private memoryBytesMax: number;
-  /** This is 0 until a write needs a second victim. Most need one, and do not read the clock. */
-  private evictionEndMs = 0;
-  private readonly isEvictionOver = (): boolean => {
-    const nowMs = this.world.clock.monotonicMs();
-    this.evictionEndMs ||= nowMs + EVICTION_MS_MAX;
-    return nowMs >= this.evictionEndMs;
-  };
   private isStopping = false;
   /** Sessions that continue at the end of the turn. */
   private resuming: Session[] = [];
@@ -190,12 +180,10 @@ export class DataNode extends DeprecatedDataNode {
     this.turn = new Turn(world.timers, () => this.commit());
     this.tasks = new BackgroundTasks(world.clock, this.turn, this.statistics);
     this.diskHold = new DiskHold(this.turn);
-    this.memory = new MemoryGauge(this.keyspace);
     this.limits = protocolLimitsOf(settings);
     bindAutoMemory(settings, world.log);
-    this.memoryBytesMax = values['maxmemory'];
+    this.memory = new NodeMemory(this);
     bindEviction(settings, this.keyspace);
-    settings.onChange('maxmemory', (bytes) => (this.memoryBytesMax = bytes));
     this.users = new Users(this);
     this.persistence = new Persistence(this);
     this.replication = new Replication(this);
@@ -223,6 +211,7 @@ export class DataNode extends DeprecatedDataNode {
       if (this.settings.values['group'] > 0 && this.controlPlane === null)
         throw new CacheError('BAD_SETTING', "'group' needs the setting 'config-servers'");
       this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
+      this.memory.account.open(this.settings.values['memory-limit']);
       this.users.loadAtStart();
       this.persistence.lockDirectoryAtStart();
       this.controlPlane?.readFiles();
@@ -304,12 +293,13 @@ export class DataNode extends DeprecatedDataNode {
     this.controlPlane?.stop();
     this.keySizes.stop();
     this.periodicWork.stop();
+    this.memory.account.close();
     this.unpause();
     this.turn.flush();
     const haveReplicasLeft = this.replication.stop();
     this.persistence.stop();
     const closed = this.serverSockets.close();
-    for (const session of this.sessions.values()) if (!session.isReplica) session.connection.destroy();
+    for (const session of this.sessions.values()) if (!session.isReplica) session.kill();
     await haveReplicasLeft;
     await closed;
     this.emit('stopped');
@@ -323,7 +313,7 @@ export class DataNode extends DeprecatedDataNode {
       connection,
       this.settings.values,
       'cache-server',
-      this.sessions.size,
+      this.proxySessions.clientCount,
       this.requiresPassword(),
     );
     if (refusal !== null) {
@@ -337,6 +327,7 @@ export class DataNode extends DeprecatedDataNode {
 
   /** @internal */ sessionClosed(session: Session): void {
     this.sessions.delete(session.id);
+    if (session.isLink) this.proxySessions.linkCount--;
     this.endPushes(session);
   }
 
@@ -424,6 +415,7 @@ export class DataNode extends DeprecatedDataNode {
     const nowMs = this.world.clock.monotonicMs();
     this.keyspace.setTime(this.world.clock.wallMs());
     this.statistics.beginBatch(nowMs);
+    this.memory.account.check(nowMs);
     if (this.controlPlane !== null) this.controlPlane.guard.checkLease(nowMs);
     if (!this.endOfTurn.inTurn) {
       this.turnStartMs = nowMs;
@@ -434,6 +426,7 @@ export class DataNode extends DeprecatedDataNode {
 
   /** @internal */ endBatch(): void {
     this.statistics.endBatch(this.world.clock.monotonicMs());
+    if (this.throttle.isActive) this.throttle.count(null);
   }
 
   /** Called before replies leave: writes changes to the disk first, and then sends them to replicas. */
@@ -448,21 +441,13 @@ export class DataNode extends DeprecatedDataNode {
     this.moves?.meter.sawTurn(durationMs, this.statistics.commands, this.dispatch.lastSession);
   }
 
-  /**
-   * @internal Evicts keys until memory is within its limit or time is up. Returns false if the policy permits no more evictions.
-   */
+  /** @internal See `NodeMemory.makeRoom`. */
   makeRoom(isTimeUp: () => boolean): boolean {
-    if (this.isKeyspaceFrozen || this.replication.leavesEvictionToMaster) return true;
-    return this.memoryBytesMax === 0 || this.keyspace.eviction.makeRoom(this.memoryBytesMax, isTimeUp);
+    return this.memory.makeRoom(isTimeUp);
   }
 
   /** Whether writes that need memory must be refused, because memory is short and no key may be evicted. */
   isOutOfMemory(): boolean {
-    if (this.memoryBytesMax === 0) return false;
-    // Tests of applications set `maxmemory 1` to get OOM, also from an empty server.
-    if (this.memoryBytesMax < KEY_BYTES_MIN && this.memory.usedBytes() === 0) return true;
-    if (this.memory.usedBytes() <= this.memoryBytesMax) return false;
-    this.evictionEndMs = 0;
-    return !this.makeRoom(this.isEvictionOver);
+    return this.memory.refusal() !== null;
   }
 }

@@ -13,7 +13,7 @@
  * After a command that changed a key, blocked commands that wait for that key run. BackgroundTasks describes what else
  * runs between two commands.
  */
-import { assert, isFailpointOn, Output } from '../../base';
+import { assert, isFailpointOn } from '../../base';
 import type { Parked } from '../../parts/call';
 import {
   commands,
@@ -47,11 +47,13 @@ import {
 } from '../../parts/sessions';
 import { MONITOR_CLIENT_NAME } from '../../parts/views';
 import type { DataNode } from './data-node';
-import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, READ_ONLY, RULES_CHANGED } from './error-replies';
+import { KEYSPACE_OF_REPLICA, READ_ONLY, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';
 import { takeNote } from './moves/notes';
 import { NodeCall, type NodeHandler } from './node-call';
+import { SUPERUSER } from './replay';
 import { REPLY_OFF, TURN_OUTPUT_BYTES_UNCHECKED, type Session } from './session';
+import { RenamedCommands } from './settings/renamed-commands';
 import type { Transaction } from './transaction';
 
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
@@ -68,11 +70,15 @@ export type Interceptor = (spec: CommandSpec, args: CommandArguments, client: { 
 export class Dispatch {
   /** Returns an error with which the command of a client is refused, or null. For faults in tests. */
   interceptor: Interceptor | null = null;
+  readonly renames: RenamedCommands | null;
+  private isInHandler = false;
   private readonly call: NodeCall;
   private readonly handlerOf: (NodeHandler | null)[];
   private readonly nowMs: () => number;
 
   constructor(private readonly node: DataNode) {
+    const renames = node.settings.values['rename-command'];
+    this.renames = renames.length === 0 ? null : new RenamedCommands(renames, node.controlPlane !== null);
     this.call = new NodeCall(node);
     this.nowMs = node.world.clock.monotonicMs;
     this.handlerOf = commands.all.map((spec) => handlerFor(spec));
@@ -83,9 +89,16 @@ export class Dispatch {
     return this.call.session;
   }
 
+  /** The command of a client whose handler is running, so that an error that is thrown becomes its reply. */
+  get runningCall(): NodeCall | null {
+    return this.isInHandler && !this.call.isReplay ? this.call : null;
+  }
+
   /** Finds the command and checks its arity. Returns null after an error reply. */
   resolve(session: Session, args: CommandArguments): CommandSpec | null {
-    const root = commands.find(args.buffer, args.starts[0], args.ends[0]);
+    let root = commands.find(args.buffer, args.starts[0], args.ends[0]);
+    // Files and masters may use the original names.
+    if (this.renames !== null && (root === null || session.user !== SUPERUSER)) root = this.renames.find(root, args);
     let spec = root;
     if (root !== null && root.subcommands !== null && args.argc > 1) {
       spec = root.subcommands.find(args.buffer, args.starts[1], args.ends[1]);
@@ -121,6 +134,7 @@ export class Dispatch {
   execute(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
     const { node } = this;
     const { transaction } = session;
+    if (this.renames !== null) args = this.renames.original(args) ?? args;
     if ((spec.flags & FLAG_PROTECTED) !== 0 && !this.mayDebug(session)) {
       this.reject(session, spec, DEBUG_NOT_ALLOWED);
       return;
@@ -161,10 +175,8 @@ export class Dispatch {
     }
     if (node.slotGate !== null && node.slotGate.hasObstacle && this.isMisplaced(session, spec, args)) return;
     const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
-    if (needsMemory && node.isOutOfMemory()) {
-      this.reject(session, spec, OUT_OF_MEMORY);
-      return;
-    }
+    const shortage = needsMemory ? node.memory.refusal(args) : null;
+    if (shortage !== null) return this.reject(session, spec, shortage);
     const handler = this.handlerOf[spec.id];
     if (handler === null) {
       this.reject(session, spec, wrongArity(replyName(spec)));
@@ -292,10 +304,8 @@ export class Dispatch {
     const { spec, args } = parked;
     this.node.pushes.flush();
     if (this.isDenied(session, spec, args) || this.isMisplaced(session, spec, args)) return;
-    if ((spec.flags & FLAG_DENYOOM) !== 0 && this.node.isOutOfMemory()) {
-      this.reject(session, spec, OUT_OF_MEMORY);
-      return;
-    }
+    const shortage = (spec.flags & FLAG_DENYOOM) === 0 ? null : this.node.memory.refusal();
+    if (shortage !== null) return this.reject(session, spec, shortage);
     this.call.retried = parked;
     this.perform(session, spec, this.handlerOf[spec.id]!, args);
     this.call.retried = null;
@@ -393,8 +403,11 @@ export class Dispatch {
     const written = session.out.length;
     const { out } = session.reply;
     try {
+      this.isInHandler = true;
       handler(this.call);
+      this.isInHandler = false;
     } catch (error) {
+      this.isInHandler = false;
       const text = errorReplyFor(error);
       if (text === null) throw error;
       // The handler may have redirected its output.
@@ -412,21 +425,11 @@ export class Dispatch {
 
   /** Keeps the first bytes of the output. Closing the connection instead would fail all clients of a proxy. */
   private takeReplyBack(session: Session, keptBytes: number): void {
-    const { out } = session;
     this.node.checkOutputLimit(session);
-    if (session.closing) return;
-    const kept = new Output();
-    const write = (bytes: Uint8Array): boolean => {
-      kept.constant(bytes);
-      return true;
-    };
-    out.flushFirst({ write }, keptBytes);
-    out.clear();
-    out.append(kept);
-    kept.clear();
+    if (!session.closing) session.out.truncate(keptBytes);
   }
 
-  private reject(session: Session, spec: CommandSpec | null, error: string): void {
+  reject(session: Session, spec: CommandSpec | null, error: string): void {
     if (spec !== null) this.node.statistics.rejectedCalls[spec.id]++;
     if (session.transaction !== null) session.transaction.isFailed = true;
     if (spec?.name === 'EXEC') {

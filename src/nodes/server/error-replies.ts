@@ -48,3 +48,6 @@ export const RULES_CHANGED =
   'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. ' +
   'This command is no longer allowed for the following reason:';
 export const NOT_MANAGED = 'ERR This server is not managed by config servers.';
+
+export const NO_ROOM_FOR_WRITE = "OOM command not allowed when the process is near its 'memory-limit'.";
+export const NO_ROOM_FOR_REPLY = "OOM 'memory-limit' leaves no room for this reply; ask for it in parts";

@@ -10,6 +10,7 @@
 import { sum } from '../../base';
 import { commands, MODULE_FIELDS, replyName } from '../../commands';
 import {
+  accountFields,
   byteRateFields,
   clientMemory,
   clientTotals,
@@ -89,6 +90,14 @@ function clientFields(node: DataNode): Fields {
     total_blocking_keys_on_nokey: node.blocking.deletionKeyCount,
     paused_actions: node.pauses.mode === 'writes' ? 'write' : node.pauses.mode,
     paused_timeout_milliseconds: node.pauses.remainingMs,
+    slotcache_throttled_commands: node.throttle.waits,
+    // A proxy then gives its readers other connections than its writers.
+    slotcache_delays_writes: Number(
+      node.quorum !== null ||
+        node.throttle.level !== 'nobody' ||
+        node.pauses.mode === 'writes' ||
+        !node.diskHold.isEmpty,
+    ),
   };
 }
 
@@ -119,6 +128,7 @@ function memoryFields(node: DataNode): Fields[] {
       used_memory_rss_human: human(residentBytes),
       used_memory_peak: peak,
       used_memory_peak_human: human(peak),
+      used_memory_peak_time: Math.floor(node.memory.peakAtMs / 1000),
       used_memory_peak_perc: percent(used, peak),
       used_memory_overhead: heapUsedBytes,
       used_memory_startup: Math.min(node.memory.startupBytes, heapUsedBytes),
@@ -165,6 +175,7 @@ function memoryFields(node: DataNode): Fields[] {
       lazyfree_pending_objects: node.keyspace.lazyFrees.pending,
       lazyfreed_objects: node.keyspace.lazyFrees.freed,
     },
+    accountFields(node),
   ];
 }
 
@@ -208,6 +219,7 @@ function statisticsFields(node: DataNode): Fields[] {
       tracking_total_items: tracing.tracking.readerCount,
       tracking_total_prefixes: tracing.tracking.broadcasts.size,
       unexpected_error_replies: statistics.unexpectedErrors,
+      slowlog_commands_count: node.tracing.slowLog.total,
       total_error_replies: statistics.errors.total,
       dump_payload_sanitizations: statistics.checkedPayloads,
       total_reads_processed: statistics.reads,
@@ -237,7 +249,9 @@ function statisticsFields(node: DataNode): Fields[] {
 function expiryFields({ keyspace, statistics }: DataNode): Fields {
   return {
     expired_subkeys: keyspace.expiredFields - statistics.expiredFieldsBefore,
+    expired_subkeys_active: statistics.activelyExpired.fields,
     expired_keys: keyspace.expiredKeys - statistics.expiredBefore,
+    expired_keys_active: statistics.activelyExpired.keys,
     expired_stale_perc: fixed(statistics.staleShare * 100),
     expired_time_cap_reached_count: statistics.unfinishedExpiries,
     expire_cycle_cpu_milliseconds: Math.floor(statistics.expiryMs),

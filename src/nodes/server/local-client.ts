@@ -3,6 +3,7 @@
  *
  * They pass no check of password, role or memory. Their changes reach files, replicas and clients like any others.
  */
+import { NO_CONNECTION } from '../../net';
 import { STREAM_LIMITS } from '../../parts/replication';
 import {
   COMMAND,
@@ -15,7 +16,7 @@ import {
   type Reply,
 } from '../../resp';
 import type { DataNode } from './data-node';
-import { NO_CONNECTION, SUPERUSER } from './replay';
+import { SUPERUSER } from './replay';
 import { Session } from './session';
 
 /** These may have no reply, or a later one. */

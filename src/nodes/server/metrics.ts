@@ -2,7 +2,7 @@
  * The metrics of a data node. They have the names of redis_exporter, so that its dashboards and alerts work.
  */
 import { commands, replyName } from '../../commands';
-import { Histogram, type Fields, type MetricsSource } from '../../parts/metrics';
+import { accountSamples, Histogram, type Fields, type MetricsSource } from '../../parts/metrics';
 import type { MetricName, Sample, ShortName } from '../../parts/prometheus';
 import type { DataNode } from './data-node';
 import { SECTIONS } from './info-sections';
@@ -64,7 +64,12 @@ const INSTANCE_LABELS = `role redis_version redis_build_id redis_mode os maxmemo
 export function serverMetrics(node: DataNode): MetricsSource {
   return {
     isReady: () => isReady(node),
-    samples: () => [...infoSamples(node), ...labelledSamples(node), ...estimateSamples(node)],
+    samples: () => [
+      ...infoSamples(node),
+      ...labelledSamples(node),
+      ...estimateSamples(node),
+      ...accountSamples(node.memory.account),
+    ],
     latency: {
       name: 'slotcache_server_command_latency_seconds' satisfies MetricName,
       read: () =>

@@ -5,24 +5,25 @@
  *
  * Long work is divided into slices of about a millisecond, so that no client waits for it. A slice that did not finish
  * is followed by another one 3 ms later. So this takes at most a quarter of a core. ActiveExpiry may wait for the
- * next tick instead.
+ * next tick instead. While memory is tight, slices follow each other without a pause.
  */
 import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import { ExpiryCycle } from '../../storage';
 import { Stream } from '../../values';
 import type { DataNode } from './data-node';
-import type { Session } from './session';
-import type { ServerSettings } from './settings';
+import { clientsToEvict } from './replies/output-limits';
 
 const SLICE_MS = 1;
 const BETWEEN_SLICES_MS = 3;
 const CHECK_SESSIONS_EVERY_MS = 1000;
 const EVICT_CLIENTS_EVERY_MS = 100;
 const TRIM_EVERY_MS = 1000;
+const LATE_MS = 150;
 
 export class PeriodicWork {
   private readonly cancel: (() => void)[] = [];
   private sliceEndMs = 0;
+  private isUnfinished = false;
   private slicePending = false;
   private readonly isTimeUp = (): boolean => this.node.world.clock.monotonicMs() >= this.sliceEndMs;
   private readonly runSlice = (): void => this.slice(true);
@@ -43,7 +44,7 @@ export class PeriodicWork {
     this.cancel.push(
       timers.every(1000 / hz, () => node.tasks.outsideScripts(this.runSlice)),
       timers.every(RATE_SAMPLE_EVERY_MS, () => this.sampleRates()),
-      timers.every(EVICT_CLIENTS_EVERY_MS, () => this.evictClients()),
+      timers.every(EVICT_CLIENTS_EVERY_MS, () => this.limitClients()),
       timers.every(CHECK_SESSIONS_EVERY_MS, () => this.checkSessions()),
       timers.every(TRIM_EVERY_MS, () => this.returnMemory()),
     );
@@ -57,13 +58,17 @@ export class PeriodicWork {
   private slice(isTick: boolean): void {
     const { node } = this;
     const expires = isTick || this.expiry.isBehind;
-    const { clock, timers } = node.world;
+    const { clock } = node.world;
     const startMs = clock.monotonicMs();
     this.sliceEndMs = startMs + SLICE_MS;
     node.keyspace.setTime(clock.wallMs());
     if (node.keyspace.needsReclaim) node.keyspace.reclaim(this.isTimeUp);
-    if (expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
-    if (!this.isTimeUp()) node.makeRoom(this.isTimeUp);
+    node.memory.account.check(startMs);
+    if (node.memory.account.isTight) this.sliceEndMs += SLICE_MS;
+    // The removal of a key adds to the backlog of a walk, as any write does.
+    const mayRemove = node.throttle.level === 'nobody' || !node.keyspace.walks.isAny;
+    if (mayRemove && expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
+    if (mayRemove && !this.isTimeUp()) node.memory.makeRoom(this.isTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
     if (!this.isTimeUp()) this.stream.producers.sweep(this.isTimeUp);
     if (isTick) node.blocking.checkRetries();
@@ -75,13 +80,28 @@ export class PeriodicWork {
       node.endBatch();
     }
     this.countSlice(startMs, clock.monotonicMs());
-    if (this.isTimeUp() && !this.slicePending && this.cancel.length > 0) {
-      this.slicePending = true;
-      timers.after(BETWEEN_SLICES_MS, () => {
-        this.slicePending = false;
-        node.tasks.outsideScripts(this.continueSlice);
-      });
-    }
+    this.isUnfinished = this.isTimeUp();
+    if (this.isUnfinished) this.hurry();
+  }
+
+  /** Does the work of the timers if they are late, for an embedding program that does not return to the event loop. */
+  catchUp(nowMs: number): void {
+    if (nowMs < this.sliceEndMs + (this.isUnfinished ? BETWEEN_SLICES_MS : LATE_MS)) return;
+    if (!this.isUnfinished) this.returnMemory();
+    this.slice(true);
+  }
+
+  /** Runs a slice before the next tick. */
+  hurry(): void {
+    const { memory, tasks, world } = this.node;
+    if (this.slicePending || this.cancel.length === 0) return;
+    this.slicePending = true;
+    const next = (): void => {
+      this.slicePending = false;
+      tasks.outsideScripts(this.continueSlice);
+    };
+    if (memory.account.isTight) world.timers.endOfTurn(next);
+    else world.timers.after(BETWEEN_SLICES_MS, next);
   }
 
   private countSlice(startMs: number, endMs: number): void {
@@ -99,8 +119,9 @@ export class PeriodicWork {
     statistics.replicationOutputRate.sample(replication.feeds.sentBytes, nowMs);
   }
 
-  private evictClients(): void {
-    const { sessions, settings, statistics, world } = this.node;
+  private limitClients(): void {
+    const { sessions, settings, statistics, throttle, world } = this.node;
+    if (throttle.isActive) throttle.tick();
     for (const session of clientsToEvict(sessions.values(), settings)) {
       world.log('notice', `Evicting client: ${session.describe()}`);
       statistics.evictedClients++;
@@ -113,7 +134,7 @@ export class PeriodicWork {
     keyspace.trim();
     this.node.blocking.trim();
     this.node.watches.trim();
-    if (settings.values['activedefrag']) keyspace.compactor.check();
+    if (settings.values['activedefrag']) keyspace.compactor.check(this.node.memory.movedBytesMax);
   }
 
   private checkSessions(): void {
@@ -158,9 +179,12 @@ class ActiveExpiry {
 
   run(isTimeUp: () => boolean): void {
     const { cycle } = this;
-    const { statistics, tracing, world } = this.node;
+    const { keyspace, statistics, tracing, world } = this.node;
+    const { expiredFields, expiredKeys } = keyspace;
     const startMs = world.clock.monotonicMs();
     const isComplete = cycle.run(isTimeUp);
+    statistics.activelyExpired.keys += keyspace.expiredKeys - expiredKeys;
+    statistics.activelyExpired.fields += keyspace.expiredFields - expiredFields;
     const durationMs = world.clock.monotonicMs() - startMs;
     this.isBehind = !isComplete && cycle.staleShare >= this.staleShareMax;
     // Another database may have more expired keys.
@@ -178,31 +202,4 @@ class ActiveExpiry {
     if (policy === 'noeviction' && maxmemory > 0 && memory.usedBytes() > maxmemory * NEARLY_FULL_SHARE) return 0;
     return (STALE_SHARE_MAX * (EFFORT_MAX - effort)) / (EFFORT_MAX - 1);
   }
-}
-
-/** With a lower limit, an operator could not connect to raise it. */
-const LIMIT_BYTES_MIN = 128 * 1024;
-
-/**
- * `maxmemory-clients` limits the buffers of all clients together.
- * Returns the largest clients, as many as must be closed. Replicas and those with CLIENT NO-EVICT are spared.
- */
-function clientsToEvict(sessions: Iterable<Session>, { values }: ServerSettings): Session[] {
-  const given = values['maxmemory-clients'];
-  const limit = given < 0 ? (values['maxmemory'] * -given) / 100 : given;
-  if (limit === 0) return [];
-  const clients = [...sessions].filter(({ isReplica }) => !isReplica);
-  let excess = clients.reduce((sum, session) => sum + bytesOf(session), 0) - Math.max(limit, LIMIT_BYTES_MIN);
-  if (excess <= 0) return [];
-  const evicted: Session[] = [];
-  for (const session of clients.filter(({ noEvict }) => !noEvict).sort((a, b) => bytesOf(b) - bytesOf(a))) {
-    if (excess <= 0 || bytesOf(session) === 0) break;
-    excess -= bytesOf(session);
-    evicted.push(session);
-  }
-  return evicted;
-}
-
-function bytesOf({ parser, transaction, unsentBytes }: Session): number {
-  return parser.memoryBytes + (transaction?.memoryBytes ?? 0) + unsentBytes;
 }

@@ -11,7 +11,7 @@
  * A caller that reads a whole journal also keeps keys from expiring between two commands, with `expiredKeyPolicy`.
  */
 import { User } from '../../parts/acl';
-import type { Connection } from '../../net';
+import { NO_CONNECTION } from '../../net';
 import type { ReceivedCommand } from '../../resp';
 import type { CommandSpec } from '../../commands';
 import type { Database, Journal } from '../../storage';
@@ -30,20 +30,6 @@ const NOT_UNDERSTOOD =
 
 /** The user of files and of the master. */
 export const SUPERUSER = User.unrestricted('(superuser)');
-
-/** A connection without a peer: nothing arrives, and written bytes are dropped. */
-export const NO_CONNECTION: Connection = {
-  remoteAddress: '',
-  localAddress: '',
-  isLocal: false,
-  unsentBytes: 0,
-  write: () => true,
-  pauseReading() {},
-  resumeReading() {},
-  end() {},
-  finish() {},
-  destroy() {},
-};
 
 /** What a replayer uses of the node. */
 export interface ReplayHost extends SessionHost {

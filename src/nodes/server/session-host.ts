@@ -10,10 +10,13 @@ import type { Blocking, Parked } from '../../parts/call';
 import type { CommandSpec } from '../../commands';
 import type { Turn } from '../../net';
 import type { Feeds, ReplicaFeed } from '../../parts/replication';
+import type { ClientMemory } from '../../parts/sessions';
 import type { CommandBatch, ProtocolLimits, ReceivedCommand } from '../../resp';
 import type { Keyspace } from '../../storage';
+import type { Throttle } from './memory/throttle';
 import type { ReplyGate } from './replies/reply-gate';
 import type { Session } from './session';
+import type { ServerSettings } from './settings';
 import type { Statistics } from './statistics';
 import type { Watches } from './watch';
 
@@ -27,6 +30,9 @@ interface CommandRunner {
 export interface SessionHost {
   readonly world: World;
   readonly users: { readonly defaultUser: User };
+  readonly settings: ServerSettings;
+  readonly memory: { readonly clients: ClientMemory };
+  readonly throttle: Pick<Throttle, 'holds' | 'isActive'>;
   readonly limits: ProtocolLimits;
   readonly keyspace: Keyspace;
   readonly statistics: Statistics;

@@ -5,20 +5,27 @@
  * at the end of the turn, or at once if they are long; ReplyGate decides how many of them may leave. While a command waits
  * (CLIENT PAUSE, or blocked: see blocking.ts), the session still reads, because otherwise it would not notice that the
  * client disconnects. Later commands stay in the parser, within the limit for queries, and run after the wait.
+ *
+ * The commands of a socket are also *deferred*, which the client notices only as a delay:
+ *
+ *   turn       It has run for a slice of time, or has written many replies. The other clients come first.
+ *   replies    It does not read. It is still read from, because it may write a whole pipeline before it reads.
+ *   throttle   Its writes pile up; see Throttle.
  */
 import type { User } from '../../parts/acl';
-import { decodeUtf8, Output, storeAsDoubles } from '../../base';
+import { Output, storeAsDoubles } from '../../base';
 import { FETCHED_KEYS_MIN, type DataSession, type Parked } from '../../parts/call';
-import { commands, type CommandArguments, clientLine, replyName, type CommandSpec } from '../../commands';
+import { commands, type CommandArguments, replyName, type CommandSpec } from '../../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../../net';
 import { ReplicaFeed } from '../../parts/replication';
 import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../../resp';
-import type { Subscriptions, Tracker } from '../../parts/sessions';
+import { UNREAD_BYTES_MAX, type Subscriptions, type Tracker } from '../../parts/sessions';
 import type { Database } from '../../storage';
+import { clientListLine } from './client-list';
 import type { Numbering } from './replication/marks';
+import { closesSlowReaders } from './replies/output-limits';
 import { ALL_BYTES, ReplyHold } from './replies/reply-gate';
 import type { SessionHost } from './session-host';
-import type { ServerSettings } from './settings';
 import type { Transaction } from './transaction';
 import type { Watcher } from './watch';
 
@@ -43,6 +50,10 @@ export class ClientState {
   routedVersion: number | null = null;
   /** @internal Null unless a proxy has asked for numbers for its commands. */
   numbering: Numbering | null = null;
+  /** @internal Whether it carries the commands or the subscriptions of a proxy's clients. */
+  isLink = false;
+  /** @internal The user of the proxy's client, and the limits of middleware. All apply to the calls of scripts too. */
+  callers: readonly User[] = [];
   /** Gets all further bytes, because slots arrive over this connection; see Importer. */
   diverted: ConnectionHandler['received'] | null = null;
 
@@ -69,6 +80,8 @@ export const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
  * end of the turn, those of all clients would have passed through main memory.
  */
 const EARLY_OUTPUT_BYTES_MIN = 8 * 1024;
+
+const SLICE_MS = 2;
 
 export class Session extends ClientState implements ConnectionHandler, DataSession, Flushable {
   inTurn = false;
@@ -104,9 +117,16 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   outputBytes = 0;
   /** When the output exceeded its soft limit (monotonic ms); 0 if it is within the limit. */
   overSoftLimitSinceMs = 0;
+  /** @internal */
+  deferral: 'turn' | 'replies' | 'throttle' | null = null;
 
-  /** A copy of the command that a pause holds back. */
+  /** A copy of the command that a pause or the throttle holds back. */
   private postponed: BatchedCommand | null = null;
+  /** A client within the process expects its replies at once. */
+  private mayDefer: boolean;
+  private isReadingPaused = false;
+  /** What the client has sent since it last had taken all replies. */
+  private backedUpInputBytes = 0;
 
   constructor(
     readonly id: number,
@@ -121,6 +141,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.createdMs = node.world.clock.monotonicMs();
     this.lastActiveMs = this.createdMs;
     storeAsDoubles(this, 'inputBytes', 'outputBytes', 'lastWriteOffset');
+    this.mayDefer = connection.writeShort !== undefined || connection.isTls === true;
   }
 
   announced(buffer: Uint8Array, start: number, end: number): void {
@@ -138,8 +159,15 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     node.keyspace.turnLookahead.fetch();
     this.parser.feed(buffer, start, end);
     const { changes } = node;
+    if (this.connection.unsentBytes + this.out.length > 0) this.receivedWhileBehind(end - start);
+    else this.backedUpInputBytes = 0;
     this.runCommands();
     this.endBatch(this.out.length >= EARLY_OUTPUT_BYTES_MIN && node.changes === changes && this.mayReplyEarly);
+  }
+
+  private receivedWhileBehind(bytes: number): void {
+    this.backedUpInputBytes += bytes;
+    if (!this.isWaiting && this.deferral !== 'turn') this.deferral = this.isBackedUp ? 'replies' : null;
   }
 
   /** Whether the end of the turn has no work that must precede this client's replies: a shared commit, or pushes. */
@@ -157,7 +185,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
 
   /** Continues after a wait: runs the paused command, then the commands that arrived since. */
   resume(): void {
-    if (this.parked !== null || this.closing) return;
+    if (this.parked !== null || this.deferral !== null || this.closing) return;
     const { postponed } = this;
     this.postponed = null;
     this.node.beginBatch();
@@ -166,18 +194,69 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.endBatch();
   }
 
+  /** @internal Continues after a deferral. */
+  proceed(): void {
+    if (this.deferral === null) return;
+    this.deferral = this.postponed === null && this.isBackedUp ? 'replies' : null;
+    this.resume();
+    this.regulateReading();
+  }
+
+  /** Whether the client has so many unread replies that its commands must wait. A proxy reads whenever it can. */
+  private get isBackedUp(): boolean {
+    const bytes = this.out.length + this.connection.unsentBytes;
+    if (bytes <= UNREAD_BYTES_MAX || !this.mayDefer || this.feed !== null || this.subscriptions !== null) return false;
+    if (this.isLink) return true;
+    return bytes > UNREAD_BYTES_MAX + this.backedUpInputBytes && !closesSlowReaders(this.node.settings);
+  }
+
+  /** Is called after a command if the slice is over or the output is long. */
+  private yieldTurn(sliceEndMs: number, isInBatch = false): void {
+    const { node, out } = this;
+    if (out.length > TURN_OUTPUT_BYTES_UNCHECKED) node.checkOutputLimit(this);
+    if (!this.mayDefer || this.isWaiting || this.closing || (!isInBatch && this.parser.unreadBytes === 0)) return;
+    if (node.statistics.measuredMs > sliceEndMs || this.isBackedUp) this.proceedLater();
+  }
+
+  private waitsForThrottle(spec: CommandSpec, args: ReceivedCommand): boolean {
+    if (!this.mayDefer || !this.node.throttle.holds(this, spec, args.commandEnd - args.commandStart)) return false;
+    this.postponed = BatchedCommand.copyOf(args);
+    this.reply.out = this.out;
+    this.deferral = 'throttle';
+    return true;
+  }
+
+  private proceedLater(): void {
+    this.deferral = 'turn';
+    // The end of this turn must be planned first, so that the replies leave before the next commands run.
+    this.node.turn.join(this);
+    this.node.world.timers.endOfTurn(() => this.deferral === 'turn' && this.proceed());
+  }
+
+  /** @internal */
+  regulateReading(): void {
+    const isHeld = this.deferral !== null && (this.deferral !== 'replies' || this.isLink);
+    const mustPause = !this.closing && (isHeld || !this.node.memory.clients.mayRead(this));
+    if (mustPause === this.isReadingPaused) return;
+    this.isReadingPaused = mustPause;
+    if (mustPause) this.connection.pauseReading();
+    else this.connection.resumeReading();
+  }
+
   /** Runs the complete commands in the parser, until one of them must wait. */
   private runCommands(): void {
     const { parser } = this;
+    const { statistics } = this.node;
+    const sliceEndMs = statistics.measuredMs + SLICE_MS;
     while (!this.closing) {
-      if (this.isWaiting) {
+      if (this.isWaiting || this.deferral !== null) {
         parser.retain();
         if (parser.bufferedBytes > this.node.limits.queryBytesMax) this.refuse('');
         return;
       }
       const count = parser.nextBatch(this.node.batch);
       if (count > 0) {
-        this.runBatch(count);
+        this.runBatch(count, sliceEndMs);
         continue;
       }
       const answer = parser.next();
@@ -186,22 +265,24 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
         return;
       }
       this.runCommand(parser);
-      if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.node.checkOutputLimit(this);
+      if (this.out.length > UNREAD_BYTES_MAX || statistics.measuredMs > sliceEndMs) this.yieldTurn(sliceEndMs);
     }
   }
 
   /** Runs the first `count` commands of the node's batch. */
-  private runBatch(count: number): void {
-    const { batch, keyspace } = this.node;
+  private runBatch(count: number, sliceEndMs: number): void {
+    const { batch, keyspace, statistics } = this.node;
     const { lookahead } = keyspace;
     if (count > 1) lookahead.fetch(this.database, batch, count, likelyKeyOf);
     try {
       for (let i = 0; i < count; i++) {
         this.runCommand(batch[i]);
         lookahead.at = i + 1;
-        if (this.out.length > TURN_OUTPUT_BYTES_UNCHECKED) this.node.checkOutputLimit(this);
+        if (this.out.length > UNREAD_BYTES_MAX || statistics.measuredMs > sliceEndMs)
+          this.yieldTurn(sliceEndMs, i + 1 < count);
         // After RESET, the next command must be parsed with the limits before authentication.
-        if (this.closing || this.isWaiting || !this.authenticated) return this.parser.rewind(batch[i].commandEnd);
+        if (this.closing || this.isWaiting || this.deferral !== null || !this.authenticated)
+          return this.parser.rewind(batch[i].commandEnd);
       }
     } finally {
       // An embedding program may survive an error, and the next read has other keys at the same positions.
@@ -221,6 +302,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
         this.postpone(BatchedCommand.copyOf(args));
         return;
       }
+      if (node.throttle.isActive && this.waitsForThrottle(spec, args)) return;
       this.lastSpec = spec;
       this.numbering?.begin(spec);
       node.dispatch.execute(this, spec, args);
@@ -262,6 +344,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
 
   drained(): void {
     if (this.feed !== null) this.node.replication.feeds.drained(this.feed);
+    if (this.deferral === 'replies') this.proceed();
   }
 
   /** A replica would read a reply as a part of the stream, so the connection is closed instead. */
@@ -401,7 +484,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   private stopWaiting(): void {
     if (this.parked !== null) this.node.blocking.remove(this.parked);
     this.parked = null;
-    this.postponed = null;
+    this.postponed = this.deferral = null;
     this.node.paused.delete(this);
   }
 
@@ -421,6 +504,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   private endBatch(repliesEarly = false): void {
     this.numbering?.endRun();
     this.node.endBatch();
+    if (this.deferral !== null || this.isReadingPaused || this.parser.bufferedBytes > 0) this.regulateReading();
     if (repliesEarly) this.node.turn.flushEarly(this);
     else if (this.out.length > 0 || this.closing) this.node.turn.join(this);
   }
@@ -448,6 +532,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     } else if (connection.unsentBytes > 0) {
       node.checkOutputLimit(this);
     }
+    if (this.deferral === 'replies' && !this.isBackedUp) this.proceedLater();
   }
 
   /** Sends the first bytes of the output. The rest is held back, and counts against the client's output limit. */
@@ -486,7 +571,16 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.connection.destroy();
   }
 
+  /** The commands that a client has sent before it left would have run without a deferral. A proxy asks about its own. */
+  private runDeferred(): void {
+    if (this.deferral === null || this.isLink || this.routedVersion !== null) return;
+    this.mayDefer = false;
+    this.replyMode = REPLY_OFF;
+    this.proceed();
+  }
+
   closed(): void {
+    this.runDeferred();
     this.stopWaiting();
     this.closing = true;
     this.parser.stop();
@@ -507,37 +601,6 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   }
 }
 
-/**
- * The description of a session in CLIENT LIST and in the log: one line in Redis' format.
- * `nowMs` is a time of the monotonic clock.
- */
-export function clientListLine(session: Session, nowMs: number): string {
-  const { connection, isReplica, out, unsentBytes } = session;
-  return clientLine({
-    id: session.id,
-    connection,
-    name: session.name,
-    nowMs,
-    createdMs: session.createdMs,
-    lastActiveMs: session.lastActiveMs,
-    flags: flagsOf(session),
-    followsRedirects: session.followsRedirects,
-    database: session.database.index,
-    parser: session.parser,
-    replyBytes: out.length,
-    waitingCount: 0,
-    waitingBytes: isReplica ? unsentBytes : connection.unsentBytes,
-    transaction: session.transaction,
-    subscriptions: session.subscriptions,
-    redirect: session.tracker?.redirect ?? -1,
-    user: decodeUtf8(session.user.name),
-    lastSpec: session.lastSpec,
-    protocol: session.reply.protocol,
-    libraryName: session.libraryName,
-    libraryVersion: session.libraryVersion,
-  });
-}
-
 /** The first key of a script follows the script and the number of keys. */
 const LIKELY_KEYS = Uint8Array.from(commands.all, ({ family, firstKey, movableKeys }) =>
   family === 'scripting' && movableKeys ? 3 : firstKey,
@@ -549,43 +612,4 @@ function likelyKeyOf({ argc, buffer, starts, ends }: CommandArguments): number {
   const spec = commands.find(buffer, starts[0], ends[0]);
   // A command with many keys fetches them itself.
   return spec === null || (spec.lastKey === -1 && argc > FETCHED_KEYS_MIN * spec.keyStep) ? 0 : LIKELY_KEYS[spec.id];
-}
-
-function flagsOf(session: Session): string {
-  let flags = session.isReplica ? 'S' : '';
-  if (session.isFromMaster) flags += 'M';
-  if (session.isMonitor) flags += 'O';
-  if (session.isSubscriber) flags += 'P';
-  if (session.transaction !== null) flags += 'x';
-  if (session.isWaiting) flags += 'b';
-  if (session.tracker !== null) flags += 't';
-  if (session.tracker?.isRedirectBroken === true) flags += 'R';
-  if (session.tracker?.mode === 'bcast') flags += 'B';
-  if (session.watcher?.isTouched === true) flags += 'd';
-  if (session.closing) flags += 'c';
-  if (session.connection.localAddress.startsWith('/')) flags += 'U';
-  if (session.noEvict) flags += 'e';
-  if (session.noTouch) flags += 'T';
-  return flags;
-}
-
-/** Without a limit, the errors for a client that has no password and never reads could fill the memory. */
-const UNAUTHENTICATED_BYTES_MAX = 64 * 1024;
-
-/**
- * The check of `client-output-buffer-limit`.
- * Whether a client must be closed because it reads too slowly. Records when it has passed the soft limit.
- */
-export function isOverOutputLimit(session: Session, { values }: ServerSettings, nowMs: number): boolean {
-  const { isMonitor, isReplica, isSubscriber, unsentBytes } = session;
-  if (!session.authenticated && unsentBytes > UNAUTHENTICATED_BYTES_MAX) return true;
-  const limit =
-    values['client-output-buffer-limit'][isReplica ? 'replica' : isSubscriber || isMonitor ? 'pubsub' : 'normal'];
-  // The backlog is kept for all replicas anyway, so it costs no additional memory.
-  const hardBytes = Math.max(limit.hardBytes || Infinity, isReplica ? values['repl-backlog-size'] : 0);
-  if (limit.softBytes === 0 || unsentBytes < limit.softBytes) session.overSoftLimitSinceMs = 0;
-  else if (session.overSoftLimitSinceMs === 0) session.overSoftLimitSinceMs = nowMs;
-  const isTooLong =
-    session.overSoftLimitSinceMs !== 0 && nowMs - session.overSoftLimitSinceMs >= limit.softSeconds * 1000;
-  return isTooLong || unsentBytes >= hardBytes;
 }

@@ -31,6 +31,8 @@ export class Statistics extends TrafficStatistics {
   expiredBefore = 0;
   /** The same for fields of hashes. */
   expiredFieldsBefore = 0;
+  /** @internal The keys and the fields that the expiry cycle has removed. */
+  activelyExpired = { keys: 0, fields: 0 };
   /** The keyspace's count of evicted keys at the last reset. */
   evictedBefore = 0;
   /** Full syncs, successful partial syncs, and refused requests for a partial sync. */
@@ -39,7 +41,6 @@ export class Statistics extends TrafficStatistics {
   partialRefusals = 0;
   /** Errors of commands from a master or a file, which should never fail. */
   unexpectedErrors = 0;
-  evictedClients = 0;
   checkedPayloads = 0;
   /** Time in active expiry, and how often it has not finished within its slice. */
   expiryMs = 0;
@@ -133,10 +134,11 @@ export class Statistics extends TrafficStatistics {
     this.expiredBefore = expiredKeys;
     this.evictedBefore = evictedKeys;
     this.expiredFieldsBefore = expiredFields;
+    this.activelyExpired = { keys: 0, fields: 0 };
     this.fullSyncs = 0;
     this.partialSyncs = 0;
     this.partialRefusals = 0;
-    this.unexpectedErrors = this.evictedClients = this.checkedPayloads = this.expiryMs = this.unfinishedExpiries = 0;
+    this.unexpectedErrors = this.checkedPayloads = this.expiryMs = this.unfinishedExpiries = 0;
     this.staleShare = this.overMemoryLimit.totalMs = this.compacting.totalMs = 0;
     this.histograms.fill(null);
     this.replicationOutputRate.reset();

@@ -40,6 +40,10 @@ export class Caller {
     private readonly events: ClientEvents = {},
   ) {}
 
+  get isConnected(): boolean {
+    return this.connection !== null;
+  }
+
   /** Sends one request over a connection of its own. */
   static send(options: CallerOptions, words: readonly string[], retry: Retry): Promise<Plain> {
     const caller = new Caller(options);

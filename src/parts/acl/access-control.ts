@@ -65,8 +65,13 @@ export class AccessControl implements CallAccess {
   }
 
   /** Why the client's user may not run a command, as the text after the error code; null if it may. */
-  reasonAgainst(session: AclSession, spec: CommandSpec, args: CommandArguments, isInScript = false): string | null {
-    const { user } = session;
+  reasonAgainst(
+    session: AclSession,
+    spec: CommandSpec,
+    args: CommandArguments,
+    isInScript = false,
+    user = session.user,
+  ): string | null {
     const denial = user.isUnrestricted ? null : user.denialOf(spec, args);
     if (denial === null) return null;
     const { reason } = denial;

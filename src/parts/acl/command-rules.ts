@@ -10,6 +10,11 @@ import { categoryBit, commands, type CommandArguments, type CommandSpec } from '
 export const UNKNOWN_NAME = 'Unknown command or category name in ACL';
 export const BAD_SYNTAX = 'Syntax error';
 
+/** The categories of types and modules that are left out. They are empty, so that the users of a Redis 8 can move in. */
+export const ABSENT_CATEGORY = /^(?:array|cms|cuckoo|search|tdigest|timeseries|topk|vectorset)$/i;
+/** The same for their commands. */
+const ABSENT_COMMAND = /^(?:cf|cms|_?ft|tdigest|topk|ts)\.[\w|]+$/;
+
 export class CommandRules {
   /** It has a 1 at the id of each command that is allowed. */
   private readonly allowed = new Uint8Array(commands.all.length);
@@ -105,6 +110,7 @@ export function isOneWord(text: string): boolean {
 /** The commands of a category, or a command with its subcommands; null for an unknown name. */
 function specsOf(name: string): readonly CommandSpec[] | null {
   if (name === '@all') return commands.all;
+  if (name.startsWith('@') ? ABSENT_CATEGORY.test(name.slice(1)) : ABSENT_COMMAND.test(name)) return [];
   const bit = name.startsWith('@') ? categoryBit(name.slice(1)) : 0;
   if (bit !== 0) return commands.all.filter(({ categories }) => (categories & bit) !== 0);
   const spec = isOneWord(name) ? commands.byName(name) : undefined;

@@ -21,6 +21,7 @@ import {
 } from '../../commands';
 import type { ReplyWriter } from '../../resp';
 import { explain, type AccessLogEntry } from './access-control';
+import { ABSENT_CATEGORY } from './command-rules';
 import type { Selector } from './selector';
 import { User } from './user';
 import type { AclHandler, Users } from './users';
@@ -43,7 +44,8 @@ export const aclHandlers = {
     if (call.argc === 2) return replyBulks(call.reply, categoryNames(-1));
     const name = wordAt(call.args, 2);
     const bit = categoryBit(name);
-    if (bit === 0) return replyError(call.reply, `ERR Unknown category '${name.slice(0, 128)}'`);
+    if (bit === 0 && !ABSENT_CATEGORY.test(name))
+      return replyError(call.reply, `ERR Unknown category '${name.slice(0, 128)}'`);
     const specs = commands.all.filter((spec) => (spec.categories & bit) !== 0 && !spec.name.startsWith('DEBUG '));
     replyBulks(call.reply, specs.map(replyName));
   }),

@@ -227,6 +227,7 @@ export class Users {
   private reviewSessions(caller: AclSession | null): void {
     for (const session of this.node.sessions.values()) {
       const { subscriptions, user } = session;
+      session.blocked?.checkRules?.();
       if (!this.requiresPassword) session.setAuthenticated(true);
       const mayListen =
         subscriptions === null ||
@@ -257,6 +258,8 @@ function heapBytesOf(rules: Uint8Array, wordCount: number): number {
 export interface AclSession extends CallSession {
   user: User;
   readonly transaction: object | null;
+  /** @internal A command that waits at another server, which does not know the rules. */
+  readonly blocked?: { checkRules?(): void } | null;
   readonly subscriptions: Readonly<Record<'channel' | 'pattern' | 'shard', ReadonlySet<string>>> | null;
 }
 

@@ -98,6 +98,8 @@ export interface DataSession extends CallSession, BlockingSession {
   /** CLIENT NO-TOUCH: reads do not mark keys as used. */
   readonly noTouch: boolean;
   readonly user: User;
+  /** @internal A second user, whose rules apply within scripts. */
+  readonly callers?: readonly User[];
   readonly out: Output;
   parked: Parked | null;
 }

@@ -31,7 +31,7 @@ export {
   WRONG_TYPE,
 } from './error-replies';
 export { floatSum } from './float-sum';
-export { KeyEvents } from './key-events';
+export { KeyEvents, type KeyOrder } from './key-events';
 export { KeyQueues, type KeyOwner } from './key-queues';
 export { FETCHED_KEYS_MIN, memberAt, visitKeys } from './many-keys';
 export { replyRandomElements, sample } from './sampling';

@@ -41,7 +41,14 @@ interface KeyEventsHost {
   };
 }
 
+/** An order for the replies of KEYS and SCAN. Only the test kit has one. */
+export interface KeyOrder {
+  added(database: Database, key: Bytes): void;
+  rankOf(database: Database, key: Bytes): number;
+}
+
 export class KeyEvents {
+  keyOrder: KeyOrder | null = null;
   isOn = false;
   /** Whether events name the fields of hashes. */
   namesFields = false;
@@ -57,6 +64,11 @@ export class KeyEvents {
   constructor(private readonly node: KeyEventsHost) {
     this.configure(node.settings.values['notify-keyspace-events']);
     node.settings.onChange('notify-keyspace-events', (letters) => this.configure(letters));
+  }
+
+  useOrder(order: KeyOrder): void {
+    this.keyOrder = order;
+    this.configure(this.letters);
   }
 
   /** Whether a subscriber may get the events of expired keys or fields. */
@@ -129,9 +141,11 @@ export class KeyEvents {
       if (!letters.includes(letter) && (!letters.includes('A') || NOT_IN_ALL.includes(letter))) continue;
       for (const event of events) this.wanted.set(event, Bytes.of(event));
     }
-    this.node.keyspace.onKeyAdded = this.wanted.has('new')
-      ? (database, key) => this.notify('new', database, key)
-      : null;
+    const added = (database: Database, key: Bytes): void => {
+      this.keyOrder?.added(database, key);
+      if (this.wanted.has('new')) this.notify('new', database, key);
+    };
+    this.node.keyspace.onKeyAdded = this.wanted.has('new') || this.keyOrder !== null ? added : null;
   }
 }
 

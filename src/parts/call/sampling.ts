@@ -2,7 +2,7 @@
  * Chooses random elements of a collection, for HRANDFIELD, SRANDMEMBER, SPOP and ZRANDMEMBER. The choice is uniform
  * for collections of any size.
  */
-import type { Random } from '../../base';
+import { requireScratch, type Random } from '../../base';
 import { NumberList, type Numbers } from '../../storage';
 import type { Call } from './call';
 import type { Scannable } from './collection-scan';
@@ -56,6 +56,7 @@ function drawFew(collection: Samplable, count: number, random: Random): Numbers 
 }
 
 function drawMany(collection: Samplable, count: number, random: Random): Numbers {
+  requireScratch(20 * count);
   const drawn = new Uint32Array(count);
   // This hash table is at most half full. A cell has 0, or one more than an index of `drawn`.
   const shift = Math.clz32(count) - 1;

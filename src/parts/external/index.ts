@@ -8,3 +8,4 @@ export { Topology } from './topology';
 export { TopologyWatcher } from './topology-watcher';
 export { parseExternalUrl, type ExternalUrl } from './url';
 export type { TcpAddress } from '../../net';
+export { parseServerUrl } from './connect';

@@ -9,7 +9,7 @@ import type { Clock } from '../../base';
 const EXACT_CLIENTS_MAX = 100;
 const REUSED_MS = 100;
 
-interface NodeWithClients {
+export interface NodeWithClients {
   readonly world: { readonly clock: Clock };
   readonly sessions: { readonly size: number };
 }

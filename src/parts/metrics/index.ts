@@ -31,3 +31,4 @@ export { infoCounts, infoEntries, infoField, parseInfo } from './parse-info';
 export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch, sumOfDoubles } from './rate';
 export { LatencyWindow, type MetricsSource } from './samples';
 export { TrafficStatistics } from './traffic';
+export { accountFields, accountSamples } from './memory-account';

@@ -24,6 +24,7 @@ export class TrafficStatistics {
   reads = 0;
   writes = 0;
   outputLimitDisconnects = 0;
+  evictedClients = 0;
   queryLimitDisconnects = 0;
   /** Attempts to authenticate with a wrong password. */
   deniedAuthentications = 0;
@@ -78,6 +79,7 @@ export class TrafficStatistics {
     this.reads = 0;
     this.writes = 0;
     this.outputLimitDisconnects = 0;
+    this.evictedClients = 0;
     this.queryLimitDisconnects = 0;
     this.deniedAuthentications = 0;
     this.turns = 0;

@@ -204,6 +204,9 @@ export const CATALOGUE = {
   },
   slotcache_: {
     build_info: gauge('info', 'The version of slotcache.', 'version'),
+    memory_limit_bytes: gauge('bytes', 'The limit that a data node, proxy or mirror stays within; 0 for none.'),
+    memory_bytes: gauge('bytes', 'What its resident memory is used for.', 'part'),
+    memory_full: gauge('boolean', 'Whether it is so near that limit that work waits or is refused.'),
     uptime_seconds: gauge('seconds', 'The age of the process when its metrics were read.'),
   },
   slotcache_node_: {

@@ -4,6 +4,7 @@
 import { once } from 'node:events';
 import { createServer, type Server, type ServerOptions } from 'node:http';
 import type { Log } from '../../base';
+import { limitConnections } from './idle-connections';
 
 type Answer = [status: number, body: string];
 export type Page = (query: URLSearchParams) => Answer | Promise<Answer>;
@@ -23,7 +24,7 @@ export async function openHttpPort(options: PortOptions, pages: Pages, log: Log)
       },
     );
   });
-  server.maxConnections = options.connectionsMax;
+  limitConnections(server, options.connectionsMax);
   await once(server.setTimeout(options.idleMsMax).listen(options.port, options.host), 'listening');
   return server.on('error', (error) => log('warning', `The metrics port has failed: ${error.message}`));
 }

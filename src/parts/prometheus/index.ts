@@ -7,3 +7,4 @@
 export type { ExternalMetricName, MetricName, ShortName } from './catalogue';
 export { openHttpPort, type Page } from './http-port';
 export { familiesOf, familiesText, metricsText, type AnySample, type Family, type Sample } from './text';
+export { limitConnections } from './idle-connections';

@@ -8,7 +8,7 @@
  * far behind.
  */
 import Denque from 'denque';
-import { copyBytes, widen, type ByteSink } from '../../base';
+import { copyBytes, discardPart, widen, type ByteSink } from '../../base';
 
 /** The block size is this part of `bytesMax`. Up to one block more than `bytesMax` may be kept. */
 const BLOCKS_PER_SIZE = 16;
@@ -116,6 +116,8 @@ export class Backlog {
     for (let first = this.blocks.peekFront(); first !== undefined && first.end <= keptFrom;) {
       this.blocks.shift();
       if (this.spare.length < SPARE_BLOCKS_MAX) this.spare.push(first);
+      // Otherwise all that a slow replica once needed would stay until a collection of garbage.
+      else discardPart(first.bytes);
       first = this.blocks.peekFront();
     }
   }

@@ -58,6 +58,11 @@ export class Broadcast implements SnapshotSink {
     return false;
   }
 
+  /** @internal */
+  get waitingBytes(): number {
+    return this.lentBytes - this.sentByAll() + (this.block?.length ?? 0);
+  }
+
   /** Takes bytes. The caller may reuse their memory at once. */
   write(bytes: Uint8Array): boolean {
     for (let at = 0; at < bytes.length;) {

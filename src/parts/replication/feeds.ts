@@ -235,6 +235,7 @@ export class Feeds implements JournalSink {
     if (offset > feed.ackedOffset) feed.ackedOffset = Math.min(offset, position);
     if (diskOffset > feed.ackedDiskOffset) feed.ackedDiskOffset = Math.min(diskOffset, position);
     feed.ackedAtMs = this.world.clock.monotonicMs();
+    if (!feed.hasAcknowledged) feed.movedAtMs = feed.ackedAtMs;
     feed.hasAcknowledged = true;
     if (feed.state === 'received') this.putOnline(feed);
     this.onAcknowledged();
@@ -292,6 +293,8 @@ export class Feeds implements JournalSink {
   /** Whether the replica was silent for too long, or its connection has unsent bytes and does not progress. */
   private isSilent(feed: ReplicaFeed, nowMs: number): boolean {
     const timeoutMs = this.settings['repl-timeout'] * 1000;
+    // A large snapshot takes longer to load than the timeout.
+    if (feed.isServed && !feed.hasAcknowledged && nowMs - feed.heardAtMs <= timeoutMs) return false;
     if (nowMs - feed.movedAtMs > timeoutMs) return true;
     return feed.isServed && !feed.isOld && nowMs - feed.ackedAtMs > timeoutMs;
   }

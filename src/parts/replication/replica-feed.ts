@@ -75,10 +75,14 @@ export class ReplicaFeed {
   ackedAtMs = 0;
   waitsSinceMs = 0;
   movedAtMs = 0;
+  /** @internal When it last sent anything. While it loads its snapshot, it sends only empty lines. */
+  heardAtMs = -Infinity;
   /** The offset of the next byte of the stream for its connection. */
   position = 0;
   /** The transfer of the snapshot file, in state `fetching`. */
   transfer: FileTransfer | null = null;
+  /** @internal Writers are slowed for it if necessary, until it has nearly all changes. */
+  isCatchingUp = false;
 
   /** The connection's unsent bytes at the last check. */
   private unsentSeen = 0;
@@ -129,6 +133,11 @@ export class ReplicaFeed {
     return `${this.address}:${this.listeningPort === 0 ? '<unknown-replica-port>' : this.listeningPort}`;
   }
 
+  /** @internal The part of `bytesBehind` that belongs to its snapshot. */
+  get snapshotBytes(): number {
+    return this.state === 'online' ? 0 : this.connection.unsentBytes;
+  }
+
   /** Bytes that wait for the replica, in its connection and in the backlog. */
   bytesBehind(backlog: Backlog | null): number {
     const inBacklog = backlog === null || !this.needsStream ? 0 : backlog.end - this.position;
@@ -164,6 +173,8 @@ export class ReplicaFeed {
   watch(nowMs: number): void {
     const { unsentBytes } = this.connection;
     if (unsentBytes === 0 || unsentBytes < this.unsentSeen) this.movedAtMs = nowMs;
+    // A replica that got its snapshot from a file is sent the stream at once, but reads none of it while it loads.
+    else if (this.isServed && !this.hasAcknowledged) this.movedAtMs = Math.max(this.movedAtMs, this.heardAtMs);
     this.unsentSeen = unsentBytes;
   }
 }

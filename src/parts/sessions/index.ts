@@ -30,3 +30,4 @@ export { replySlowEntries, SlowCommands, slowEntryCount, type SlowEntry, type St
 export { TrackingTable, type Tracker } from './tracking-table';
 export { trackingHandlers } from './tracking-handlers';
 export { waitHandlers } from './wait-handlers';
+export { ClientMemory, clientParts, UNREAD_BYTES_MAX } from './client-memory';

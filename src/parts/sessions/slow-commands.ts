@@ -40,6 +40,8 @@ export class SlowCommands<Command extends StartedCommand = StartedCommand> {
   thresholdMs = Infinity;
   /** The entries by their ids, which are consecutive. */
   readonly entries = new Map<number, Command & SlowEntry>();
+  /** @internal The number of entries that were added since the statistics were reset. */
+  total = 0;
   private nextId = 0;
 
   constructor(
@@ -67,6 +69,7 @@ export class SlowCommands<Command extends StartedCommand = StartedCommand> {
 
   protected add(command: Command, endMs: number): void {
     const id = this.nextId++;
+    this.total++;
     const unixSeconds = Math.floor(this.node.world.clock.wallMs() / 1000);
     this.entries.set(id, { ...command, id, unixSeconds, microseconds: Math.round((endMs - command.startMs) * 1000) });
     this.trim();

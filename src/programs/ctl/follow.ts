@@ -35,7 +35,6 @@ export async function followEvents(
     const buffered: EventRow[] = [];
     let onEvent = (event: EventRow): void => void buffered.push(event);
     let onLost = (): void => undefined;
-    const lost = new Promise<void>((resolve) => (onLost = resolve));
     const subscriber = new Caller(options, {
       push: ({ values }) => onEvent(plainOf(values[1]) as EventRow),
       closed: () => onLost(),
@@ -47,7 +46,7 @@ export async function followEvents(
     for (const event of history.reverse()) take(event);
     buffered.forEach(take);
     onEvent = take;
-    await lost;
+    if (subscriber.isConnected) await new Promise<void>((resolve) => (onLost = resolve));
     subscriber.close();
   }
 }

@@ -1,5 +1,7 @@
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { fitClientsToOpenFiles } from '../../net';
-import { ProxyNode, proxyMetrics, proxySettings } from '../../nodes/proxy';
+import { middlewareOf, ProxyNode, proxyMetrics, proxySettings } from '../../nodes/proxy';
 import { chooseTransport, type Daemon } from './daemon';
 import { inlineMore } from './node-flags';
 import { Supervisor } from './workers/supervisor';
@@ -21,9 +23,15 @@ export const proxyDaemon: Daemon<ProxyNode> = {
     values.workers > 0 && workerLink === null
       ? new Supervisor(values.workers, log, directory, stdin, values['shutdown-timeout'] * 1000)
       : null,
-  make(world, configFile) {
+  async make(world, configFile, { directory }) {
     const node = new ProxyNode(world, settings);
     node.configFile = configFile;
+    if (values.middleware !== '') {
+      // A flag is completed by the shell, so it is relative to the directory of the shell and not to `dir`.
+      const path = resolve(settings.sourceOf('middleware') === 'line' ? directory : '.', values.middleware);
+      const loaded = (await import(pathToFileURL(path).href)) as { default?: unknown };
+      node.middleware = middlewareOf([loaded.default].flat(), `the default export of ${path}`);
+    }
     node.workers.channel = workerLink;
     process.on('SIGQUIT', () => node.drain.begin());
     return node;

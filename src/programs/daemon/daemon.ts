@@ -14,9 +14,11 @@ import { resolve } from 'node:path';
 import {
   CacheError,
   loadSettings,
+  memoryLimitBytes,
   parseCommandLine,
   realTimers,
   realWorld,
+  residentBytes,
   settingsFromDisk,
   systemReason,
   VERSION,
@@ -36,7 +38,7 @@ import { addressText, useNameCache, useTransport, type Address, type Transport }
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground, writePidFile } from './background';
 import { helpText } from './help';
 import { logLine, logNodeReports, makeLog, openLog } from './log';
-import { tuneV8 } from './node-flags';
+import { economise, tuneV8 } from './node-flags';
 import type { WorkerLink } from './workers/worker';
 
 type ProcessSettings = ReturnType<typeof daemonSettings> & { dir: Setting<string> };
@@ -78,7 +80,7 @@ export interface Daemon<N extends Node = Node> {
   setUp?(): void;
   /** Logs warnings about the settings before the start. Returns a reason not to start, or null. */
   check?(log: Log): string | null;
-  make(world: World, configFile: string | null): N | Promise<N>;
+  make(world: World, configFile: string | null, launch: Launch): N | Promise<N>;
 }
 
 /** How this process was started. Workers and the background process are started in the same way. */
@@ -176,7 +178,10 @@ class DaemonProcess {
     const { name, settings } = daemon;
     if (hasStructuredLog(settings)) logNodeReports(log);
     const faultFile = daemon.faults?.['fault-file'];
-    let world = realWorld({ log });
+    let world = realWorld({
+      log,
+      memory: { limitBytes: memoryLimitBytes(), residentBytes: () => residentBytes(0), economise },
+    });
     if (faultFile) world = (await import('./faults/fault-layer')).withFaults(world, resolve(faultFile));
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => this.signalled(signal));
     log('notice', `${name} is starting, slotcache version=${VERSION}, pid=${process.pid}, node=${process.version}`);
@@ -193,7 +198,7 @@ class DaemonProcess {
     }
     const supervisor = daemon.supervisor?.(log, launch);
     try {
-      this.node = supervisor ?? (await daemon.make(world, launch.configFile));
+      this.node = supervisor ?? (await daemon.make(world, launch.configFile, launch));
       await this.start(this.node, supervisor ? undefined : daemon.metrics);
     } catch (error) {
       // A stop during the start makes the start fail; that is no error.

@@ -43,3 +43,8 @@ export function inlineMore(): void {
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=6000');
   setFlagsFromString('--max-inlined-bytecode-size-absolute=20000');
 }
+
+/** Keeps the young generation of the heap at its size. It would grow to 64 MiB (measured, Node 26). */
+export function economise(): void {
+  setFlagsFromString('--semi-space-growth-factor=1');
+}

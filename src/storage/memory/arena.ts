@@ -12,6 +12,7 @@
  *
  * A segment is released when its large block is freed, at a reset, or by `trim` after all its blocks were freed.
  * While a segment is *evacuated* (compactor.ts), its free blocks are in a second set of lists and are not allocated.
+ * Blocks that can never move have *fixed* segments and a third set of lists, so that they keep no other segment alive.
  *
  * Small blocks (the records of most keys) are cut from a region. When the region is used up, a larger free block
  * becomes the next one. This way, pages that growing tables have freed are reused for new keys at once, not only
@@ -23,14 +24,14 @@
  * Invariants: a block is in at most one free list; the first word of a freed block is the next free address;
  * `usedBytes` is the sum of the class sizes of all allocated blocks.
  */
-import { BufferPool, CacheError, copyBytes, widen } from '../../base';
+import { BufferPool, CacheError, copyBytes, MemoryLimitReached, widen } from '../../base';
 import type { ReclaimJob } from './reclaimer';
 
 /** Low bits of an address that count units inside a segment: 2^19 units of 8 bytes = 4 MiB. */
 export const SEGMENT_SHIFT = 19;
 export const SEGMENT_MASK = (1 << SEGMENT_SHIFT) - 1;
 const SEGMENT_UNITS = 1 << SEGMENT_SHIFT;
-const SEGMENT_BYTES = SEGMENT_UNITS * 8;
+export const SEGMENT_BYTES = SEGMENT_UNITS * 8;
 /** The number of segments that 32-bit addresses can reach: 8,192. */
 const SEGMENTS_MAX = 2 ** (32 - SEGMENT_SHIFT);
 
@@ -39,8 +40,14 @@ const EXACT_UNITS_MAX = 128;
 /** The largest class is half a segment (2 MiB). A larger block gets its own segment. */
 const CLASS_UNITS_MAX = SEGMENT_UNITS / 2;
 const CLASS_COUNT = classOf(CLASS_UNITS_MAX) + 1;
+/** The first free lists of evacuated and of fixed segments. */
+const EVACUATED = CLASS_COUNT;
+const FIXED = 2 * CLASS_COUNT;
+const LIST_COUNT = 3 * CLASS_COUNT;
 /** Blocks of up to this many units (128 bytes: most records) are cut from the region for small blocks. */
 const SMALL_UNITS_MAX = 16;
+/** Longer blocks could leave much of an ordinary segment empty. */
+const SHORT_UNITS_MAX = SEGMENT_UNITS / 16;
 /** Size of a new region for small blocks: 4 KiB. */
 const SMALL_REGION_UNITS = 512;
 /** Size of a region for pages and directories: 32 KiB. */
@@ -69,14 +76,16 @@ export class Arena {
   usedBytes = 0;
   /** Bytes of all segments. */
   committedBytes = 0;
+  /** Is asked before the arena takes more memory. If it returns false, the allocation throws OUT_OF_MEMORY. */
+  mayGrow: (bytes: number) => boolean = () => true;
 
   /** Where segments come from. Data live long, so they have slabs of their own. */
-  private readonly pool = new BufferPool();
+  readonly pool = new BufferPool();
   /** By segment: units in allocated blocks. */
   private readonly usedUnits = new Int32Array(SEGMENTS_MAX);
-  /** By segment: the first of its free lists; CLASS_COUNT if it is evacuated, else 0. */
+  /** By segment: the first of its free lists, which is 0, EVACUATED or FIXED. */
   private readonly firstList = new Uint16Array(SEGMENTS_MAX);
-  private readonly freeHeads = new Uint32Array(2 * CLASS_COUNT);
+  private readonly freeHeads = new Uint32Array(LIST_COUNT);
   private freeBytes = 0;
   /** The free rest of the current segment. */
   private bump = 0;
@@ -87,6 +96,9 @@ export class Arena {
   /** The free rest of the region for pages and directories. */
   private index = 0;
   private indexEnd = 0;
+  /** The free rest of the region for blocks that never move. */
+  private fixed = 0;
+  private fixedEnd = 0;
   private readonly vacantSegments: number[] = [];
 
   /** Allocates a block of at least `bytes` bytes. Its contents are undefined. Throws OUT_OF_MEMORY. */
@@ -130,6 +142,23 @@ export class Arena {
     return this.index - units;
   }
 
+  /** The same for a block that the compactor cannot move, because too many others point at it. */
+  allocateFixed(bytes: number): Address {
+    const units = (bytes + 7) >>> 3;
+    if (units > EXACT_UNITS_MAX) return this.allocate(bytes);
+    let address: Address;
+    if (this.freeHeads[FIXED + units] !== 0) {
+      address = this.popFree(units, FIXED);
+    } else {
+      if (this.fixed + units > this.fixedEnd) this.refillFixed();
+      address = this.fixed;
+      this.fixed += units;
+    }
+    this.usedUnits[address >>> SEGMENT_SHIFT] += units;
+    this.usedBytes += units << 3;
+    return address;
+  }
+
   /** Frees a block. `bytes` must be the size that it was allocated with. */
   free(address: Address, bytes: number): void {
     const units = (bytes + 7) >>> 3;
@@ -142,6 +171,11 @@ export class Arena {
     this.usedUnits[address >>> SEGMENT_SHIFT] -= size;
     this.usedBytes -= size << 3;
     this.pushFree(address, sizeClass, size);
+  }
+
+  /** Throws OUT_OF_MEMORY if the process may not take so many more bytes. */
+  requireRoom(bytes: number): void {
+    if (!this.mayGrow(bytes)) throw new MemoryLimitReached(bytes);
   }
 
   /** Frees everything at once. All addresses become invalid. */
@@ -157,7 +191,7 @@ export class Arena {
     this.freeHeads.fill(0);
     this.freeBytes = 0;
     this.bump = this.bumpEnd = 0;
-    this.small = this.smallEnd = this.index = this.indexEnd = 0;
+    this.small = this.smallEnd = this.index = this.indexEnd = this.fixed = this.fixedEnd = 0;
     this.vacantSegments.length = 0;
   }
 
@@ -182,29 +216,41 @@ export class Arena {
     const sparse: number[] = [];
     // Segment 0 stays, because a block with its own segment must not get address 0.
     for (let segment = 1; segment < u8s.length; segment++) {
+      if (this.firstList[segment] === FIXED && usedUnits[segment] > 0) continue;
       if (u8s[segment] !== NO_BYTES && usedUnits[segment] * 8 <= u8s[segment].length * shareMax) sparse.push(segment);
     }
     let bytes = 0;
     return sparse
-      .sort((a, b) => usedUnits[a] - usedUnits[b])
+      .sort((a, b) => usedUnits[a] / u8s[a].length - usedUnits[b] / u8s[b].length)
       .filter((each) => (bytes += usedUnits[each] * 8) <= bytesMax);
   }
 
   /** From now on no block is allocated in these segments. The job must run to its end. */
   beginEvacuation(segments: readonly number[]): ReclaimJob {
-    for (const segment of segments) this.firstList[segment] = CLASS_COUNT;
+    for (const segment of segments) this.firstList[segment] = EVACUATED;
     return this.relistJob([]);
   }
 
   /** The job releases the segments that have become empty. The others are used again. */
   endEvacuation(): ReclaimJob {
-    this.firstList.fill(0);
-    return this.relistJob(this.sparseSegments(0, 0));
+    const evacuated = [...this.u8s.keys()].filter((segment) => this.firstList[segment] === EVACUATED);
+    const empty = evacuated.filter((segment) => this.isEmpty(segment));
+    for (const segment of evacuated) this.firstList[segment] = 0;
+    return this.relistJob(empty, EVACUATED, FIXED);
+  }
+
+  isEmpty(segment: number): boolean {
+    return this.usedUnits[segment] === 0;
+  }
+
+  /** It is false for the address 0, because the first segment is never evacuated. */
+  isEvacuated(address: Address): boolean {
+    return this.firstList[address >>> SEGMENT_SHIFT] === EVACUATED;
   }
 
   /** Moves a block if its segment is evacuated. Returns its address afterwards. Throws OUT_OF_MEMORY. */
   relocate(address: Address, bytes: number): Address {
-    if (this.firstList[address >>> SEGMENT_SHIFT] === 0) return address;
+    if (!this.isEvacuated(address)) return address;
     const moved = this.allocate(bytes);
     const start = (address & SEGMENT_MASK) << 3;
     copyBytes(
@@ -229,27 +275,28 @@ export class Arena {
   }
 
   /**
-   * Creates a job that builds the free lists anew, without the blocks of the `empty` segments, and then releases these.
+   * Creates a job that builds a range of the free lists anew, without the blocks of the `empty` segments, and then releases these.
    * Until it ends, the free blocks that it has not examined are not allocated. Only one such job may exist at a time, and
    * it must not run after a reset.
    */
-  private relistJob(empty: readonly number[]): ReclaimJob {
+  private relistJob(empty: readonly number[], firstList = 0, endList = LIST_COUNT): ReclaimJob {
     this.freeRange(this.small, this.smallEnd - this.small);
     this.freeRange(this.bump, this.bumpEnd - this.bump);
     this.freeRange(this.index, this.indexEnd - this.index);
-    this.small = this.smallEnd = this.bump = this.bumpEnd = this.index = this.indexEnd = 0;
+    this.freeRange(this.fixed, this.fixedEnd - this.fixed);
+    this.small = this.smallEnd = this.bump = this.bumpEnd = this.index = this.indexEnd = this.fixed = this.fixedEnd = 0;
     const heads = this.freeHeads.slice();
-    this.freeHeads.fill(0);
-    this.freeBytes = 0;
+    this.freeHeads.fill(0, firstList, endList);
     const isEmpty = new Set(empty);
-    let list = heads.length - 1;
+    let list = endList - 1;
     let blocks = 0;
     return (isTimeUp) => {
-      for (; list > 0; list--) {
+      for (; list > firstList; list--) {
         const sizeClass = list % CLASS_COUNT;
         for (let block = heads[list]; block !== 0; block = heads[list]) {
           if (++blocks % BLOCKS_PER_TIME_CHECK === 0 && isTimeUp()) return false;
           heads[list] = this.u32s[block >>> SEGMENT_SHIFT][(block & SEGMENT_MASK) << 1];
+          this.freeBytes -= unitsOf(sizeClass) << 3;
           if (!isEmpty.has(block >>> SEGMENT_SHIFT)) this.pushFree(block, sizeClass, unitsOf(sizeClass));
         }
       }
@@ -287,6 +334,16 @@ export class Arena {
     this.smallEnd = this.small + units;
   }
 
+  private refillFixed(): void {
+    this.freeRange(this.fixed, this.fixedEnd - this.fixed);
+    this.fixed = this.fixedEnd = 0;
+    const sizeClass = this.freeClassFrom(EXACT_UNITS_MAX, FIXED);
+    if (this.u8s.length === 0) this.startFirstSegment();
+    this.fixed = sizeClass === 0 ? this.addSegment(SEGMENT_BYTES) * SEGMENT_UNITS : this.popFree(sizeClass, FIXED);
+    this.fixedEnd = this.fixed + (sizeClass === 0 ? SEGMENT_UNITS : unitsOf(sizeClass));
+    this.firstList[this.fixed >>> SEGMENT_SHIFT] = FIXED;
+  }
+
   /** Allocates a block if its free list is empty: from the segment, from a larger free block, or from a new segment. */
   private allocateFresh(sizeClass: number, units: number): Address {
     if (this.bump + units > this.bumpEnd) {
@@ -298,6 +355,7 @@ export class Arena {
           return block;
         }
       }
+      if (units > SHORT_UNITS_MAX) return this.openFittedSegment(sizeClass, units);
       this.openSegment();
     }
     const address = this.bump;
@@ -306,14 +364,14 @@ export class Arena {
   }
 
   /** The smallest class, starting with `sizeClass`, that has a free block; 0 if there is none. */
-  private freeClassFrom(sizeClass: number): number {
-    for (; sizeClass < CLASS_COUNT; sizeClass++) if (this.freeHeads[sizeClass] !== 0) return sizeClass;
+  private freeClassFrom(sizeClass: number, firstList = 0): number {
+    for (; sizeClass < CLASS_COUNT; sizeClass++) if (this.freeHeads[firstList + sizeClass] !== 0) return sizeClass;
     return 0;
   }
 
-  private popFree(sizeClass: number): Address {
-    const head = this.freeHeads[sizeClass];
-    this.freeHeads[sizeClass] = this.u32s[head >>> SEGMENT_SHIFT][(head & SEGMENT_MASK) << 1];
+  private popFree(sizeClass: number, firstList = 0): Address {
+    const head = this.freeHeads[firstList + sizeClass];
+    this.freeHeads[firstList + sizeClass] = this.u32s[head >>> SEGMENT_SHIFT][(head & SEGMENT_MASK) << 1];
     this.freeBytes -= unitsOf(sizeClass) << 3;
     return head;
   }
@@ -326,6 +384,21 @@ export class Arena {
     const segment = this.addSegment(SEGMENT_BYTES);
     this.bump = segment * SEGMENT_UNITS + (segment === 0 ? 1 : 0);
     this.bumpEnd = (segment + 1) * SEGMENT_UNITS;
+  }
+
+  /**
+   * Cuts a new segment into long blocks of one class, and returns the first. The segment ends with the last one. It does not
+   * become the current segment, because one short block would then take the place of a long one.
+   */
+  private openFittedSegment(sizeClass: number, units: number): Address {
+    if (this.u8s.length === 0) {
+      this.startFirstSegment();
+      return this.allocateFresh(sizeClass, units);
+    }
+    const count = Math.floor(SEGMENT_UNITS / units);
+    const first = this.addSegment(count * units * 8) * SEGMENT_UNITS;
+    for (let i = count - 1; i > 0; i--) this.pushFree(first + i * units, sizeClass, units);
+    return first;
   }
 
   /** Puts a range of any length into the free lists, cut into pieces of class sizes. */
@@ -366,6 +439,7 @@ export class Arena {
   }
 
   private addSegment(bytes: number): number {
+    this.requireRoom(bytes);
     const segment = this.vacantSegments.pop() ?? this.u8s.length;
     if (segment >= SEGMENTS_MAX) {
       throw new CacheError('OUT_OF_MEMORY', 'the keyspace has reached its address space of 32 GiB');

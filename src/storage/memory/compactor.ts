@@ -5,21 +5,20 @@
  * A round has three steps, which run in slices between commands:
  *
  *   1. The emptiest segments of the arena are evacuated: nothing is allocated in them any more.
- *   2. A walk over all keys moves their index pages and records out of these segments.
+ *   2. A walk over all keys moves their index pages, records and collections out of these segments.
  *   3. Segments that are empty now are released, and others are moved into the gaps.
  *
- * A collection with a root is copied as a whole if it is short. A long one stays and keeps its segments. Commands may
- * change the tables between slices, so the walk may miss a key; then its segment stays until the next round.
+ * Commands may change the data between slices, so the walk may miss a block; then its segment stays until the next round.
  *
- * Snapshot walks and jobs of the reclaimer hold addresses and views. So nothing is moved while there are any.
+ * A snapshot keeps only positions, so keys may move while it runs. The exceptions are the large values that it is writing
+ * (`Collection.isFrozen`), and whole segments, of which it may hold views.
  */
 import { CacheError, MIB } from '../../base';
 import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
-import { memoryUsage } from '../memory-usage';
 import { HASH_LIMIT } from '../tables/tables';
-import type { Address } from './arena';
+import { SEGMENT_BYTES, type Address } from './arena';
 import type { Reclaimer } from './reclaimer';
 
 /** A round begins if more than this much, and this share of the data, is wasted. */
@@ -29,16 +28,18 @@ const WASTED_SHARE_MIN = 0.25;
 const CHECKS_BEFORE_ROUND = 3;
 /** Fuller segments are not evacuated. */
 const USED_SHARE_MAX = 0.8;
+const URGENT_USED_SHARE_MAX = 0.95;
 /** A round allocates before it releases. So it moves only this much, or this share of the arena. */
 const MOVED_BYTES_MAX = 32 * MIB;
 const MOVED_SHARE_MAX = 0.05;
 /** After a round without success, the waste must grow by this factor before the next one. */
 const RETRY_WASTE_FACTOR = 1.5;
+/** If memory is tight, it is also enough that the data shrink by this factor. */
+const RETRY_USED_FACTOR = 0.95;
+/** The obstacle may pass, so each check forgets a part of such a failure. */
+const STUCK_DECAY = 0.95;
 /** The time is checked after a page, or after so many bytes. */
 const STEP_BYTES = 64 * 1024;
-/** Copying a larger collection would take longer than a slice. */
-const COPIED_ELEMENTS_MAX = 1000;
-const COPIED_BYTES_MAX = MIB;
 
 /** Work that can be interrupted at each `yield`. */
 type Steps = Generator<void, void>;
@@ -46,11 +47,21 @@ type Steps = Generator<void, void>;
 export class Compactor {
   /** The number of records that were moved since the start. */
   movedKeys = 0;
+  /** While this is false, a round moves nothing more, and only releases the segments that are empty. */
+  mayMove = true;
 
   private round: Steps | null = null;
   private wastefulChecks = 0;
-  /** The waste after the last round if that gained nothing; else 0. */
+  /** The waste after the last round if that gained nothing, and the part of it that lies within segments; else 0. */
   private stuckBytes = 0;
+  private stuckGapBytes = 0;
+  /** Whether the last round met a snapshot, and what the data were after it. Both may have changed since a failure. */
+  private hasMetWalk = false;
+  private usedBytesAfter = 0;
+  /** What this round has released, less what it has taken. Commands change the arena too, so its size does not tell. */
+  private gainedBytes = 0;
+  private readonly hashes: number[] = [];
+  private readonly found: Address[] = [];
 
   constructor(
     private readonly keyspace: Keyspace,
@@ -62,33 +73,52 @@ export class Compactor {
   }
 
   /** Begins a round if much memory has been wasted for a while. To be called about once per second. */
-  check(): void {
-    if (this.round !== null || !this.keyspace.ownsArena) return;
-    const { usedBytes, wastedBytes } = this.keyspace.arena;
+  check(movedBytesMax = Infinity): void {
+    if (this.round !== null) return;
+    const { committedBytes, usedBytes, wastedBytes } = this.keyspace.arena;
+    this.stuckBytes *= STUCK_DECAY;
+    this.stuckGapBytes = Math.min(this.stuckGapBytes * STUCK_DECAY, committedBytes - usedBytes);
     if (wastedBytes <= Math.max(WASTED_BYTES_MIN, usedBytes * WASTED_SHARE_MIN)) {
-      this.wastefulChecks = this.stuckBytes = 0;
+      this.wastefulChecks = 0;
       return;
     }
     const isStuck = wastedBytes < this.stuckBytes * RETRY_WASTE_FACTOR;
-    if (!isStuck && ++this.wastefulChecks >= CHECKS_BEFORE_ROUND) this.round = this.runRound();
+    if (isStuck || ++this.wastefulChecks < CHECKS_BEFORE_ROUND) return;
+    this.round = this.runRound(
+      USED_SHARE_MAX,
+      Math.min(movedBytesMax, Math.max(MOVED_BYTES_MAX, committedBytes * MOVED_SHARE_MAX)),
+    );
+  }
+
+  /** Begins a round at once, and for less waste. Returns whether a round is running. */
+  hurry(movedBytesMax: number): boolean {
+    const { committedBytes, usedBytes } = this.keyspace.arena;
+    if ((this.hasMetWalk && !this.keyspace.walks.isAny) || usedBytes < this.usedBytesAfter * RETRY_USED_FACTOR)
+      this.stuckGapBytes = 0;
+    const gainMin = Math.max(SEGMENT_BYTES * 2, movedBytesMax / 2);
+    if (committedBytes - usedBytes >= this.stuckGapBytes + gainMin)
+      this.round ??= this.runRound(URGENT_USED_SHARE_MAX, movedBytesMax);
+    return this.isRunning;
   }
 
   /** Continues the round, if there is one, until `isTimeUp()` returns true. Must not be called while a command runs. */
   run(isTimeUp: () => boolean): void {
+    const { arena } = this.keyspace;
     while (this.round !== null && !isTimeUp()) {
+      const { committedBytes } = arena;
+      this.hasMetWalk ||= this.keyspace.walks.isAny;
       if (this.reclaimer.isPending) this.reclaimer.run(isTimeUp);
       else if (this.round.next().done === true) this.round = null;
+      this.gainedBytes -= Math.max(0, arena.committedBytes - committedBytes);
     }
   }
 
-  private *runRound(): Steps {
+  private *runRound(usedShareMax: number, movedBytesMax: number): Steps {
     const { keyspace, reclaimer } = this;
     const { arena } = keyspace;
-    const heldBefore = arena.usedBytes + arena.wastedBytes;
-    const segments = arena.sparseSegments(
-      USED_SHARE_MAX,
-      Math.max(MOVED_BYTES_MAX, arena.committedBytes * MOVED_SHARE_MAX),
-    );
+    this.gainedBytes = 0;
+    this.hasMetWalk = false;
+    const segments = arena.sparseSegments(usedShareMax, movedBytesMax);
     reclaimer.add(arena.beginEvacuation(segments));
     yield;
     try {
@@ -99,58 +129,64 @@ export class Compactor {
       if (!(error instanceof CacheError && error.code === 'OUT_OF_MEMORY')) throw error;
     }
     yield;
+    for (const segment of segments) if (arena.isEmpty(segment)) this.gainedBytes += arena.u8s[segment]?.length ?? 0;
     reclaimer.add(arena.endEvacuation());
     do yield;
     while (keyspace.ownsArena && arena.closeGap());
-    const hasGained = arena.usedBytes + arena.wastedBytes < heldBefore;
-    this.stuckBytes = hasGained || !keyspace.ownsArena ? 0 : arena.wastedBytes;
+    this.usedBytesAfter = arena.usedBytes;
+    this.stuckBytes = this.gainedBytes > 0 ? 0 : arena.wastedBytes;
+    this.stuckGapBytes = this.gainedBytes > 0 ? 0 : arena.committedBytes - arena.usedBytes;
   }
 
   /** Only positions are kept across a `yield`, because commands run meanwhile. */
   private *moveSlot(database: Database, slot: number): Steps {
-    let hash = 0;
-    let place = 0;
-    while (hash < HASH_LIMIT && database.keys.count(slot) > 0 && this.keyspace.ownsArena) {
+    for (let hash = 0; this.mayMove && hash < HASH_LIMIT && database.keys.count(slot) > 0;) {
       const { keys } = database;
       keys.relocate(slot, hash);
       const page = keys.pageOf(slot, hash);
-      place = this.moveRecords(database, page, place);
-      if (place >= keys.pages.capacity(page)) {
+      if (this.moveRecords(database, page)) {
         hash = keys.pageEnd(page, hash);
-        place = 0;
+        for (const each of this.hashesWithRoots(database, page)) yield* this.moveCollections(database, slot, each);
       }
       yield;
     }
   }
 
-  /** Moves the records of a page from `place` on, until that was much work. Returns the place at which to continue. */
-  private moveRecords(database: Database, page: Address, place: number): number {
+  /** Moves the records of a page, until that was much work. Returns whether none is left. */
+  private moveRecords(database: Database, page: Address): boolean {
     const { arena, records } = this.keyspace;
     const { pages } = database.keys;
-    for (let movedBytes = 0; place < pages.capacity(page) && movedBytes < STEP_BYTES; place++) {
-      const before = pages.at(page, place);
-      if (before === 0) continue;
-      const bytes = records.sizeOf(before);
-      const record = arena.relocate(before, bytes);
-      if (record !== before) {
-        pages.setAt(page, place, record);
-        movedBytes += bytes;
-        this.movedKeys++;
-      }
-      if (records.root(record) === 0) continue;
-      this.copyIfShort(database, record);
-      return place + 1;
+    for (let place = 0, movedBytes = 0; place < pages.capacity(page); place++) {
+      const record = pages.at(page, place);
+      if (!arena.isEvacuated(record)) continue;
+      if (movedBytes >= STEP_BYTES) return false;
+      const bytes = records.sizeOf(record);
+      pages.setAt(page, place, arena.relocate(record, bytes));
+      movedBytes += bytes;
+      this.movedKeys++;
     }
-    return place;
+    return true;
   }
 
-  private copyIfShort(database: Database, record: Address): void {
-    const { keyspace } = this;
-    const collection = keyspace.types.open(database, record);
-    if (collection.length > COPIED_ELEMENTS_MAX) return;
-    if (memoryUsage({ keyspace }, database, record, Infinity) > COPIED_BYTES_MAX) return;
-    const root = keyspace.records.root(record);
-    keyspace.duplicateValue(record);
-    keyspace.discardRoot(collection.type, root);
+  private hashesWithRoots({ keys }: Database, page: Address): number[] {
+    const { found, hashes } = this;
+    const { records } = this.keyspace;
+    const count = keys.pages.read(page, hashes, found);
+    records.fetchHeaders(found, count);
+    return hashes.filter((_, i) => i < count && records.root(found[i]) !== 0);
+  }
+
+  /** The keys with this hash are looked up again for each step. */
+  private *moveCollections(database: Database, slot: number, hash: number): Steps {
+    const { found } = this;
+    const { records, types } = this.keyspace;
+    for (let i = 0, position = 0; this.mayMove && i < database.keys.collectHash(slot, hash, found);) {
+      position = records.root(found[i]) === 0 ? Infinity : types.open(database, found[i]).relocate(position);
+      if (position === Infinity) {
+        position = 0;
+        i++;
+      }
+      yield;
+    }
   }
 }

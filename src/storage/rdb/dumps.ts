@@ -9,7 +9,8 @@
  *     dumps.discard();
  *   }
  */
-import { Bytes, Output } from '../../base';
+import { Bytes, Output, requireScratch } from '../../base';
+import { memoryUsage } from '../memory-usage';
 import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
@@ -28,6 +29,7 @@ const out = new Output();
 const workspaceOut = new Output();
 /** A record of this size has a payload that fits into the workspace: no form of a packed value is eight times as long. */
 const SMALL_RECORD_BYTES = AREA_BYTES / 8;
+const SAMPLES = 16;
 
 export class Dumps {
   private readonly writer = new RdbWriter(out);
@@ -61,10 +63,16 @@ export class Dumps {
   dumpInto(to: Output, database: Database, record: Address, compresses: boolean, version: number): void {
     const { records } = this.keyspace;
     const isSmall = records.root(record) === 0 && records.sizeOf(record) <= SMALL_RECORD_BYTES;
+    if (!isSmall) this.requireRoom(database, record);
     const target = isSmall ? outputInWorkspace() : out;
     const start = target.position;
     const written = this.versionOf(database, record, version, RDB_VERSION_MAX);
     sealPayloadInto(to, target, start, this.encode(target, database, record, compresses, written), written);
+  }
+
+  /** @internal A long payload exists in chunks, in one piece, and in the output of its receiver. */
+  requireRoom(database: Database, record: Address): void {
+    requireScratch(3 * memoryUsage({ keyspace: this.keyspace }, database, record, SAMPLES));
   }
 
   private versionOf(database: Database, record: Address, wanted: number, max: number): number {
@@ -88,6 +96,7 @@ export class Dumps {
 
   /** The length of a record's value in a payload or RDB file, without its type. O(N). */
   valueBytes(database: Database, record: Address, compresses: boolean): number {
+    this.requireRoom(database, record);
     this.encode(out, database, record, compresses, this.versionOf(database, record, RDB_VERSION, RDB_VERSION_MAX));
     const { length } = out;
     out.clear();

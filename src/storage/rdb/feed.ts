@@ -14,7 +14,7 @@
  * The CRC is computed over processed bytes while the window is still in the processor's cache. Bytes after
  * the end of the RDB are not part of the CRC and stay unchanged; `rest` returns them.
  */
-import { assert, CacheError, copyBytes, widen, type Bytes } from '../../base';
+import { assert, CacheError, copyBytes, discardPart, moveBytes, widen, type Bytes } from '../../base';
 import { crc64 } from './crc64';
 import { CHUNK_BYTES } from './source';
 
@@ -78,6 +78,14 @@ export class RdbFeed {
     this.at = position - this.base;
   }
 
+  /** @internal Does what `pass` does, and returns the memory of these bytes. For the middle of a large item. */
+  release(position: number): void {
+    if (position <= this.position) return;
+    this.pass(position);
+    this.sum();
+    discardPart(this.window.subarray(0, this.at));
+  }
+
   /** The CRC-64 of all processed bytes: bits 0–31, bits 32–63. */
   sum(): Uint32Array {
     crc64(this.window, this.summedTo, this.at, this.checksum);
@@ -100,7 +108,7 @@ export class RdbFeed {
       // Memory that was never written to costs nothing. So the window is larger than the item, which avoids
       // moving the item again for its last bytes.
       this.window = allocateWindow(Math.max(CHUNK_BYTES, 2 * wanted, neededBytes + CHUNK_BYTES / 2));
-      copyBytes(window, at, filled, this.window, 0);
+      moveBytes(window, at, filled, this.window);
     }
     this.base += at;
     this.filled = filled - at;

@@ -16,8 +16,8 @@
  * From a feed, a key is read only when it has arrived completely. So between two steps the keyspace contains
  * only complete keys.
  *
- * Memory in addition to the keyspace: two chunks (source.ts), and the current value if it is larger; or the
- * window of the feed. No memory is allocated for lengths that the file cannot contain. (Redis: rdb.c of 7.2
+ * Memory in addition to the keyspace: two chunks (source.ts), or the window of the feed. The bytes of a larger
+ * value are freed while they are stored. No memory is allocated for lengths that the file cannot contain. (Redis: rdb.c of 7.2
  * and 7.4.)
  */
 import { Bytes, CacheError, copyBytes, quote, type ReadableFile } from '../../base';
@@ -133,6 +133,8 @@ export class RdbLoader {
     this.feed = bytes instanceof RdbFeed ? bytes : null;
     this.source = bytes instanceof RdbFeed ? null : new RdbSource(bytes, options.from ?? 0);
     if (this.source !== null) this.reader.from(this.source);
+    else this.reader.onPassed = (position) => this.feed!.release(position);
+    this.reader.requireRoom = (count) => keyspace.arena.requireRoom(count);
     if (options.stringBytesMax !== undefined) this.reader.stringBytesMax = options.stringBytesMax;
     this.scanner = new ItemScanner(keyspace.types.all);
     this.scanner.stringBytesMax = this.reader.stringBytesMax;
@@ -244,7 +246,7 @@ export class RdbLoader {
       this.keysExpired++;
     } else {
       if (this.replaces) this.database.delete(key);
-      this.setUse(batch.add(key, text, this.expiry()));
+      this.setUse(batch.add(key, text, this.expiry(), reader));
       if (batch.isFull) this.enterBatch();
     }
     this.clearKeyOptions();

@@ -9,7 +9,7 @@
  *
  * A string is valid until the second next string is read. So a name and its value can be used together.
  */
-import { Bytes, EMPTY_BUFFER, readInt32, widen, writeInteger } from '../../base';
+import { Bytes, discardPart, EMPTY_BUFFER, readInt32, widen, writeInteger } from '../../base';
 import { Int64 } from '../int64';
 import { AREA_BYTES, isWorkspace, RESTORED_STRINGS_AT } from '../memory/wasm/workspace';
 import * as rdb from './format';
@@ -32,6 +32,9 @@ const CHUNK_STRING_MAX = CHUNK_BYTES / 4;
 /** Up to this length, the copies to and from WebAssembly take longer than it saves (measured, Node 20). */
 const SHORT_COMPRESSED_MAX = 64;
 
+/** The memory of a large value is returned in steps of this size while it is loaded. */
+export const PORTION_BYTES = 4 * CHUNK_BYTES;
+
 const ENDS_TOO_SOON = 'the data ends too early, or a length is wrong';
 
 const number = new DataView(new ArrayBuffer(EIGHT_BYTES));
@@ -44,7 +47,13 @@ export class RdbReader {
   failedAt = 0;
   /** The maximum length of a string that gets its own memory. */
   stringBytesMax = STRING_BYTES_MAX;
+  /** Is called before a string gets its own memory, and may throw. */
+  requireRoom: ((bytes: number) => void) | null = null;
+  /** Is told up to which position the bytes of `over` are not needed any more. */
+  onPassed: ((position: number) => void) | null = null;
 
+  /** Where a string began that is at least one portion back by the time at which it is reported. */
+  private passedAt = 0;
   private u8: Uint8Array = EMPTY_BUFFER;
   private at = 0;
   private end = 0;
@@ -65,7 +74,7 @@ export class RdbReader {
   over(bytes: Bytes, position = 0): this {
     this.begin(null, position - bytes.start);
     this.u8 = bytes.buffer;
-    this.at = bytes.start;
+    this.at = this.passedAt = bytes.start;
     this.end = bytes.end;
     return this;
   }
@@ -140,6 +149,7 @@ export class RdbReader {
 
   /** Reads a string. It is valid until the second next string is read. */
   string(into: Bytes): Bytes {
+    if (this.at - this.passedAt > PORTION_BYTES) this.pass();
     if (this.at === this.end && !this.refill(1)) return this.failForMissingBytes(into);
     const first = this.u8[this.at];
     if (first < rdb.LENGTH_6_LIMIT) {
@@ -163,6 +173,31 @@ export class RdbReader {
         this.fail('a string has an unknown form');
         return into.set(EMPTY_BUFFER, 0, 0);
     }
+  }
+
+  private pass(): void {
+    this.onPassed?.(this.base + this.passedAt);
+    this.passedAt = this.at;
+  }
+
+  /** Hands the last string over in portions, and returns the memory of each. No string is valid afterwards. */
+  move({ buffer, start, end }: Bytes, take: (portion: Bytes, offset: number) => void): void {
+    for (let from = start; from < end; from += PORTION_BYTES) {
+      const to = Math.min(end, from + PORTION_BYTES);
+      take(new Bytes(buffer, from, to), from - start);
+      if (end - start > PORTION_BYTES) this.release(buffer, to);
+    }
+  }
+
+  /** Returns the memory of a string that is longer than a portion, up to `end`. */
+  private release(buffer: Uint8Array, end: number): void {
+    if (buffer === this.u8) this.onPassed?.(this.base + end);
+    else discardPart(buffer.subarray(0, end));
+  }
+
+  private allocate(bytes: number): Uint8Array {
+    this.requireRoom?.(bytes);
+    return widen(new Uint8Array(bytes));
   }
 
   /** Reads `count` bytes unchanged. */
@@ -229,7 +264,7 @@ export class RdbReader {
       this.fail(`a string of ${count} bytes is too long`);
       return into.set(EMPTY_BUFFER, 0, 0);
     }
-    const bytes = widen(new Uint8Array(count));
+    const bytes = this.allocate(count);
     if (!source.readLarge(bytes, this.at, this.end)) return this.failForMissingBytes(into);
     this.at = this.end;
     this.base = source.position - this.at;
@@ -272,7 +307,7 @@ export class RdbReader {
     const { buffer, start, end } = this.raw(this.isFailed ? 0 : compressedLength, this.compressed);
     if (this.isFailed) return into.set(EMPTY_BUFFER, 0, 0);
     const isInPlace = length <= AREA_BYTES && isWorkspace(buffer);
-    const own = length <= SCRATCH_BYTES ? this.nextScratch() : widen(new Uint8Array(length));
+    const own = length <= SCRATCH_BYTES ? this.nextScratch() : this.allocate(length);
     const target = isInPlace ? buffer : own;
     const at = isInPlace ? RESTORED_STRINGS_AT[this.scratch] : 0;
     const run = isInPlace || length > SHORT_COMPRESSED_MAX ? decompressByKernel : decompress;

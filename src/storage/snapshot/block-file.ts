@@ -55,6 +55,11 @@ export class BlockFile implements ByteSink {
     return this.full.length >= BLOCKS_BEHIND;
   }
 
+  /** The accepted bytes that are not on their way to the disk yet. */
+  get waitingBytes(): number {
+    return this.full.length * BLOCK_BYTES + (this.block?.length ?? 0);
+  }
+
   /** Adds bytes and includes them in the CRC. Throws FILE_FAILED if far too much data is waiting. */
   write(bytes: Uint8Array): boolean {
     crc64(bytes, 0, bytes.length, this.crc);

@@ -66,6 +66,12 @@ export class SnapshotFile implements Snapshot {
     return this.walk.keysTotal;
   }
 
+  /** @internal */
+  get backlog(): { bytes: number; progress: number } {
+    const { takenBytes, waitingBytes } = this.file;
+    return { bytes: waitingBytes + this.walk.waitingBytes, progress: takenBytes - waitingBytes };
+  }
+
   /** Continues the walk until `isTimeUp` returns true. Pauses the walk while the disk is behind. */
   run(isTimeUp: () => boolean): void {
     if (this.isOver) return;

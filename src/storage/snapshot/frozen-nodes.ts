@@ -25,7 +25,7 @@ export abstract class FrozenNodes extends Frozen {
 
   constructor(
     source: FrozenSource,
-    private readonly nodes: Uint32Array,
+    protected readonly nodes: Uint32Array,
   ) {
     super(source);
     this.length = nodes.length;

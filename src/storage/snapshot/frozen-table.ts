@@ -10,6 +10,9 @@ import { HASH_LIMIT, Tables } from '../tables/tables';
 import { Frozen, type FrozenSource } from './frozen';
 import { MARK_PART_SHIFT, Marks } from './marks';
 
+/** The time is checked after each member of this size. */
+const LONG_MEMBER_BYTES = 16 * 1024;
+
 export class FrozenTable extends Frozen {
   override readonly length: number;
   readonly soonestFieldExpiry: number;
@@ -22,6 +25,7 @@ export class FrozenTable extends Frozen {
   private readonly marks = new Marks();
   private readonly hashes: number[] = [];
   private readonly found: Address[] = [];
+  private readonly early: Address[] = [];
   private readonly name = new Bytes();
   private readonly text = new Bytes();
 
@@ -42,9 +46,15 @@ export class FrozenTable extends Frozen {
   }
 
   override memberChanging(hash: number): void {
-    if (hash < this.position || !this.marks.add(hash >>> MARK_PART_SHIFT, hash)) return;
-    const count = this.tables.collectHash(this.roots.words(this.root), this.roots.at(this.root), hash, this.found);
-    for (let i = 0; i < count; i++) this.write(this.aside, this.found[i]);
+    this.writeEarly(this.aside, hash);
+  }
+
+  /** Writes and marks the members with this hash. Returns false if they are written already. */
+  private writeEarly(out: Output, hash: number): boolean {
+    if (hash < this.position || !this.marks.add(hash >>> MARK_PART_SHIFT, hash)) return false;
+    const count = this.tables.collectHash(this.roots.words(this.root), this.roots.at(this.root), hash, this.early);
+    for (let i = 0; i < count; i++) this.write(out, this.early[i]);
+    return true;
   }
 
   protected override writeRest(out: Output, isTimeUp: () => boolean): boolean {
@@ -55,6 +65,11 @@ export class FrozenTable extends Frozen {
     while (this.position < HASH_LIMIT) {
       const page = tables.pageOf(words, at, this.position);
       const count = tables.readPage(words, at, page, hashes, found);
+      for (let i = 0; i < count; i++) {
+        if (this.members.sizeOf(found[i]) < LONG_MEMBER_BYTES) continue;
+        const isWritten = this.writeEarly(out, hashes[i]);
+        if (isWritten && isTimeUp()) return false;
+      }
       for (let i = 0; i < count; i++) {
         const hash = hashes[i];
         if (hash < this.position) continue;

@@ -12,7 +12,7 @@
  */
 import { assert, Bytes, Output, widen } from '../../base';
 import type { Keyspace } from '../keyspace';
-import type { Address } from '../memory/arena';
+import { SEGMENT_BYTES, type Address } from '../memory/arena';
 import type { LargeValue, SnapshotFormat } from './format';
 
 /** A value is large if it has more elements than this, or, for a list or stream, more nodes. */
@@ -25,6 +25,11 @@ export interface LargeLimits {
 
 /** Writing a value below these limits takes at most about 50 µs. Freezing is worth its cost only above them. */
 export const LARGE_LIMITS: LargeLimits = { elements: 512, nodes: 4 };
+
+/** A value of more bytes is large however few elements it has. A record of this size has a segment of its own. */
+export const WHOLE_BYTES_MAX = SEGMENT_BYTES / 2;
+/** A large string is written, and copied before a change, in pages of this size. */
+export const STRING_PAGE_BYTES = 16 * 1024;
 
 /** The value to freeze, and the format that gets its parts. */
 export interface FrozenSource {
@@ -55,7 +60,7 @@ export abstract class Frozen implements LargeValue {
     this.keyspace = keyspace;
     this.format = format;
     this.databaseIndex = databaseIndex;
-    this.root = records.root(record);
+    this.root = records.root(record) || record;
     const view = records.key(record, new Bytes());
     const copy = widen(view.buffer.slice(view.start, view.end));
     this.key = new Bytes(copy, 0, copy.length);

@@ -3,7 +3,7 @@
  * the output to the sink, with the CRC-64 at the end.
  *
  * When the sink is behind, the walk pauses. Pre-images of keys that clients change cannot wait. They are
- * still written and passed to the sink, so the limit of the sink also limits the memory.
+ * still written and passed to the sink, so the owner must slow the clients down if too many bytes wait.
  */
 import { Output, type ByteSink } from '../../base';
 import { writeInt32 } from '../int64';
@@ -22,6 +22,8 @@ export interface Snapshot {
   readonly keysTotal: number;
   /** The maximum memory that pre-images and marks have used. */
   readonly preImageBytes: number;
+  /** @internal The bytes that wait in memory, and those that the receiver has taken. */
+  readonly backlog?: { readonly bytes: number; readonly progress: number };
   /** Continues until `isTimeUp` returns true. Pauses the walk while the receiver of the output is behind. */
   run(isTimeUp: () => boolean): void;
   /** Cancels the snapshot. */
@@ -31,6 +33,8 @@ export interface Snapshot {
 export interface SnapshotSink extends ByteSink {
   /** Whether so much data is waiting that the walk should pause. */
   readonly isBehind: boolean;
+  /** @internal */
+  readonly waitingBytes?: number;
 }
 
 export interface SnapshotStreamOptions extends RdbFormatOptions {
@@ -48,10 +52,12 @@ export class SnapshotStream implements Snapshot {
   private readonly walk: SnapshotWalk | null;
   private readonly out: Output;
   private readonly crc = new Uint32Array(2);
+  private writtenBytes = 0;
   /** Passes bytes to the sink and includes them in the CRC. */
   private readonly counted: ByteSink = {
     write: (bytes) => {
       if (this.options.checksum) crc64(bytes, 0, bytes.length, this.crc);
+      this.writtenBytes += bytes.length;
       return this.sink.write(bytes);
     },
   };
@@ -80,6 +86,12 @@ export class SnapshotStream implements Snapshot {
 
   get keysTotal(): number {
     return this.walk?.keysTotal ?? 0;
+  }
+
+  /** @internal */
+  get backlog(): { bytes: number; progress: number } {
+    const { waitingBytes = 0 } = this.sink;
+    return { bytes: waitingBytes + (this.walk?.waitingBytes ?? 0), progress: this.writtenBytes - waitingBytes };
   }
 
   run(isTimeUp: () => boolean): void {

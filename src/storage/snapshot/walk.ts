@@ -14,7 +14,7 @@
  *
  * Keys of one slot that have the same hash are treated as one: they are marked together and written together.
  *
- * Values with many elements are frozen and written element by element (frozen.ts). While such a value is
+ * Large values are frozen and written in parts (frozen.ts). While such a value is
  * being written, pre-images of other keys are kept in `aside`.
  *
  * Data that a flush removes is kept until the walk has passed it. After SWAPDB, databases are recognized by
@@ -25,16 +25,18 @@
  * Invariant: when `run` has returned true, the output is the keyspace, or the chosen slots of it, at the
  * moment when the walk was created.
  */
-import { Output, type Bytes } from '../../base';
+import { Bytes, Output } from '../../base';
 import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
 import type { Keyspace, KeyspaceObserver } from '../keyspace';
+import { memoryUsage } from '../memory-usage';
 import type { Address } from '../memory/arena';
 import { loadBlocks } from '../memory/prefetch';
+import { TYPE_STRING } from '../memory/records';
 import type { KeyIndex } from '../tables/key-index';
 import { HASH_LIMIT } from '../tables/tables';
-import type { SnapshotFormat } from './format';
-import { LARGE_LIMITS, type Frozen } from './frozen';
+import { PartFormat, type SnapshotFormat } from './format';
+import { LARGE_LIMITS, WHOLE_BYTES_MAX, type Frozen, type LargeLimits } from './frozen';
 import { Marks } from './marks';
 import type { Walk } from './walks';
 
@@ -54,6 +56,9 @@ interface WalkedDatabase {
 const PAGE_BYTES_MAX = 128 * 1024;
 /** Approximate memory of a mark. */
 const MARK_BYTES = 8;
+/** The size of a value with few elements is estimated from so many of them. */
+const SAMPLES = 4;
+const ALL_ARE_LARGE: LargeLimits = { elements: 1, nodes: 1 };
 const NO_DATABASE = -1;
 
 export class SnapshotWalk implements KeyspaceObserver, Walk {
@@ -117,7 +122,12 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   /** Memory of the output that was not taken yet, of all other pre-images, and of the marks. */
   get earlyBytes(): number {
     const marks = this.databases.reduce((sum, walked) => sum + walked.marks.count, 0);
-    return this.out.length + this.asideBytes + marks * MARK_BYTES;
+    return this.waitingBytes + marks * MARK_BYTES;
+  }
+
+  /** @internal The same without the marks. */
+  get waitingBytes(): number {
+    return this.out.length + this.asideBytes;
   }
 
   /** Whether all pre-images so far are complete and in `out`, so that the changes since then may follow them. */
@@ -256,7 +266,10 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   /** Writes a key, or freezes its value if it is large. */
   private write(out: Output, database: Database, index: number, record: Address): void {
     this.keysDone++;
-    const frozen = this.keyspace.records.root(record) === 0 ? null : this.freeze(database, index, record);
+    const { records } = this.keyspace;
+    const mayBeLarge =
+      records.root(record) !== 0 || (records.sizeOf(record) > WHOLE_BYTES_MAX && this.dividesString(record));
+    const frozen = mayBeLarge ? this.freeze(database, index, record) : null;
     if (frozen === null) {
       this.format.whole(out, database, record);
     } else {
@@ -265,16 +278,21 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     }
   }
 
+  /** A format of a user expects each string in one piece. */
+  private dividesString(record: Address): boolean {
+    const { records } = this.keyspace;
+    const isLong = records.type(record) === TYPE_STRING && records.value(record, new Bytes()).length > WHOLE_BYTES_MAX;
+    return isLong && this.format instanceof PartFormat;
+  }
+
   private freeze(database: Database, databaseIndex: number, record: Address): Frozen | null {
     const { keyspace, format } = this;
     const { parts, rdb } = keyspace.types.of(record);
     if (parts === null || (rdb.module !== null && format.part === undefined)) return null;
-    return parts.freeze(keyspace.types.open(database, record), this.limits, {
-      keyspace,
-      format,
-      databaseIndex,
-      record,
-    });
+    const source = { keyspace, format, databaseIndex, record };
+    const frozen = parts.freeze(keyspace.types.open(database, record), this.limits, source);
+    if (frozen !== null || memoryUsage(source, database, record, SAMPLES) <= WHOLE_BYTES_MAX) return frozen;
+    return parts.freeze(keyspace.types.open(database, record), ALL_ARE_LARGE, source);
   }
 
   private selectIn(out: Output, walked: WalkedDatabase): void {
@@ -341,7 +359,9 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     const isFree = this.current === null;
     const out = isFree ? this.out : this.aside;
     if ((isFree ? this.outDatabase : this.asideDatabase) !== walked.index) this.selectIn(out, walked);
+    const bytesBefore = out.length;
     for (let i = 0; i < count; i++) this.write(out, walked.database, walked.index, this.found[i]);
+    this.keyspace.walks.preImageBytes += out.length - bytesBefore;
   }
 
   /** Nothing to do: the keyspace keeps the content until the walk has ended. */

@@ -10,7 +10,7 @@ import type { Bytes } from '../../base';
 import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import type { Reclaimer, ReclaimJob } from '../memory/reclaimer';
-import type { Frozen } from './frozen';
+import { STRING_PAGE_BYTES, type Frozen } from './frozen';
 
 /** The methods of a walk that this class calls. */
 export interface Walk {
@@ -24,6 +24,8 @@ export interface Walk {
 
 export class Walks {
   isAny = false;
+  /** What changes have made the walks write early or copy, since the start. */
+  preImageBytes = 0;
   private walks: readonly Walk[] = [];
   /** Deleted values that are still frozen, by root, with the job that frees them. */
   private readonly retained = new Map<Address, ReclaimJob>();
@@ -66,7 +68,15 @@ export class Walks {
     this.notify(root, (frozen) => frozen.nodeChanging(node));
   }
 
-  /** @internal The same if the value may have been deleted, so that one of another type may have its root. */
+  /** Called before these bytes of the string in this record are overwritten. */
+  bytesChanging(record: Address, start: number, end: number): void {
+    this.notify(record, (frozen) => {
+      const endPage = Math.min(frozen.length, end / STRING_PAGE_BYTES);
+      for (let page = Math.floor(start / STRING_PAGE_BYTES); page < endPage; page++) frozen.nodeChanging(page);
+    });
+  }
+
+  /** @internal Does what `nodeChanging` does if the value may have been deleted, so that one of another type may have its root. */
   formerNodeChanging(type: number, root: Address, node: Address): void {
     this.notify(root, (frozen) => {
       if (frozen.type === type) frozen.nodeChanging(node);
@@ -98,14 +108,18 @@ export class Walks {
       const frozen = walk.frozenOf(root);
       if (frozen === undefined) continue;
       try {
+        const bytesBefore = frozen.asideBytes;
         action(frozen);
+        this.preImageBytes += frozen.asideBytes - bytesBefore;
       } catch (error) {
         walk.failed(error as Error);
       }
     }
   }
 
-  private isFrozen(root: Address): boolean {
-    return this.walks.some((walk) => walk.frozenOf(root) !== undefined);
+  isFrozen(root: Address): boolean {
+    if (!this.isAny) return false;
+    for (let i = 0; i < this.walks.length; i++) if (this.walks[i].frozenOf(root) !== undefined) return true;
+    return false;
   }
 }

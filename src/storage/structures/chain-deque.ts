@@ -15,7 +15,7 @@
  */
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../memory/arena';
 
-const ROOT_BYTES = 20;
+export const CHAIN_ROOT_BYTES = 20;
 const ENTRY_BYTES = 8;
 const CAPACITY_MIN = 4;
 
@@ -41,7 +41,7 @@ export class ChainDeque {
 
   constructor(private readonly arena: Arena) {}
 
-  /** Points at the deque of a root. Roots do not move. */
+  /** Points at the deque of a root. */
   over(root: Address): void {
     this.root = root;
     const words = this.arena.u32s[root >>> SEGMENT_SHIFT];
@@ -61,7 +61,7 @@ export class ChainDeque {
   /** Creates a root without nodes. */
   create(): Address {
     const deque = this.arena.allocate(CAPACITY_MIN * ENTRY_BYTES);
-    const root = this.arena.allocate(ROOT_BYTES);
+    const root = this.arena.allocate(CHAIN_ROOT_BYTES);
     const words = this.arena.u32s[root >>> SEGMENT_SHIFT];
     const at = (root & SEGMENT_MASK) << 1;
     words[at + DEQUE] = deque;
@@ -75,12 +75,19 @@ export class ChainDeque {
   /** Frees the deque block and the root. The nodes must already be freed. */
   free(): void {
     this.arena.free(this.get(DEQUE), this.get(CAPACITY) * ENTRY_BYTES);
-    this.arena.free(this.root, ROOT_BYTES);
+    this.arena.free(this.root, CHAIN_ROOT_BYTES);
+  }
+
+  /** Moves the deque block and one node, which has so many bytes, out of evacuated segments. */
+  relocate(index: number, nodeBytes: number): void {
+    this.put(DEQUE, this.arena.relocate(this.get(DEQUE), this.get(CAPACITY) * ENTRY_BYTES));
+    this.point();
+    this.set(index, this.arena.relocate(this.node(index), nodeBytes), this.count(index));
   }
 
   /** Size of the deque block and the root in bytes. */
   get bytes(): number {
-    return ROOT_BYTES + this.get(CAPACITY) * ENTRY_BYTES;
+    return CHAIN_ROOT_BYTES + this.get(CAPACITY) * ENTRY_BYTES;
   }
 
   /** Number of nodes. */

@@ -109,6 +109,13 @@ export class Chain {
     return bytes;
   }
 
+  /** See `Collection.relocate`. A step is one node. */
+  relocate(index: number): number {
+    if (index >= this.deque.length) return Infinity;
+    this.deque.relocate(index, this.nodes.sizeOf(this.deque.node(index)));
+    return index + 1;
+  }
+
   /** The addresses of the nodes, in order; allocates. */
   nodeAddresses(): Uint32Array {
     return this.deque.nodes();

@@ -39,6 +39,8 @@ export class Members {
     /** Number of bytes before the name length: a multiple of 8. */
     private readonly prefixBytes: number,
     tail: Tail,
+    /** The compactor never moves `fixed` members, nor the nodes of their trees. */
+    private readonly kind: 'movable' | 'fixed' = 'movable',
   ) {
     this.hasValue = tail === 'value';
     this.tailBytes = typeof tail === 'number' ? tail : 0;
@@ -51,13 +53,17 @@ export class Members {
   create(name: Bytes, valueLength: number, expiryAtMs = NO_EXPIRY): Address {
     const length = name.end - name.start;
     const expiryBytes = expiryAtMs === NO_EXPIRY ? 0 : EXPIRY_BYTES;
-    const address = this.arena.allocate(this.size(length, valueLength) + expiryBytes);
+    const address = this.allocate(this.size(length, valueLength) + expiryBytes);
     const u8 = this.arena.u8s[address >>> SEGMENT_SHIFT];
     const at = writeLength(u8, ((address & SEGMENT_MASK) << 3) + this.prefixBytes, length);
     const end = copyBytes(name.buffer, name.start, name.end, u8, at);
     if (expiryBytes > 0) writeExpiry(u8, end, expiryAtMs);
     if (this.hasValue) writeLength(u8, end + expiryBytes, valueLength);
     return address;
+  }
+
+  allocate(bytes: number): Address {
+    return this.kind === 'fixed' ? this.arena.allocateFixed(bytes) : this.arena.allocate(bytes);
   }
 
   free(address: Address): void {

@@ -120,6 +120,25 @@ export class OrderedTree {
     return member;
   }
 
+  /**
+   * Moves the leaf with this rank, its ancestors and its members out of evacuated segments. `move` returns the new address
+   * of a member. Returns the rank at which to continue, or Infinity.
+   */
+  relocate(words: Uint32Array, at: number, rank: number, move: (member: Address) => Address): number {
+    const { nodes, path } = this;
+    if (rank >= words[at + COUNT]) return Infinity;
+    path.toRank(words, at, rank);
+    const { leaf, place } = path;
+    const count = nodes.count(leaf);
+    for (let i = 0; i < count; i++) {
+      if (!nodes.arena.isEvacuated(nodes.member(leaf, i))) continue;
+      nodes.setElement(leaf, i, nodes.score(leaf, i), move(nodes.member(leaf, i)));
+      if (i === 0) path.updateAncestors(0);
+    }
+    path.relocate();
+    return rank - place + count;
+  }
+
   /** The number of elements before this one; −1 if it does not exist. */
   rankOf(words: Uint32Array, at: number, score: number, name: Bytes): number {
     return this.path.toElement(words, at, score, name) ? this.path.rank() : -1;

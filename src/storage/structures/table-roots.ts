@@ -13,7 +13,7 @@ export const EXPIRIES_WORD = TABLE_WORDS;
 export const EXPIRIES_BYTES = 24;
 
 const ROOT_WORDS = TABLE_WORDS + 1;
-const ROOT_BYTES = ROOT_WORDS * 4;
+export const TABLE_ROOT_BYTES = ROOT_WORDS * 4;
 
 export class TableRoots {
   constructor(
@@ -24,7 +24,7 @@ export class TableRoots {
 
   /** Creates a root without members. */
   create(): Address {
-    const root = this.arena.allocate(ROOT_BYTES);
+    const root = this.arena.allocate(TABLE_ROOT_BYTES);
     const at = this.at(root);
     this.words(root).fill(0, at, at + ROOT_WORDS);
     return root;
@@ -39,6 +39,22 @@ export class TableRoots {
     return (root & SEGMENT_MASK) << 1;
   }
 
+  /** See `Collection.relocate`. A step is one page, and a position is a hash. */
+  relocate(root: Address, position: number): number {
+    const { arena, tables } = this;
+    const { pages } = tables;
+    const words = this.words(root);
+    const at = this.at(root);
+    if (position >= HASH_LIMIT) return Infinity;
+    words[at + EXPIRIES_WORD] = arena.relocate(words[at + EXPIRIES_WORD], EXPIRIES_BYTES);
+    const page = tables.relocate(words, at, position);
+    for (let place = 0; place < pages.capacity(page); place++) {
+      const member = pages.at(page, place);
+      if (arena.isEvacuated(member)) pages.setAt(page, place, arena.relocate(member, this.members.sizeOf(member)));
+    }
+    return tables.pageEnd(page, position);
+  }
+
   /** Creates a job that frees a root and all its members. */
   reclaimJob(root: Address): ReclaimJob {
     const free = (member: Address): void => this.members.free(member);
@@ -48,7 +64,7 @@ export class TableRoots {
       if (position < HASH_LIMIT) return false;
       const expiries = this.words(root)[this.at(root) + EXPIRIES_WORD];
       if (expiries !== 0) this.arena.free(expiries, EXPIRIES_BYTES);
-      this.arena.free(root, ROOT_BYTES);
+      this.arena.free(root, TABLE_ROOT_BYTES);
       return true;
     };
   }

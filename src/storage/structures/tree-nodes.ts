@@ -44,7 +44,7 @@ export class TreeNodes {
 
   /** Creates an empty node without neighbours. */
   create(level: number, capacity: number): Address {
-    const node = this.arena.allocate(bytesOf(level, capacity));
+    const node = this.members.allocate(bytesOf(level, capacity));
     const words = this.arena.u32s[node >>> SEGMENT_SHIFT];
     const base = (node & SEGMENT_MASK) << 1;
     words[base] = capacity << 16;

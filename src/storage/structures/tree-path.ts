@@ -158,6 +158,14 @@ export class TreePath {
     }
   }
 
+  /** Moves the nodes of the path out of evacuated segments. Afterwards the path is invalid. */
+  relocate(): void {
+    const { nodes, path } = this;
+    for (let level = 0; level < this.height; level++)
+      if (nodes.arena.isEvacuated(path[level]))
+        this.replace(level, nodes.resize(path[level], nodes.capacity(path[level])));
+  }
+
   // ── growing ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**

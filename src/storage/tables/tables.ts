@@ -292,12 +292,13 @@ export class Tables {
     return HASH_LIMIT;
   }
 
-  /** Moves the directory and the page for `hash` out of evacuated segments. The table must not be empty. */
-  relocate(words: Uint32Array, at: number, hash: number): void {
+  /** Moves the directory and the page for `hash` out of evacuated segments. Returns the page. The table must not be empty. */
+  relocate(words: Uint32Array, at: number, hash: number): Address {
     const depth = words[at + 1] & 0xff;
     if (depth > 0) words[at] = this.arena.relocate(words[at], DIRECTORY_ENTRY_BYTES << depth);
     const page = this.pages.relocate(this.pageOf(words, at, hash));
     this.pointDirectory(words, at, hash, this.pages.localDepth(page), page);
+    return page;
   }
 
   // ── growing and shrinking, one page at a time ───────────────────────────────────────────────────────────────

@@ -1,7 +1,17 @@
 /**
  * Formation: the nodes of a test cluster, how they are started, and their present roles.
  */
-import { AwakeClock, CacheError, realClock, realTimers, sleep, type SettingsInput, type World } from '../../base';
+import {
+  AwakeClock,
+  CacheError,
+  demand,
+  isPlainObject,
+  realClock,
+  realTimers,
+  sleep,
+  type SettingsInput,
+  type World,
+} from '../../base';
 import { ConfigNode, configSettings, type ClusterSettings, type ControlAnswer } from '../../nodes/config';
 import { addressText } from '../../net';
 import { ProxyNode, proxySettings, type ProxySettings } from '../../nodes/proxy';
@@ -9,7 +19,7 @@ import { DataNode, serverSettings, type ServerSettings } from '../../nodes/serve
 import { patientClient, type ChangeRequest, type Plain } from '../../operations';
 import type { ClusterView, DatabaseMode, Role } from '../../slots';
 import type { Faults } from '../faults';
-import { checkSettings, demand, isPlainObject } from '../mistakes';
+import { checkSettings } from '../mistakes';
 import { HOST } from '../runtime/endpoint';
 import type { CommonOptions } from '../test-bed';
 import { ClusterNode, type AnyNode, type NodeContext } from './cluster-node';

@@ -1,10 +1,9 @@
 /**
  * TestCluster: a whole cluster for a test. `host`, `port` and `url` are those of its first proxy.
  */
-import { CacheError, realTimers, silentLog, sleep } from '../../base';
+import { CacheError, checkOptions, demand, realTimers, silentLog, sleep } from '../../base';
 import type { DataNode } from '../../nodes/server';
 import type { DatabaseMode } from '../../slots';
-import { checkOptions, demand } from '../mistakes';
 import type { TestProcess } from '../runtime/test-process';
 import { databaseOf, TestBed, type KeyOptions } from '../test-bed';
 import { ClusterNode } from './cluster-node';

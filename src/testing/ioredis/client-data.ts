@@ -6,8 +6,8 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { isMap } from 'node:util/types';
+import { isPlainObject } from '../../base';
 import { commandsOf, DescribedValue, entriesOf, isDescribed, sortedSet, type Data } from '../data';
-import { isPlainObject } from '../mistakes';
 import type { Host } from './host';
 import type { ClientData } from './types';
 

@@ -18,6 +18,8 @@ import type { ClientData, ClusterOptions, RedisOptions } from './types';
 
 /** An option with the address whose data a node of a cluster serves. */
 const DATA_ADDRESS = 'slotcacheAddress';
+const AFTER_CLOSE =
+  'After quit() or disconnect(), call connect(), or use redis.data or a new client for the same data.';
 
 export class MemoryRedis extends OriginalRedis {
   declare private instantSocket: InstantSocket | undefined;
@@ -30,12 +32,14 @@ export class MemoryRedis extends OriginalRedis {
   override parseOptions(...args: unknown[]): void {
     super.parseOptions(...args);
     const { data, notifyKeyspaceEvents, ...options } = this.options;
+    // NaN comes from `parseInt` of a variable that the test has not set.
+    options.db ||= 0;
     // Automatic pipelines would hold commands back until a `setImmediate`, which may be faked or missing.
     this.options = { ...options, enableAutoPipelining: false };
     this.unsentEvents = [];
     const host = hostOf(this);
     if (notifyKeyspaceEvents) host.server.command('CONFIG', 'SET', 'notify-keyspace-events', notifyKeyspaceEvents);
-    if (data !== undefined) storeData(host, options.db ?? 0, options.keyPrefix ?? '', data);
+    if (data !== undefined) storeData(host, options.db, options.keyPrefix ?? '', data);
   }
 
   override connect(callback?: unknown): Promise<void> {
@@ -48,6 +52,9 @@ export class MemoryRedis extends OriginalRedis {
 
   override sendCommand(command: Command, stream?: unknown): unknown {
     if (this.status === 'wait' && !this.options.enableOfflineQueue) return this.refuseEarly(command);
+    if (this.status === 'end' || (this.manuallyClosing === true && this.instantSocket?.writable === false))
+      return this.answerClosed(command);
+    if (this.options.commandTimeout !== undefined) this.deliverBeforeTimeout(command);
     // A listener hears 'ready' before the first reply, as it does with a real server.
     if (this.unsentEvents.length > 0 || this.status === 'wait') inMicrotask(() => this.emitStatuses());
     if (command.name === 'auth' && command.args.length > 0 && !hostOf(this).checksPasswordOf(command.args.at(-2)))
@@ -90,6 +97,25 @@ export class MemoryRedis extends OriginalRedis {
     return command.promise;
   }
 
+  /** A hook may clean up with a client that the code under test has closed. */
+  private answerClosed(command: Command): unknown {
+    const name = command.name.toLowerCase();
+    if (name === 'flushall' || name === 'flushdb') hostOf(this).run(this.condition?.select ?? this.options.db!, [name]);
+    if (name === 'flushall' || name === 'flushdb' || name === 'quit') command.resolve('OK');
+    // Libraries compare the message, so the advice is its cause.
+    else command.reject(new Error('Connection is closed.', { cause: new Error(AFTER_CLOSE) }));
+    return command.promise;
+  }
+
+  /** A test can advance its timers before the reply has had its microtask. */
+  private deliverBeforeTimeout(command: Command): void {
+    const { reject } = command;
+    command.reject = (error) => {
+      if (error.message === 'Command timed out') this.instantSocket?.deliver();
+      reject(error);
+    };
+  }
+
   private emitStatuses(): void {
     while (this.unsentEvents.length > 0) this.emit(...this.unsentEvents.shift()!);
   }
@@ -125,6 +151,7 @@ export class MemoryRedis extends OriginalRedis {
     const send = (name: string, ...args: (string | number)[]): void => {
       const command = new Command(name, args);
       command.promise.catch((error) => this.silentEmit('error', error));
+      this.deliverBeforeTimeout(command);
       void super.sendCommand(command);
     };
     this.resetCommandQueue();

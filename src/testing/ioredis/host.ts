@@ -11,6 +11,7 @@ import { LocalClient } from '../../nodes/server';
 import { ExpiryCycle } from '../../storage';
 import { afterFakedTime, inMicrotask } from '../faked-globals';
 import { TestServer } from '../test-server';
+import { InsertionOrder } from './insertion-order';
 import { InstantSocket, type SocketHost } from './instant-socket';
 import { OriginalRedis } from './original';
 
@@ -43,6 +44,7 @@ export class Host implements SocketHost {
 
   constructor() {
     this.server = TestServer.startSealed(this.timers());
+    this.server.node.keyEvents.useOrder(new InsertionOrder());
     this.client = new LocalClient(this.server.node);
     this.expiry = new ExpiryCycle(this.server.node.keyspace);
     this.wake();

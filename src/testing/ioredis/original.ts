@@ -15,6 +15,7 @@ export interface OriginalClient extends EventEmitter {
   options: RedisOptions;
   status: string;
   isCluster: boolean;
+  readonly manuallyClosing?: boolean;
   connector: unknown;
   readonly condition?: { readonly select: number; readonly protocol?: number; readonly replyMapping?: string };
   readonly commandQueue: { readonly length: number };

@@ -2,7 +2,7 @@
  * BloomFilter: the cursor of Bloom filters.
  *
  * Every filter has a root, which holds its options and the address of its last layer (layers.ts). Layers are only ever
- * appended, and their pages stay where they are until the filter is freed. Except for `create`, all methods need a key
+ * appended, and only the compactor moves their pages. Except for `create`, all methods need a key
  * that exists.
  */
 import { sum, type Bytes } from '../../base';
@@ -63,11 +63,10 @@ export class BloomFilter extends Collection {
     this.build(shape, (root) => this.placeRoot(ENCODING_ROOT, root));
   }
 
-  /** Appends a layer, with these bits or with none set. If it throws OUT_OF_MEMORY, nothing has changed. */
-  grow(layer: LayerShape, bits?: Bytes): void {
+  /** Appends a layer with no bit set. If it throws OUT_OF_MEMORY, nothing has changed. */
+  grow(layer: LayerShape): void {
     this.touch();
     this.append(this.root, layer);
-    if (bits !== undefined) this.layers.write(this.root, this.word(this.root, LAST_LAYER), 0, bits);
   }
 
   /** Whether the item `buffer[start, end)` may have been added. */
@@ -112,6 +111,14 @@ export class BloomFilter extends Collection {
       this.arena.free(root, FILTER_ROOT_BYTES);
       return true;
     };
+  }
+
+  /** @internal */
+  override relocate(position: number): number {
+    if (this.isFrozen) return Infinity;
+    const root = this.relocateRoot(FILTER_ROOT_BYTES);
+    if (position === 0) this.setWord(root, LAST_LAYER, this.layers.relocate(this.word(root, LAST_LAYER)));
+    return this.layers.relocatePage(this.word(root, LAST_LAYER), position) ? position + 1 : Infinity;
   }
 
   duplicate(root: Address): Address {

@@ -140,6 +140,27 @@ export class Layers {
     };
   }
 
+  /** Moves the blocks of this layer and of all before it, but not their pages, out of evacuated segments. */
+  relocate(layer: Address): Address {
+    if (layer === 0) return 0;
+    this.setWord(layer, PREVIOUS, this.relocate(this.previous(layer)));
+    return this.arena.relocate(layer, headBytes(this.word(layer, BYTES)));
+  }
+
+  /** Does the same for the page with this number. Returns false if the filter has no such page. */
+  relocatePage(layer: Address, number: number): boolean {
+    if (number >= this.pagesThrough(layer)) return false;
+    while (this.word(layer, FIRST_PAGE) > number) layer = this.previous(layer);
+    const page = number - this.word(layer, FIRST_PAGE);
+    const moved = this.arena.relocate(
+      this.word(layer, ALLOCATED_AT + 2 * page),
+      pageLength(this.word(layer, BYTES), page),
+    );
+    this.setWord(layer, ALLOCATED_AT + 2 * page, moved);
+    if (this.word(layer, READ_AT + 2 * page) !== BLANK) this.setWord(layer, READ_AT + 2 * page, moved);
+    return true;
+  }
+
   previous(layer: Address): Address {
     return this.word(layer, PREVIOUS);
   }
@@ -275,16 +296,20 @@ export class Layers {
 
   /** Fills a blank page with zeros, so that it can be changed. Returns its address. */
   private clear(layer: Address, page: number): Address {
-    const { u8s, u32s } = this.arena;
+    const { u8s } = this.arena;
     const address = this.word(layer, ALLOCATED_AT + 2 * page);
     const start = (address & SEGMENT_MASK) << 3;
     u8s[address >>> SEGMENT_SHIFT].fill(0, start, start + pageLength(this.word(layer, BYTES), page));
-    u32s[layer >>> SEGMENT_SHIFT][((layer & SEGMENT_MASK) << 1) + READ_AT + 2 * page] = address;
+    this.setWord(layer, READ_AT + 2 * page, address);
     return address;
   }
 
   private word(layer: Address, index: number): number {
     return this.arena.u32s[layer >>> SEGMENT_SHIFT][((layer & SEGMENT_MASK) << 1) + index];
+  }
+
+  private setWord(layer: Address, index: number, value: number): void {
+    this.arena.u32s[layer >>> SEGMENT_SHIFT][((layer & SEGMENT_MASK) << 1) + index] = value;
   }
 
   private double(layer: Address, index: number): number {

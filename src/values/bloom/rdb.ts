@@ -106,7 +106,8 @@ export function decodeFilter(into: ValueDecoder<BloomFilter>, reader: RdbReader)
     if (reader.isFailed || layer.bytes !== bits.length || !isSoundLayer(layer)) return reader.fail(INVALID);
     shape.layers.push(layer);
     if (!isWithinLimit(shape)) return reader.fail(TOO_LARGE);
-    filter.grow(layer, bits);
+    filter.grow(layer);
+    reader.move(bits, (portion, offset) => filter.write(shape.layers.length - 1, offset, portion));
   }
   if (!isSound(shape) || items !== totalOf(shape, 'items')) reader.fail(INVALID);
 }

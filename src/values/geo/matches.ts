@@ -5,6 +5,7 @@
  * of them. If only some results are wanted, a heap collects the nearest or farthest ones without sorting the
  * others. Matches at the same distance keep the order in which they were found.
  */
+import { requireScratch } from '../../base';
 
 const CAPACITY_MIN = 64;
 /** Larger columns are released after the command. */
@@ -87,6 +88,7 @@ export class Matches {
   }
 
   private resize(capacity: number): void {
+    requireScratch(28 * capacity);
     this.positions = resized(this.positions, capacity);
     this.scores = resized(this.scores, capacity);
     this.distances = resized(this.distances, capacity);

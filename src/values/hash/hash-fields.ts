@@ -28,7 +28,7 @@ import {
   NO_EXPIRY,
   TYPE_HASH,
 } from '../../storage/memory/records';
-import { TableRoots } from '../../storage/structures/table-roots';
+import { TABLE_ROOT_BYTES, TableRoots } from '../../storage/structures/table-roots';
 import { TableWalk } from '../../storage/tables/table-walk';
 import { Tables } from '../../storage/tables/tables';
 
@@ -184,6 +184,11 @@ export abstract class HashFields extends Collection {
 
   override reclaimJob(root: Address): ReclaimJob {
     return this.roots.reclaimJob(root);
+  }
+
+  /** @internal */
+  override relocate(position: number): number {
+    return this.roots.relocate(this.relocateRoot(TABLE_ROOT_BYTES), position);
   }
 
   override duplicate(root: Address): Address {

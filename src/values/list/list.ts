@@ -17,6 +17,7 @@ import { Chain, exceedsNode, exceedsPacked } from '../../storage/structures/chai
 import { Collection } from '../../storage/collection';
 import type { Database } from '../../storage/database';
 import type { Keyspace } from '../../storage/keyspace';
+import { CHAIN_ROOT_BYTES } from '../../storage/structures/chain-deque';
 import { writeBulks } from '../../storage/structures/listpack-bulks';
 import {
   elementSize,
@@ -251,6 +252,11 @@ export class List extends Collection {
 
   override reclaimJob(root: Address): ReclaimJob {
     return (isTimeUp) => this.chain.over(root).free(isTimeUp);
+  }
+
+  /** @internal */
+  override relocate(position: number): number {
+    return this.isFrozen ? Infinity : this.chain.over(this.relocateRoot(CHAIN_ROOT_BYTES)).relocate(position);
   }
 
   override duplicate(root: Address): Address {

@@ -33,7 +33,7 @@ import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../storage/memory/records';
 import type { Operands } from './operands';
 import { addPage, BATCH_MAX, findInTable, FOUND, keepFound, POSITIONS } from './set-batch';
-import { TableRoots } from '../../storage/structures/table-roots';
+import { TABLE_ROOT_BYTES, TableRoots } from '../../storage/structures/table-roots';
 import { TableWalk } from '../../storage/tables/table-walk';
 import { HASH_LIMIT, Tables } from '../../storage/tables/tables';
 
@@ -313,6 +313,11 @@ export class MemberSet extends Collection {
 
   override reclaimJob(root: Address): ReclaimJob {
     return this.roots.reclaimJob(root);
+  }
+
+  /** @internal */
+  override relocate(position: number): number {
+    return this.roots.relocate(this.relocateRoot(TABLE_ROOT_BYTES), position);
   }
 
   override duplicate(root: Address): Address {

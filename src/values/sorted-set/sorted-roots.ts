@@ -19,7 +19,7 @@ import type { MemberLookahead } from '../../storage/tables/lookahead';
 import { HASH_LIMIT, TABLE_WORDS, Tables } from '../../storage/tables/tables';
 
 const ROOT_WORDS = TABLE_WORDS + TREE_WORDS;
-const ROOT_BYTES = ROOT_WORDS * 4;
+export const SORTED_ROOT_BYTES = ROOT_WORDS * 4;
 /** The score, before the name of a member. */
 export const SCORE_BYTES = 8;
 
@@ -47,7 +47,7 @@ export class SortedRoots {
 
   /** Creates a root without members. */
   create(): Address {
-    const root = this.arena.allocate(ROOT_BYTES);
+    const root = this.arena.allocate(SORTED_ROOT_BYTES);
     const at = this.at(root);
     this.words(root).fill(0, at, at + ROOT_WORDS);
     return root;
@@ -224,6 +224,22 @@ export class SortedRoots {
 
   // ── as a whole ──────────────────────────────────────────────────────────────────────────────────────────────
 
+  /** See `Collection.relocate`. The hashes of the table come first, and the ranks of the tree follow them. */
+  relocate(root: Address, position: number): number {
+    const { members, tables } = this;
+    const words = this.words(root);
+    const at = this.at(root);
+    if (position < HASH_LIMIT) return tables.pageEnd(tables.relocate(words, at, position), position);
+    const move = (member: Address): Address => {
+      const name = members.key(member, this.scratch);
+      tables.find(words, at, this.hashes.of(name.buffer, name.start, name.end), name);
+      const moved = this.arena.relocate(member, members.sizeOf(member));
+      tables.replaceFound(moved);
+      return moved;
+    };
+    return HASH_LIMIT + this.tree.relocate(words, at + TABLE_WORDS, position - HASH_LIMIT, move);
+  }
+
   duplicate(root: Address): Address {
     const copy = this.create();
     const cursor = this.makeCursor();
@@ -244,7 +260,7 @@ export class SortedRoots {
       if (!this.tree.free(words, at + TABLE_WORDS, free, isTimeUp)) return false;
       if (position < HASH_LIMIT) position = this.tables.dismantle(words, at, position, null, isTimeUp);
       if (position < HASH_LIMIT) return false;
-      this.arena.free(root, ROOT_BYTES);
+      this.arena.free(root, SORTED_ROOT_BYTES);
       return true;
     };
   }

@@ -27,7 +27,7 @@ import { compareBytes } from '../../storage/structures/members';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import { ENCODING_LISTPACK, ENCODING_SKIPLIST, TYPE_SORTED_SET } from '../../storage/memory/records';
 import { preciseScoreText, readScore, spellScore } from './score-text';
-import { SortedRoots } from './sorted-roots';
+import { SORTED_ROOT_BYTES, SortedRoots } from './sorted-roots';
 import { withTally, type Tally } from './tally';
 import type { TreeCursor } from '../../storage/structures/tree-cursor';
 
@@ -354,6 +354,11 @@ export class SortedSet extends Collection {
 
   override reclaimJob(root: Address): ReclaimJob {
     return this.roots.reclaimJob(root);
+  }
+
+  /** @internal */
+  override relocate(position: number): number {
+    return this.roots.relocate(this.relocateRoot(SORTED_ROOT_BYTES), position);
   }
 
   override duplicate(root: Address): Address {

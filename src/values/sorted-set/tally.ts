@@ -5,7 +5,7 @@
  * Members are numbered as they arrive. Their names are blocks of the arena in the layout of SortedRoots, which takes them
  * over without a copy. All else is in typed arrays, outside the JavaScript heap.
  */
-import { Bytes } from '../../base';
+import { Bytes, requireScratch } from '../../base';
 import type { Keyspace } from '../../storage/keyspace';
 import type { Address } from '../../storage/memory/arena';
 import { Members } from '../../storage/structures/members';
@@ -134,6 +134,7 @@ export class Tally {
 
   private grow(): void {
     const capacity = 2 * this.length;
+    requireScratch(24 * capacity);
     const scores = new Float64Array(capacity);
     const blocks = new Uint32Array(capacity);
     const hashes = new Int32Array(capacity);

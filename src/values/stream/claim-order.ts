@@ -38,7 +38,7 @@ export class ClaimOrder {
     private readonly arena: Arena,
     private readonly totals: StreamTotals,
   ) {
-    this.stamps = new Members(arena, STAMP_AT, 'none');
+    this.stamps = new Members(arena, STAMP_AT, 'none', 'fixed');
     this.tree = new OrderedTree(arena, this.stamps);
     this.cursor = new TreeCursor(this.tree);
   }

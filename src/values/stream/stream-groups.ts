@@ -59,9 +59,9 @@ export class StreamGroups {
   ) {
     this.pending = new PendingEntries(arena, changing, totals);
     this.walk = new PendingWalk(this.pending);
-    this.groups = new Members(arena, GROUP_PREFIX_BYTES, 'none');
+    this.groups = new Members(arena, GROUP_PREFIX_BYTES, 'none', 'fixed');
     this.groupTree = new OrderedTree(arena, this.groups);
-    this.consumers = new Members(arena, CONSUMER_PREFIX_BYTES, 'none');
+    this.consumers = new Members(arena, CONSUMER_PREFIX_BYTES, 'none', 'fixed');
     this.consumerTree = new OrderedTree(arena, this.consumers);
     this.cursor = new TreeCursor(this.groupTree);
     this.consumerCursor = new TreeCursor(this.consumerTree);

@@ -70,6 +70,11 @@ export class StreamNodes {
     this.arena.free(node, this.size(node));
   }
 
+  /** See `Arena.relocate`. */
+  relocate(node: Address): Address {
+    return this.arena.relocate(node, this.size(node));
+  }
+
   /** Copies a node to a new block. */
   duplicate(node: Address): Address {
     return this.copy(node, NODE_LISTPACK_AT + this.over(node).length);

@@ -45,7 +45,7 @@ export class PendingEntries {
     totals = new StreamTotals(),
   ) {
     this.order = new ClaimOrder(arena, totals);
-    this.members = new Members(arena, PREFIX_BYTES, STAMP_TAIL_BYTES);
+    this.members = new Members(arena, PREFIX_BYTES, STAMP_TAIL_BYTES, 'fixed');
     this.tree = new OrderedTree(arena, this.members);
     this.cursor = new TreeCursor(this.tree);
   }

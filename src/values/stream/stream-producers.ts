@@ -52,7 +52,7 @@ export class StreamProducers {
 
   constructor(private readonly keyspace: Keyspace) {
     this.arena = keyspace.arena;
-    this.members = new Members(this.arena, PREFIX_BYTES, 'none');
+    this.members = new Members(this.arena, PREFIX_BYTES, 'none', 'fixed');
     this.tree = new OrderedTree(this.arena, this.members);
     this.cursor = new TreeCursor(this.tree);
   }
@@ -97,7 +97,7 @@ export class StreamProducers {
 
   createLedger(): Address {
     const { streams } = this.keyspace;
-    const ledger = this.arena.allocate(LEDGER_BYTES);
+    const ledger = this.arena.allocateFixed(LEDGER_BYTES);
     this.wordsOf(ledger).fill(0, wordOf(ledger), wordOf(ledger) + LEDGER_BYTES / 4);
     this.count(ledger, MEMORY_BYTES, LEDGER_BYTES);
     this.setLink(ledger, NEXT, streams.firstLedger);

@@ -496,6 +496,18 @@ export class Stream extends Collection {
     };
   }
 
+  /** @internal */
+  override relocate(position: number): number {
+    if (this.isFrozen) return Infinity;
+    this.relocateRoot(ROOT_SIZE);
+    const { at, nodes, words } = this;
+    return nodes.tree.relocate(words, at + NODES, position, (node) => {
+      const moved = nodes.relocate(node);
+      if (words[at + TAIL] === node) words[at + TAIL] = moved;
+      return moved;
+    });
+  }
+
   override duplicate(root: Address): Address {
     const { nodes, cursor, id } = this;
     const copy = this.createRoot();

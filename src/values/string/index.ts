@@ -3,12 +3,16 @@
  */
 import type { Bytes } from '../../base';
 import { Collection } from '../../storage/collection';
+import { fixedWord } from '../../storage/journal';
 import type { ValueSizes } from '../../storage/memory-usage';
 import { ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, TYPE_STRING } from '../../storage/memory/records';
 import { RDB_STRING } from '../../storage/rdb/format';
-import { writeSet } from '../../storage/snapshot/command-words';
+import { beginPart, writeNumber, writeSet, writeText } from '../../storage/snapshot/command-words';
 import { valueType } from '../../storage/value-type';
 import { allocated, OBJECT_BYTES, sdsBytes } from '../redis-memory';
+import { FrozenString } from './frozen-string';
+
+const SETRANGE = fixedWord('SETRANGE');
 
 export class StringValue extends Collection {
   readonly length = 1;
@@ -45,7 +49,17 @@ export const stringType = valueType({
     encode: ({ text }, writer) => writer.string(text),
   },
   writeCommands: ({ keyView, text }, out) => writeSet(out, keyView, text),
-  parts: null,
+  parts: {
+    freeze: ({ text }, _limits, source) => new FrozenString(source, text),
+    encodeHead: (writer, value) => writer.length((value as FrozenString).text.length),
+    encode: (writer, _value, _name, page) => writer.raw(page),
+    writeCommands(out, key, _name, page, offset) {
+      beginPart(out, SETRANGE, key, 2);
+      writeNumber(out, offset);
+      writeText(out, page);
+    },
+    rest: null,
+  },
   memoryBytes: () => 0,
   digest({ text }, into) {
     into.mixNumber(TYPE_STRING);

@@ -254,6 +254,16 @@ test('after a move, direct clients of the source are refused, also those that ha
 });
 
 describe('a target that cannot take the slots harms no client', () => {
+  test('one that may evict gets more than its maxmemory, in batches that fit', async () => {
+    const { must, proxies, source, target } = await twoGroups({ maxmemory: '2mb', 'maxmemory-policy': 'allkeys-lru' });
+    await must('settings set move-may-evict 1');
+    const keys = Array.from({ length: 2000 }, (_, i) => `k${i}`).filter((key) => slotOf(key) < 32);
+    for (const key of keys) await proxies[0].say('SETRANGE', key, '100000', 'x');
+    expect(await source.say('DBSIZE')).toBeGreaterThan(40);
+    await must('slots move 0-31 2');
+    expect(await target.say('DBSIZE')).toBeGreaterThan(10);
+  });
+
   test('one without room keeps the move in the queue', async () => {
     const { must, proxies, target, waitsBecause } = await twoGroups({ maxmemory: '1mb' });
     await fill(proxies[0], 2000, '{t}', 'v'.repeat(1000));

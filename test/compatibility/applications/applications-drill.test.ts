@@ -5,12 +5,12 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster } from '../../harness/cluster';
 import { build, endAll, ROOT } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
 import { infoOf } from '../../harness/node';
-import { until } from '../../harness/until';
+import { insist, PATIENCE_MS, until } from '../../harness/until';
 import { environmentFor, LIBRARIES, missingFrameworks, QUEUES, type Command } from './frameworks';
 import { RunningQueue } from './running-queue';
 
@@ -24,7 +24,6 @@ const WAITING_JOBS_MAX = 20;
 const FAILOVER_LOSS_MAX = 5;
 
 const missing = missingFrameworks();
-const PATIENCE = { timeout: 60_000, interval: 100 };
 
 let cluster: Cluster;
 let queues: RunningQueue[] = [];
@@ -51,7 +50,7 @@ async function stop(): Promise<void> {
 async function runLibrary([program, ...args]: Command, database: number): Promise<void> {
   const client = await cluster.proxies[0].connect();
   await Promise.all([client.command('SELECT', database), client.command('FLUSHDB')]).finally(() => client.close());
-  await promisify(execFile)(program, args, { env: environmentFor(url(database)), timeout: PATIENCE.timeout });
+  await promisify(execFile)(program, args, { env: environmentFor(url(database)), timeout: PATIENCE_MS });
 }
 
 const url = (database: number) => `redis://${cluster.proxies[0].address}/${database}`;
@@ -81,7 +80,7 @@ async function groupsWith(database: number): Promise<number[]> {
 /** Waits until the check passes for each queue. No process may have ended. */
 async function eachQueue(check: (queue: RunningQueue, index: number) => void): Promise<void> {
   for (const [index, queue] of queues.entries()) {
-    await vi.waitFor(() => queue.hasEnded || check(queue, index), PATIENCE);
+    await insist('the check passes', () => queue.hasEnded || (check(queue, index) ?? true));
     expect(queue.hasEnded, queue.log).toBe(false);
   }
 }
@@ -117,12 +116,12 @@ async function expectEachJobOnce(action: () => unknown): Promise<void> {
   });
 }
 
-function expectKeysIn(group: number): Promise<void> {
-  return vi.waitFor(async () => {
+function expectKeysIn(group: number): Promise<true> {
+  return insist(`only group ${group} has keys`, async () => {
     // A queue without waiting jobs may have no keys.
     const groups = await Promise.all(queues.map(({ database }) => groupsWith(database)));
-    expect(new Set(groups.flat())).toEqual(new Set([group]));
-  }, PATIENCE);
+    return String([...new Set(groups.flat())]) === String(group);
+  });
 }
 
 async function moveQueuesTo(group: number): Promise<void> {

@@ -5,19 +5,14 @@
  * It is the only config server that runs, one of three; the test provides the opinions of the other two.
  */
 import { CacheError, Random, silentLog, type Files, type World } from '../../../src/base';
-import type {
-  ControlHost,
-  LinkReply,
-  PeerMessage,
-  ServerDialer,
-  ServerLinkEvents,
-} from '../../../src/nodes/config/control-host';
+import type { ControlHost, LinkReply, ServerDialer, ServerLinkEvents } from '../../../src/nodes/config/control-host';
 import { controlParts } from '../../../src/nodes/config/control-parts';
 import type { FailoverDriver } from '../../../src/nodes/config/failover/failover-driver';
 import type { LeaseManager } from '../../../src/nodes/config/leases/lease-manager';
 import type { Monitor } from '../../../src/nodes/config/failover/monitor';
 import type { ConfigCommand } from '../../../src/nodes/config/state/records';
 import { ConfigState, type Acceptance, type Refusal } from '../../../src/nodes/config/state/state';
+import type { PeerMessage } from '../../../src/parts/peers';
 import { VirtualTime } from '../../sim/virtual-time';
 
 const LATENCY_MS = 1;

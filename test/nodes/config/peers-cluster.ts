@@ -3,9 +3,9 @@
  */
 import { expect } from 'vitest';
 import { Random, type Log } from '../../../src/base';
-import type { PeerMessage } from '../../../src/nodes/config/control-host';
-import { PeerMesh, type PeerMeshOptions } from '../../../src/nodes/config/peers/peer-mesh';
-import type { PeerSockets } from '../../../src/nodes/config/peers/sockets';
+import type { PeerMessage } from '../../../src/parts/peers';
+import { PeerMesh, type PeerMeshOptions } from '../../../src/parts/peers/peer-mesh';
+import type { PeerSockets } from '../../../src/parts/peers/sockets';
 import { VirtualNetwork, type Host } from '../../sim/virtual-network';
 import { VirtualTime } from '../../sim/virtual-time';
 

@@ -3,7 +3,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { PeerMessage } from '../../../src/nodes/config/control-host';
+import type { PeerMessage } from '../../../src/parts/peers';
 import {
   encodeFrame,
   FRAME_HEAD_BYTES,
@@ -12,9 +12,9 @@ import {
   PAYLOAD_BYTES_MAX,
   PREFACE,
   type FrameKind,
-} from '../../../src/nodes/config/peers/frames';
-import { AcceptorHandshake, DialerHandshake, type Verdict } from '../../../src/nodes/config/peers/handshake';
-import { decodePayload, encodePayload } from '../../../src/nodes/config/peers/payloads';
+} from '../../../src/parts/peers/frames';
+import { AcceptorHandshake, DialerHandshake, type Verdict } from '../../../src/parts/peers/handshake';
+import { decodePayload, encodePayload } from '../../../src/parts/peers/payloads';
 
 const traffic: readonly FrameKind[] = ['ping', 'raft', 'opinions', 'request', 'answer', 'farewell'];
 const frame = fc.record({ kind: fc.constantFrom(...traffic), payload: fc.uint8Array({ maxLength: 300 }) });

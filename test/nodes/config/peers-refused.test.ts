@@ -3,15 +3,9 @@
  * nothing.
  */
 import { describe, expect, test } from 'vitest';
-import {
-  encodeFrame,
-  FRAME_HEAD_BYTES,
-  FrameReader,
-  PREFACE,
-  type FrameKind,
-} from '../../../src/nodes/config/peers/frames';
-import { DialerHandshake, type PeerIdentity } from '../../../src/nodes/config/peers/handshake';
-import { encodePayload } from '../../../src/nodes/config/peers/payloads';
+import { encodeFrame, FRAME_HEAD_BYTES, FrameReader, PREFACE, type FrameKind } from '../../../src/parts/peers/frames';
+import { DialerHandshake, type PeerIdentity } from '../../../src/parts/peers/handshake';
+import { encodePayload } from '../../../src/parts/peers/payloads';
 import type { Connection } from '../../../src/net';
 import { Cluster, peers, PORT } from './peers-cluster';
 

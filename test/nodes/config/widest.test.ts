@@ -3,8 +3,8 @@
  * and leave little in the state.
  */
 import { expect, test } from 'vitest';
-import { PAYLOAD_BYTES_MAX } from '../../../src/nodes/config/peers/frames';
-import { encodePayload } from '../../../src/nodes/config/peers/payloads';
+import { PAYLOAD_BYTES_MAX } from '../../../src/parts/peers/frames';
+import { encodePayload } from '../../../src/parts/peers/payloads';
 import { rounds } from '../../rounds';
 import { PlaneCluster } from './plane-cluster';
 

@@ -101,6 +101,8 @@ export class TestCluster {
     const settings = proxySettings();
     settings.assign({ port: 0, ...options.settings });
     this.proxy = new ProxyNode(this.world, settings, dial);
+    // On a busy machine the proxy would ask about delays over one more connection, and these tests count connections.
+    this.proxy.delays.watch = () => undefined;
     if (options.view !== false) this.proxy.acceptView(viewOf([1, 2, 3]));
   }
 

@@ -12,7 +12,7 @@ import { TextClient } from '../../net/text-client';
 import { Authority, hasOpenssl } from '../../net/authority';
 import { startStage } from '../mirror/stage';
 import { rounds } from '../../rounds';
-import { startPeers, startProxy, type Settings } from './over-tcp';
+import { startPeers, startProxy, viewOver, type Settings } from './over-tcp';
 
 const HOST = '127.0.0.1';
 const PATIENTLY = { timeout: 8000, interval: 10 };
@@ -164,4 +164,10 @@ test.runIf(rounds(0, 1))('a lost proxy is followed while no config server answer
   expect(await ask(1)).toBe(named);
   await master.stop();
   await jedis.until(`x ${HOST} ${master.port} ${HOST} ${other.port}`);
+});
+
+test('a Sentinel counts the replicas, and gives a proxy for each', async () => {
+  const { port, say } = await startProxy(viewOver([await startPeers(2)]));
+  expect(String(await say('SENTINEL MASTER a'))).toContain('num-slaves,1');
+  expect(String(await say('SENTINEL REPLICAS a'))).toMatch(new RegExp(`port,${port},.*flags,slave`));
 });

@@ -21,6 +21,7 @@ test('a connection begins with the epoch, and a higher one is sent over it if th
   expect(cluster.ask(client, GET)).toBe('+a\r\n');
   expect(cluster.a.heard).toEqual([
     'SLOTCACHE EPOCH 1 3',
+    'SLOTCACHE LINK',
     'CLIENT INFO',
     `GET ${LOWER}`,
     'SLOTCACHE EPOCH 1 4',

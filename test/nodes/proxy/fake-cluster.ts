@@ -33,6 +33,8 @@ export class FakeMaster extends FakeServer {
     const line = words.join(' ');
     const chosen = Object.entries(this.replies).find(([start]) => line.startsWith(start))?.[1];
     if (chosen !== undefined) return chosen === null ? '' : `${chosen}\r\n`;
+    // Otherwise the proxy would open another connection, to ask why replies are held.
+    if (line === 'SLOTCACHE LINK') return '-ERR unknown subcommand\r\n';
     if (line === 'CLIENT ID') return `:${this.sessions.length}\r\n`;
     if (line === 'CLIENT INFO') return `+id=${this.sessions.length} addr=proxy:1\r\n`;
     if (words[0] === 'SLOTCACHE' && Number(words[3]) < this.epochMin) return '-STALEEPOCH a higher epoch is known\r\n';

@@ -131,7 +131,7 @@ test('clients of Redis Cluster and of Sentinel work unchanged', async () => {
 test('a restricted user cannot reach other keys by a script, SORT or a transaction', async () => {
   const { say } = await startProxy(await startPeers(1), { user: 'app on >pw ~{a}own* +@all' });
   await say('AUTH app pw');
-  await expect(say("EVAL return(redis.call('get','b')) 0")).rejects.toThrow('NOPERM');
+  await expect(say("EVAL return(redis.call('get','b')) 0")).rejects.toThrow('ACL failure in script');
   await expect(say('SORT {a}own GET {a}*')).rejects.toThrow('ACL');
   await say('MULTI');
   await expect(say('GET b')).rejects.toThrow('NOPERM');

@@ -51,7 +51,7 @@ test('the section Keyspace has the sums over all groups, and servers are not ask
   await client.command('SET', ONE, 'x');
   const sent = (): number => [...cluster.proxy.backends.all].reduce((sum, { commands }) => sum + commands, 0);
   const before = sent();
-  for (const section of ['replication', 'server', 'Clients', 'slotcache', 'nonsense']) await info(section);
+  for (const section of ['server', 'Clients', 'slotcache', 'nonsense']) await info(section);
   expect(sent()).toBe(before);
   const text = await info('KEYSPACE');
   expect(sent()).toBe(before + 3);

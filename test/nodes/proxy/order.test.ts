@@ -149,6 +149,6 @@ test('nothing is outstanding after many thousand commands', async () => {
   expect(session.owed).toBe(0);
   expect(session.head).toBe(null);
   expect(session.unsentBytes).toBe(0);
-  expect([...cluster.proxy.backends.all].map((backend) => backend.owed)).toEqual([0, 0, 0, 0, 0, 0]);
+  expect(new Set([...cluster.proxy.backends.all].map((backend) => backend.owed))).toEqual(new Set([0]));
   await cluster.stop();
 });

@@ -5,6 +5,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { BufferPool, Random } from '../../../src/base';
 import { commands } from '../../../src/commands';
+import { CommandFormat } from '../../../src/storage/snapshot/command-format';
+import { SnapshotWalk } from '../../../src/storage/snapshot/walk';
 import { LARGE } from '../../drill/traffic';
 import { isSpoken } from '../../fuzz/comparison';
 import { manyElements } from '../../fuzz/many-elements';
@@ -116,23 +118,36 @@ test.each(rounds(['FLUSHDB'], ['FLUSHALL', 'FLUSHDB', 'SWAPDB 0 1']))('%s in the
   node.expectIntact();
 });
 
-test('nothing is moved while a snapshot runs, and the rest is moved afterwards', () => {
-  const node = new Fragmented(setKey);
-  const { arena, compactor, walks } = node.keyspace;
-  const walk = { keyChanging() {}, frozenOf: () => undefined, failed() {} };
-  let movedBefore = 0;
-  node.compact(() => {
-    if (movedBefore === 0 && (movedBefore = compactor.movedKeys) > 0) walks.add(walk);
-  });
-  expect(compactor.movedKeys).toBe(movedBefore);
-  walks.remove(walk);
-  node.compact();
-  expect(arena.wastedBytes).toBeLessThan(16 * MIB);
-});
+/** Each line adds an element to a large collection; # is its number. */
+const GROWING = [
+  ['SADD set member#'],
+  ['HSET hash field# value', 'HEXPIRE hash 1# FIELDS 1 field#'],
+  ['ZADD sorted # member#'],
+  [`RPUSH list ${'x'.repeat(500)}#`],
+  ['XGROUP CREATE stream g 0 MKSTREAM', 'XADD stream #-1 a b', 'XREADGROUP GROUP g c# STREAMS stream >'],
+  [`JSON.MERGE document $ {"name#":["${'x'.repeat(500)}"]}`],
+  ['BF.ADD filter #'],
+].flat();
 
-test('it gives up if a long collection keeps the segments', () => {
-  const node = new Fragmented(({ writer }, i) => writer.say('SADD', 'set', `a${i}`.repeat(100), `b${i}`));
-  expect(node.compact()).toBeGreaterThan(0);
-  expect(node.compact()).toBe(0);
+test.each([false, true])('large collections are moved while they change; during a snapshot: %s', (hasWalk) => {
+  let count = 0;
+  const grow = ({ writer }: Fragmented): void => {
+    count++;
+    for (const line of GROWING) writer.say(...line.replaceAll('#', String(count)).split(' '));
+  };
+  const node = new Fragmented((each, i) => {
+    setKey(each, i);
+    for (let j = 0; j < 3; j++) grow(each);
+  });
+  const before = node.writer.say('DEBUG', 'DIGEST');
+  const walk = new SnapshotWalk(node.keyspace, new CommandFormat(node.keyspace, []));
+  if (!hasWalk) walk.run(() => false);
+  let steps = 0;
+  node.compact(() => steps++ % 20 === 0 && grow(node));
+  expect(node.keyspace.compactor.movedKeys).toBeGreaterThan(0);
+  if (hasWalk) walk.run(() => false);
+  expect(replayed(walk.out.take(), 0).client().say('DEBUG', 'DIGEST')).toBe(before);
+  for (let i = 0; i < 10; i++) node.compact();
+  expect(node.keyspace.arena.wastedBytes).toBeLessThan(16 * MIB);
   node.expectIntact();
 });

@@ -5,10 +5,10 @@
  * can be repeated.
  */
 import { Random, realWorld } from '../../../src/base';
-import type { Connection } from '../../../src/net';
+import { NO_CONNECTION, type Connection } from '../../../src/net';
 import { COMMAND, CommandParser, defaultProtocolLimits, encodeCommand } from '../../../src/resp';
 import { DataNode } from '../../../src/nodes/server/data-node';
-import { NO_CONNECTION, Replayer } from '../../../src/nodes/server/replay';
+import { Replayer } from '../../../src/nodes/server/replay';
 import { Session } from '../../../src/nodes/server/session';
 import { serverSettings } from '../../../src/nodes/server/settings';
 

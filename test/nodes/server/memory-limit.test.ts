@@ -17,13 +17,14 @@ function nodeWithin(limit: string, more: Record<string, string> = {}) {
 }
 
 test.each([
-  ['192Mi', {}, 12, 24],
-  ['256Mi', {}, 49, 32],
-  ['512Mi', {}, 196, 64],
-  ['512Mi', { 'repl-diskless-load': 'swapdb' }, 98, 64],
-  ['512Mi', { 'repl-backlog-size': '190mb' }, 100, 64],
-  ['512Mi', { 'client-output-buffer-limit': 'replica 10mb 0 0' }, 196, 10],
-  ['4Gi', {}, 2783, 256],
+  ['192Mi', {}, 15, 24],
+  ['256Mi', {}, 55, 32],
+  ['512Mi', {}, 257, 64],
+  ['512Mi', { 'repl-diskless-load': 'swapdb' }, 128, 64],
+  ['512Mi', { 'repl-backlog-size': '190mb' }, 111, 64],
+  ['512Mi', { 'client-output-buffer-limit': 'replica 10mb 0 0' }, 257, 10],
+  ['1Gi', {}, 645, 128],
+  ['4Gi', {}, 2970, 256],
   ['100Gi', {}, 24_576, 256],
 ])('auto within %s and %o is %i MiB, with %i MiB for replicas', (limit, more, data, replicas) => {
   const { values, warnings } = nodeWithin(limit, more);
@@ -38,7 +39,7 @@ test('a negative size does not mean auto', () => {
 
 test('auto never means unlimited', () => {
   expect(nodeWithin('0').values.maxmemory).toSatisfy((bytes: number) => bytes > 0 && bytes < totalmem());
-  expect(() => nodeWithin('128Mi')).toThrow('raise the memory limit to 192mb');
+  expect(() => nodeWithin('128Mi')).toThrow('raise the memory limit to 188mb');
   const { settings, values } = nodeWithin('128Mi', { maxmemory: '1mb' });
   expect(settings.change(['maxmemory', 'auto'], false)).toContain('no room');
   expect(values.maxmemory).toBe(MIB);
@@ -51,9 +52,9 @@ test('clients see bytes, the file keeps auto, and a size that does not fit is a 
   settings.onChange('maxmemory', (bytes) => announced.add(bytes));
   const file = 'memory-limit 512mb\nmaxmemory auto\n';
   expect(settings.change(['maxmemory', 'AUTO'], false)).toBeNull();
-  expect([...announced, settings.getText('maxmemory')]).toEqual([196 * MIB, String(196 * MIB)]);
+  expect([...announced, settings.getText('maxmemory')]).toEqual([257 * MIB, String(257 * MIB)]);
   expect(rewriteSettingsText(settings, file)).toBe(file);
-  expect(settings.change(['maxmemory', '197mb'], false)).toBeNull();
-  expect(rewriteSettingsText(settings, file)).toBe(file.replace('auto', '197mb'));
+  expect(settings.change(['maxmemory', '258mb'], false)).toBeNull();
+  expect(rewriteSettingsText(settings, file)).toBe(file.replace('auto', '258mb'));
   expect(warnings).toHaveLength(1);
 });

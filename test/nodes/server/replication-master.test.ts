@@ -3,6 +3,8 @@
  */
 import { readdirSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
+import { NO_CONNECTION } from '../../../src/net';
+import { ReplicaFeed } from '../../../src/parts/replication';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
 import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
@@ -248,6 +250,31 @@ describe('a replica among clients', () => {
     await until(async () => (await field(node, 'connected_slaves')) === '0');
     expect(node.log.some(([, text]) => text.endsWith('closed for overcoming of output buffer limits.'))).toBe(true);
     expect(Number(await field(node, 'repl_backlog_histlen'))).toBeLessThan(4_000_000);
+  });
+
+  it('may load its snapshot for longer than the timeout, as long as it sends empty lines', async () => {
+    const node = begin({ 'repl-timeout': '60' });
+    const replica = new RawReplica(node);
+    await replica.ask('REPLCONF capa eof capa psync2');
+    await replica.sync();
+    const [feed] = node.node.replication.feeds.all;
+    for (let round = 0; round < 3; round++) {
+      const { heardAtMs } = feed;
+      node.nowMs += 40_000;
+      replica.say('');
+      await until(() => replica.isClosed || feed.heardAtMs >= Math.max(heardAtMs + 40_000, feed.ackedAtMs + 40_000));
+    }
+    expect(replica.isClosed).toBe(false);
+    node.nowMs += 61_000;
+    await until(() => replica.isClosed);
+  });
+
+  it('makes progress while it loads, although it reads nothing, so that writers go on waiting for it', () => {
+    const feed = Object.assign(new ReplicaFeed({ ...NO_CONNECTION, unsentBytes: 100 }), { state: 'online' });
+    for (const hasAcknowledged of [false, true]) {
+      Object.assign(feed, { hasAcknowledged, heardAtMs: hasAcknowledged ? 9000 : 7000 }).watch(10_000);
+      expect(feed.movedAtMs).toBe(7000);
+    }
   });
 
   it('gets pings, and requests to acknowledge', async () => {

@@ -39,7 +39,7 @@ describe('settings of the data node', () => {
   it('refuse directives that users rely on, and ignore those that Redis ignores', () => {
     const load = (text: string) => () =>
       loadSettingsText(serverSettings(), text, reader, { directives: SERVER_DIRECTIVES });
-    expect(load('rename-command FLUSHALL ""')).toThrow('rename-command is not supported by this server');
+    expect(load('unixsocketgroup a')).toThrow('unixsocketgroup is not supported by this server');
     expect(load('loadmodule x.so')).toThrow('loadmodule is not supported');
     expect(load('user a on')).not.toThrow();
     expect(load('list-max-ziplist-value 64')).not.toThrow();

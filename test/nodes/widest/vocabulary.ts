@@ -67,6 +67,7 @@ export const VALUES: Readonly<Record<string, Value>> = {
   ...each('command command-name', 'del'),
   pattern: (i) => (i === 0 ? '*' : `*e${i}`),
   prefix: (i) => `e${i}:`,
+  rules: (i) => `user u ~e${i}`,
   rule: (i) => `~e${i}`,
   score: (i) => String(i),
   id: (i) => `${i + 1}-1`,

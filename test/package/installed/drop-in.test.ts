@@ -49,6 +49,17 @@ const FILES = {
       jest.resetModules();
       expect([await before.get('a'), await new (require('ioredis'))().get('a')]).toEqual(['1', null]);
     });`,
+  'deaf.test.cjs': `
+    test.each('crypto fs os path net tls timers v8 vm zlib perf_hooks worker_threads util/types'.split(' '))('%s', async (name) => {
+      jest.resetModules();
+      require('ioredis');
+      jest.doMock(name, () => ({}));
+      const redis = new (require('${ENTRY}'))();
+      const spy = jest.spyOn(Date, 'now').mockReturnValueOnce(1000).mockReturnValueOnce(1250);
+      expect([Date.now(), await redis.eval('return 1', 0), Date.now()]).toEqual([1000, 1, 1250]);
+      spy.mockRestore();
+      jest.dontMock(name);
+    });`,
   'mapped.test.mjs': `
     import * as ioredis from 'ioredis';
     import { expect, test, vi } from 'vitest';
@@ -120,7 +131,7 @@ const JEST = 'jest --json -i --testTimeout=120000 --cacheDirectory=.cache --runT
 const VITEST = 'vitest run --reporter=json --maxWorkers=1 --testTimeout=120000 --exclude=older/**';
 
 test.each([
-  [6, `${JEST} mocked.test.cjs url.test.cjs`, 2],
+  [6, `${JEST} mocked.test.cjs url.test.cjs deaf.test.cjs`, 15],
   [6, `${VITEST} mocked.test.mjs url.test.mjs`, 2],
   [6, `${JEST} mapped.test.cjs -c mapper.json --env=jsdom`, EXAMPLE_COUNT + 1],
   [5, `${JEST} mapped.test.cjs -c mapper.json`, EXAMPLE_COUNT + 1],

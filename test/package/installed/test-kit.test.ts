@@ -12,6 +12,7 @@ import { connectTo, hasProgram, ROOT } from '../../harness/daemon';
 import { freePort } from '../../harness/ports';
 import { inTurn } from '../../rounds';
 import { exampleOf, EXAMPLES } from '../examples/example';
+import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack, run } from './project';
 
 const project = emptyProject();
@@ -64,6 +65,21 @@ afterAll(() => rmSync(project, { recursive: true }));
 
 test.each(EXAMPLES)('examples/%s prints what it says, and ends', async (file) => {
   expect(await runLine(`node node_modules/slotcache/examples/${file}`)).toBe(exampleOf(file).output);
+});
+
+test('the gateway, the cache and the counter of the pages are strict TypeScript', async () => {
+  const guide = textOf('docs/guides/gateway.md');
+  const [counter] = blocksOf(textOf('docs/reference/library/raft.md'), 'js');
+  expect(textOf('examples/programs/counter.mjs')).toContain(counter);
+  const programs = [
+    ...['ts', 'typescript'].flatMap((language) => blocksOf(guide, language)),
+    counter.replace('(amount)', '(amount: number)'),
+    exampleOf('cache.mjs').program,
+  ];
+  const files = programs.map((_, i) => `strict-${i}.mts`);
+  for (const [i, program] of programs.entries()) writeFileSync(inProject(files[i]), program);
+  const options = '--noEmit --strict --skipLibCheck --module node16 --types node'.split(' ');
+  expect(await run(project, 'node', join(ROOT, 'node_modules/tsgo/bin/tsc'), ...options, ...files)).toBe('');
 });
 
 test.each(inTurn(['--maxWorkers=2', '--detectOpenHandles']))('in Jest with %s', async (flag) => {

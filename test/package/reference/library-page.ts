@@ -19,7 +19,8 @@ export const LIBRARY_PAGES: readonly LibraryPage[] = [
   {
     file: 'nodes.md',
     entries: ['slotcache', 'slotcache/server', 'slotcache/proxy', 'slotcache/config'],
-    main: `startServer RunningServer startGateway GatewayOptions GatewayCommand RunningGateway DataNode DataNodeEvents
+    main: `createCache CacheOptions Cache startServer RunningServer startGateway GatewayOptions Middleware Command
+      keyPrefix rateLimit readThrough GatewayCommand RunningGateway connect DataNode DataNodeEvents
       ProxyNode ProxyNodeEvents ConfigNode ConfigNodeEvents Client realWorld World CacheError CacheErrorCode`,
   },
   {
@@ -31,7 +32,7 @@ export const LIBRARY_PAGES: readonly LibraryPage[] = [
   {
     file: 'resp.md',
     entries: ['slotcache/resp'],
-    main: 'encodeCommand CommandParser ReplyWriter ReplyParser decodeReply Reply DecodeOptions ProtocolLimits replyEnd',
+    main: 'encodeCommand CommandParser ReplyWriter ReplyParser decodeReply encodeReply Reply DecodeOptions ProtocolLimits replyEnd',
   },
   {
     file: 'slots.md',
@@ -41,7 +42,8 @@ export const LIBRARY_PAGES: readonly LibraryPage[] = [
   {
     file: 'raft.md',
     entries: ['slotcache/raft'],
-    main: `RaftNode RaftNodeOptions RaftPorts Outcome StateMachine Entry DiskLog DiskLogOptions Transport encodeMessage
+    main: `startRaft RaftServiceOptions Machine RaftService
+      RaftNode RaftNodeOptions RaftPorts Outcome StateMachine Entry DiskLog DiskLogOptions Transport encodeMessage
       decodeMessage membershipOf Membership MembershipStep LogStorage`,
   },
   {

@@ -77,12 +77,12 @@ warning at the start if the value is not the default.
 
 ${markdownTable(['setting', 'default', 'warning', 'meaning in Redis'], rows)}
 
-These directives of other versions of Redis and Valkey are skipped in a file or on the command line:
+These directives of other versions of Redis and Valkey are skipped in a file, on the command line and, except for those of modules, by CONFIG SET:
 ${ignored.map(code).join(', ')}.
 
 ### Settings of Redis that are refused
 
-cache-server does not start with these, because it would be unsafe to ignore them: ${refused.map(code).join(', ')}.
+cache-server does not start with ${refused.map(code).join(', ')}, because it would be unsafe to ignore it.
 
 \`loadmodule\` accepts the files of JSON and Bloom filters, which are built in. It skips those of search, time series and gears with a
 warning, and refuses all others.

@@ -67,6 +67,13 @@ class Ledger extends Collection {
     };
   }
 
+  override relocate(): number {
+    if (this.isFrozen) return Infinity;
+    const words = blockAt(this.arena, this.relocateRoot(LEDGER_ROOT_BYTES), LEDGER_ROOT_BYTES);
+    words.writeUInt32LE(this.arena.relocate(words.readUInt32LE(4), words.readUInt32LE(0) * AMOUNT_BYTES), 4);
+    return Infinity;
+  }
+
   duplicate(root: Address): Address {
     return this.fill(this.arena.allocate(LEDGER_ROOT_BYTES), amountsAt(this.arena, root));
   }

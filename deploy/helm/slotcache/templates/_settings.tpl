@@ -122,5 +122,5 @@
 {{/* The resource that says how much memory a data node has; empty if there is none. */}}
 {{- define "slotcache.memoryResource" -}}
 {{- $resources := .Values.server.resources -}}
-{{ if (($resources).limits).memory }}limits.memory{{ else if (($resources).requests).memory }}requests.memory{{ end }}
+{{ if (($resources).limits).memory }}limits.memory{{ else if and (($resources).requests).memory (eq (toString .Values.maxmemory) "auto") }}requests.memory{{ end }}
 {{- end }}

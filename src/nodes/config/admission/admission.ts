@@ -10,10 +10,10 @@
  * A server acts only on answers to its own calls, because those are fresh and come from the address in question. A call
  * that it receives only makes it call back. Each step depends only on the state, so any leader can continue.
  */
+import type { PeerMesh } from '../../../parts/peers';
 import type { NodeId } from '../../../raft';
 import type { ControlPlane } from '../control-plane';
 import { ASSIGNED_ID_MIN, type OwnIdentity } from '../peers/own-identity';
-import type { PeerMesh } from '../peers/peer-mesh';
 import { decide, isFounder, type NumberChange } from './decide';
 import type { OwnLog } from './own-log';
 import { resultOf, type CallResult, type PeerStatus, type Phase } from './peer-status';

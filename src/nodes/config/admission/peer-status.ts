@@ -1,9 +1,8 @@
 /**
  * PeerStatus: what a config server says about itself when it is called (peers/peer-call.ts). It is sent as JSON.
  */
-import { CacheError } from '../../../base';
-import type { CallOutcome } from '../peers/peer-call';
-import { JsonFields } from '../state/json-fields';
+import { CacheError, JsonFields } from '../../../base';
+import type { CallOutcome } from '../../../parts/peers';
 import type { ConfigMember } from '../state/records';
 
 const PHASES = [

@@ -150,8 +150,20 @@ export class Operations {
       () => !dependsOnLevel || this.levelKeeper.isSettled,
       () =>
         this.host.proposeNamed(command, by, requestId, (applied) => {
-          answered(typeof applied === 'string' ? { kind: applied } : answerOf(applied.answer));
+          if (typeof applied === 'string') answered({ kind: applied });
+          else if (command.does === 'set-user') this.awaitProxies(() => answered(answerOf(applied.answer)));
+          else answered(answerOf(applied.answer));
         }),
+    );
+  }
+
+  /** An application that is started after the reply to a change must find that change at every proxy. */
+  private awaitProxies(done: () => void): void {
+    const { parts, state } = this.host;
+    this.waitUntil(
+      () => !parts.modes?.context.leases.proxiesBehind(state.view.version),
+      done,
+      state.settings['lease-ms'],
     );
   }
 
@@ -381,13 +393,8 @@ export class Operations {
       () => this.host.state.view.databases.entryOf(database)?.change?.version !== version,
       (isOver) => {
         if (!isOver) return answered({ kind: 'lost' });
-        const { parts, state } = this.host;
-        // An application that is started after the reply must find the mode at every proxy.
-        this.waitUntil(
-          () => !parts.modes?.context.leases.proxiesBehind(state.view.version),
-          () => answered(modeVerdict(state, database, version)),
-          state.settings['lease-ms'],
-        );
+        const { state } = this.host;
+        this.awaitProxies(() => answered(modeVerdict(state, database, version)));
       },
     );
   }

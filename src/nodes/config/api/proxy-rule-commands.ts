@@ -3,10 +3,10 @@
  */
 import { User } from '../../../parts/acl';
 import { decodeUtf8, encodeUtf8 } from '../../../base';
+import { CONTENT_BYTES_MAX } from '../../../parts/peers';
 import { plainRule, type ClusterView } from '../../../slots';
 import type { Declaration } from './commands';
 import { error, printable, propose, value, type ConfigReply } from './config-reply';
-import { CONTENT_BYTES_MAX } from '../peers/frames';
 import { userLineOf } from '../state/state-changes';
 
 /** Each view carries all users. */

@@ -11,10 +11,9 @@
  * One timer serves all pending requests: it ends those whose timeout is over, and repeats those whose message may have
  * been lost.
  */
-import { AwakeClock, type World } from '../../../base';
+import { AwakeClock, JsonFields, type World } from '../../../base';
+import type { ForwardedRequest, PeerMessage } from '../../../parts/peers';
 import { NOBODY, type NodeId } from '../../../raft';
-import type { ForwardedRequest, PeerMessage } from '../control-host';
-import { JsonFields } from '../state/json-fields';
 import type { ReplyValue } from './cluster-status';
 
 export type ControlAnswer =

@@ -5,11 +5,10 @@
  * log. No request can supply a sealed access, or keep the password and change the rest. So someone who may read the view
  * through cache-admin cannot have the password sent to another address, or without TLS.
  */
-import { CacheError } from '../../../base';
+import { CacheError, JsonFields } from '../../../base';
 import { NO_ACCESS, parseExternalUrl, type ExternalAccess } from '../../../parts/external';
 import { addressText } from '../../../net';
 import { FEEDS, type DualWrite } from '../../../slots';
-import { JsonFields } from '../state/json-fields';
 
 export const OPTIONS_USAGE = '[FEED feed] [SKIPUNKNOWNKEYS] [MASTERNAME name] [ACCESS json]';
 /** The fields that ACCESS adds to those of the URL. */

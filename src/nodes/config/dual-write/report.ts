@@ -1,12 +1,11 @@
 /**
  * Reads the report of a mirror, and shows it with the state of the dual write.
  */
-import { CacheError } from '../../../base';
+import { CacheError, JsonFields } from '../../../base';
 import { addressText } from '../../../net';
 import { EXTERNAL_KINDS, type DualWrite } from '../../../slots';
 import { isAddress, MIRROR_STATES, type MirrorReport } from '../../../parts/views';
 import { printable, printableUpTo } from '../api/config-reply';
-import { JsonFields } from '../state/json-fields';
 import type { DualWriteReply } from '../api/reply-types';
 
 export const NO_MIRROR = 'no cache-mirror is running';

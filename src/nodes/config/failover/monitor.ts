@@ -23,12 +23,13 @@ import {
   type MemberStatus,
   type Trouble,
 } from '../../../failover';
+import type { Opinions } from '../../../parts/peers';
 import type { NodeId } from '../../../raft';
 import { clusterCan } from '../../../slots';
 import { isDeathConfirmed } from './attestation';
 import { MemberConnection } from './member-connection';
 import { MemberIndex, type IndexedMember } from '../leases/member-index';
-import type { ControlHost, Figures, LinkReply, MonitorPart, Opinions } from '../control-host';
+import type { ControlHost, Figures, LinkReply, MonitorPart } from '../control-host';
 import type { NodeInfo } from './info-reader';
 import { whyWrong } from './wrong-node';
 

@@ -1,9 +1,9 @@
 /**
  * What the state and the log have about nodes that join by themselves. The commands need level 1.
  */
+import type { JsonFields } from '../../../base';
 import type { DatabaseMode, MemberParts } from '../../../slots';
 import type { ClusterSettings } from '../state/cluster-settings';
-import type { JsonFields } from '../state/json-fields';
 
 /** The wanted size of the cluster. It limits who may join, and removes nobody. */
 export interface Shape {

@@ -1,12 +1,11 @@
 /**
  * Reads the JSON about moves: their state in a snapshot, and the reports of data nodes.
  */
-import { CacheError } from '../../../base';
+import { CacheError, JsonFields } from '../../../base';
 import { parseSlots } from '../../../slots';
 import { EXPORT_PHASES, type ExportReport, type LeftoversReport } from '../../../parts/views';
 import { printable } from '../api/config-reply';
 import type { LinkReply } from '../control-host';
-import { JsonFields } from '../state/json-fields';
 import { MOVE_OUTCOMES, type MoveReport, type MoveState, type QueuedMove } from './records';
 
 /** @throws CacheError BAD_MESSAGE */

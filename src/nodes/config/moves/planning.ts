@@ -27,12 +27,19 @@ import { movesOf, weightOf, type PlannedMove } from './records';
 export const MEASURES = ['slots', 'bytes', 'load'] as const;
 export type Measure = (typeof MEASURES)[number];
 
-/** The estimated bytes of each slot, and its commands in the last minutes. */
-export type SlotMeasures = Readonly<Record<'bytes' | 'load', readonly number[]>>;
+export interface SlotMeasures {
+  /** The estimated bytes of each slot, and its commands in the last minutes. */
+  readonly bytes: readonly number[];
+  readonly load: readonly number[];
+  /** The lowest `maxmemory` of all masters; Infinity if none has one. */
+  readonly maxmemoryMin: number;
+}
 
 /** A master samples keys of so many slots for one command, which takes about a millisecond. */
 const SLOTS_PER_QUESTION = 64;
 const MEASURE_MS_MAX = 1500;
+/** A target cannot evict the keys that are arriving. If they filled it, its clients would get OOM. */
+const BATCH_SHARE_MAX = 1 / 4;
 
 /** Asks the masters. A slot of stock servers, or of a master that does not answer, counts as the mean of the others. */
 export function measureSlots(context: MoveContext, done: (measures: SlotMeasures) => void): void {
@@ -52,7 +59,10 @@ export function measureSlots(context: MoveContext, done: (measures: SlotMeasures
   const end = (): void => {
     missing = -1;
     cancel();
-    done({ bytes: withMean(measures.bytes), load: withMean(measures.load) });
+    const limits = view.groups.map(
+      ({ master }) => (master && context.monitor.info(master.id)?.memory.maxBytes) || Infinity,
+    );
+    done({ bytes: withMean(measures.bytes), load: withMean(measures.load), maxmemoryMin: Math.min(...limits) });
   };
   const cancel = world.timers.after(MEASURE_MS_MAX, end);
   const ask = (address: string, slots: number[]): void => {
@@ -153,7 +163,7 @@ export function describePlan(
       plan.flatMap((move) => (move[side] === id ? parseSlots(move.slots) : []));
     const gone = new Set(slotsWith('source'));
     const after = [...before.filter((slot) => !gone.has(slot)), ...slotsWith('target')];
-    const total = (name: keyof SlotMeasures, slots: readonly number[]): number =>
+    const total = (name: 'bytes' | 'load', slots: readonly number[]): number =>
       Math.round(sum(slots, (slot) => measures[name][slot]));
     return {
       id,
@@ -221,7 +231,9 @@ function homesOf({ databases }: ClusterView): Set<number> {
  * A home has a batch of its own, so that its copy and its hold concern no other slot. Batches divide a group for a
  * while even if all its slots go to one target. If a database cannot bear that, they go in one move.
  */
-function inBatches({ settings, view }: ConfigState, moves: readonly Move[], { bytes }: SlotMeasures): PlannedMove[] {
+function inBatches({ settings, view }: ConfigState, moves: readonly Move[], measures: SlotMeasures): PlannedMove[] {
+  const { bytes, maxmemoryMin } = measures;
+  const fittingBytes = settings['move-may-evict'] === 1 ? BATCH_SHARE_MAX * maxmemoryMin : Infinity;
   const batched = (some: readonly Move[], slotsMax: number, bytesMax: number): PlannedMove[] =>
     batchesOf(some, bytes, slotsMax, bytesMax).map((batch) => ({
       ...batch,
@@ -230,7 +242,7 @@ function inBatches({ settings, view }: ConfigState, moves: readonly Move[], { by
     }));
   const homes = homesOf(view);
   const usual = [...groupBy(moves, ({ slot }) => (homes.has(slot) ? slot : null)).values()].flatMap((some) =>
-    batched(some, settings['move-batch-slots'], settings['move-batch-mb'] * MIB),
+    batched(some, settings['move-batch-slots'], Math.min(settings['move-batch-mb'] * MIB, fittingBytes)),
   );
   if (whyDivided(view, usual) === null) return usual;
   const undivided = batched(moves, SLOT_COUNT, Infinity);

@@ -11,9 +11,9 @@
  * may have been added without its knowledge, and one of them may lead.
  */
 import { assert, type Random, type World } from '../../../base';
+import type { PeerNetwork } from '../../../parts/peers';
 import { membersOf, NOBODY, type Membership, type NodeId, type RaftNode } from '../../../raft';
 import { NEW_CLUSTER_RULES } from '../../../slots';
-import type { PeerNetwork } from '../control-host';
 import type { RequestForwarder } from '../api/request-forwarder';
 import type { ConfigMember } from '../state/records';
 import { NEW_CLUSTER_SETTINGS } from '../state/cluster-settings';

@@ -5,7 +5,7 @@
  * whole state. Nothing changes before that command, and it is accepted only while there are no groups. So the request
  * can be repeated at any time.
  */
-import { CacheError } from '../../../base';
+import { CacheError, JsonFields } from '../../../base';
 import { addressOf } from '../../../net';
 import { ClusterView, isIdentifier } from '../../../slots';
 import type { Declaration } from '../api/commands';
@@ -14,7 +14,6 @@ import type { OperationsHost } from '../api/operations';
 import type { Verdict } from '../api/request-forwarder';
 import type { Typed } from '../api/usage';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from '../state/cluster-settings';
-import { JsonFields } from '../state/json-fields';
 import type { ConfigCommand } from '../state/records';
 import { requireAddress } from '../state/state-changes';
 import { refuse, type StateParts } from '../state/state-parts';

@@ -8,9 +8,8 @@
  * A request whose id already has an outcome gets that outcome again, and nothing is done. So a client that got no
  * answer may repeat its request (promise C2).
  */
-import { CacheError } from '../../../base';
+import { CacheError, JsonFields } from '../../../base';
 import type { Entry, StateMachine } from '../../../raft';
-import { JsonFields } from './json-fields';
 import { knownLevel } from './levels';
 import { DATABASE_COMMAND_NAMES } from '../databases/records';
 import { FORMING_COMMAND_NAMES } from '../forming/records';

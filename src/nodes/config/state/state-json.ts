@@ -6,10 +6,9 @@
  * another state than the others. `view.json` of the first version, which had only a view and events, has no format
  * number.
  */
-import { CacheError } from '../../../base';
+import { CacheError, JsonFields } from '../../../base';
 import type { HistoryEntry } from '../../../failover';
 import { ClusterView } from '../../../slots';
-import { JsonFields } from './json-fields';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings';
 import { knownLevel } from './levels';
 import { readFormerMember, readShape } from '../forming/records';

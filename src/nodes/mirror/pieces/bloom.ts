@@ -3,7 +3,7 @@
  *
  * BF.ADD cannot be replayed on a part of a filter, because all its layers decide whether the item is counted. So the bits
  * are read at one moment, which costs the primary only a copy of memory, and just the writing goes in pieces. A filter
- * above READ_BYTES_MAX needs several reads, and is exact only if it does not change between them.
+ * above the limit of one read needs several reads, and is exact only if it does not change between them.
  */
 import { CacheError, MIB } from '../../../base';
 import type { Reply } from '../../../resp';
@@ -29,7 +29,7 @@ export const bloomKind: Kind = {
     const read = (positions: number[]) => transfer.read([0, ...positions].map((at) => ['BF.SCANDUMP', key, at]));
     let header = chunkOf((await read([])).replies[0]);
     for (let next = FIRST_POSITION; positionsFrom(next, header).length > 0;) {
-      const positions = positionsFrom(next, header);
+      const positions = positionsFrom(next, header, Math.min(READ_BYTES_MAX, transfer.readBytesMax));
       const { changes, replies } = await read(positions);
       transfer.isSnapshot = next === FIRST_POSITION;
       if (transfer.isSnapshot) {
@@ -71,12 +71,12 @@ function chunkOf(reply: Reply): Buffer {
 }
 
 /** Where the chunks of one read begin. There are none at the end of the filter. */
-function positionsFrom(first: number, header: Buffer): number[] {
+function positionsFrom(first: number, header: Buffer, bytesMax = READ_BYTES_MAX): number[] {
   if (header.length % LAYER_BYTES !== HEAD_BYTES) throw new CacheError('PROTOCOL', 'a filter has an unknown header');
   const positions: number[] = [];
   let start = FIRST_POSITION;
   for (let layer = HEAD_BYTES; layer < header.length; layer += LAYER_BYTES) {
-    const end = Math.min(first + READ_BYTES_MAX, start + Number(header.readBigUInt64LE(layer)));
+    const end = Math.min(first + bytesMax, start + Number(header.readBigUInt64LE(layer)));
     for (let at = Math.max(first, start); at < end; at += CHUNK_BYTES) positions.push(at);
     start = end;
   }

@@ -21,6 +21,7 @@ export const jsonKind: Kind = {
   hasNamedElements: false,
   catchesUp: false,
   async *copy(transfer) {
+    transfer.requireRoom(1);
     const [text] = textsOf((await transfer.read([['JSON.GET', transfer.key, '.']])).replies);
     const piece: CommandWords[] = [];
     let bytes = 0;
@@ -37,6 +38,7 @@ export const jsonKind: Kind = {
     transfer.add(piece);
   },
   async *areEqual(pair) {
+    pair.requireRoom(2);
     const [original, copy] = textsOf(await pair.askBoth(['JSON.GET', pair.key, '.']));
     yield;
     return pair.payloads.areSameDocuments(original, copy);

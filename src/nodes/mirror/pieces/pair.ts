@@ -1,6 +1,7 @@
 /**
  * Pair: one key on both sides, which is read in pieces.
  */
+import { MemoryLimitReached } from '../../../base';
 import type { Reply } from '../../../resp';
 import type { Mirror } from '../mirror';
 import type { Payloads } from '../payloads';
@@ -26,6 +27,17 @@ export class Pair {
     this.key = value.key;
     this.primary = mirror.primary;
     this.secondary = mirror.secondary;
+  }
+
+  /** The most that one read may bring. A reply exists twice while it is decoded. */
+  get readBytesMax(): number {
+    return 3 * this.mirror.node.shareBytes;
+  }
+
+  /** For a type that can only be read whole. @throws MemoryLimitReached */
+  requireRoom(copies: number): void {
+    const bytes = 2 * copies * this.value.sizeBytes;
+    if (!this.mirror.node.account.hasRoom(bytes)) throw new MemoryLimitReached(bytes);
   }
 
   get payloads(): Payloads {

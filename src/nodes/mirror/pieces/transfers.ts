@@ -89,6 +89,8 @@ export class Transfers {
     for (const job of this.jobs.values()) {
       if (drafts >= DRAFTS_MAX) break;
       if (!job.isPublished) drafts += job.value.sizeBytes > WHOLE_BYTES_MAX ? 1 : 1 / SMALL_PER_DRAFT;
+      // Some types are read whole, so such a value goes alone.
+      if (!job.isPublished && job.value.sizeBytes > mirror.node.shareBytes / DRAFTS_MAX) drafts = DRAFTS_MAX;
       chosen.push(job);
     }
     await allEnded(chosen.map((job) => this.advance(job, 1 / chosen.length)));
@@ -97,6 +99,7 @@ export class Transfers {
   private async advance(job: Job, shareOfTime: number): Promise<void> {
     const { mirror } = this;
     const beganMs = mirror.nowMs;
+    mirror.node.account.check(beganMs);
     job.transfer ??= new Transfer(mirror, job.value, kindOf(job.value.type)!);
     job.steps ??= job.transfer.run();
     try {

@@ -7,6 +7,7 @@ import type { Subscriptions, Tracker } from '../../../parts/sessions';
 import type { Transaction, Watch } from '../commands/transaction';
 import type { CacheReader } from '../reads/local-cache';
 import type { ReplicaReader } from '../reads/replica-reader';
+import { SHARED_PAIR, type Lane } from '../servers/lanes';
 import { ReplyQueue } from './reply-queue';
 import type { Session } from './session';
 
@@ -39,6 +40,14 @@ export abstract class ClientState extends ReplyQueue {
   lostGroups = 0;
   /** Commands in flight may have to be repeated, so the next one must wait for their replies. */
   needsBarrier = false;
+  /** Lines of ACL LIST by which middleware limits the present script. Each begins with a line feed. */
+  scriptLimits = '';
+  /** The pair of lanes that its commands take. */
+  pair = SHARED_PAIR;
+
+  get lane(): Lane {
+    return this.pair + this.reply.protocol;
+  }
 
   get isSubscriber(): boolean {
     return this.subscriptions !== null;

@@ -69,8 +69,8 @@ export class Drain {
   }
 }
 
-function mayClose({ parkedCommand, transaction, watch }: Session): boolean {
-  return parkedCommand === null && transaction === null && watch === null;
+function mayClose({ isDeferred, parkedCommand, transaction, watch }: Session): boolean {
+  return !isDeferred && parkedCommand === null && transaction === null && watch === null;
 }
 
 /** A blocked client still gets an element that is on its way. */

@@ -25,7 +25,7 @@ export abstract class ReplyQueue implements Flushable {
   abstract closing: boolean;
   inTurn = false;
   /** What is sent at the end of the turn. */
-  protected readonly wire = new Output();
+  readonly wire = new Output();
   /** Where replies go: `wire`, unless CLIENT REPLY has turned them off. */
   out = this.wire;
   readonly reply = new ReplyWriter(this.out);

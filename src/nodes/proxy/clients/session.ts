@@ -11,8 +11,9 @@
  *            (parked-sessions.ts), for a pause, for the local cache, or at a *barrier* for all earlier replies.
  *   task     A command has begun after a barrier, and writes its reply later. It needs several steps or a pinned connection.
  *
- * A client that waits, or sends faster than servers answer, is not read from. So it cannot fill the queues that it
- * shares with others. A client that does not read its replies is closed at a limit; see also large-replies.ts.
+ * Its commands are also *deferred* while its window is full or it does not read (flow.ts). A client that waits is not read
+ * from, so it cannot fill the queues that it shares with others. The exception is one that does not read: it may be writing a
+ * whole pipeline first. A client whose replies pile up all the same is closed at a limit; see also large-replies.ts.
  */
 import { EMPTY_BUFFER } from '../../../base';
 import type { CommandSpec } from '../../../commands';
@@ -29,14 +30,17 @@ import {
 import type { Split } from '../commands/split';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
+import { SHARED_PAIR } from '../servers/lanes';
 import { RETRIES_MAX } from '../servers/retries';
 import { clientInfoLine, ClientState } from './client-state';
+import { Flow } from './flow';
 import { LARGE_BYTES_MIN, LARGE_FRACTION, LargeReplies } from './large-replies';
 import { takeTicket, type Ticket } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
 
-/** A client with more outstanding replies is not read from until half of them have come. */
-const OWED_MAX = 16 * 1024;
+/** A longer command needs room for its copies: in the output of the server, in the log of sent commands, and if it is parked. */
+const SHORT_COMMAND_BYTES_MAX = 1024 * 1024;
+const COMMAND_COPIES = 3;
 /** A blocked client is read from, so that the proxy notices if it leaves; but only so much is kept. */
 const BLOCKED_INPUT_BYTES_MAX = 1024 * 1024;
 const UNAUTHENTICATED_OUTPUT_BYTES_MAX = 64 * 1024;
@@ -49,6 +53,8 @@ export interface BlockingTask {
   readonly isSent: boolean;
   /** CLIENT UNBLOCK. Without an error, the reply is that for a timeout. */
   unblock(error: string | null): void;
+  /** The rules of a user have changed. */
+  checkRules?(): void;
   /** The client has disconnected. */
   abandon(): void;
 }
@@ -74,9 +80,13 @@ export class Session extends ClientState implements ConnectionHandler {
   soleBackend: Backend | null = null;
   /** @internal Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
   mayGather = false;
+  readonly flow: Flow = new Flow(this.node, this);
+  isDeferred = false;
 
   private readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   private largeReplies: LargeReplies | null = null;
+  /** The client has disconnected, but commands that it sent before are still to be forwarded. */
+  isGone = false;
   private isAtBarrier = false;
   private isWoken = false;
   /** The client is not read from. */
@@ -112,6 +122,8 @@ export class Session extends ClientState implements ConnectionHandler {
     node.statistics.reads++;
     if (this.cacheReader !== null) node.localCache.received(this.cacheReader);
     this.mayGather = this.head === null;
+    this.flow.received(end - start);
+    this.isDeferred &&= !this.flow.mayProceed;
     this.parser.feed(buffer, start, end);
     this.chunk = buffer;
     this.performAll();
@@ -119,8 +131,10 @@ export class Session extends ClientState implements ConnectionHandler {
   }
 
   private performAll(): void {
-    const { parser, node } = this;
+    const { flow, parser, node } = this;
     while (!this.closing && !this.isWaiting) {
+      this.isDeferred ||= (flow.isFull || flow.isBackedUp) && parser.unreadBytes > 0;
+      if (this.isDeferred) break;
       const bytesBefore = this.out.length;
       const count = parser.nextBatch(node.batch);
       if (count > 0) this.performBatch(node.batch, count);
@@ -130,27 +144,70 @@ export class Session extends ClientState implements ConnectionHandler {
       this.checkOutput();
     }
     this.endRun();
-    if (this.isWaiting) parser.retain();
+    if (this.isWaiting || this.isDeferred) parser.retain();
+    if (this.isDeferred && parser.bufferedBytes > node.limits.queryBytesMax) this.closeForInput();
     if (this.parkedCommand !== null) node.parkedSessions.countBytes(this);
-    if (this.out.length > 0 || this.closing) node.turn.join(this);
+    if (this.out.length + this.wire.length > 0 || this.closing || this.isGone) node.turn.join(this);
     this.regulateReading();
   }
 
   private performBatch(batch: CommandBatch, count: number): void {
-    for (let i = 0; i < count && !this.closing; i++) {
-      this.dispatch.perform(this, batch[i]);
-      // After RESET, the next command must be parsed with the limits before authentication.
-      if (this.isWaiting || !this.authenticated) return this.parser.rewind(batch[i].commandEnd);
+    const { chunk, flow } = this;
+    // Deferred commands lie in the memory of the parser, which is valid only until the next batch.
+    const isRetained = batch[0].buffer !== chunk;
+    if (isRetained) {
+      this.endRun();
+      this.chunk = batch[0].buffer;
+    } else if (count === batch.length && this.head === null) {
+      flow.beginPipeline(count * (1 + this.parser.unreadBytes / (batch[count - 1].commandEnd - batch[0].commandStart)));
     }
+    for (let i = 0; i < count && !this.closing; i++) {
+      flow.commands++;
+      flow.bytes += batch[i].commandEnd - batch[i].commandStart;
+      this.accept(batch[i]);
+      // After RESET, the next command must be parsed with the limits before authentication.
+      if (!this.isWaiting && this.authenticated && this.owed < flow.window) continue;
+      this.parser.rewind(batch[i].commandEnd);
+      break;
+    }
+    if (!isRetained) return;
+    this.endRun();
+    this.chunk = chunk;
   }
 
   /** Returns false if there is no complete command. */
   private performNext(): boolean {
     const { parser } = this;
     const answer = parser.next();
-    if (answer === COMMAND) this.dispatch.perform(this, parser);
-    else if (answer !== NEED_MORE) this.refuseProtocol(parser.errorText);
+    if (answer === COMMAND) this.performLong(parser);
+    else if (answer !== NEED_MORE) this.inOrder(this.refuseProtocol.bind(this, parser.errorText));
     return answer === COMMAND;
+  }
+
+  private performLong(command: ReceivedCommand): void {
+    const bytes = command.commandEnd - command.commandStart;
+    this.flow.commands++;
+    this.flow.bytes += bytes;
+    if (bytes <= SHORT_COMMAND_BYTES_MAX || this.node.memory.account.hasRoom(COMMAND_COPIES * bytes))
+      this.accept(command);
+    else this.refuseUnread("OOM the 'memory-limit' of the proxy leaves no room for this command");
+  }
+
+  protected refuseUnread(error: string): void {
+    this.inOrder(() => {
+      if (this.transaction !== null) this.transaction.isFailed = true;
+      this.refuse(error);
+    });
+  }
+
+  /** Takes a command that was just parsed. A gateway overrides this and `inOrder`, to put its middleware in between. */
+  protected accept(command: ReceivedCommand): void {
+    this.dispatch.perform(this, command);
+  }
+
+  /** Runs a step that replies, after the commands before it. */
+  protected inOrder(step: () => void): void {
+    step();
   }
 
   /** Whether this server takes the command now. If not, the command has been parked or refused. */
@@ -158,6 +215,7 @@ export class Session extends ClientState implements ConnectionHandler {
     this.endRun();
     if (backend === null) this.refuse(this.node.noOwner);
     else if (backend.takesCommands) return true;
+    else if (this.flow.fallsBack(backend)) return false;
     else if (backend.isParking) this.node.parkedSessions.add(this, backend);
     else this.refuse(backend.refusal());
     return false;
@@ -326,12 +384,16 @@ export class Session extends ClientState implements ConnectionHandler {
     this.performAll();
   }
 
-  /** Pauses or resumes reading from the client. */
-  private regulateReading(): void {
-    const mustPause =
+  /** Pauses or resumes reading from the client, and from its own lane. */
+  regulateReading(): void {
+    const { flow, node } = this;
+    const mustWait =
       this.parkedCommand !== null ||
-      this.owed > (this.isPaused ? OWED_MAX / 2 : OWED_MAX) ||
+      (this.isDeferred && !flow.isBackedUp) ||
       (this.hasTask && this.parser.bufferedBytes > (this.blocked === null ? 0 : BLOCKED_INPUT_BYTES_MAX));
+    const mustPause = mustWait || !node.memory.clients.mayRead(this);
+    // If both were paused, a client that writes before it reads could never go on.
+    if (flow.hasOwnLane) node.lanes.setPaused(this.pair, !mustWait && flow.isOverflowing);
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;
     if (mustPause) this.connection.pauseReading();
@@ -348,11 +410,37 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.head !== null && this.out === wire && node.partialReplies.holds(this, wire.length)) return;
     node.statistics.outputBytes += wire.length;
     node.statistics.writes++;
-    wire.flush(connection);
+    this.flow.bytes += wire.length;
+    this.sendReplies();
+    this.flow.fit();
     node.dispatch.hooks?.flushed(this);
-    if (this.closing && this.head === null && !this.hasTask) return connection.end();
+    if (this.isGone && !this.hasCommandsLeft) return this.closed();
+    if (this.closing && this.isAnswered) return connection.end();
     if (connection.unsentBytes > 0) this.checkOutput();
-    this.regulateReading();
+    this.drained();
+  }
+
+  protected sendReplies(): void {
+    if (this.isGone) this.wire.clear();
+    else this.wire.flush(this.connection);
+  }
+
+  protected get isAnswered(): boolean {
+    return this.head === null && !this.hasTask;
+  }
+
+  drained(): void {
+    if (!this.isDeferred || !this.flow.mayProceed) return this.regulateReading();
+    this.isDeferred = false;
+    this.node.beginTurn();
+    this.performAll();
+  }
+
+  /** Whether commands that have arrived would be at a server by now, but for the window or the change to another lane. */
+  protected get hasCommandsLeft(): boolean {
+    return (
+      !this.closing && !this.hasTask && (this.isDeferred || (this.parkedCommand !== null && this.pair !== SHARED_PAIR))
+    );
   }
 
   /** Whether replies were read that have not been sent. */
@@ -413,10 +501,13 @@ export class Session extends ClientState implements ConnectionHandler {
   kill(): void {
     this.closing = this.isClosed = true;
     this.wire.clear();
-    this.connection.destroy();
+    if (this.isGone) this.node.world.timers.endOfTurn(() => this.closed());
+    else this.connection.destroy();
   }
 
   closed(): void {
+    this.isGone = this.hasCommandsLeft;
+    if (this.isGone) return this.drained();
     this.closing = this.isClosed = true;
     this.parser.stop();
     this.wire.clear();

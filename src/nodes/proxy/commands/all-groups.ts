@@ -32,8 +32,8 @@ export const allGroupCommands: LocalCommands = {
   RANDOMKEY: randomKey,
 };
 
-function joinTexts({ node, reply: { protocol }, session }: LocalCall): void {
-  const masters = node.backends.owners(protocol);
+function joinTexts({ node, session }: LocalCall): void {
+  const masters = node.backends.owners(session.lane);
   ask(session, masters, (parts, reply) => {
     reply.verbatim(
       masters
@@ -47,8 +47,8 @@ function joinTexts({ node, reply: { protocol }, session }: LocalCall): void {
 }
 
 /** Each group is chosen by its share of the keys. */
-function randomKey({ node, reply: { protocol }, session, spec }: LocalCall): void {
-  const masters = node.backends.owners(protocol);
+function randomKey({ node, session, spec }: LocalCall): void {
+  const masters = node.backends.owners(session.lane);
   if (!admitsAll(session, masters, spec)) return;
   const sizes = masters.map(() => 0);
   for (const [i, master] of masters.entries()) {

@@ -112,6 +112,11 @@ class BlockedCommand implements BlockingTask {
     else this.node.pinned.retire(this.link);
   }
 
+  checkRules(): void {
+    const denial = this.node.access.reasonAgainst(this.session, this.spec, this.args);
+    if (denial !== null) this.unblock(`NOPERM ${denial}`);
+  }
+
   abandon(): void {
     const { link } = this;
     link?.finish();

@@ -35,7 +35,8 @@ export function orGetFromServer(own: LocalCommand): LocalCommand {
     const isShown = (name: string): boolean => isOfServers(node, name, ALWAYS_READABLE);
     if (patterns.every(isShown)) return toAnyGroup(call);
     const asked = patterns.filter((pattern) => isShown(pattern) || isGlob(Buffer.from(pattern)));
-    const master = node.backends.any(reply.protocol);
+    const home = node.backends.ownersOf(session.database, reply.protocol).find(({ isAway }) => !isAway);
+    const master = home ?? node.backends.any(reply.protocol);
     if (asked.length === 0 || master === null) return own(call);
     if (!session.passesBarrier()) return;
     const ownWords = elementsOf(call.capture(own));

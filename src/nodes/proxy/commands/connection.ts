@@ -43,6 +43,8 @@ export const connectionCommands: LocalCommands = {
   }),
 
   PING(call) {
+    const busyReply = call.node.delays.busyReplyIn(call.session.database);
+    if (busyReply !== null) return call.reply.error(busyReply);
     if (!call.session.isSubscriber || call.reply.protocol === 3 || call.argc > 2)
       return commonConnectionHandlers.PING(call);
     replyBulks(call.reply, ['pong', call.byteStringsFrom(1)[0] ?? '']);

@@ -59,14 +59,14 @@ export const discoveryCommands: LocalCommands = {
   }),
   'SENTINEL MASTER': asSentinel(describeMaster),
   'SENTINEL MASTERS': asSentinel((call) => call.node.sentinel.listedNames.map((name) => describeMaster(call, name))),
-  'SENTINEL REPLICAS': asSentinel(() => []),
+  'SENTINEL REPLICAS': asSentinel(describeReplicas),
   'SENTINEL SENTINELS': asSentinel((call) => {
     const others = otherSentinels(call);
     return others.map((each) =>
       monitored(each, each.id, each.isGone ? 's_down,sentinel,disconnected' : 'sentinel', others.length),
     );
   }),
-  'SENTINEL SLAVES': asSentinel(() => []),
+  'SENTINEL SLAVES': asSentinel(describeReplicas),
 };
 
 /** INFO at the Sentinel port. */
@@ -76,7 +76,7 @@ export function sentinelInfo(call: LocalCall): void {
   const { clients, cpu, server, stats } = SECTIONS;
   const { listedNames } = node.sentinel;
   const { host, port } = node.sentinel.masterFor(session);
-  const state = `status=ok,address=${host}:${port},slaves=0,sentinels=${otherSentinels(call).length + 1}`;
+  const state = `status=ok,address=${host}:${port},slaves=${replicaCount(call)},sentinels=${otherSentinels(call).length + 1}`;
   const fields: Fields = { sentinel_masters: listedNames.length, sentinel_tilt: 0 };
   for (const [i, name] of listedNames.entries()) fields[`master${i}`] = `name=${name},${state}`;
   const sections = {
@@ -122,9 +122,32 @@ function describeMaster(call: LocalCall, name: string): ReplyValue {
   const { sentinel } = call.node;
   return {
     ...monitored(sentinel.masterFor(call.session), name, 'master', otherSentinels(call).length),
+    'num-slaves': String(replicaCount(call)),
     'role-reported': 'master',
     'config-epoch': String(sentinel.opinion.choice?.term ?? 0),
   };
+}
+
+/** How many replicas every key has. Like a Sentinel, it counts those that are down too. */
+function replicaCount({ node }: LocalCall): number {
+  const counts = node.backends.owners(2).map(({ group }) => group.members.length - 1);
+  return counts.length === 0 ? 0 : Math.min(...counts);
+}
+
+/** A real replica has only the keys of its group. So a client that reads from replicas is given proxies. */
+function describeReplicas(call: LocalCall): ReplyValue {
+  const master = call.node.sentinel.masterFor(call.session);
+  const others = call.node.siblings.nodesFor(call.session).filter(({ id, isGone }) => id !== master.id && !isGone);
+  return Array.from({ length: replicaCount(call) }, (_, i) => {
+    const proxy = others[i % others.length] ?? master;
+    return {
+      ...monitored(proxy, `${proxy.host}:${proxy.port}`, 'slave', 0),
+      'role-reported': 'slave',
+      'master-link-status': 'ok',
+      'master-host': master.host,
+      'master-port': String(master.port),
+    };
+  });
 }
 
 function nodeLine({ host, id, isSelf, port }: ProxyAddress, owner: ProxyAddress): string {

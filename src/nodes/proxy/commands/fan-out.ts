@@ -14,6 +14,8 @@ import { isError } from '../servers/replies';
 import type { LocalCall, LocalCommand } from './local-call';
 import { Division, NO_OWNERS, Split, type Merger } from './split';
 
+const OVERDUE_MS = 100;
+
 /** Divides the session's command among the owners of its keys. */
 export function divide(session: Session, { hotKeys, noOwner, replicas, route }: ProxyNode): void {
   const division = new Division(route.keys.count);
@@ -32,20 +34,46 @@ export function divide(session: Session, { hotKeys, noOwner, replicas, route }: 
 
 /** Sends the session's command to all groups. */
 export function askAll(session: Session, { backends }: ProxyNode, merge: Merge | Merger): void {
-  ask(session, backends.owners(session.reply.protocol), merge);
+  ask(session, backends.owners(session.lane), merge);
 }
 
-/** Sends a command to these servers, and merges their replies. */
+/** Sends a command to these servers, and merges their replies. Returns null if it was parked or refused. */
 export function ask(
   session: Session,
   servers: readonly (Backend | null)[],
   merge: Merge | Merger,
   message = reencode(session.command),
-): void {
-  if (!admitsAll(session, servers, session.lastSpec!)) return;
+): Split | null {
+  if (!admitsAll(session, servers, session.lastSpec!)) return null;
   const parent = session.openParent(servers.length === 1 ? servers[0] : null);
-  new Split(parent, merge, servers.length, NO_OWNERS, session.lastSpec!.isWrite).expectFrom(servers);
+  const split = new Split(parent, merge, servers.length, NO_OWNERS, session.lastSpec!.isWrite);
+  split.expectFrom(servers);
   for (const { out } of servers) out.constant(message);
+  return split;
+}
+
+/** Sends a question that every master answers alike to one of them, and to further ones if that is silent. */
+export function askAny(session: Session, node: ProxyNode, merge: Merger, message = reencode(session.command)): void {
+  const asked = [node.backends.any(session.lane)];
+  const split = ask(session, asked, merge, message);
+  if (split === null) return;
+  whileOverdue(node, split, () => {
+    const next = node.backends.owners(session.lane).find((each) => !each.isAway && !asked.includes(each));
+    if (next?.takesCommands !== true) return next?.open();
+    asked.push(next);
+    split.expectFrom([next]);
+    next.out.constant(message);
+  });
+}
+
+/** Runs a step again and again while a client waits too long for this reply. */
+export function whileOverdue(node: ProxyNode, split: Split, step: () => void): void {
+  node.world.timers.after(OVERDUE_MS, () => {
+    if (split.session === null) return;
+    node.beginTurn();
+    step();
+    whileOverdue(node, split, step);
+  });
 }
 
 /** Whether all servers take the command now. If not, it has been parked or refused. */
@@ -63,8 +91,9 @@ export function admitsAll(
 }
 
 /** A handler for a command that any server answers alike. */
-export function toAnyGroup({ args, node, reply, session }: LocalCall): void {
-  session.forward(node.backends.any(reply.protocol), args);
+export function toAnyGroup({ args, node, session }: LocalCall): void {
+  if (node.backends.owners(2).length > 1) askAny(session, node, ([answer], reply) => reply.raw(answer));
+  else session.forward(node.backends.any(session.lane), args);
 }
 
 export function toAllGroups(merge: Merge | Merger): LocalCommand {

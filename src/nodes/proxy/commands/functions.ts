@@ -64,10 +64,10 @@ function deletionOfAll({ common }: ProxyNode): CommonValue[] {
 
 /** @param expected what the command changes, as far as that is known before it runs */
 function change(call: LocalCall, expected: readonly CommonValue[], outcome: Outcome = () => expected): void {
-  const { args, node, reply, session, spec } = call;
+  const { args, node, session, spec } = call;
   const refusal = node.common.refusalOf(expected);
   if (refusal !== null) return session.refuse(refusal);
-  const masters = node.backends.owners(reply.protocol);
+  const masters = node.backends.owners(session.lane);
   if (!admitsAll(session, masters, spec)) return;
   const message = reencode(args);
   new LibraryChange(node, session.openParent(), masters, outcome).expectFrom(masters);

@@ -34,7 +34,7 @@ const toSomeGroup = toAllGroups((parts, reply) => reply.raw(parts.find((part) =>
 
 /** A script is shown wherever EVALSHA would find it: at a master, or only in the proxy. */
 const showScript: LocalCommand = (call) => {
-  const master = call.node.backends.any(call.reply.protocol);
+  const master = call.node.backends.any(call.session.lane);
   if (!call.session.admits(master)) return;
   call.node.scripts.load(digestIn(call.args, 2), master);
   toSomeGroup(call);

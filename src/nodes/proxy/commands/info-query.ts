@@ -30,9 +30,9 @@ const NAMING_MISSING = ['keyspace', 'stats', 'memory', 'persistence', 'keysizes'
 const countingLinks = new WeakMap<Backend, SideLink>();
 
 export function info(call: LocalCall): void {
-  const { node, reply, session } = call;
+  const { node, session } = call;
   const sections = selectedSections(SECTIONS, call.shortTextsFrom(1));
-  const servers = sections.some((name) => name in SERVER_SECTIONS) ? node.backends.owners(reply.protocol) : [];
+  const servers = sections.some((name) => name in SERVER_SECTIONS) ? node.backends.owners(session.lane) : [];
   const query = new InfoQuery(session.openParent(), node, sections, servers);
   for (let i = 1; i < call.argc; i++) if (call.is(i, 'keysizes')) return recount(node, servers, () => query.begin());
   query.begin();
@@ -59,9 +59,9 @@ function recount(node: ProxyNode, servers: readonly Backend[], done: () => void)
 }
 
 /** CONFIG RESETSTAT. The shared connection keeps the question in order with the commands of the client. */
-export function resetStatistics({ node, reply }: LocalCall): void {
+export function resetStatistics({ node, reply, session }: LocalCall): void {
   node.statistics.reset();
-  for (const server of node.backends.owners(reply.protocol)) {
+  for (const server of node.backends.owners(session.lane)) {
     const link = server.isReady ? server : node.sideLinks.controlOf(server.member);
     link.request(['INFO', 'stats'], (answer) =>
       node.statistics.serverTotals.reset(server.group.id, textOf(answer) ?? ''),

@@ -49,7 +49,7 @@ export class LocalCall extends CommandCall {
     if (decision === CROSS_SLOTS) {
       const places = placesOf(route.rules, session.database, spec, args);
       refusal = dispatch.placement.refusalOf(spec, places);
-      master = refusal === null ? dispatch.placement.serverOf(places, session.database, this.reply.protocol) : null;
+      master = refusal === null ? dispatch.placement.serverOf(places, session.database, this.session.lane) : null;
     }
     if (master === null) session.refuse(refusal ?? node.noOwner);
     return master;
@@ -57,7 +57,7 @@ export class LocalCall extends CommandCall {
 
   /** In a whole database, each slot stands for its home. */
   masterOf(slot: SlotId): Backend | null {
-    return this.node.backends.at(this.session.database, slot, this.reply.protocol);
+    return this.node.backends.at(this.session.database, slot, this.session.lane);
   }
 
   /** Runs a handler, and answers for it if it reaches a limit. A reply that has begun cannot become an error. */

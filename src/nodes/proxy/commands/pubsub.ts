@@ -18,7 +18,7 @@ import type { ProxyNode } from '../proxy-node';
 import { MARKER_BITS, markerOf, OWN_PREFIX } from '../pushes/broker';
 import { integerOf } from '../servers/replies';
 import { arrayWhere, eachElement } from './elements';
-import { ask, toAnyGroup, unlessError } from './fan-out';
+import { ask, askAny, toAnyGroup, unlessError } from './fan-out';
 import { afterBarrier, type LocalCall, type LocalCommands } from './local-call';
 import type { Merger } from './split';
 
@@ -115,11 +115,11 @@ export function withUncounted({ broker }: ProxyNode, command: string, channel: B
   return uncounted === 0 ? null : unlessError(([count], reply) => reply.integer((integerOf(count) ?? 0) + uncounted));
 }
 
-function listChannels({ node, reply: { protocol }, session }: LocalCall): void {
+function listChannels({ node, session }: LocalCall): void {
   const isShown = (name: Buffer): boolean => stringOfBytes(name.subarray(0, OWN_PREFIX.length)) !== OWN_PREFIX;
-  ask(
+  askAny(
     session,
-    [node.backends.any(protocol)],
+    node,
     unlessError((lists, reply) => reply.raw(arrayWhere(lists, isShown))),
   );
 }
@@ -153,5 +153,5 @@ function countSubscribers(call: LocalCall): void {
       reply.integer(subscribers);
     }
   };
-  ask(session, [node.backends.any(call.reply.protocol)], unlessError(merge), question.out.take());
+  askAny(session, node, unlessError(merge), question.out.take());
 }

@@ -18,6 +18,7 @@ import { reencode } from '../clients/well-formed';
 import { BAD_PART, INVALID_CURSOR } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
+import type { Lane } from '../servers/lanes';
 import { contentOf, elementsOf, errorTextOf, isError } from '../servers/replies';
 import { NOT_RUN } from '../servers/retries';
 import { arrayWhere } from './elements';
@@ -57,16 +58,16 @@ interface PageRequest {
 }
 
 export function scan({ args, node, reply, session }: LocalCall): void {
-  const { merge, message, server } = pageRequestOf(node, session.database, reply.protocol, args);
+  const { merge, message, server } = pageRequestOf(node, session.database, session.lane, args);
   if (message === PING) merge([], reply);
   else ask(session, [server], merge, message);
 }
 
-export function pageRequestOf(node: ProxyNode, database: number, protocol: 2 | 3, args: CommandArguments): PageRequest {
+export function pageRequestOf(node: ProxyNode, database: number, lane: Lane, args: CommandArguments): PageRequest {
   const { view } = node.router;
   const { layout } = node.backends;
   const cursor = cursorOf(args.buffer.subarray(args.starts[1], args.ends[1]), CURSORS);
-  const owners = node.backends.ownersOf(database, protocol);
+  const owners = node.backends.ownersOf(database, lane);
   const known = (merge: Merger): PageRequest => ({ server: owners.at(0) ?? null, message: PING, merge });
   if (cursor === null || owners.length === 0) {
     const error = cursor === null ? INVALID_CURSOR : node.noOwner;
@@ -81,7 +82,7 @@ export function pageRequestOf(node: ProxyNode, database: number, protocol: 2 | 3
   const isOfStock = view.group(groupOf(cursor))?.engine === 'redis';
   const stretch =
     areAllOurs && !isWhole
-      ? stretchBySlot(node, protocol, isOfStock ? 0n : cursor)
+      ? stretchBySlot(node, lane, isOfStock ? 0n : cursor)
       : stretchByGroup(node, owners, cursor, isWhole);
   if (stretch === null) return known((_, reply) => replyPage(reply, 0n, NO_KEYS));
   const { after, end, first, from, includes, server } = stretch;
@@ -104,13 +105,13 @@ export function pageRequestOf(node: ProxyNode, database: number, protocol: 2 | 3
 }
 
 /** Returns the consecutive slots of one group at which the cursor stands. */
-function stretchBySlot({ backends, router }: ProxyNode, protocol: 2 | 3, cursor: bigint): Stretch | null {
+function stretchBySlot({ backends, router }: ProxyNode, lane: Lane, cursor: bigint): Stretch | null {
   const ranges = router.view.ranges();
   const slot = Number((cursor % SERVER_CURSORS) / SLOT_CURSORS);
   const at = ranges.findIndex(([, to]) => to >= slot);
   if (at < 0) return null;
   const [from, to, group] = ranges[at];
-  const server = backends.ofGroup(group, protocol)!;
+  const server = backends.ofGroup(group, lane)!;
   const first = BigInt(Math.max(from, slot)) * SLOT_CURSORS;
   const ofServer = cursor - startOf(server.group);
   const next = ranges.at(at + 1);
@@ -195,8 +196,8 @@ function keysWhere(
   return arrayWhere(arrays, (key, i) => test(rules.slotOf(key, 0, key.length), i));
 }
 
-export function listKeys({ node, reply: { protocol }, session, spec }: LocalCall): void {
-  const masters = node.backends.owners(protocol);
+export function listKeys({ node, session, spec }: LocalCall): void {
+  const masters = node.backends.owners(session.lane);
   const groups = masters.map(({ group }) => group);
   ask(session, masters, ownKeysMerger(node.router.view, session.database, groups) ?? spec.merge!);
 }

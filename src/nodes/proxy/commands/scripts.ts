@@ -4,9 +4,10 @@
 import type { ReplyWriter } from '../../../resp';
 import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
+import { announceCaller, SCRIPTS_DENIED } from '../servers/caller';
 import { errorTextOf, integerOf, isError } from '../servers/replies';
 import { eachElement, elementCount } from './elements';
-import { admitsAll, ask, askAll, unlessError } from './fan-out';
+import { admitsAll, ask, askAll, unlessError, whileOverdue } from './fan-out';
 import { functionCommands } from './functions';
 import { afterBarrier, type LocalCall, type LocalCommands } from './local-call';
 import type { PartReplies } from './merge';
@@ -16,9 +17,11 @@ export function runScript(call: LocalCall): void {
   const { args, node, session, spec } = call;
   const master = call.masterOfKeys();
   if (master === null || !session.admits(master)) return;
+  if (!announceCaller(node, master, session)) return session.refuse(SCRIPTS_DENIED);
   if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(args, 1), master);
   else node.scripts.bodyFor(spec, args);
   node.dispatch.forward(session, master);
+  master.lastScript = master.answered + master.owed - 1;
 }
 
 /** The shared connection waits for the script, so these take the control links. One success is enough. */
@@ -38,8 +41,8 @@ export const scriptCommands: LocalCommands = {
   'FUNCTION KILL': toBusyServer,
   'SCRIPT KILL': toBusyServer,
 
-  'SCRIPT EXISTS'({ args, node, reply, session, spec }) {
-    const masters = node.backends.ownersOf(session.database, reply.protocol);
+  'SCRIPT EXISTS'({ args, node, session, spec }) {
+    const masters = node.backends.ownersOf(session.database, session.lane);
     if (!admitsAll(session, masters, spec)) return;
     for (const master of masters) for (let i = 2; i < args.argc; i++) node.scripts.load(digestIn(args, i), master);
     ask(session, masters, unlessError(mergeExistence));
@@ -50,14 +53,15 @@ export const scriptCommands: LocalCommands = {
     askAll(session, node, 'all ok');
   },
 
-  'SCRIPT LOAD'({ args, node, reply, session, spec }) {
-    const masters = node.backends.owners(reply.protocol);
+  'SCRIPT LOAD'({ args, node, session, spec }) {
+    const masters = node.backends.owners(session.lane);
     // A group that is away gets the script when it is needed.
     const present = masters.filter(({ isAway }) => !isAway);
     node.scripts.bodyFor(spec, args);
-    ask(session, present.length > 0 ? present : masters, (parts, writer) =>
-      writer.raw(parts.find((part) => !isError(part)) ?? parts[0]),
+    const split = ask(session, present.length > 0 ? present : masters, (parts, writer) =>
+      writer.raw(parts.find((part) => part !== undefined && !isError(part)) ?? parts[0]),
     );
+    if (split !== null && present.length > 1) whileOverdue(node, split, () => split.endIfAnySucceeded());
   },
 };
 

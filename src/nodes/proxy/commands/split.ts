@@ -15,6 +15,8 @@ import type { Session } from '../clients/session';
 import { commandOf } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
+import type { Lane } from '../servers/lanes';
+import { isError } from '../servers/replies';
 import { RETRIES_MAX } from '../servers/retries';
 import { mergeReplies, type PartReplies } from './merge';
 import type { TransactionPart } from './transaction-part';
@@ -79,6 +81,11 @@ export class Split implements ReplyReceiver {
     else mergeReplies(this.merge, this.replies, this.owners, reply, this.isWrite);
   }
 
+  /** The merger must then expect gaps in the list of replies. */
+  endIfAnySucceeded(): void {
+    if (this.replies.some((reply) => !isError(reply))) this.complete();
+  }
+
   protected partEnded(): void {
     if (--this.waiting === 0) this.complete();
   }
@@ -107,12 +114,12 @@ export class Division {
   }
 
   /** Divides a command that has waited, by the present view. Each of its keys must have a server. */
-  static of(node: ProxyNode, database: number, protocol: 2 | 3, spec: CommandSpec, args: CommandArguments): Division {
+  static of(node: ProxyNode, database: number, lane: Lane, spec: CommandSpec, args: CommandArguments): Division {
     const division = new Division(Math.floor((args.argc - spec.firstKey - sharedArgumentCount(spec)) / spec.keyStep));
     for (let key = 0; key < division.owners.length; key++) {
       const at = spec.firstKey + key * spec.keyStep;
       const slot = node.route.rules.slotOf(args.buffer, args.starts[at], args.ends[at]);
-      division.give(key, node.dispatch.placement.serverAt({ database, slot, args, at }, protocol)!);
+      division.give(key, node.dispatch.placement.serverAt({ database, slot, args, at }, lane)!);
     }
     return division;
   }

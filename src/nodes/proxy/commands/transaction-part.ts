@@ -17,6 +17,9 @@ import { BAD_PART } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { isAboutDatabase, placesOf, type Place } from '../routing/places';
 import type { Backend } from '../servers/backend';
+import { announceCaller, SCRIPTS_DENIED } from '../servers/caller';
+import { protocolOf, type Lane } from '../servers/lanes';
+import { isScript } from '../servers/outcomes';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { NOT_RUN } from '../servers/retries';
@@ -31,13 +34,15 @@ import { kindOf, StepChecker, type Step } from './transaction-steps';
 
 export const MULTI = encodeCommand(['MULTI']);
 export const EXEC = encodeCommand(['EXEC']);
+/** It lacks its arguments, so the server discards the transaction. */
+const ABORTING = encodeCommand(['EVAL']);
 
 export class TransactionPart {
   /** The first error of the server before EXEC. */
   private cause = '';
   /** What the proxy must change in the replies to some steps, by their number. */
   private readonly mergers = new Map<number, Merger>();
-  private readonly protocol: 2 | 3;
+  private readonly lane: Lane;
   private readonly createdMs: number;
 
   /**
@@ -51,7 +56,7 @@ export class TransactionPart {
     private version: number,
     private readonly isShare = false,
   ) {
-    this.protocol = session.reply.protocol;
+    this.lane = session.lane;
     this.createdMs = node.beginTurn();
   }
 
@@ -85,26 +90,26 @@ export class TransactionPart {
     const servers: (Backend | null)[] = [];
     for (const step of this.steps)
       for (const server of this.serversOf(step)) if (!servers.includes(server)) servers.push(server);
-    return servers.length > 0 ? servers : [backends.at(database, backends.firstSlot, this.protocol)];
+    return servers.length > 0 ? servers : [backends.at(database, backends.firstSlot, this.lane)];
   }
 
   /** A command such as MGET has a server for each place. One that any server can run has none. */
   private serversOf({ args, database, group, places, spec }: Step): readonly (Backend | null)[] {
-    const { node, protocol } = this;
+    const { node, lane } = this;
     const { backends } = node;
     const { placement } = node.dispatch;
-    const held = backends.held(protocol);
+    const held = backends.held(lane);
     // The other groups have run their shares with the keys that they had then.
-    if (group !== null) return [this.createdMs < backends.movedMs ? null : (held ?? backends.ofGroup(group, protocol))];
-    if (spec.fanout === 'by key') return places.map((place) => placement.serverAt(place, protocol));
+    if (group !== null) return [this.createdMs < backends.movedMs ? null : (held ?? backends.ofGroup(group, lane))];
+    if (spec.fanout === 'by key') return places.map((place) => placement.serverAt(place, lane));
     if (kindOf(spec) === 'everywhere' || isAboutDatabase(spec)) {
       if (held !== null) return [held];
-      if (spec.name === 'SCAN') return [pageRequestOf(node, database, protocol, args).server];
-      const owners = isAboutDatabase(spec) ? backends.ownersOf(database, protocol) : backends.owners(protocol);
+      if (spec.name === 'SCAN') return [pageRequestOf(node, database, lane, args).server];
+      const owners = isAboutDatabase(spec) ? backends.ownersOf(database, lane) : backends.owners(lane);
       return owners.length > 0 ? owners : [null];
     }
     const isFree = places.length === 0 || (placement.isAnywhere(places[0]) && !backends.isChanging(database));
-    return isFree ? [] : [placement.serverOf(places, database, protocol)];
+    return isFree ? [] : [placement.serverOf(places, database, lane)];
   }
 
   /** @param servers the result of `servers`, which must all be ready. @param receiver gets one reply to EXEC */
@@ -124,6 +129,7 @@ export class TransactionPart {
     if (session.tracker !== null) node.tracing.tracking.prepare(session, master);
     master.expectFor({ session, take, isBeforeExec: true }, 0, 0, 1 + steps.length);
     master.expectFor(receiver, 0, 0);
+    if (steps.some(({ spec }) => isScript(spec))) master.lastScript = master.answered + master.owed - 1;
     master.out.constant(MULTI);
     for (const message of messages) master.out.constant(message);
     master.out.constant(EXEC);
@@ -132,13 +138,15 @@ export class TransactionPart {
 
   /** Returns the commands between MULTI and EXEC. Scripts are always loaded, because a NOSCRIPT could not be repaired. */
   prepare(server: Backend | PinnedLink): Uint8Array[] {
-    const { mergers, node, protocol, steps } = this;
+    const { mergers, node, lane, steps } = this;
     const bodies = new Set(steps.map(({ spec, args }) => node.scripts.bodyFor(spec, args)));
     for (const body of bodies) if (body !== undefined) server.request(['SCRIPT', 'LOAD', body]);
-    this.cause = '';
+    const mayRun = !steps.some(({ spec }) => isScript(spec)) || announceCaller(node, server, this.session);
+    this.cause = mayRun ? '' : SCRIPTS_DENIED;
     mergers.clear();
     return steps.map(({ args, database, message, spec: { family, name } }, i) => {
-      const page = name === 'SCAN' ? pageRequestOf(node, database, protocol, args) : null;
+      if (!mayRun) return ABORTING;
+      const page = name === 'SCAN' ? pageRequestOf(node, database, lane, args) : null;
       let merger = page?.merge ?? null;
       if (name === 'KEYS') merger = ownKeysMerger(node.router.view, database, [server.group]);
       if (family === 'pubsub') merger = withUncounted(node, name, new Bytes(args.buffer, args.starts[1], args.ends[1]));
@@ -197,7 +205,7 @@ export class TransactionPart {
     const { spec } = step;
     const own = spec.name === 'SELECT' ? all : (this.serversOf(step) as readonly Backend[]);
     if (spec.fanout === 'by key' && own.some((server) => server !== own[0])) {
-      const division = Division.of(this.node, step.database, this.protocol, spec, step.args);
+      const division = Division.of(this.node, step.database, this.lane, spec, step.args);
       const { backends: servers, owners } = division;
       for (const [i, args] of division.pieces(spec, step.args).entries()) {
         const places = placesOf(this.node.route.rules, step.database, spec, args);
@@ -237,7 +245,7 @@ export class TransactionPart {
 
   private arrayOf<Item>(items: readonly Item[], write: (item: Item, writer: ReplyWriter, i: number) => void): Buffer {
     const writer = new ReplyWriter(new Output());
-    writer.protocol = this.protocol;
+    writer.protocol = protocolOf(this.lane);
     writer.array(items.length);
     items.forEach((item, i) => write(item, writer, i));
     return writer.out.take();

@@ -54,7 +54,7 @@ export class Transaction {
   /** The version of the view at MULTI. */
   private readonly version: number;
   /** The last database that it selects; null if it has no SELECT. */
-  private database: number | null = null;
+  database: number | null = null;
 
   constructor(
     private readonly node: ProxyNode,

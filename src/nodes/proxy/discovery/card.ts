@@ -38,6 +38,8 @@ export interface Card extends Opinion {
   readonly isAlone: boolean;
   /** The host by which the proxy knows the one that has asked; null if it does not know it yet. */
   readonly askerHost: string | null;
+  /** The same for proxies whose middleware is the same; absent if it has none. */
+  readonly middleware?: string | undefined;
 }
 
 /** Whether the text can be a word of a message of Sentinel. */
@@ -48,11 +50,11 @@ export function isWord(text: unknown): text is string {
 /** Returns null for anything that is not a card. */
 export function parseCard(text: string): Card | null {
   try {
-    const { askerHost, choice, health, id, isAlone, names, ports } = JSON.parse(text) as Card;
+    const { askerHost, choice, health, id, isAlone, middleware, names, ports } = JSON.parse(text) as Card;
     const numbers = [health, choice === null ? 0 : choice.term, ...PORT_KINDS.map((kind) => ports[kind] ?? 0)];
     const words = [id, askerHost ?? id, choice === null ? id : choice.id];
     if (!numbers.every(Number.isSafeInteger) || !words.every(isWord)) return null;
-    return { askerHost, choice, health, id, isAlone: isAlone === true, names: names.filter(isWord), ports };
+    return { askerHost, choice, health, id, isAlone: isAlone === true, middleware, names: names.filter(isWord), ports };
   } catch {
     return null;
   }

@@ -1,20 +1,25 @@
 /**
- * startGateway: a proxy in this process, with the program's own routing, refusals and timing.
+ * startGateway: a proxy in this process, with the program's own middleware, routing, refusals and timing.
  */
-import { CacheError, disposable, realWorld, type SettingsInput, type World } from '../../../base';
+import { CacheError, checkOptions, demand, disposable, realWorld, type SettingsInput, type World } from '../../../base';
 import { commands, type CommandSpec } from '../../../commands';
-import { addressOf, addressText } from '../../../net';
+import { addressOf, addressText, type Address } from '../../../net';
+import { parseServerUrl } from '../../../parts/external';
 import type { SlotId } from '../../../slots';
-import { isAddress } from '../../../parts/views';
 import { ProxyNode } from '../proxy-node';
 import { PROXY_SETTINGS, proxySettings, staticView } from '../settings';
 import { CommandHooks, type GatewayCommand } from './command-hooks';
+import { middlewareOf, type Middleware } from './middleware';
 
 type ServerAddress = string | { readonly host: string; readonly port: number };
 
 export interface GatewayOptions<Server extends ServerAddress = ServerAddress> {
-  /** The servers, as `host:port` or as objects. Commands without keys, such as DBSIZE and SCAN, cover all of them. */
-  readonly servers: readonly Server[];
+  /** The servers, as `host:port`, URLs or objects. Commands without keys, such as DBSIZE and SCAN, cover all of them. */
+  readonly servers?: readonly Server[];
+  /** In place of `servers`: the config servers of a cluster, whose failovers, moves and users the gateway follows. */
+  readonly configServers?: readonly ServerAddress[];
+  /** Each command passes these functions in their order. `route`, `deny` and `onReply` see what the last one passes on. */
+  readonly use?: readonly Middleware[];
   /**
    * Chooses one of `servers` for each key of a command; undefined leaves it to the hash of the key. An exception becomes
    * the client's error reply. It is called again for a command that had to wait.
@@ -37,32 +42,38 @@ export interface RunningGateway extends AsyncDisposable {
 }
 
 /**
- * Starts a proxy in this process, in which your own function can choose the server of each key. Like cache-proxy, it has
- * RESP2 and RESP3, replies in order, transactions and Pub/Sub. It has no failover, moves or workers.
+ * Starts a proxy in this process, whose commands pass your own middleware. Like cache-proxy, it has RESP2 and RESP3, replies
+ * in order, transactions and Pub/Sub.
  * @throws CacheError BAD_SETTING, BAD_VIEW, LISTEN_FAILED (rejects)
  * @example
- * const [sessions, rest] = ['10.0.0.1:6379', '10.0.0.2:6379'];
- * await startGateway({ servers: [sessions, rest], route: ({ key }) => (key.startsWith('sess:') ? sessions : rest) });
+ * await startGateway({ servers: ['10.0.0.1:6379'], use: [async (command, next) => (await next(command)) ?? 'missing'] });
  */
 export async function startGateway<Server extends ServerAddress>(
   options: GatewayOptions<Server>,
   world: World = realWorld(),
 ): Promise<RunningGateway> {
-  const { deny = [], onReply, route, servers } = options;
-  const addresses = Array.isArray(servers) ? servers.map(textOf) : [];
-  if (addresses.length === 0 || addresses.some((each) => /[/@]/.test(each) || !isAddress(each)))
-    throw new CacheError('BAD_SETTING', 'a gateway needs `servers`, each as host:port or { host, port }');
+  checkOptions('startGateway()', options, ['servers', 'configServers', 'use', 'route', 'deny', 'onReply', 'settings']);
+  const { configServers, deny = [], onReply, route, servers, use } = options;
+  demand(
+    (servers === undefined) !== (configServers === undefined),
+    'a gateway needs either `servers` or `configServers`',
+  );
+  demand(
+    route === undefined || servers !== undefined,
+    '`route` needs `servers`, because a cluster places its keys itself',
+  );
   const settings = proxySettings();
-  settings.assign({ bind: ['127.0.0.1'], port: 0, ...options.settings });
+  const { addresses, login } = destinationOf(servers ?? configServers!, servers === undefined ? 'config' : 'server');
+  settings.assign({ bind: ['127.0.0.1'], port: 0, ...login, ...options.settings });
   const { values } = settings;
-  if (values['config-servers'].length + values.group.length > 0)
-    throw new CacheError('BAD_SETTING', 'a gateway has `servers` instead of config-servers and group');
-  const view = staticView(
-    addresses.map((address, i) => ({ id: i + 1, members: [address] })),
-    values.zone,
-    values['slot-rules'],
-  )!;
-  const firstSlots = new Map(addresses.map((address, i) => [address, view.slotsOf(i + 1)[0]]));
+  demand(
+    values['config-servers'].length + values.group.length === 0,
+    'a gateway has `servers` or `configServers` instead of the settings group and config-servers',
+  );
+  if (servers === undefined) settings.assign({ 'config-servers': addresses });
+  const groups = servers === undefined ? [] : addresses.map((address, i) => ({ id: i + 1, members: [address] }));
+  const view = staticView(groups, values.zone, values['slot-rules']);
+  const firstSlots = new Map(servers?.map((server, i) => [textOf(server), view!.slotsOf(i + 1)[0]]));
   const slotFor = (command: GatewayCommand, key: string): SlotId | undefined => {
     const chosen = route?.({ ...command, key });
     if (chosen !== undefined && !firstSlots.has(textOf(chosen)))
@@ -71,17 +82,61 @@ export async function startGateway<Server extends ServerAddress>(
   };
   const denied = new Set(deny.flatMap(specsOf));
   const node = new ProxyNode(world, settings);
-  node.acceptView(view);
-  node.route.rules = node.dispatch.hooks = new CommandHooks(node, { denied, onReply, slotFor });
-  node.dispatch.review();
-  await node.start();
-  const address = node.addresses.find((each) => 'port' in each) ?? (await node.listen({ host: '127.0.0.1', port: 0 }));
+  if (use !== undefined) node.middleware = middlewareOf(use, '`use`');
+  if (view !== null) node.acceptView(view);
+  if (route !== undefined || onReply !== undefined || denied.size > 0) {
+    node.dispatch.hooks = new CommandHooks(node, { denied, onReply, slotFor });
+    if (route !== undefined) node.route.rules = node.dispatch.hooks;
+    node.dispatch.review();
+  }
+  const address = await open(node);
   return disposable({
     ...addressOf(addressText(address)),
     url: `redis://${addressText(address)}`,
     node,
     stop: () => node.stop(),
   });
+}
+
+async function open(node: ProxyNode): Promise<Address> {
+  const { port, 'tls-port': tlsPort } = node.settings.values;
+  try {
+    // The gateway needs its port when it registers with config servers.
+    if (port === 0 && tlsPort === 0) await node.listen({ host: '127.0.0.1', port: 0 });
+    await node.start();
+  } catch (error) {
+    await node.stop();
+    throw error;
+  }
+  return node.addresses.find((each) => 'port' in each)!;
+}
+
+/** Returns the addresses, and the settings for the credentials in their URLs. */
+function destinationOf(
+  given: readonly ServerAddress[],
+  kind: 'server' | 'config',
+): { addresses: string[]; login: object } {
+  demand(
+    Array.isArray(given) && given.length > 0,
+    'servers are a list, each as host:port, as a URL or as { host, port }',
+  );
+  const urls = given.map((each: ServerAddress) => parseServerUrl(textOf(each)));
+  const [{ password, user, usesTls }] = urls;
+  demand(
+    urls.every(({ database }) => database === 0),
+    'the URL of a server has no database, because each client selects its own',
+  );
+  demand(
+    urls.every((each) => each.password === password && each.user === user && each.usesTls === usesTls),
+    'all URLs need the same user, password and scheme',
+  );
+  demand(user === '' || kind === 'server', 'config servers have a password, but no users');
+  const login = {
+    ...(user !== '' && { 'server-username': user }),
+    ...(password !== '' && { [`${kind}-password`]: password }),
+    ...(usesTls && { [kind === 'server' ? 'tls-servers' : 'tls-config']: true }),
+  };
+  return { addresses: urls.map(({ address }) => addressText(address)), login };
 }
 
 function textOf(server: ServerAddress): string {

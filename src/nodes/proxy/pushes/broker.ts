@@ -133,11 +133,12 @@ export class Broker implements PushUser {
   pushed({ buffer, start, end }: ReplyParser): boolean {
     const parts = elementsOf(buffer.subarray(start, end));
     const [type, name] = parts;
+    const { memory } = this.node;
     const kind = KINDS_OF_MESSAGES.get(stringOfBytes(contentOf(type)));
     if (kind === undefined) return true;
     if (isTraceOfWait(parts)) return false;
     for (const session of this.topics[kind].get(stringOfBytes(contentOf(name)))?.subscribers ?? []) {
-      if (session.closing) continue;
+      if (session.closing || !memory.clients.admitPush(session, end - start)) continue;
       const { out, protocol } = session.beginPush();
       out.byte(protocol === 3 ? replyTypes.PUSH : replyTypes.ARRAY);
       out.bytes(buffer, start + 1, end);
@@ -146,9 +147,9 @@ export class Broker implements PushUser {
     return false;
   }
 
-  interrupted(isOver: boolean): void {
+  interrupted(isOver: boolean, wasHealthy = false): void {
     if (!isOver) this.gaps++;
-    if (!isOver || this.node.settings.values['pubsub-gap'] !== 'close') return;
+    if (!isOver || (!wasHealthy && this.node.settings.values['pubsub-gap'] !== 'close')) return;
     for (const session of this.node.sessions.values()) if (session.isSubscriber) session.kill();
   }
 

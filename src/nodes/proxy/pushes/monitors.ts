@@ -36,6 +36,7 @@ export class Monitors {
     for (const session of this.sessions) {
       // It has not got the reply to MONITOR yet.
       if (session.hasTask || session.closing) continue;
+      if (!this.node.memory.clients.admitPush(session, line.length)) continue;
       session.beginPush().simple(line);
       session.endPush();
     }

@@ -26,6 +26,9 @@ import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '
 import type { SideLink } from '../servers/side-link';
 import { OWN_PREFIX } from './broker';
 
+/** An estimate is enough, because it only decides when the memory of the process is measured again. */
+const USUAL_PUSH_BYTES = 256;
+
 const READS = FLAG_READONLY | FLAG_RUNS_SCRIPT;
 const REPEAT_FLUSH_MS = 10;
 const NO_BROADCASTS = 'ERR a server behind the proxy refuses CLIENT TRACKING; turn tracking on without BCAST';
@@ -132,6 +135,7 @@ export class Tracking extends TrackingTable<Session> {
   }
 
   protected override push(receiver: Session, write: (push: ReplyWriter) => void): void {
+    if (!this.node.memory.clients.admitPush(receiver, USUAL_PUSH_BYTES)) return;
     write(receiver.beginPush());
     receiver.endPush();
   }

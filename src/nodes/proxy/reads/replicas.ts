@@ -56,9 +56,9 @@ export class Replicas {
     return !mayWrite || reader.beginWrite(decision === FORWARD ? this.node.route.slot : null);
   }
 
-  serverFor({ reader, reply }: Session, slot: SlotId): Backend | null {
+  serverFor({ lane, reader, reply }: Session, slot: SlotId): Backend | null {
     const { backends, settings, statistics, world } = this.node;
-    const master = backends.of(slot, reply.protocol);
+    const master = backends.of(slot, lane);
     if (reader === null || !reader.mayUseReplica || master === null || master.group.members.length === 1) return master;
     // Without a lease the proxy may miss a move, and only the master is certain to know of it.
     if (master === backends.held(reply.protocol) || !this.node.mayServe) return master;

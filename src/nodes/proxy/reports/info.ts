@@ -5,6 +5,7 @@
  */
 import { commands, MODULE_FIELDS, replyName } from '../../../commands';
 import {
+  accountFields,
   byteRateFields,
   clientMemory,
   clientTotals,
@@ -32,8 +33,7 @@ export const SECTIONS: Sections<ProxyNode> = {
   memory: { title: 'Memory', fields: memoryFields },
   persistence: { title: 'Persistence', fields: () => ({ loading: 0, async_loading: 0 }) },
   stats: { title: 'Stats', fields: statisticsFields },
-  // What clients see behind the proxy is one master. Its replicas are not theirs to use.
-  replication: { title: 'Replication', fields: () => ({ role: 'master', connected_slaves: 0 }) },
+  replication: { title: 'Replication', fields: () => ({ role: 'master' }) },
   cpu: { title: 'CPU', fields: cpuFields },
   hotkeys: { title: 'Hotkeys', fields: () => ({}) },
   modules: { title: 'Modules', fields: () => MODULE_FIELDS },
@@ -81,6 +81,7 @@ export function completeFields(
       own[name] = fixed(Number(own[name]) + Number(value), String(value).split('.')[1]?.length ?? 0);
   }
   if (section === 'memory') own['used_memory_rss_human'] = human(Number(own['used_memory_rss']));
+  if (section === 'replication') return { ...own, ...ofServers };
   return section === 'commandstats' ? withDurations(own, ofServers) : Object.assign(ofServers, own);
 }
 
@@ -154,6 +155,7 @@ function memoryFields(node: ProxyNode): Fields {
     total_system_memory: machineBytes,
     total_system_memory_human: human(machineBytes),
     mem_clients_normal: totalsOf(node).totalBytes,
+    ...accountFields(node),
   };
 }
 
@@ -214,6 +216,8 @@ function slotcacheFields(node: ProxyNode): Fields {
     slotcache_groups: view.groups.length,
     slotcache_replies_owed: totalsOf(node).repliesOwed,
     slotcache_pinned_connections: node.pinned.all.length,
+    slotcache_isolated_clients: node.lanes.tenants.size,
+    slotcache_evicted_clients: statistics.evictedClients,
     slotcache_pubsub_gaps: node.broker.gaps,
     slotcache_replica_reads: statistics.readRoutes.local.replica + statistics.readRoutes.remote.replica,
     slotcache_local_cache_hits: node.localCache.counts.hits,
@@ -224,7 +228,8 @@ function slotcacheFields(node: ProxyNode): Fields {
     slotcache_worker: node.workers.number,
   };
   let count = 0;
-  for (const { id, protocol, state, owed, commands: sent, losses, unsentBytes } of backends.all) {
+  for (const { id, isShared, protocol, state, owed, commands: sent, losses, unsentBytes } of backends.all) {
+    if (!isShared && state === 'idle') continue;
     fields[`slotcache_backend${count++}`] =
       `server=${id},resp=${protocol},state=${state},in_flight=${owed},commands=${sent},losses=${losses},` +
       `unsent_bytes=${unsentBytes}`;

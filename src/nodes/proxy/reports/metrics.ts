@@ -1,6 +1,6 @@
 import { ascii, decodeUtf8, sum } from '../../../base';
 import { commands, replyName } from '../../../commands';
-import type { Fields, MetricsSource } from '../../../parts/metrics';
+import { accountSamples, type Fields, type MetricsSource } from '../../../parts/metrics';
 import type { MetricName, Sample, ShortName } from '../../../parts/prometheus';
 import { crc32 } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
@@ -29,7 +29,10 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
   return {
     isReady: () => readiness.check(),
     isDraining: () => node.drain.isLeaving,
-    samples: () => all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels]),
+    samples: () => [
+      ...all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels] as const),
+      ...accountSamples(node.memory.account),
+    ],
     latency: {
       name: `${PREFIX}command_latency_seconds` satisfies MetricName,
       read: () => Durations.sumOf([...durations.values()].flat()).histogram,
@@ -54,6 +57,7 @@ function* clientSamples(node: ProxyNode): Iterable<ProxySample> {
   yield ['pubsub_gaps_total', broker.gaps];
   yield ['limit_rejected_total', statistics.outputLimitDisconnects, { rule: 'output' }];
   yield ['limit_rejected_total', statistics.queryLimitDisconnects, { rule: 'query' }];
+  yield ['limit_rejected_total', statistics.evictedClients, { rule: 'memory' }];
   for (const spec of commands.all.filter(({ id }) => statistics.calls[id] > 0)) {
     yield ['commands_total', statistics.successesOf(spec.id), { cmd: replyName(spec), result: 'ok' }];
     yield ['commands_total', statistics.failedCalls[spec.id], { cmd: replyName(spec), result: 'err' }];
@@ -68,14 +72,16 @@ function* serverSamples(node: ProxyNode): Iterable<ProxySample> {
   yield ['route_version', router.view.version];
   if (controlPlane !== null)
     yield ['route_stale_seconds', (world.clock.monotonicMs() - (controlPlane.viewConfirmedMs ?? startedMs)) / 1000];
-  for (const { failedConnects, group, id, losses, member, protocol, state } of backends.all) {
+  for (const { failedConnects, group, id, isShared, losses, member, protocol, state } of backends.all) {
     // No client has needed it.
     if (state === 'idle' && losses === 0) continue;
+    yield ['backend_connections', state === 'open', { group: group.id, role: member.role }];
+    // Other lanes come and go, and a counter must not fall.
+    if (!isShared) continue;
     const labels = { group: group.id, addr: id, resp: protocol };
     yield ['backend_up', state === 'open', labels];
     yield ['backend_errors_total', losses, { ...labels, kind: 'lost' }];
     yield ['backend_errors_total', failedConnects, { ...labels, kind: 'connect' }];
-    yield ['backend_connections', state === 'open', { group: group.id, role: member.role }];
   }
   for (const { group } of pinned.all) yield ['backend_connections', 1, { group: group.id, role: 'pinned' }];
   for (const [reason, count] of Object.entries(statistics.retries)) yield ['retries_total', count, { reason }];

@@ -26,6 +26,7 @@ export const SERVER_SECTIONS: Readonly<Record<string, Fields>> = {
   },
   persistence: {},
   stats: { expired_keys: 0, evicted_keys: 0, keyspace_hits: 0, keyspace_misses: 0 },
+  replication: { connected_slaves: 0 },
   hotkeys: {},
   commandstats: {},
   latencystats: {},
@@ -56,7 +57,7 @@ const RULES: readonly (readonly [RegExp, Combine])[] = [
   [/^maxmemory_policy$/, (values) => values.filter((policy) => policy !== 'noeviction').sort()[0] ?? 'noeviction'],
   [/_status$/, (values) => values.find((status) => status !== 'ok') ?? 'ok'],
   [/_(?:ratio|perc)$/, (values) => fixed(total(values) / values.length) + (values[0].endsWith('%') ? '%' : '')],
-  [/^(?:aof_enabled|rdb_last_save_time)$/, (values) => Math.min(...values.map(Number))],
+  [/^(?:aof_enabled|connected_slaves|rdb_last_save_time)$/, (values) => Math.min(...values.map(Number))],
   [
     /_(?:in_progress|scheduled|running|pending_rewrite|time_sec|time|age|usec)$|^number_of_/,
     (values) => Math.max(...values.map(Number)),
@@ -96,7 +97,9 @@ export class ServerTotals {
   fieldsOf(section: string, groups: readonly number[]): Fields {
     const answers = groups.flatMap((group) => this.answers.get(group)?.get(section) ?? []);
     if (answers.length === 0) return { ...SERVER_SECTIONS[section] };
-    const names = [...new Set(answers.flatMap((values) => [...values.keys()]))];
+    // The replicas are counted, because libraries choose by their number how long to WAIT. They are not the clients' to use.
+    const names =
+      section === 'replication' ? ['connected_slaves'] : [...new Set(answers.flatMap((values) => [...values.keys()]))];
     if (section === 'keyspace') names.sort((a, b) => Number(a.slice(2)) - Number(b.slice(2)));
     if (section === 'keysizes') names.sort((a, b) => rankOfSizes(a) - rankOfSizes(b));
     const fields: Fields = {};

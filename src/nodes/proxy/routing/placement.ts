@@ -14,6 +14,7 @@ import { NO_HOME, type ClusterView, type CrossSlotUse, type DatabaseMode, type S
 import { CROSS_SLOT } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
+import type { Lane } from '../servers/lanes';
 import { ALL_SLOTS, ANY_SLOT, describePlaces, type Place } from './places';
 import { slotRuleHintFor } from './plan-errors';
 
@@ -124,19 +125,19 @@ export class Placement {
    * Returns the master for places that may be used together, or the stand-in if any of them is held.
    * @param database decides if there is no place
    */
-  serverOf(places: readonly Place[], database: number, protocol: 2 | 3): Backend | null {
+  serverOf(places: readonly Place[], database: number, lane: Lane): Backend | null {
     const { backends } = this.node;
-    const held = backends.held(protocol);
-    if (held !== null && places.some((place) => this.serverAt(place, protocol) === held)) return held;
+    const held = backends.held(lane);
+    if (held !== null && places.some((place) => this.serverAt(place, lane) === held)) return held;
     const first = places.find((place) => !this.isAnywhere(place));
-    return first === undefined ? backends.at(database, backends.firstSlot, protocol) : this.serverAt(first, protocol);
+    return first === undefined ? backends.at(database, backends.firstSlot, lane) : this.serverAt(first, lane);
   }
 
-  serverAt(place: Place, protocol: 2 | 3): Backend | null {
+  serverAt(place: Place, lane: Lane): Backend | null {
     const { backends } = this.node;
     const { database, slot } = place;
-    const held = slot === ALL_SLOTS ? backends.held(protocol) : null;
-    return held ?? backends.at(database, slot < 0 ? backends.firstSlot : slot, protocol);
+    const held = slot === ALL_SLOTS ? backends.held(lane) : null;
+    return held ?? backends.at(database, slot < 0 ? backends.firstSlot : slot, lane);
   }
 
   /** Returns the error for a database that would hide keys (fixed-modes.ts), or null. */

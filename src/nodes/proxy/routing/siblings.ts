@@ -64,9 +64,18 @@ export class Siblings {
     const byId = new Map<string, SiblingLink>();
     for (const link of this.links.values()) {
       const id = link.card?.id ?? link.address;
-      if (id !== this.ownId && (byId.get(id)?.isLost ?? true)) byId.set(id, link);
+      if (id !== this.ownId && this.isAlike(link) && (byId.get(id)?.isLost ?? true)) byId.set(id, link);
     }
     return [...byId.values()];
+  }
+
+  /** Other middleware may store keys under other names, so clients are sent there only if `siblings` says so. */
+  private isAlike({ address, card }: SiblingLink): boolean {
+    return card?.middleware === this.middlewareName || this.node.settings.values['siblings'].includes(address);
+  }
+
+  private get middlewareName(): string | undefined {
+    return this.node.middleware?.length ? this.node.settings.values.middleware || this.ownId : undefined;
   }
 
   /** Must be called every SIBLINGS_EVERY_MS. */
@@ -75,6 +84,8 @@ export class Siblings {
     this.refreshes++;
     // A redirection cannot wait for the TLS ports.
     if (values['cluster-protocol'] && values['tls-port'] !== 0) this.watch();
+    // The others must learn that they cannot hand their clients to this one.
+    if (this.middlewareName !== undefined && this.node.isFollower) this.watch();
     if (this.cancelChecks !== null || values['cluster-protocol'] || this.refreshes % IDLE_REFRESHES === 2) this.list();
   }
 
@@ -161,6 +172,7 @@ export class Siblings {
       ports: ownPorts(this.node),
       isAlone: !this.node.isFollower && this.links.size === 0,
       askerHost: asker?.host ?? null,
+      middleware: this.middlewareName,
       ...sentinel.opinion,
     };
   }

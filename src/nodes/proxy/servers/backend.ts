@@ -1,5 +1,5 @@
 /**
- * Backend: one connection to one server in one version of RESP, shared by all clients and pipelined.
+ * Backend: one connection to one server in one version of RESP, shared by the clients of its lane and pipelined.
  *
  * A backend takes commands only while it is connected, its group is serving, the lease allows it, and the server
  * keeps up. Otherwise commands are parked in their sessions (`isParking`, see parked-sessions.ts), for `hold-timeout`
@@ -29,7 +29,19 @@ import {
   wrongNode,
 } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { epochOf, errorOf, greetingOf, IDENTIFY, Link, nameIn, numberingOf, routedOf, type LinkOwner } from './link';
+import { protocolOf, type Lane } from './lanes';
+import {
+  epochOf,
+  errorOf,
+  greetingOf,
+  IDENTIFY,
+  Link,
+  linkingOf,
+  nameIn,
+  numberingOf,
+  routedOf,
+  type LinkOwner,
+} from './link';
 import { afterAwake, mayBeBusy, Silence } from './patience';
 import { Pipeline } from './pipeline';
 import { repeatIfRefused } from './refusals';
@@ -80,8 +92,18 @@ export class Backend extends Pipeline implements LinkOwner {
   /** This backend's number in the `Division` that is being made. */
   part = 0;
   readonly groupBit: number;
+  readonly protocol: 2 | 3;
+  link: Link | null = null;
+  /** The number of the last script that was sent, or of its EXEC. */
+  lastScript = -1;
+  /** The server's BUSY, while a long script keeps it from answering over this connection; see delays.ts. */
+  busyReply: string | null = null;
+  /** Only Delays changes this. */
+  isWatched = false;
 
-  private link: Link | null = null;
+  /** A script takes long. Further commands are parked, so that they can still be refused with BUSY. */
+  private isInScript = false;
+  private isReadingPaused = false;
   /** The command that has the number 0 at the server, if the link has a name. */
   private firstNumbered = 0;
   private failures = 0;
@@ -106,9 +128,10 @@ export class Backend extends Pipeline implements LinkOwner {
     node: ProxyNode,
     public member: Member,
     public group: Group,
-    readonly protocol: 2 | 3,
+    readonly lane: Lane,
   ) {
     super(node, member.id);
+    this.protocol = protocolOf(lane);
     this.groupBit = groupBitOf(group.id);
     this.silence = new Silence(node, member.id);
   }
@@ -117,7 +140,7 @@ export class Backend extends Pipeline implements LinkOwner {
 
   /** The error for a command that is neither taken nor parked. */
   refusal(): string {
-    return this.isReady ? serverBusy(this.id, this.owed) : this.whyNotReady();
+    return this.isReady ? (this.busyReply ?? serverBusy(this.id, this.owed)) : this.whyNotReady();
   }
 
   private whyNotReady(): string {
@@ -127,10 +150,41 @@ export class Backend extends Pipeline implements LinkOwner {
     return this.group.state === 'serving' ? unreachable(this.id) : masterChanging(this.group.id);
   }
 
+  /** Whether it is in a lane in which all clients begin. */
+  get isShared(): boolean {
+    return this.lane === this.protocol;
+  }
+
   flush(): void {
     if (this.state !== 'open' || this.link?.connection == null || this.isWithheld) return;
     this.writeTo(this.link.connection);
-    if (this.log.bytes > IN_FLIGHT_BYTES_MAX) this.updateReadiness();
+    if (this.log.bytes > this.inFlightBytesMax) this.updateReadiness();
+    if (!this.isWatched && (this.link.isLinked || this.hasScript)) this.node.delays.watch(this);
+  }
+
+  private get inFlightBytesMax(): number {
+    return Math.min(IN_FLIGHT_BYTES_MAX, this.node.memory.account.marginBytes);
+  }
+
+  get hasScript(): boolean {
+    return this.lastScript >= this.answered;
+  }
+
+  /** Notes that nothing has come since this time, and what the server has said over another connection. */
+  noteDelay(sinceMs: number, busyReply = this.busyReply): void {
+    if (!this.hasScript || (this.lastHeardMs > sinceMs && !this.isInScript)) return;
+    this.isInScript = true;
+    this.busyReply = busyReply;
+    this.updateReadiness();
+  }
+
+  /** In a lane of its own, a client that does not read leaves its replies at the server. */
+  setReadingPaused(isPaused: boolean): void {
+    if (isPaused === this.isReadingPaused || this.state !== 'open') return;
+    this.isReadingPaused = isPaused;
+    this.lastHeardMs = this.node.world.clock.monotonicMs();
+    if (isPaused) this.link!.connection!.pauseReading();
+    else this.link!.connection!.resumeReading();
   }
 
   get unsentBytes(): number {
@@ -141,7 +195,8 @@ export class Backend extends Pipeline implements LinkOwner {
     this.lastHeardMs = this.node.beginTurn();
     if (this.link === null || this.isWithheld) return this.link?.withhold(buffer, start, end);
     const fault = this.read(buffer, start, end);
-    this.isStalled = false;
+    this.isStalled = this.isInScript = false;
+    this.busyReply = null;
     if (fault !== null) this.giveUp(fault);
     else if (this.isRetiring && this.owed === 0) this.close();
     else if (!this.takesCommands) this.updateReadiness();
@@ -186,6 +241,7 @@ export class Backend extends Pipeline implements LinkOwner {
     if (this.state !== 'broken') this.state = 'connecting';
     this.link = new Link(this, [
       ...greetingOf(node, this.protocol, group, this.member),
+      ...linkingOf(node, this.member),
       IDENTIFY,
       ...numberingOf(this.member),
     ]);
@@ -275,7 +331,9 @@ export class Backend extends Pipeline implements LinkOwner {
     const name = this.link?.name ?? null;
     this.link?.close();
     this.link = null;
-    this.isStalled = this.isReady = this.takesCommands = false;
+    this.isStalled = this.isInScript = this.isReadingPaused = this.isReady = this.takesCommands = false;
+    this.busyReply = null;
+    this.lastScript = -1;
     const orphans = this.reset().map((orphan) => ({
       ...orphan,
       number: orphan.number - this.firstNumbered,
@@ -295,12 +353,12 @@ export class Backend extends Pipeline implements LinkOwner {
   /** Must be called regularly. */
   checkTimeout(nowMs: number): void {
     const { values } = this.node.settings;
-    if (this.state !== 'open' || this.isWithheld) return;
+    if (this.state !== 'open' || this.isWithheld || this.isReadingPaused) return;
     const silence = this.silence.check(nowMs, this.lastHeardMs, this.owed);
     if (silence === 'idle') {
       // Without a heartbeat, invalidations could stop unnoticed.
       if (this.isTracking && this.takesCommands) this.request(['PING']);
-    } else if (silence === 'dead') {
+    } else if (silence === 'dead' && this.busyReply === null) {
       // The cause may be a slow read, which must not be repeated at the same server.
       this.giveUp(`no answer for ${values['server-timeout']} ms`, this.member.role === 'replica');
     } else if (silence === 'stalled') {
@@ -330,13 +388,18 @@ export class Backend extends Pipeline implements LinkOwner {
     const { node, isAllowed, isParking: wasParking, isReady: wasReady, state } = this;
     const { values } = node.settings;
     this.owedMax = values['in-flight-max'];
-    const load = Math.max(this.owed / this.owedMax, this.log.bytes / IN_FLIGHT_BYTES_MAX);
+    const load = Math.max(this.owed / this.owedMax, this.log.bytes / this.inFlightBytesMax);
     this.isFull = this.isFull ? load > 0.5 : load >= 1;
     this.isReady = isAllowed && state === 'open';
-    this.takesCommands = this.isReady && !this.isFull && !this.isStalled;
+    this.takesCommands = this.isReady && !this.isFull && !this.isStalled && !this.isInScript;
     if (this.takesCommands) this.endWaitTimeout();
     const mayRecover = state !== 'broken' || !isAllowed || (node.isFollower && values['hold-when-broken']);
-    this.isParking = !this.takesCommands && !this.hasWaitTimedOut && mayRecover && state !== 'closed';
+    this.isParking =
+      !this.takesCommands &&
+      !this.hasWaitTimedOut &&
+      mayRecover &&
+      state !== 'closed' &&
+      !(this.isReady && this.busyReply !== null);
     const hasLeft = this.isAway && !this.wasAway;
     this.wasAway = this.isAway;
     if (hasLeft || (wasParking && !this.isParking) || (!wasReady && this.isReady)) node.resumeParked();
@@ -419,6 +482,7 @@ export class Backend extends Pipeline implements LinkOwner {
   /** The server is not a master in the newest view. */
   retire(mayBeDead = false): void {
     this.isRetiring = true;
+    this.setReadingPaused(false);
     if (this.owed === 0) this.close();
     else this.drain(mayBeDead);
   }

@@ -1,7 +1,7 @@
 /**
- * Backends: the connections to all masters, and a table that gives the connection for each slot.
+ * Backends: the connections to all masters, and a table that gives the connection for each slot and lane (lanes.ts).
  *
- * The table is rebuilt for each new view, so that routing a command is one array access. Connections are kept if the
+ * The table is rebuilt for each new view, so that routing a command takes only array accesses. Connections are kept if the
  * new view still has their server as a master, with all commands in flight. Other connections are retired: their
  * commands may finish. But if a group has replaced its master, the connection to the former one is closed at once,
  * unless that server fences itself. Held slots and databases have a stand-in, which never connects (held-slots.ts).
@@ -19,6 +19,12 @@ import {
 import { holdOf } from '../held-slots';
 import type { ProxyNode } from '../proxy-node';
 import { Backend } from './backend';
+import { protocolOf, type Lane } from './lanes';
+
+/** The entries of a lane that come before its masters. */
+const NO_OWNER = 0;
+const HELD = 1;
+const FIRST_OWNER = 2;
 
 export class Backends {
   /** Grows when keys change their group or their slot. */
@@ -31,12 +37,17 @@ export class Backends {
   firstSlot = 0 as SlotId;
   private layoutText = '';
   private version = -1;
-  private readonly bySlot2: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
-  private readonly bySlot3: (Backend | null)[] = Array.from<null>({ length: SLOT_COUNT }).fill(null);
-  /** All backends by server and protocol, including retired ones until they are closed. */
+  /** For each slot, its position in `entries` of a lane. */
+  private readonly positions = new Uint16Array(SLOT_COUNT);
+  /** The groups that own slots and have a master. */
+  private groups: readonly Group[] = [];
+  private readonly entries: (readonly (Backend | null)[])[] = [[], [], [null], [null]];
+  private readonly lanes = new Map<Lane, readonly Backend[]>([
+    [2, []],
+    [3, []],
+  ]);
+  /** All backends by server and lane, including retired ones until they are closed. */
   private readonly byName = new Map<string, Backend>();
-  private owners2: readonly Backend[] = [];
-  private owners3: readonly Backend[] = [];
   /** The stand-in for each protocol. There are none unless something is held. */
   private readonly standIns = new Map<2 | 3, Backend>();
   private standInHold = '';
@@ -46,14 +57,14 @@ export class Backends {
   constructor(private readonly node: ProxyNode) {}
 
   /** Returns the connection to the master that serves the slot; null if no group owns the slot. */
-  of(slot: SlotId, protocol: 2 | 3): Backend | null {
-    return protocol === 3 ? this.bySlot3[slot] : this.bySlot2[slot];
+  of(slot: SlotId, lane: Lane): Backend | null {
+    return this.entries[lane][this.positions[slot]];
   }
 
   /** Does what `of` does, with regard to the mode of the database and to its hold. @param slot by the slot rules */
-  at(database: number, slot: number, protocol: 2 | 3): Backend | null {
-    if (this.isChanging(database)) return this.held(protocol);
-    return this.of(this.node.route.databases.slotOf(database, slot), protocol);
+  at(database: number, slot: number, lane: Lane): Backend | null {
+    if (this.isChanging(database)) return this.held(lane);
+    return this.of(this.node.route.databases.slotOf(database, slot), lane);
   }
 
   /** Whether the commands of a database are held, because it gets or loses a home. */
@@ -62,21 +73,26 @@ export class Backends {
   }
 
   /** Returns the connections to the masters that may have keys of a database. */
-  ownersOf(database: number, protocol: 2 | 3): readonly Backend[] {
+  ownersOf(database: number, lane: Lane): readonly Backend[] {
     const { route, router } = this.node;
     const home = route.databases.homeOf(database);
-    const owners = this.owners(protocol);
+    const owners = this.owners(lane);
     return home === NO_HOME ? owners : owners.filter(({ group }) => group.id === router.groupOf(home as SlotId)?.id);
   }
 
   /** Returns the connections to the masters of all groups that own slots. Keys in other groups cannot be read. */
-  owners(protocol: 2 | 3): readonly Backend[] {
-    return protocol === 3 ? this.owners3 : this.owners2;
+  owners(lane: Lane): readonly Backend[] {
+    return this.lanes.get(lane) ?? this.lanes.get(protocolOf(lane))!;
+  }
+
+  /** Those of all lanes. */
+  get allOwners(): Backend[] {
+    return [...this.lanes.values()].flat();
   }
 
   /** The stand-in for the held slots and databases; null if there are none. */
-  held(protocol: 2 | 3): Backend | null {
-    return this.standIns.get(protocol) ?? null;
+  held(lane: Lane): Backend | null {
+    return this.standIns.get(protocolOf(lane)) ?? null;
   }
 
   /** It is false while a new view is being applied. Nothing may be sent then. */
@@ -89,13 +105,13 @@ export class Backends {
     return (this.losses.get(group) ?? 0) <= layout;
   }
 
-  ofGroup(id: number, protocol: 2 | 3): Backend | null {
-    return this.owners(protocol).find(({ group }) => group.id === id) ?? null;
+  ofGroup(id: number, lane: Lane): Backend | null {
+    return this.owners(lane).find(({ group }) => group.id === id) ?? null;
   }
 
   /** Returns the connection to any master, if possible one that takes commands. */
-  any(protocol: 2 | 3): Backend | null {
-    const owners = this.owners(protocol);
+  any(lane: Lane): Backend | null {
+    const owners = this.owners(lane);
     return (
       owners.find(({ takesCommands }) => takesCommands) ??
       owners.find(({ state }) => state !== 'broken') ??
@@ -106,7 +122,7 @@ export class Backends {
 
   /** The masters of the groups that own slots. */
   get masters(): Member[] {
-    return this.owners2.map(({ member }) => member);
+    return this.owners(2).map(({ member }) => member);
   }
 
   /** All shared connections, including those to replicas. */
@@ -124,19 +140,32 @@ export class Backends {
     this.layoutText = layoutText;
     this.firstSlot = (ranges.at(0)?.[0] ?? 0) as SlotId;
     const unused = new Set(this.byName.values());
-    const isUsed2 = isUsed(this.owners2);
-    const isUsed3 = isUsed(this.owners3);
-    this.owners2 = this.assignSlots(router, 2, this.bySlot2, unused);
-    this.owners3 = this.assignSlots(router, 3, this.bySlot3, unused);
+    const used = [2, 3].filter((lane) => isUsed(this.owners(lane)));
+    this.assignSlots(router);
+    for (const lane of this.lanes.keys()) this.fill(lane, unused);
     this.holdSlots(router.view);
+    for (const lane of this.lanes.keys()) this.fill(lane);
     this.version = router.view.version;
     for (const backend of unused) {
       if (!isReplaced(backend, router.view) || isFailpointOn('stale-epoch-reply-accepted')) backend.retire();
       else if (this.node.fence.trustsAfterChange(backend.id, router.view.group(backend.group.id))) backend.retire(true);
       else backend.close();
     }
-    if (isUsed2) for (const backend of this.owners2) backend.open();
-    if (isUsed3) for (const backend of this.owners3) backend.open();
+    for (const lane of used) for (const backend of this.owners(lane)) backend.open();
+  }
+
+  /** Makes the backends of a lane, or lets the `unused` ones follow the view. They connect when they are needed. */
+  fill(lane: Lane, unused = new Set<Backend>()): void {
+    const owners = this.groups.map((group) => this.masterOf(group, lane, unused));
+    this.lanes.set(lane, owners);
+    this.entries[lane] = [null, this.held(lane), ...owners];
+  }
+
+  /** No client may be in the lane. */
+  remove(lane: Lane): void {
+    const owners = this.owners(lane);
+    this.lanes.delete(lane);
+    for (const backend of owners) backend.close();
   }
 
   private changeLayout(before: ClusterView, view: ClusterView): void {
@@ -159,40 +188,31 @@ export class Backends {
         standIn.close();
       }
     }
-    const source = move === null ? this.owners2.at(0)?.group : view.group(move.source)!;
+    const source = move === null ? this.owners(2).at(0)?.group : view.group(move.source)!;
     if (hold === '' || source === undefined || isFailpointOn('slots-not-held')) return;
     const group: Group = { ...source, state: 'switching' };
     for (const protocol of [2, 3] as const) {
       if (!standIns.has(protocol)) standIns.set(protocol, new Backend(this.node, group.master!, group, protocol));
-      for (const slot of view.heldSlots) (protocol === 3 ? this.bySlot3 : this.bySlot2)[slot] = standIns.get(protocol)!;
     }
+    for (const slot of view.heldSlots) this.positions[slot] = HELD;
   }
 
-  /**
-   * Fills `slots` and returns the connections in it. Looks up each group once, not each slot, because clients wait
-   * for a view that ends a change of master.
-   */
-  private assignSlots(router: SlotRouter, protocol: 2 | 3, slots: (Backend | null)[], unused: Set<Backend>): Backend[] {
-    const byGroup = new Map<Group | null, Backend | null>([[null, null]]);
+  private assignSlots(router: SlotRouter): void {
+    const positions = new Map<Group, number>();
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       const group = router.groupOf(slot as SlotId);
-      let backend = byGroup.get(group);
-      if (backend === undefined) {
-        backend = this.masterOf(group!, protocol, unused);
-        byGroup.set(group, backend);
-      }
-      slots[slot] = backend;
+      if (group?.master != null && !positions.has(group)) positions.set(group, FIRST_OWNER + positions.size);
+      this.positions[slot] = positions.get(group!) ?? NO_OWNER;
     }
-    return [...new Set(byGroup.values())].filter((backend) => backend !== null);
+    this.groups = [...positions.keys()];
   }
 
-  /** Returns the connection to the group's master, a new one if necessary; null if the group has no master. */
-  private masterOf(group: Group, protocol: 2 | 3, unused: Set<Backend>): Backend | null {
-    if (group.master === null) return null;
-    const name = nameOf(group.master.id, protocol);
+  /** Returns the connection to the group's master, a new one if necessary. */
+  private masterOf(group: Group, lane: Lane, unused: Set<Backend>): Backend {
+    const name = nameOf(group.master!.id, lane);
     let backend = this.byName.get(name);
     if (backend === undefined) {
-      backend = new Backend(this.node, group.master, group, protocol);
+      backend = new Backend(this.node, group.master!, group, lane);
       this.byName.set(name, backend);
     } else if (unused.delete(backend)) {
       backend.follow(group);
@@ -213,14 +233,14 @@ export class Backends {
       else backend.updateReadiness();
     }
     if (!mayServe) return;
-    for (const owners of [this.owners2, this.owners3]) {
+    for (const owners of [this.owners(2), this.owners(3)]) {
       if (isUsed(owners)) for (const backend of owners) backend.open();
     }
   }
 
   /** Removes a backend that has closed. */
   forget(backend: Backend): void {
-    const name = nameOf(backend.id, backend.protocol);
+    const name = nameOf(backend.id, backend.lane);
     if (this.byName.get(name) === backend) this.byName.delete(name);
   }
 
@@ -238,8 +258,8 @@ function hasSameSlots(a: ClusterView, b: ClusterView): boolean {
   return String(a.rules.texts) === String(b.rules.texts) && a.databases.signature === b.databases.signature;
 }
 
-function nameOf(id: string, protocol: 2 | 3): string {
-  return `${id}/${protocol}`;
+function nameOf(id: string, lane: Lane): string {
+  return `${id}/${lane}`;
 }
 
 function isUsed(backends: readonly Backend[]): boolean {

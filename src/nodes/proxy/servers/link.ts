@@ -41,6 +41,8 @@ export type Greeting = readonly (readonly CommandArgument[])[];
 export const IDENTIFY = ['CLIENT', 'INFO'];
 /** This asks a master to number the commands after it, so it is the last one of a greeting. It may be refused too. */
 export const NUMBER = ['SLOTCACHE', 'NUMBER'];
+/** This tells a cache-server that limits for one client do not apply. Other servers and older versions refuse it. */
+const LINK = ['SLOTCACHE', 'LINK'];
 export const UNSUPPORTED = /^(?:ERR|NOPERM) /;
 
 /** A connection as CLIENT LIST of its server shows it. */
@@ -61,6 +63,8 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
   identity: ClientIdentity | null = null;
   /** The answer to `NUMBER`; null if there is none. */
   name: string | null = null;
+  /** Whether the server has accepted `LINK`. */
+  isLinked = false;
   private readonly withheld: Buffer[] = [];
   private lossReason: string | null = null;
 
@@ -97,7 +101,7 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
 
   protected override take(reply: ReplyParser): void {
     if (reply.kind === replyTypes.PUSH || this.owed === 0) return;
-    const isOptional = this.oldest === IDENTIFY || this.oldest === NUMBER;
+    const isOptional = this.oldest === IDENTIFY || this.oldest === NUMBER || this.oldest === LINK;
     if (reply.kind === replyTypes.ERROR && !(isOptional && UNSUPPORTED.test(errorOf(reply)))) {
       // A server that does not know AUTH repeats its arguments.
       const text =
@@ -106,6 +110,7 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
         text.includes('DB index') ? "it has fewer databases than the setting 'databases' says" : text,
       );
     }
+    if (this.oldest === LINK) this.isLinked = reply.kind !== replyTypes.ERROR;
     if (this.oldest === NUMBER) this.name = nameIn(reply.buffer.subarray(reply.start, reply.end));
     if (this.removeOldest() === IDENTIFY) this.identity = identityIn(reply.buffer.subarray(reply.start, reply.end));
     if (this.owed === 0) this.owner.opened();
@@ -139,6 +144,12 @@ export function identityIn(reply: Uint8Array): ClientIdentity | null {
 /** Reads the reply to `NUMBER`. */
 export function nameIn(reply: Uint8Array): string | null {
   return contentOf(reply).toString('latin1') || null;
+}
+
+/** A fixed view does not say which kind its servers are. */
+export function linkingOf({ isFollower, router }: ProxyNode, { id }: Member): Greeting {
+  const group = router.view.groups.find(({ members }) => members.some((member) => member.id === id));
+  return !isFollower || group?.engine === 'slotcache' ? [LINK] : [];
 }
 
 export function numberingOf({ node, role }: Member): Greeting {

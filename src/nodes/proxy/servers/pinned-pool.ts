@@ -11,7 +11,8 @@ import type { Session } from '../clients/session';
 import { tooManyPinned, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { mayHaveFailedOver, type Backend } from './backend';
-import { epochOf, IDENTIFY, loginOf, numberingOf, routedOf } from './link';
+import type { Lane } from './lanes';
+import { epochOf, IDENTIFY, linkingOf, loginOf, numberingOf, routedOf } from './link';
 import { afterAwake, mayBeBusy } from './patience';
 import { integerOf, isError } from './replies';
 import { RETRY_AFTER_MS } from './retries';
@@ -26,6 +27,7 @@ const SURPLUS_MS_MAX = 1000;
 const RETIRE_MS_MAX = 1000;
 /** The same limit if a command blocks for a whole second and cannot be interrupted. */
 const RETIRE_SLOW_MS_MAX = 1800;
+const BLOCKED_SHARE_MAX = 0.9;
 
 /** Returns the master for the keys of a client by the present view, or why they cannot be used together. */
 export type Locator = () => Backend | string | null;
@@ -59,9 +61,20 @@ export class PinnedLink extends SideLink {
     closed: () => void,
   ) {
     super(node, group.master!, {
-      greeting: [...loginOf(node, protocol, group.master!), ...epochOf(group), IDENTIFY, ...numberingOf(group.master!)],
+      greeting: [
+        ...loginOf(node, protocol, group.master!),
+        ...epochOf(group),
+        ...linkingOf(node, group.master!),
+        IDENTIFY,
+        ...numberingOf(group.master!),
+      ],
       closed,
     });
+  }
+
+  /** Questions about its commands take the lane that all clients share. */
+  get lane(): Lane {
+    return this.protocol;
   }
 
   /** Must be called before commands of a client are sent. */
@@ -192,7 +205,8 @@ export class PinnedPool {
       this.node.beginTurn();
       const backend = serverNow();
       if (backend === null) done(refusal ?? this.node.noOwner);
-      else if (backend.isAllowed && backend.state !== 'broken') this.take(backend, found);
+      else if (backend.isAllowed && backend.state !== 'broken')
+        this.take(backend, session.blocked !== null && locate !== null, found);
       else (backend.isParking ? found : done)(backend.refusal());
     };
     attempt();
@@ -268,10 +282,13 @@ export class PinnedPool {
     }
   }
 
-  private take(backend: Backend, found: (link: PinnedLink | string) => void): void {
+  /** @param mayBlock whether it waits for keys. These waits may have no end, so they leave some room for WATCH and WAIT */
+  private take(backend: Backend, mayBlock: boolean, found: (link: PinnedLink | string) => void): void {
     const pool: ServerPool = this.servers.get(backend.id) ?? { all: new Set(), idle: [] };
-    const countMax = this.node.settings.values['pinned-max'];
+    const countMax = this.node.settings.values['pinned-max'] || Infinity;
     this.servers.set(backend.id, pool);
+    if (mayBlock && pool.all.size - pool.idle.length >= countMax * BLOCKED_SHARE_MAX)
+      return found(tooManyPinned(backend.id));
     for (let i = pool.idle.length - 1; i >= 0; i--)
       if (pool.idle[i].protocol === backend.protocol) return found(pool.idle.splice(i, 1)[0]);
     if (pool.all.size >= countMax) pool.idle[0]?.close();

@@ -25,7 +25,7 @@ import { deliver, takeTicket, Ticket, type ReplyReceiver } from '../clients/tick
 import type { ProxyNode } from '../proxy-node';
 import type { KeySample } from '../reads/hot-keys';
 import type { CommandTimer } from '../reports/durations';
-import { errorOf } from './link';
+import { errorOf, type Greeting } from './link';
 import { isResent, retryAfterError, type Orphan } from './retries';
 import { SentLog } from './sent-log';
 
@@ -159,6 +159,10 @@ export abstract class Pipeline implements Flushable {
     if (++this.owed === this.owedMax) this.updateReadiness();
   }
 
+  require(commands: Greeting): void {
+    for (const words of commands) this.sendOwn(words);
+  }
+
   /** Reports the size of the reply to the last command to the hot keys. */
   measureReply(sample: KeySample): void {
     const number = this.answered + this.owed - 1;
@@ -248,7 +252,19 @@ export abstract class Pipeline implements Flushable {
     }
     this.endRun(buffer);
     this.log.answered(this.answered, this.lastHeardMs, this.timer);
+    if (parser.bufferedBytes > LARGE_BYTES_MIN && !this.keepsLongReply())
+      return fault ?? "'memory-limit' leaves no room for one of its replies";
     return fault ?? (answer === NEED_MORE ? null : `it broke the protocol: ${parser.errorText}`);
+  }
+
+  /** A reply is copied for its client when it is complete, and more often if it must wait or be merged. */
+  private keepsLongReply(): boolean {
+    const { clients } = this.node.memory;
+    const ticket = this.inFlight.peekFront();
+    if (clients.makeRoom(this.parser.bufferedBytes, ticket?.session?.head === ticket ? 1 : 3)) return true;
+    if (ticket?.client != null) clients.evict(ticket.client);
+    this.parser.stop();
+    return false;
   }
 
   /** Takes a reply in the middle of a ticket, if it only has to be copied with the one before it. */

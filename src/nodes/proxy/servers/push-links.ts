@@ -5,7 +5,7 @@
 import type { ReplyParser } from '../../../resp';
 import type { Member } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
-import { loginOf } from './link';
+import { linkingOf, loginOf } from './link';
 import { afterAwake } from './patience';
 import { SideLink } from './side-link';
 
@@ -17,14 +17,19 @@ export interface PushUser {
   /** Sends the first requests over a new link. */
   prepare(link: SideLink): void;
   pushed(parser: ReplyParser): boolean;
-  /** Pushes of one server may have been missed. Called when its link is lost, and again when it is replaced. */
-  interrupted(isOver: boolean): void;
+  /**
+   * Pushes of one server may have been missed. Called when its link is lost, and again when it is replaced.
+   * @param wasHealthy the same master has answered the next attempt, so no failover explains the gap
+   */
+  interrupted(isOver: boolean, wasHealthy?: boolean): void;
 }
 
 export class PushLinks {
   /** The link to each master, by its id. */
   readonly links = new Map<string, SideLink>();
   private readonly prepared = new WeakSet<SideLink>();
+  /** The masters whose last link had worked. */
+  private readonly justLost = new Set<string>();
   private isWanted = false;
 
   constructor(
@@ -47,6 +52,7 @@ export class PushLinks {
       .map(({ target }) => router.view.group(target)!.master!);
     const masters = this.isWanted ? [...backends.masters, ...future] : [];
     for (const [id, link] of this.links) if (!masters.some((master) => master.id === id)) link.close();
+    for (const id of this.justLost) if (!masters.some((master) => master.id === id)) this.justLost.delete(id);
     for (const master of masters) if (!this.links.has(master.id)) this.open(master, isLate && !future.includes(master));
   }
 
@@ -72,14 +78,17 @@ export class PushLinks {
 
   private open(master: Member, isLate: boolean): void {
     const { links, node, prepared, user } = this;
+    // The address of an external server stays the same when one of its masters is replaced.
+    const wasHealthy = this.justLost.delete(master.id) && !node.external.isAt(master);
     const closed = (): void => {
       links.delete(master.id);
       if (!this.isWanted) return;
       if (prepared.has(link)) user.interrupted(false);
+      if (prepared.has(link)) this.justLost.add(master.id);
       node.world.timers.after(RECONNECT_MS, () => this.follow());
     };
     const link = new SideLink(node, master, {
-      greeting: loginOf(node, 3, master),
+      greeting: [...loginOf(node, 3, master), ...linkingOf(node, master)],
       hasHeartbeat: true,
       pushed: (parser) => user.pushed(parser),
       closed,
@@ -88,7 +97,7 @@ export class PushLinks {
     user.prepare(link);
     link.request(['PING'], () => {
       prepared.add(link);
-      if (isLate && !link.isClosed) user.interrupted(true);
+      if (isLate && !link.isClosed) user.interrupted(true, wasHealthy);
     });
   }
 }

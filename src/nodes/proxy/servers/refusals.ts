@@ -21,6 +21,8 @@ import type { ProxyNode } from '../proxy-node';
 import { isPlainRead } from '../routing/command-facts';
 import { isAboutDatabase, placesOf, type Place } from '../routing/places';
 import type { Backend } from './backend';
+import { announceCaller } from './caller';
+import { isScript } from './outcomes';
 import { afterAwake } from './patience';
 import { errorLine, errorTextOf, isError } from './replies';
 import { NOT_RUN, NOT_RUN_OUTSIDE, RETRIES_MAX, RETRY_AFTER_MS } from './retries';
@@ -194,11 +196,11 @@ class Repetition {
   private serversOf(attempt: Attempt): (Backend | null)[] {
     const { backends } = this.node;
     const { placement } = this.node.dispatch;
-    const { group, protocol } = this.origin;
+    const { group, lane } = this.origin;
     const { spec, ticket, transaction } = attempt;
     const places = this.placesOf(attempt);
     if (this.session.isClosed) return [null];
-    if (spec.fanout === 'by key') return [...new Set(places.map((place) => placement.serverAt(place, protocol)))];
+    if (spec.fanout === 'by key') return [...new Set(places.map((place) => placement.serverAt(place, lane)))];
     const refusal = transaction === undefined ? placement.refusalOf(spec, places) : transaction.review();
     if (refusal !== null) {
       attempt.reply = errorLine(refusal);
@@ -209,16 +211,18 @@ class Repetition {
     const isPlaced = isAboutDatabase(spec)
       ? placement.isWhole(ticket.database) && ticket.receiver === null
       : places.length > 0;
-    if (isPlaced) return [placement.serverOf(places, ticket.database, protocol)];
-    const master = backends.ofGroup(group.id, protocol);
-    if (!needsAllSlots(attempt.spec)) return [master ?? backends.any(protocol)];
+    if (isPlaced) return [placement.serverOf(places, ticket.database, lane)];
+    const master = backends.ofGroup(group.id, lane);
+    if (!needsAllSlots(attempt.spec)) return [master ?? backends.any(lane)];
     // The other groups have run their parts with the keys that they had then.
-    return [attempt.ticket.receivedMs < backends.movedMs ? null : (backends.held(protocol) ?? master)];
+    return [attempt.ticket.receivedMs < backends.movedMs ? null : (backends.held(lane) ?? master)];
   }
 
   private send(attempt: Attempt, servers: readonly Backend[]): void {
     const { command, spec, ticket, transaction } = attempt;
     const [server] = servers;
+    attempt.isFinal = isScript(spec) && !announceCaller(this.node, server, this.session);
+    if (attempt.isFinal) return;
     this.owed++;
     this.node.statistics.retries.refused++;
     if (!isPlainRead(spec)) for (const { groupBit } of servers) this.session.writtenGroups |= groupBit;
@@ -236,7 +240,7 @@ class Repetition {
   /** Sends a command such as MGET whose keys have different owners by now. */
   private divide(attempt: Attempt): void {
     const { command, session, spec, ticket } = attempt;
-    const division = Division.of(this.node, ticket.database, this.origin.protocol, spec, command);
+    const division = Division.of(this.node, ticket.database, this.origin.lane, spec, command);
     const { backends, owners } = division;
     const replies: Uint8Array[] = [];
     let missing = backends.length;

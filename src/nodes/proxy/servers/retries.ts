@@ -23,6 +23,7 @@ import { digestIn } from '../commands/script-cache';
 import type { ProxyNode } from '../proxy-node';
 import { eachKeyName, isPlainRead } from '../routing/command-facts';
 import type { Backend } from './backend';
+import { announceCaller } from './caller';
 import { errorOf } from './link';
 import { isScript, mayFunctionsPublish, mayPublish, outcomesOf, type CommandPlace, type Outcome } from './outcomes';
 import type { PinnedLink } from './pinned-pool';
@@ -112,7 +113,10 @@ class Retry implements ReplyReceiver {
     if (backend === null || this.session === null) return this.take(0, this.error, 0, this.error.length);
     assert(this.losses <= RETRIES_MAX, 'a command is sent again at most RETRIES_MAX times');
     if (this.transaction !== undefined) return this.transaction.sendTo(backend, ticket.database, this);
-    if (resolve(commands, command)!.name.startsWith('EVALSHA')) node.scripts.load(digestIn(command, 1), backend);
+    const spec = resolve(commands, command)!;
+    if (isScript(spec) && !announceCaller(node, backend, this.session))
+      return this.take(0, this.error, 0, this.error.length);
+    if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(command, 1), backend);
     backend.begin(ticket.database);
     backend.expectFor(this, 0, ticket.retriesLeft - 1);
     backend.out.constant(command.buffer);
@@ -130,7 +134,7 @@ function lossesOf({ receiver }: Ticket): number {
 
 /** Something that waits for the next master of a group. */
 interface Loss {
-  readonly from: Pick<Backend, 'group' | 'protocol'>;
+  readonly from: Pick<Backend, 'group' | 'lane'>;
   readonly layout: number;
   /** The first command about which the master is asked; null if there is no question. */
   readonly place: CommandPlace | null;
@@ -226,7 +230,7 @@ export class Retries {
 
   private masterFor({ from, layout }: Loss): Backend | null {
     const { backends } = this.node;
-    return backends.hasKept(from.group.id, layout) ? backends.ofGroup(from.group.id, from.protocol) : null;
+    return backends.hasKept(from.group.id, layout) ? backends.ofGroup(from.group.id, from.lane) : null;
   }
 
   private ask(loss: Loss, master: Backend): void {
@@ -375,14 +379,19 @@ export function retryAfterError(node: ProxyNode, server: Pipeline, ticket: Ticke
   }
   scriptRetryMs.set(session, receivedMs);
   node.statistics.retries.noscript++;
-  session.owed--;
-  session.advance();
-  session.park(command);
+  dispatchAgain(session, command);
   node.turn.join(session);
   node.world.timers.after(0, () => session.wake());
   return true;
 }
 
-function hasOnlyOneCommand({ closing, isWaiting, owed, replyMode, tickets, tracker }: Session): boolean {
+/** Takes back the only command that a client has in flight. It is dispatched when the session is woken. */
+export function dispatchAgain(session: Session, command: ReceivedCommand): void {
+  session.owed--;
+  session.advance();
+  session.park(command);
+}
+
+export function hasOnlyOneCommand({ closing, isWaiting, owed, replyMode, tickets, tracker }: Session): boolean {
   return owed === 1 && tickets.length === 1 && !isWaiting && !closing && replyMode === 'on' && tracker === null;
 }

@@ -72,6 +72,11 @@ export class SentLog implements ByteSink {
     }
   }
 
+  /** When the oldest command without a reply was sent; Infinity if there is none. */
+  get oldestSentMs(): number {
+    return this.writes.peekFront()?.sentMs ?? Infinity;
+  }
+
   writeOf(number: number): Write {
     const known = this.cursor?.write;
     if (known !== undefined && number >= known.first && number < known.end) return known;

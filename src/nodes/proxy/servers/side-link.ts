@@ -27,7 +27,7 @@ export interface SideLinkOptions {
 
 export class SideLink extends Requests<Answered> implements LinkOwner, Flushable {
   inTurn = false;
-  protected readonly link: Link;
+  readonly link: Link;
   private readonly silence: Silence;
   private lastHeardMs: number;
   private database = 0;

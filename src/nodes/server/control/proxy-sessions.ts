@@ -7,21 +7,43 @@
  * command of a proxy that has missed a dual write or a change of master. The proxy repeats a refused command,
  * so a proxy that is only late causes no error.
  */
+import { openFilesMax } from '../../../base';
 import { FLAG_MAY_REPLICATE, FLAG_READONLY, FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandSpec } from '../../../commands';
+import { RESERVED_FILES } from '../../../net';
+import { User } from '../../../parts/acl';
 import { routesOutside, type ClusterView } from '../../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 
 const USES_DATA = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE | FLAG_RUNS_SCRIPT;
+const CALLERS_MAX = 256;
+const CALLER_BYTES_MAX = 8192;
 const OLD_VIEW = 'CLUSTERDOWN The view of this proxy is too old';
 
 export class ProxySessions {
   /** Nothing is refused to a proxy with this version or a higher one. */
   versionMin = -1;
+  /** The number of sessions that have sent SLOTCACHE LINK. */
+  linkCount = 0;
+  private readonly callers = new Map<string, readonly User[]>();
   private readonly dualWrite = new LastChange();
   private readonly master = new LastChange();
 
   constructor(private readonly node: Pick<DataNode, 'isReplica' | 'sessions'>) {}
+
+  /** The count for `maxclients`. A proxy limits its own clients, so its links need only open files. */
+  get clientCount(): number {
+    const { size } = this.node.sessions;
+    return this.linkCount > 0 && size >= openFilesMax() - RESERVED_FILES ? size : size - this.linkCount;
+  }
+
+  /** The users with these lines of ACL LIST. Many clients with different users may take turns on one link. */
+  callersOf(lines: string): readonly User[] {
+    const users = this.callers.get(lines) ?? lines.split('\n').map((line) => User.parse(line));
+    if (this.callers.size >= CALLERS_MAX) this.callers.clear();
+    if (lines.length <= CALLER_BYTES_MAX) this.callers.set(lines, users);
+    return users;
+  }
 
   /** Must be called when the view or the group of the node has changed, before the view is reported as in force. */
   follow(view: ClusterView, group: number): void {

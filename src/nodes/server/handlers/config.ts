@@ -9,6 +9,7 @@ import { NO_KEYS } from '../../../parts/call';
 import type { Handlers, server } from '../../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../../net';
 import type { NodeCall, NodeHandler } from '../node-call';
+import { withoutIgnored } from '../settings/directives';
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
@@ -17,6 +18,7 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
     const { eviction, expiredFields, expiredKeys } = call.keyspace;
     call.node.statistics.reset(expiredKeys, eviction.evictedKeys, expiredFields);
     call.node.hitEstimator.resetCounts();
+    call.node.tracing.slowLog.total = 0;
     call.node.scripting.cache.evictions = 0;
     call.keyspace.lazyFrees.freed = 0;
     call.node.replication.feeds.sentBytes = 0;
@@ -39,7 +41,7 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
   'CONFIG SET'(call) {
     const { settings } = call.node;
     const mayChangeProtected = call.session.isPermitted(settings.values['enable-protected-configs']);
-    const pairs = call.textsFrom(2);
+    const pairs = withoutIgnored(call.textsFrom(2));
     const listener = changedListenerSetting(call.node, pairs);
     if (listener !== undefined) return changeListeners(call, listener, pairs, mayChangeProtected);
     const error = settings.change(pairs, mayChangeProtected, LISTENER_SETTINGS);

@@ -6,11 +6,12 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, EXPECT, GRANT, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short list of commands
- * need no new ones. Their handlers check the login.
+ * ABANDON, CALLER, EXPECT, GRANT, LINK, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
+ * list of commands need no new ones. Their handlers check the login.
  */
-import { asBuffer } from '../../../base';
-import { commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../../commands';
+import { asBuffer, noHeapRoomFor } from '../../../base';
+import { argumentString, commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../../commands';
+import { User } from '../../../parts/acl';
 import type { ControlPlaneClient } from '../control/control-plane-client';
 import { GRANT_MS_MAX } from '../control/grants';
 import { NOT_MANAGED, READ_ONLY } from '../error-replies';
@@ -21,14 +22,17 @@ const NOT_A_MASTER = 'ERR This server is not a master.';
 const NOT_A_MEMBER = 'NOPERM Only a user that may run PSYNC can get a lease.';
 const NOT_A_PROXY = 'NOPERM Only a proxy that has sent SLOTCACHE EPOCH can ask this.';
 const PSYNC = commands.all.find(({ name }) => name === 'PSYNC')!;
+const EPOCH = commands.all.find(({ name }) => name === 'SLOTCACHE EPOCH')!;
 const HOLD_MS_MAX = 600_000;
+const SHORT_RULES_BYTES_MAX = 8192;
+const NOBODY = new User('');
 
 /** The user with which each session has sent EPOCH. That command is subject to ACL rules, so it shows who is a proxy. */
 const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -37,6 +41,28 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (Number.isNaN(id)) return;
     call.node.proxySessions.abandon(call.session, id, call.shortText(3));
     call.reply.ok();
+  },
+
+  'SLOTCACHE CALLER'(call) {
+    const { args, node, reply, session } = call;
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (!session.isLink) return reply.error('NOPERM Only a proxy that has sent SLOTCACHE LINK can say this.');
+    // If the rules cannot be read, the scripts that are already on their way may do nothing.
+    session.callers = [NOBODY];
+    const bytes = args.ends[2] - args.starts[2];
+    if (bytes > SHORT_RULES_BYTES_MAX && !node.users.hasRoomFor(args.buffer.subarray(args.starts[2], args.ends[2]), 1))
+      return reply.error(noHeapRoomFor('these rules'));
+    session.callers = bytes === 0 ? [] : node.proxySessions.callersOf(argumentString(args, 2));
+    reply.ok();
+  },
+
+  'SLOTCACHE LINK'({ args, node, reply, session }) {
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (!session.user.allows(EPOCH, args))
+      return reply.error('NOPERM Only a user that may run SLOTCACHE EPOCH can say this.');
+    if (!session.isLink) node.proxySessions.linkCount++;
+    session.isLink = true;
+    reply.ok();
   },
 
   'SLOTCACHE EPOCH'(call) {

@@ -21,6 +21,7 @@ import { parseSlots, type SlotId, type SlotMove } from '../../../slots';
 import { payloadOfLibraries, type StreamPosition } from '../../../storage';
 import type { ExportReport } from '../../../parts/views';
 import type { DataNode } from '../data-node';
+import type { WalkBacklog } from '../memory/throttle';
 import type { PacedJob } from './pacer';
 import type { SlotMoves } from './slot-moves';
 import { CLOCK_DIFFERENCE_MS_MAX, StockTarget } from './stock-target';
@@ -65,6 +66,15 @@ class Copy implements SlotFeedSink {
     return this.sentBytes - this.acknowledgedBytes >= WINDOW_BYTES;
   }
 
+  backlog(bytesMax: number): ReturnType<WalkBacklog['read']> {
+    const { pendingBytes, phase } = this.feed!;
+    const progress = this.acknowledgedBytes;
+    if (phase !== 'following') return phase === 'closed' ? null : { bytes: pendingBytes, bytesMax, progress };
+    // The slots can be handed over only if the target catches up. So heavy writers now wait from half a window on.
+    const bytes = pendingBytes + this.sentBytes - progress;
+    return { bytes, bytesMax: Math.min(bytesMax, Math.max(WINDOW_BYTES, 1.5 * bytes)), progress };
+  }
+
   begin(): void {
     if (this.begins++ > 0) this.connection.close();
   }
@@ -97,7 +107,10 @@ export class Exporter implements PacedJob {
 
   get isUrgent(): boolean {
     const feed = this.copy?.feed;
-    return feed != null && (feed.phase === 'following' || feed.pendingBytes > URGENT_BYTES);
+    return (
+      feed != null &&
+      (feed.phase === 'following' || feed.pendingBytes > Math.min(URGENT_BYTES, (this.move.pendingMb * MIB) / 4))
+    );
   }
 
   /** @param hold that of the request; 0 for none */
@@ -214,6 +227,10 @@ export class Exporter implements PacedJob {
     const { node, slots } = this;
     copy.feed = new SlotFeed(node, slots, copy);
     copy.feed.writeFor(copy.release);
+    node.throttle.add({
+      part: 'moves',
+      read: (bytesMax) => copy.backlog(Math.min(bytesMax, this.move.pendingMb * MIB)),
+    });
     if (copy.connection.isStock) copy.feed.expiries = new ExpiryWatch(node.keyspace);
   }
 

@@ -142,6 +142,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
       copy.reply(`+READY ${STREAM_LEVEL}`);
     }
     do {
+      if (node.throttle.level === 'writers') return true;
       if (node.isOutOfMemory()) this.stop('IMPORTFAILED it has reached its maxmemory');
       if (this.copy !== copy || !this.runSome(copy)) return false;
     } while (!isTimeUp());

@@ -21,6 +21,7 @@ export class BackgroundSave {
   /** BGSAVE SCHEDULE, or BGSAVE in a transaction: a save begins as soon as possible. */
   isScheduled = false;
   hasFailed = false;
+  consecutiveFailures = 0;
   /** Unix seconds. */
   lastSavedAt: number;
   /** Duration of the last background save; −1 if there was none. */
@@ -258,6 +259,7 @@ export class BackgroundSave {
 
   private setFailed(hasFailed: boolean): void {
     this.hasFailed = hasFailed;
+    this.consecutiveFailures = hasFailed ? this.consecutiveFailures + 1 : 0;
     this.node.persistence.updateGate();
   }
 

@@ -29,6 +29,7 @@ export function persistenceFields(node: DataNode): Fields {
     rdb_last_bgsave_time_sec: saves.lastSeconds,
     rdb_current_bgsave_time_sec: saves.running === null ? -1 : secondsOf(saves.running.beganMs),
     rdb_saves: saves.count,
+    rdb_saves_consecutive_failures: saves.consecutiveFailures,
     rdb_last_cow_size: saves.lastPreImageBytes,
     rdb_last_load_keys_expired: persistence.lastKeysExpired,
     rdb_last_load_keys_loaded: persistence.lastKeysLoaded,

@@ -3,7 +3,6 @@
  */
 import { VERSION, type ProcessGauge, type World } from '../../../base';
 import { RDB_VERSION, SWEEP_MARK, type Keyspace, type SnapshotOptions, type StreamPosition } from '../../../storage';
-import type { MemoryGauge } from '../memory-gauge';
 import type { ServerSettings } from '../settings';
 
 /** This field passes on to our replicas and restarts that the stream after the snapshot may be that of a Valkey. */
@@ -19,7 +18,7 @@ export interface SnapshotOrigin {
   readonly world: World;
   readonly settings: ServerSettings;
   readonly keyspace?: Keyspace;
-  readonly memory: MemoryGauge;
+  readonly memory: { usedBytes(): number };
   readonly processGauge: ProcessGauge;
   readonly replication: { readonly streamPosition: StreamPosition | null; readonly isReplica?: boolean };
   readonly persistence: { readonly functions: readonly Uint8Array[]; readonly sweepMark?: string | null };

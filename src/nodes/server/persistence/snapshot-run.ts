@@ -6,21 +6,21 @@
  * Without the pause, clients compete with the snapshot for CPU: with 20,000 operations a second on two cores, half of
  * them waited 1.3 ms instead of 0.3 (measured).
  *
- * If clients write faster than the snapshot proceeds, memory fills with pre-images. Then slices get longer and follow
- * each other without a pause until the snapshot ends, which slows the clients down and limits the memory.
+ * If clients write faster than the snapshot proceeds, memory fills with pre-images. Then the throttle lets them wait,
+ * and slices get longer and follow each other without a pause.
  */
 import type { Snapshot } from '../../../storage';
 import type { World } from '../../../base';
 import type { Turn } from '../../../net';
+import type { Throttle } from '../memory/throttle';
 import type { Statistics } from '../statistics';
 
 const SLICE_MS = 0.25;
 /** While clients are busy, a pause follows so much work. */
 const WORK_MS = 0.5;
 const PAUSE_MS = 1;
-/** Duration of a slice after the pre-images have exceeded this size. */
+/** Duration of a slice while writers wait. */
 const PRESSED_SLICE_MS = 2;
-const PRE_IMAGE_BYTES_EASY = 64 * 1024 * 1024;
 /**
  * A shorter slice means that the snapshot waits for the disk or for a replica. Then the next slice comes after
  * WAIT_MS.
@@ -33,6 +33,7 @@ export interface SnapshotHost {
   readonly world: World;
   readonly turn: Turn;
   readonly statistics: Statistics;
+  readonly throttle: Pick<Throttle, 'add' | 'level'>;
 }
 
 export class SnapshotRun {
@@ -66,6 +67,10 @@ export class SnapshotRun {
       this.isOver = true;
       done(error);
     });
+    node.throttle.add({
+      part: 'snapshots',
+      read: (bytesMax) => (this.isOver ? null : { bytes: 0, progress: 0, ...this.snapshot.backlog, bytesMax }),
+    });
     timers.endOfTurn(this.runSlice);
   }
 
@@ -96,7 +101,7 @@ export class SnapshotRun {
     // Replies leave first.
     node.turn.flush();
     const startMs = clock.monotonicMs();
-    const isPressed = snapshot.preImageBytes > PRE_IMAGE_BYTES_EASY;
+    const isPressed = node.throttle.level !== 'nobody';
     this.sliceEndMs = startMs + (isPressed ? PRESSED_SLICE_MS : SLICE_MS);
     snapshot.run(this.isTimeUp);
     const durationMs = clock.monotonicMs() - startMs;

@@ -15,7 +15,7 @@
  * old data, or none at all. While data are being replaced, the files on disk stay as they are, because they are
  * complete (Persistence.suspend).
  */
-import { CacheError, type ReadableFile, type WritableFile } from '../../../base';
+import { CacheError, MemoryLimitReached, type ReadableFile, type WritableFile } from '../../../base';
 import { RdbFeed, RdbLoader, ShadowDatabases, SWEEP_MARK } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { LoadingProgress } from '../persistence/loading';
@@ -205,14 +205,28 @@ export class FullSyncLoader implements LoadingProgress {
 
   private checkFile(trial: RdbLoader): void {
     this.sliceEndMs = this.node.world.clock.monotonicMs() + ASYNC_SLICE_MS;
-    if (trial.step(this.isSliceOver)) {
+    try {
+      if (!this.step(trial)) return this.scheduleSlice();
       if (trial.position < this.totalOfFile()) throw trailingBytes(trial);
       this.checkPosition(trial.aux);
-      this.trial = null;
-      this.closeSource();
-      this.loadFile();
+    } catch (error) {
+      // A large value may fit only when the old data are gone.
+      if (!(error instanceof MemoryLimitReached)) throw error;
     }
+    this.trial = null;
+    this.closeSource();
+    this.loadFile();
     this.scheduleSlice();
+  }
+
+  private step(loader: RdbLoader): boolean {
+    const { memory } = this.node;
+    memory.isSynchronising = true;
+    try {
+      return loader.step(this.isSliceOver);
+    } finally {
+      memory.isSynchronising = false;
+    }
   }
 
   private slice(): void {
@@ -221,7 +235,7 @@ export class FullSyncLoader implements LoadingProgress {
     const { clock } = node.world;
     this.sliceEndMs = clock.monotonicMs() + (node.states.isAsyncLoading ? ASYNC_SLICE_MS : SLICE_MS);
     node.keyspace.setTime(clock.wallMs());
-    const isDone = loader!.step(this.isSliceOver);
+    const isDone = this.step(loader!);
     if (feed !== null && !feed.isEnded && (loader!.isStarved || feed.bufferedBytes <= BUFFERED_BYTES_MAX)) {
       this.listener.resume();
       if (this.isOver) return;

@@ -16,7 +16,7 @@
  * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
 import { CacheError } from '../../../base';
-import { addressText, latestClientTls, networkOf, type Flushable } from '../../../net';
+import { addressText, latestClientTls, networkOf, NO_CONNECTION, type Flushable } from '../../../net';
 import {
   ANNOUNCED_VERSION,
   STREAM_LEVEL,
@@ -28,7 +28,7 @@ import {
 } from '../../../parts/replication';
 import type { StreamPosition } from '../../../storage';
 import type { DataNode } from '../data-node';
-import { NO_CONNECTION, SUPERUSER } from '../replay';
+import { SUPERUSER } from '../replay';
 import { Session } from '../session';
 import { StreamApplier } from './stream-applier';
 import { FullSyncLoader, type FullSyncMode } from './full-sync-loader';
@@ -71,6 +71,7 @@ export class ReplicaRole implements Flushable {
   private isFailover = false;
   /** Nothing is read from the master, because the append-only file cannot be written. */
   private waitsForDisk = false;
+  private readonly pausers = new Set<object>();
   private needsAcknowledgement = false;
   /** The offset of the data when `error` occurred, and the time before the attempt after it. */
   private errorOffset = 0;
@@ -214,9 +215,12 @@ export class ReplicaRole implements Flushable {
       link.fail('The master is being replaced, and its snapshot does not go on.');
   }
 
-  /** While it is paused, nothing from the master is applied. */
-  setPaused(isPaused: boolean): void {
-    this.link.setPaused(isPaused);
+  /** While any owner pauses it, nothing from the master is applied. */
+  setPaused(isPaused: boolean, owner: object = this): void {
+    if (this.pausers.has(owner) === isPaused) return;
+    if (isPaused) this.pausers.add(owner);
+    else this.pausers.delete(owner);
+    this.link.setPaused(this.pausers.size > 0);
   }
 
   tick(): void {

@@ -26,6 +26,7 @@ import { rdbOptions } from '../persistence/snapshot-options';
 import { SnapshotRun } from '../persistence/snapshot-run';
 import type { Session } from '../session';
 import type { Replication } from './replication';
+import { isLagging, syncBacklog } from './sync-backlog';
 
 /** How long replicas may take to receive the rest of the stream when the node stops. */
 const FINISH_MS_MAX = 1000;
@@ -146,6 +147,8 @@ export class ReplicaSyncs {
     // Replicas may have been dropped whose connections are not closed yet.
     this.abandonIfUnused();
     for (const [feed, session] of this.sessions) {
+      feed.heardAtMs = session.lastActiveMs;
+      if (!feed.isCatchingUp && isLagging(this.node, feed)) this.node.throttle.add(syncBacklog(this.node, feed, null));
       if (feed.isAttached) this.node.checkOutputLimit(session);
     }
     this.startDueSnapshot();
@@ -237,6 +240,7 @@ export class ReplicaSyncs {
       (done) => new SnapshotStream(keyspace, options, broadcast, done),
       (error) => node.tasks.timed(() => this.streamEnded(broadcast, error)),
     );
+    for (const feed of group) node.throttle.add(syncBacklog(node, feed, this.run));
   }
 
   private streamEnded(broadcast: Broadcast, error: Error | null): void {
@@ -285,6 +289,7 @@ export class ReplicaSyncs {
     );
     this.announceSnapshot(group, position);
     for (const feed of group) feed.state = 'saving';
+    for (const feed of group) node.throttle.add(syncBacklog(node, feed, this.run));
   }
 
   private fileWritten(group: readonly ReplicaFeed[], path: string, error: Error | null): void {

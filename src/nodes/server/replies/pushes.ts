@@ -9,15 +9,17 @@
  */
 import { Output } from '../../../base';
 import type { Turn } from '../../../net';
+import type { ClientMemory } from '../../../parts/sessions';
 import { replyTypes, ReplyWriter } from '../../../resp';
 import { TURN_OUTPUT_BYTES_UNCHECKED, type Session } from '../session';
 
 const { ARRAY, PUSH } = replyTypes;
-const COLLECTED_BYTES_MAX = 8 * 1024;
+export const COLLECTED_BYTES_MAX = 8 * 1024;
 
 interface PushHost {
   readonly turn: Turn;
   readonly dispatch: { readonly lastSession: Session | undefined };
+  readonly memory: { readonly clients: ClientMemory };
   checkOutputLimit(session: Session): void;
 }
 
@@ -31,14 +33,17 @@ export class Pushes {
 
   constructor(private readonly node: PushHost) {}
 
-  /** The writer for one push, valid until the next call; null if the client is being closed. */
-  to(session: Session): ReplyWriter | null {
+  /**
+   * The writer for one push, valid until the next call; null if the client is being closed.
+   * @param bytes the length of a push that may be long, or may have many receivers
+   */
+  to(session: Session, bytes = 0): ReplyWriter | null {
     const { node, writer } = this;
     this.flush();
     const isHeld = session === node.dispatch.lastSession || session.isSuspended || session.heldPushes !== null;
     const out = isHeld ? (session.heldPushes ??= new Output()) : session.out;
     if (out.length > TURN_OUTPUT_BYTES_UNCHECKED) node.checkOutputLimit(session);
-    if (session.closing) return null;
+    if (session.closing || !node.memory.clients.admitPush(session, bytes)) return null;
     node.turn.join(session);
     writer.out = out;
     writer.protocol = session.reply.protocol;
@@ -68,7 +73,7 @@ export class Pushes {
     for (const session of receivers) {
       const type = session.reply.protocol === 3 ? PUSH : ARRAY;
       if (bytes[0] !== type) for (const start of this.starts) bytes[start] = type;
-      this.to(session)?.out.bytes(bytes, 0, length);
+      this.to(session, length)?.out.bytes(bytes, 0, length);
     }
     this.starts.length = 0;
   }

@@ -97,8 +97,9 @@ export class CommandBridge {
     if (error !== null) throw new LuaError(errorTable(error));
     const { command } = this.encoder;
     const spec = specOf(command) ?? raise('Invalid command passed to redis.acl_check_cmd()');
-    const { user } = this.session;
-    const isAllowed = user.isUnrestricted || (args.length >= spec.argcMin && user.denialOf(spec, command) === null);
+    const isAllowed = [this.session.user, ...this.session.callers].every(
+      (user) => user.isUnrestricted || (args.length >= spec.argcMin && user.allows(spec, command)),
+    );
     this.encoder.release();
     return isAllowed;
   }
@@ -109,12 +110,14 @@ export class CommandBridge {
     const { statistics } = this.node;
     const invalid = encoder.encode(args);
     if (invalid !== null) return failure(errorTable(invalid), raises);
-    const spec = this.specs.get(args[0]) ?? this.lookUp(encoder.command);
-    if (spec === null) return this.refuse(null, unknownCommandInScript(encoder.command), raises);
+    const { renames } = this.node.dispatch;
+    const command = renames === null ? encoder.command : renames.original(encoder.command);
+    const spec = command && ((command === encoder.command && this.specs.get(args[0])) || this.lookUp(command));
+    if (command === null || spec === null) return this.refuse(null, unknownCommandInScript(encoder.command), raises);
     const refusal = this.reasonAgainst(spec, args.length);
     if (refusal !== null) return this.refuse(spec, refusal, raises);
     const startMs = statistics.measuredMs;
-    this.run(spec, encoder.command);
+    this.run(spec, command);
     encoder.release();
     const value = decoder.decode(this.out);
     if (decoder.isError) return failure(value, raises);
@@ -137,7 +140,10 @@ export class CommandBridge {
     }
     if (gate?.isStale === true && (flags & FLAG_STALE) === 0)
       return 'ERR Can not execute the command on a stale replica';
-    const denial = this.node.access.reasonAgainst(this.session, spec, this.encoder.command, true);
+    const { access } = this.node;
+    let denial = access.reasonAgainst(this.session, spec, this.encoder.command, true);
+    for (const caller of this.session.callers)
+      denial ??= access.reasonAgainst(this.session, spec, this.encoder.command, true, caller);
     if (denial !== null) return `ERR ACL failure in script: ${denial}`;
     // A script may use keys that it has not declared.
     const misplaced = this.isReplay

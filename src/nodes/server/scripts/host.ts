@@ -10,11 +10,11 @@ import type { ReceivedCommand } from '../../../resp';
 import type { Journal, Keyspace } from '../../../storage';
 import type { BackgroundTasks } from '../background-tasks';
 import type { Gate } from '../gate';
-import type { MemoryGauge } from '../memory-gauge';
 import type { ScriptKeys } from '../moves/script-keys';
 import type { Pauses } from '../pauses';
 import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
+import type { RenamedCommands } from '../settings/renamed-commands';
 import type { Statistics } from '../statistics';
 import type { Tracing } from '../tracing/tracing';
 import type { Transaction } from '../transaction';
@@ -28,7 +28,7 @@ export interface ScriptHost {
   readonly statistics: Statistics;
   readonly tracing: Tracing;
   readonly access: AccessControl;
-  readonly memory: MemoryGauge;
+  readonly memory: { usedBytes(): number };
   readonly moves: { readonly scriptKeys: ScriptKeys } | null;
   readonly blocking: Blocking;
   readonly pauses: Pauses;
@@ -46,6 +46,7 @@ export interface ScriptHost {
     updateStates(): void;
   };
   readonly dispatch: {
+    readonly renames: RenamedCommands | null;
     executeForScript(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
     runQueued(session: Session, transaction: Transaction): void;
     holdReply(session: Session, replyStart: number): void;

@@ -2,9 +2,9 @@
  * ScriptCache: the compiled scripts of EVAL and SCRIPT LOAD.
  *
  * Those of SCRIPT LOAD stay until SCRIPT FLUSH. Of the others, the 500 that were used last stay, as in Redis 7.4:
- * a client that writes its data into the source would otherwise fill the heap.
+ * a client that writes its data into the source would otherwise fill the heap. If they are long, fewer stay.
  */
-import { HEAP, NameMap, sameBytes, widen } from '../../../base';
+import { HEAP, MIB, NameMap, sameBytes, sum, widen } from '../../../base';
 import { argumentString, type CommandArguments } from '../../../commands';
 import type { Environment } from './environment';
 import { sha1Of } from './redis-api';
@@ -13,6 +13,7 @@ import { scriptFlagsOf } from './shebang';
 
 export const SHA_LENGTH = 40;
 const EVICTABLE_MAX = 500;
+const EVICTABLE_BYTES_MAX = 8 * MIB;
 const RECENT_SLOTS = 1024;
 
 interface Entry {
@@ -58,11 +59,12 @@ export class ScriptCache {
   load(args: CommandArguments, i: number, isKept: boolean): Script | string {
     if (args.ends[i] - args.starts[i] > SOURCE_BYTES_MAX) return SOURCE_TOO_LONG;
     const source = argumentString(args, i);
-    const entry = this.bySource.get(source) ?? this.add(source);
+    const known = this.bySource.get(source);
+    const entry = known ?? this.add(source);
     if (typeof entry === 'string') return entry;
     entry.lastUse = ++this.uses;
     if (isKept) this.evictable.delete(entry);
-    else if (this.evictable.size > EVICTABLE_MAX) this.evictOldest();
+    else if (known === undefined) while (this.hasTooMany) this.evictOldest();
     return entry.script;
   }
 
@@ -90,6 +92,14 @@ export class ScriptCache {
     this.evictable.add(entry);
     this.sourceBytes += source.length;
     return entry;
+  }
+
+  private get hasTooMany(): boolean {
+    const { size } = this.evictable;
+    return (
+      size > EVICTABLE_MAX ||
+      (size > 1 && sum([...this.evictable], ({ source }) => source.length) > EVICTABLE_BYTES_MAX)
+    );
   }
 
   private evictOldest(): void {

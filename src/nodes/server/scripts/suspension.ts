@@ -51,7 +51,9 @@ export class Suspension {
   isActive = false;
   private command: SuspendedCommand | null = null;
   private isAbandoned = false;
-  private readonly nextSlice = (): void => this.runSlice(this.command!);
+  private readonly nextSlice = (): void => {
+    if (this.command !== null) this.runSlice(this.command);
+  };
 
   constructor(private readonly node: ScriptHost) {}
 
@@ -76,6 +78,11 @@ export class Suspension {
     states.busyRefusal = busyReplyOf(runner.script!);
     replication.updateStates();
     world.timers.endOfTurn(this.nextSlice);
+  }
+
+  /** Runs all remaining slices now, for a node whose only client waits synchronously. */
+  runToEnd(): void {
+    while (this.command !== null) this.runSlice(this.command);
   }
 
   /** The node ends: a suspended script never continues, and no other command runs. */

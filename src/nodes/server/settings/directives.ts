@@ -38,6 +38,7 @@ const IGNORED = [
   'events-per-io-thread',
   'extended-redis-compatibility',
   'key-memory-histograms',
+  'lazyexpire-nested-arbitrary-keys',
   // Redis itself ignores these three, because they no longer have a meaning.
   'list-max-ziplist-entries',
   'list-max-ziplist-value',
@@ -81,11 +82,17 @@ export const SERVER_DIRECTIVES: Directives = {
   // These are the settings of modules that are skipped.
   ...Object.fromEntries(['cf-*', 'search-*', 'ts-*'].map((name) => [name, oneWord])),
   loadmodule: loadModule,
-  // These are always refused.
-  'rename-command': () => 'rename-command is not supported by this server',
+  // This one is always refused.
   unixsocketgroup: () =>
     'unixsocketgroup is not supported by this server: start it with that group, or use unixsocketperm',
 };
+
+/** Takes the pairs of a CONFIG SET, and returns them without those that a file may have too. */
+export function withoutIgnored(pairs: readonly string[]): string[] {
+  const isIgnored = (name: string, value: string | undefined): boolean =>
+    value !== undefined && (IGNORED.includes(name) || IGNORED_VALUES[name] === value.toLowerCase());
+  return pairs.filter((_, i) => !isIgnored(pairs[i - (i % 2)].toLowerCase(), pairs[i - (i % 2) + 1]));
+}
 
 /** The files of the modules of Redis 8, Redis Stack and Valkey whose types are built in. */
 const BUILT_IN_MODULE = /^(?:lib)?(?:rejson|json|redisbloom|valkey_?bloom|valkeylua)\b/i;

@@ -30,6 +30,7 @@ import { PACKING_SETTINGS } from './keyspace';
 import { MEMBERSHIP_SETTINGS } from './membership';
 import { MEMORY_SETTINGS } from './memory-limit';
 import { PERSISTENCE_SETTINGS } from './persistence';
+import { renameCommandSetting } from './renamed-commands';
 import { REPLICATION_SETTINGS } from './replication';
 
 export { SERVER_DIRECTIVES } from './directives';
@@ -72,6 +73,7 @@ const WORKING_SETTINGS = {
     does: 'A higher effort, from 1 to 10, uses more CPU to remove expired keys sooner.',
   }),
   ...ACCESS_SETTINGS,
+  'rename-command': renameCommandSetting,
   ...PACKING_SETTINGS,
   ...PERSISTENCE_SETTINGS,
   ...REPLICATION_SETTINGS,

@@ -1,8 +1,8 @@
 /**
  * `maxmemory auto`: how much data fit into the memory that the process may use.
  *
- * A node needs 1.3 × `maxmemory` + 500 MB. Half of that reserve is for the changes that wait for a slow replica. A small
- * container cannot spare so much, so there both the reserve and the default limit for replicas shrink.
+ * The data with their gaps, an empty process and some buffers must fit below the size from which memory is tight. The node
+ * keeps to the limit with any `maxmemory` (memory/node-memory.ts), but with this one it seldom has to act.
  *
  * A node replaces `auto` by a number at once, so that all other code, INFO and CONFIG GET see bytes.
  */
@@ -15,6 +15,7 @@ import {
   memoryLimitBytes,
   MIB,
   Settings,
+  tightBytesOf,
   UNSIGNED_LONG_MAX,
   type Log,
   type Setting,
@@ -23,12 +24,14 @@ import type { ServerSettings } from '.';
 
 /** The value of `maxmemory` between the parsing of `auto` and its replacement. A program may pass -1, which is an error. */
 const AUTO = Number.MIN_SAFE_INTEGER;
-const DATA_FACTOR = 1.3;
-const PROCESS_BYTES = 128 * MIB;
-const RESERVE_BYTES_MAX = 500e6;
-/** The shares of a small limit for all buffers, and for those of replicas among them. */
-const BUFFERS_SHARE = 1 / 4;
-const REPLICAS_SHARE = 1 / 8;
+/** The arena is planned with this factor for its gaps. With fewer gaps, compaction moves much and gains little. */
+export const DATA_FACTOR = 1.08;
+/** A node without data has this size once all its code has run (measured, Node 26). */
+const PROCESS_BYTES = 140 * MIB;
+const BUFFERS_BYTES_MAX = 256 * MIB;
+const BUFFERS_SHARE = 1 / 16;
+/** The share of the limit for the changes that wait for a replica. */
+export const REPLICAS_SHARE = 1 / 8;
 const REPLICAS_BYTES_MAX = 256 * MIB;
 const DATA_BYTES_MIN = 12 * MIB;
 /** The arena has at most 32 GiB, including its gaps. */
@@ -51,7 +54,7 @@ export const MEMORY_SETTINGS = {
   maxmemory,
   'memory-limit': memory(0, {
     immutable: true,
-    does: 'Memory of the whole process, from which `maxmemory auto` is computed; 0 for the limit of its container (cgroup).',
+    does: 'Resident memory that the daemon stays within, and from which `maxmemory auto` is computed; 0 for the limit of its container (cgroup).',
   }),
 };
 
@@ -92,8 +95,8 @@ export function warnOfMemoryLimit(settings: ServerSettings, log: Log): void {
     if (limitBytes === null || values.maxmemory <= dataBytesIn(limitBytes, values)) return;
     log(
       'warning',
-      `maxmemory ${shown(values.maxmemory)} does not fit into the memory limit of ${shown(limitBytes)}, so the system may ` +
-        `kill this node. Use maxmemory auto, or raise the limit to ${shown(limitFor(values.maxmemory, values))}`,
+      `maxmemory ${shown(values.maxmemory)} does not fit into the memory limit of ${shown(limitBytes)}, so the node may evict ` +
+        `keys or refuse writes earlier. Use maxmemory auto, or raise the limit to ${shown(limitFor(values.maxmemory, values))}`,
     );
   };
   check();
@@ -106,11 +109,12 @@ function limitOf(values: Values): number | null {
 
 /** The largest `maxmemory` that fits, in whole MiB. */
 function dataBytesIn(limitBytes: number, values: Values): number {
-  const reserve = Math.min(RESERVE_BYTES_MAX, PROCESS_BYTES + limitBytes * BUFFERS_SHARE);
-  // The backlog and the changes that wait for replicas are the same bytes.
-  const backlog = Math.max(0, values['repl-backlog-size'] - replicaBytesIn(limitBytes));
+  const buffers = Math.max(values['repl-backlog-size'], Math.min(BUFFERS_BYTES_MAX, limitBytes * BUFFERS_SHARE));
   const copies = values['repl-diskless-load'] === 'swapdb' ? 2 : 1;
-  return Math.max(0, Math.floor((limitBytes - reserve - backlog) / DATA_FACTOR / copies / MIB) * MIB);
+  return Math.max(
+    0,
+    Math.floor((tightBytesOf(limitBytes) - PROCESS_BYTES - buffers) / DATA_FACTOR / copies / MIB) * MIB,
+  );
 }
 
 /** The lowest limit into which so much data fit. Each step adds what is still missing. */

@@ -93,7 +93,7 @@ export class Tracing {
     if (this.monitors.size === 0 || call.retried !== null) return;
     const client = call.isInScript ? 'lua' : connection.remoteAddress || 'master';
     const line = monitorLine(this.node, `${database.index} ${client}`, spec, args);
-    for (const monitor of this.monitors) this.node.pushes.to(monitor)?.simple(line);
+    for (const monitor of this.monitors) this.node.pushes.to(monitor, line.length)?.simple(line);
   }
 
   private update(): void {

@@ -9,7 +9,7 @@ import { createSecureContext } from 'node:tls';
 import { CacheError, decodeText, readSettingsBytes, systemReason, type Timers } from '../../../base';
 import { reloadCertificate } from '../../../net';
 import { Problem } from '../../../operations';
-import type { Sample } from '../../../parts/prometheus';
+import { limitConnections, type Sample } from '../../../parts/prometheus';
 import { certificateOf } from '../certificates/x509';
 import type { Platform } from '../platform';
 import { RawAnswer } from './answers';
@@ -38,7 +38,7 @@ export interface Service {
 /** @throws CacheError BAD_SETTING, LISTEN_FAILED (rejects) */
 export async function serveHttp({ settings, world }: Platform, service: Service): Promise<Server> {
   const server = settings['tls-cert-file'] === '' ? createServer() : tlsServer({ settings, world });
-  server.maxConnections = CONNECTIONS_MAX;
+  limitConnections(server, CONNECTIONS_MAX);
   server.keepAliveTimeout = KEEP_ALIVE_MS;
   server.headersTimeout = REQUEST_MS_MAX;
   // An upload may take hours, so `answerTo` limits each request by itself.

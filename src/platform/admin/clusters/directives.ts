@@ -24,7 +24,7 @@ export const SERVER_DEFAULTS: Directives = {
 export const PROXY_DEFAULTS: Directives = { 'drain-timeout': '5000' };
 
 const OF_BOTH = `maxclients timeout tcp-(keepalive|backlog) loglevel log-(timestamp-)?format hide-user-data-from-log slowlog-.+
-  proto-max-bulk-len client-query-buffer-limit tracking-table-max-keys redis-version transport`;
+  proto-max-bulk-len client-query-buffer-limit tracking-table-max-keys redis-version transport memory-limit`;
 const OF_SERVERS = `maxmemory-.+ lfu-.+ lazyfree-.+ min-replicas-.+ write-quorum.* auto-aof-.+ active-?defrag.* active-expire-effort
   (hash|list|set|zset|stream|hll)-.*max.+ appendonly appendfsync save no-appendfsync-on-rewrite stop-writes-on-bgsave-error
   aof-(load-truncated|timestamp-enabled|use-rdb-preamble) rdbcompression bf-.+ stream-idmp-.+ notify-keyspace-events hz latency-.+

@@ -233,7 +233,7 @@ function writeField(call: Call, operation: Operation, value: Bytes, unchanged: A
   }
   call.reply.integer(kind === SET ? old : fitting);
   if (fitting === old) return unchanged === 0;
-  if (unchanged !== 0) call.database.changing(unchanged);
+  if (unchanged !== 0) call.database.changing(unchanged, operation.offset / 8, (operation.offset + operation.bits) / 8);
   writeNumber(operation, value, fitting);
   return true;
 }
@@ -250,7 +250,7 @@ function writeWideField(call: Call, operation: Operation, value: Bytes, unchange
   }
   call.reply.int64(kind === SET ? old : fitting);
   if (fitting === old) return unchanged === 0;
-  if (unchanged !== 0) call.database.changing(unchanged);
+  if (unchanged !== 0) call.database.changing(unchanged, operation.offset / 8, (operation.offset + operation.bits) / 8);
   writeBigInt(operation, value, fitting);
   return true;
 }

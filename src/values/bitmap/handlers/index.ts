@@ -49,11 +49,11 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     const at = Math.floor(offset / 8);
     const isLonger = record === 0 || at >= call.stringOf(record).length;
     if (isLonger && at > BRIEF_BYTES_MAX) call.timeAlone();
-    const { buffer, start } = call.strings.stretch(call.database, call.arg(1), record, at + 1);
+    const { buffer, start } = call.strings.stretch(call.database, call.arg(1), record, at + 1, at);
     const shift = 7 - (offset & 7);
     const old = (buffer[start + at] >>> shift) & 1;
     if (isLonger || old !== bit) {
-      if (!isLonger) call.database.changing(record);
+      if (!isLonger) call.database.changing(record, at, at + 1);
       buffer[start + at] ^= (old ^ bit) << shift;
       call.changed(1, 'setbit');
     }
@@ -239,6 +239,7 @@ function prepareResult(call: Call, length: number): void {
     else database.delete(key);
   }
   call.strings.stretch(database, key, database.find(key), length);
+  database.changing(database.peek(key));
 }
 
 /** Combines bytes `at` to `at + count - 1` of all sources and writes them to the destination. */

@@ -24,7 +24,7 @@ import { Tree } from './tree';
 
 export const TYPE_JSON = TYPE_FIRST_MODULE + 1;
 
-/** Eviction and compaction judge a value by its number of elements. So much text counts as one. */
+/** Eviction and snapshots judge a value by its number of elements. So much text counts as one. */
 const ELEMENT_BYTES = 40;
 const EMPTY_ARRAY = Bytes.of('[]');
 const EMPTY_OBJECT = Bytes.of('{}');
@@ -143,6 +143,11 @@ export class JsonDocument extends Collection {
 
   reclaimJob(root: Address): ReclaimJob {
     return this.tree.reclaimJob(root);
+  }
+
+  /** @internal */
+  override relocate(position: number): number {
+    return this.isFrozen ? Infinity : this.tree.relocate(this.relocateRoot(this.nodes.blockSize(this.root)), position);
   }
 
   /** The copy is made from the text, so its pieces are full again. */

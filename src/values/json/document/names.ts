@@ -92,6 +92,24 @@ export class Names implements NameMatcher {
     }
   }
 
+  /** Points the entries of a piece at its new address. */
+  moved(owner: Address, old: Address, piece: Address): void {
+    if (!this.hasTable(owner)) return;
+    this.leaving = old;
+    for (let i = 0; i < this.nodes.get(piece, COUNT); i++) {
+      this.tables.find(this.nodes.u32(owner), wordAt(owner) + TABLE, this.hashOf(piece, i), this.name);
+      this.tables.replaceFound(piece);
+    }
+    this.leaving = 0;
+  }
+
+  /** Moves the table of a value out of evacuated segments. */
+  relocate(value: Address): void {
+    const { nodes, tables } = this;
+    for (let hash = 0; hash < HASH_LIMIT && this.hasTable(value);)
+      hash = tables.pageEnd(tables.relocate(nodes.u32(value), wordAt(value) + TABLE, hash), hash);
+  }
+
   drop(value: Address): void {
     this.tables.drop(this.nodes.u32(value), wordAt(value) + TABLE);
   }

@@ -37,6 +37,8 @@ import {
 } from './nodes';
 
 const NODES_PER_TIME_CHECK = 100;
+/** A step of the compactor covers so many bytes of the text. */
+const RELOCATED_BYTES = 32 * 1024;
 
 export class Tree {
   readonly nodes: Nodes;
@@ -152,6 +154,31 @@ export class Tree {
       }
       return true;
     };
+  }
+
+  /** See `Collection.relocate`. A position is an offset in the text. The root may just have moved. */
+  relocate(root: Address, position: number): number {
+    this.relocateBelow(root, root, -position);
+    return position + RELOCATED_BYTES < this.nodes.get(root, BYTES) ? position + RELOCATED_BYTES : Infinity;
+  }
+
+  /** @param start where the text of the branch or large value begins, counted from the beginning of the step */
+  private relocateBelow(parent: Address, owner: Address, start: number): void {
+    const { names, nodes } = this;
+    const children = parent === owner ? [nodes.get(parent, TOP)] : nodes.children(parent);
+    for (const child of children) nodes.set(child, PARENT, parent);
+    if (parent === owner && start >= 0) names.relocate(owner);
+    for (const old of children) {
+      const end = start + nodes.get(old, BYTES);
+      if (end > 0 && start < RELOCATED_BYTES) {
+        const node = this.keyspace.arena.relocate(old, nodes.blockSize(old));
+        const kind = nodes.kind(node);
+        nodes.set(parent, parent === owner ? TOP : nodes.entryOf(parent, old), node);
+        if (node !== old && kind !== BRANCH) names.moved(owner, old, node);
+        if (kind === BRANCH || kind === LARGE) this.relocateBelow(node, kind === LARGE ? node : owner, start);
+      }
+      start = end;
+    }
   }
 
   /** Whether a leaf or chunk that grows by so many bytes fits into its block, and fills at least half of it. */

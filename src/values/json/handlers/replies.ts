@@ -1,5 +1,5 @@
 /** The forms in which JSON values are replied: as compact text, as indented text, and as nested RESP. */
-import { Bytes, Output } from '../../../base';
+import { Bytes, MIB, Output, requireScratch } from '../../../base';
 import type { Call } from '../../../parts/call';
 import { HEAD_BYTES_MAX, replyTypes, writeHead, type ReplyWriter } from '../../../resp';
 import { NONE, type JsonReader, type Ref } from '../document/reader';
@@ -147,5 +147,6 @@ export class Printer implements TextSink {
   private pay(bytes: number): void {
     this.work.budget.read(bytes);
     this.work.call.checkResultSize(this.out.length + bytes);
+    if ((this.out.length % MIB) + bytes >= MIB) requireScratch(MIB + bytes);
   }
 }

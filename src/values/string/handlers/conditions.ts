@@ -29,11 +29,11 @@ const DIGEST_LENGTH = 16;
 
 export const stringConditionHandlers = {
   DELEX(call) {
+    if (call.argc !== 2 && call.argc !== 4) return call.wrongArity();
     const record = call.lookup(1);
     if (record === 0) return call.reply.integer(0);
     if (call.argc > 2) {
       if (call.keyspace.records.type(record) !== TYPE_STRING) return call.reply.error(CONDITION_NEEDS_STRING);
-      if (call.argc !== 4) return call.wrongArity();
       const comparison = comparisonOf(call.arg(2));
       if (comparison === NO_COMPARISON) return call.reply.error(BAD_CONDITION);
       if (!isComparable(call, record, comparison, 3)) return;

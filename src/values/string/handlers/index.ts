@@ -345,5 +345,7 @@ function fits(call: Call, length: number, more: number): boolean {
 function reportSet(call: Call, i: number, expiryAtMs: number, isExpired: boolean): void {
   call.changed(1, 'set', i);
   if (expiryAtMs > NO_EXPIRY) call.notify('expire', i);
-  if (isExpired) call.notify('expired', i);
+  if (!isExpired) return;
+  call.keyspace.expiredKeys++;
+  call.notify('expired', i);
 }

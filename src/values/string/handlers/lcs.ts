@@ -8,7 +8,7 @@
  * determine. So 512 MiB become at most 16 MiB. If there are several longest subsequences, the result is that of
  * Redis: if there is a choice, tracing back shortens the second string.
  */
-import { Bytes } from '../../../base';
+import { Bytes, requireScratch } from '../../../base';
 import type { Call, Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import { TYPE_STRING, type Address } from '../../../storage';
@@ -149,6 +149,7 @@ class Choices {
 
   constructor(aLength: number, bLength: number) {
     this.rowBytes = (bLength + 7) >>> 3;
+    requireScratch(aLength * this.rowBytes);
     this.bits = new Uint8Array(aLength * this.rowBytes);
   }
 

@@ -89,7 +89,8 @@ conf_dir = "${STATE}/cni"
 const KUBELET = {
   apiVersion: 'kubelet.config.k8s.io/v1beta1',
   kind: 'KubeletConfiguration',
-  featureGates: { KubeletInUserNamespace: true },
+  // In the sandbox, kubelet 1.34 sometimes takes a pod for resized, and then crashes in `validateMemoryResizeAction`.
+  featureGates: { KubeletInUserNamespace: true, InPlacePodVerticalScaling: false },
   authentication: { anonymous: { enabled: true }, webhook: { enabled: false } },
   authorization: { mode: 'AlwaysAllow' },
   clusterDNS: [NODE_ADDRESS],

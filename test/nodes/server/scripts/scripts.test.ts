@@ -113,6 +113,15 @@ test('the cache keeps loaded scripts, and the 500 others that were used last', a
   expect(await say('INFO', 'memory')).toContain('number_of_cached_scripts:501');
 });
 
+test('of long scripts, the cache keeps fewer', async () => {
+  const say = newClient();
+  const sources = [3e6, 4e6, 2e6, 9e6].map((length) => `return 1 --${'x'.repeat(length)}`);
+  for (const source of sources.slice(0, 3)) await say('EVAL', source, '0');
+  expect(await say('SCRIPT', 'EXISTS', ...sources.map(sha1Of))).toEqual([0, 1, 1, 0]);
+  await say('EVAL', sources[3], '0');
+  expect(await say('SCRIPT', 'EXISTS', ...sources.map(sha1Of))).toEqual([0, 0, 0, 1]);
+});
+
 test('statistics count the commands of a script, and each error once', async () => {
   const say = newClient();
   await say('EVAL', "redis.call('SET', 'k', 'v') redis.pcall('GET') redis.call('LPOP', 'k')", '0');

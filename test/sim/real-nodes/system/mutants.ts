@@ -34,10 +34,10 @@ const SILENCE: Step = { action: 'power loss', forMs: SILENT_MS };
 export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'no-group-lease': { breaks: /available/, plan: OUTAGE },
   'proxy-stops-without-lease': { breaks: /available/, plan: OUTAGE },
-  // A command that cannot be sent again must be under way when the pause begins.
+  // A command that cannot be sent again must be under way when a pause begins, which is rare.
   'lapse-destroys-replies': {
     breaks: /available/,
-    plan: { ...aimed([{ action: 'pause all', forMs: 5000 }]), latencyMs: 25 },
+    plan: { ...aimed([]), episodes: Array<Step[]>(10).fill([{ action: 'pause all', forMs: 5000 }]), latencyMs: 25 },
   },
   'stop-without-hand-over': { breaks: /available|needless/, plan: aimed([{ action: 'SIGTERM', forMs: 1500 }]) },
   'busy-taken-for-down': { breaks: /needless/, plan: aimed([{ action: 'busy', forMs: 7000 }]) },

@@ -53,6 +53,7 @@ export const dumpHandlers = {
       call.node.statistics.checkedPayloads++;
       if (!dumps.restore(call.stringBytesMax)) return call.reply.error(BAD_DATA);
       if (expiryMs !== NO_EXPIRY && call.expiresAtOnce(expiryMs)) {
+        keyspace.expiredKeys++;
         if (options.mayReplace && database.delete(key)) {
           propagateDeletion(call, 1);
           call.changed(1, 'del');

@@ -29,6 +29,7 @@ export function migrate(call: NodeCall): void {
   let at = request.keysStart;
   while (at < request.keysEnd && call.peek(at) === 0) at++;
   if (at === request.keysEnd) return call.reply.simple('NOKEY');
+  for (; at < request.keysEnd; at++) if (call.peek(at) !== 0) call.dumps.requireRoom(call.database, call.peek(at));
   call.block({
     ...NO_KEYS,
     timeoutMs: 0,

@@ -6,7 +6,7 @@
  * reply.
  */
 import { Bytes } from '../../../../base';
-import { NamePattern, parseCursor, ScanOptions, type Call, type Handler } from '../../../../parts/call';
+import { NamePattern, parseCursor, ScanOptions, type Call, type Handler, type KeyOrder } from '../../../../parts/call';
 import type { generic, Handlers } from '../../../../commands';
 import { NO_HOME, SLOT_COUNT } from '../../../../slots';
 import { forEachKey, NumberList, scan, type Address } from '../../../../storage';
@@ -81,7 +81,18 @@ class KeyFilter {
 
   reply(): void {
     const { reply, keyspace } = this.call;
+    const { keyOrder } = this.call.node.keyEvents;
     reply.array(this.found.length);
+    if (keyOrder !== null) return this.replyIn(keyOrder);
     for (let i = 0; i < this.found.length; i++) reply.bulk(keyspace.records.key(this.found.at(i), this.key));
+  }
+
+  private replyIn(order: KeyOrder): void {
+    const { database, keyspace, reply } = this.call;
+    const ranked = Array.from({ length: this.found.length }, (_, i) => {
+      const key = keyspace.records.key(this.found.at(i), new Bytes());
+      return { key, rank: order.rankOf(database, key) };
+    });
+    for (const { key } of ranked.sort((a, b) => a.rank - b.rank)) reply.bulk(key);
   }
 }

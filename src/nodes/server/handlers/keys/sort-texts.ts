@@ -8,7 +8,7 @@
  * SORT compares weights, which are numbers, before it compares texts. In alphabetic order the weight is made of the
  * first bytes of the text, which decides most comparisons.
  */
-import { type Bytes, copyBytes, EMPTY_BUFFER, widen } from '../../../../base';
+import { copyBytes, EMPTY_BUFFER, requireScratch, widen, type Bytes } from '../../../../base';
 import { compareBytes } from '../../../../storage';
 
 const CHUNK_BYTES_MIN = 4096;
@@ -43,6 +43,8 @@ export class Texts {
 
   /** @param capacity the largest number of texts */
   constructor(capacity: number) {
+    // This includes the weights and the order of the texts.
+    requireScratch(32 * capacity);
     this.places = new Uint32Array(capacity);
     this.starts = new Uint32Array(capacity);
     this.ends = new Uint32Array(capacity);
@@ -72,6 +74,7 @@ export class Texts {
 
   private grow(bytes: number): void {
     const size = Math.min(this.chunk.length * 2, CHUNK_BYTES_MAX);
+    requireScratch(Math.max(size, bytes));
     this.chunk = widen(new Uint8Array(Math.max(size, bytes, CHUNK_BYTES_MIN)));
     this.chunks.push(this.chunk);
     this.used = 0;

@@ -287,8 +287,9 @@ function propagateList(call: Call, keyAt: number, list: List): void {
 }
 
 /** A pattern can name any key. False after the error reply. */
-function mayUsePatterns({ args, reply, session: { user }, spec }: Call, option: string): boolean {
-  if (user.isUnrestricted || user.mayReadAllKeysWith(spec, args)) return true;
+function mayUsePatterns({ args, isInScript, reply, session, spec }: Call, option: string): boolean {
+  const users = [session.user, ...((isInScript && session.callers) || [])];
+  if (users.every((user) => user.isUnrestricted || user.mayReadAllKeysWith(spec, args))) return true;
   reply.error(`ERR ${option} option of SORT denied due to insufficient ACL permissions.`);
   return false;
 }

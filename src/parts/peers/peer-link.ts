@@ -10,9 +10,9 @@
  * that is silent for too long is considered dead, because both sides send at least a ping regularly. That also detects
  * half-open connections.
  */
-import { asBuffer, CacheError, type Clock, type Timers } from '../../../base';
-import type { Connection, ConnectionHandler } from '../../../net';
-import type { PeerMessage } from '../control-host';
+import { asBuffer, CacheError, type Clock, type Timers } from '../../base';
+import type { Connection, ConnectionHandler } from '../../net';
+import type { PeerMessage } from './messages';
 import { encodeFrame, FrameReader, PAYLOAD_BYTES_MAX, PREFACE, type FrameKind } from './frames';
 import { farewellFrame, farewellText, type Handshake, type PeerProof } from './handshake';
 import { decodePayload, encodePayload } from './payloads';

@@ -5,7 +5,7 @@
  * present one too. Then only peers with a certificate of the same authority reach the handshake, and no secret is
  * needed to keep unknown clients out.
  */
-import type { World } from '../../../base';
+import type { World } from '../../base';
 import {
   listenForTls,
   networkOf,
@@ -18,7 +18,7 @@ import {
   type ConnectionHandler,
   type Listener,
   type TlsSettings,
-} from '../../../net';
+} from '../../net';
 
 export interface PeerSockets {
   /** Whether both sides must have a certificate of the authority. */

@@ -5,8 +5,8 @@
  * call, both numbers are 0. Both sides prove that they know the secret as usual, and no message of Raft is accepted. An
  * older version refuses a call, because it has another number than 0.
  */
-import { NOBODY } from '../../../raft';
-import type { PeerMessage } from '../control-host';
+import { NOBODY } from '../../raft';
+import type { PeerMessage } from './messages';
 import { DialerHandshake, type PeerIdentity } from './handshake';
 import { PeerLink, type LinkEnding, type LinkOwner } from './peer-link';
 

@@ -17,7 +17,7 @@
  * The code has no side effects: it takes frames, and returns frames and verdicts. Proofs are compared in constant time.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import { NOBODY, type NodeId } from '../../../raft';
+import { NOBODY, type NodeId } from '../../raft';
 import { encodeFrame, type FrameKind } from './frames';
 
 /** The supported versions of this protocol. */

@@ -4,7 +4,7 @@
  * A field that is missing or has another type is a CacheError BAD_MESSAGE that names the field. Fields that are not
  * read are ignored, so a newer version may add some.
  */
-import { CacheError } from '../../../base';
+import { CacheError } from './errors';
 
 export class JsonFields {
   private readonly source: Readonly<Record<string, unknown>>;

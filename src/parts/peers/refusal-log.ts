@@ -4,7 +4,7 @@
  * The first ten refusals of each ten seconds are written. Later ones are only counted, and the next line has the count.
  * Text from the client is never logged, except for numbers and names that were checked.
  */
-import type { World } from '../../../base';
+import type { World } from '../../base';
 
 const WINDOW_MS = 10_000;
 const LINES_PER_WINDOW = 10;

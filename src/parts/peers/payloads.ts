@@ -5,10 +5,9 @@
  * arrives is copied field by field, so unexpected data is dropped. A field that is missing or has another type is a
  * BAD_MESSAGE and ends the connection. Unknown fields are ignored, so a newer version may add some.
  */
-import { asBuffer, CacheError } from '../../../base';
-import { decodeMessage, encodeMessage } from '../../../raft';
-import type { Opinions, ForwardedRequest, PeerMessage } from '../control-host';
-import { JsonFields } from '../state/json-fields';
+import { asBuffer, CacheError, JsonFields } from '../../base';
+import { decodeMessage, encodeMessage } from '../../raft';
+import type { Opinions, ForwardedRequest, PeerMessage } from './messages';
 import type { FrameKind } from './frames';
 
 const REASONS = ['silent', 'refused'] as const;

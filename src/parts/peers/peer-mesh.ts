@@ -13,10 +13,10 @@
  * A peer with a known number but another incarnation is refused: its old disk was lost, and with it Raft's votes and
  * log. If the incarnation of a number is not known yet, the first one that connects is accepted and reported.
  */
-import { assert, backOffMs, isFailpointOn, jitterMs, type World } from '../../../base';
-import type { Address, Connection, ConnectionHandler, Listener } from '../../../net';
-import { NOBODY, type NodeId } from '../../../raft';
-import type { PeerMessage, PeerNetwork } from '../control-host';
+import { assert, backOffMs, isFailpointOn, jitterMs, type World } from '../../base';
+import { type Address, type Connection, type ConnectionHandler, type Listener, type TcpAddress } from '../../net';
+import { NOBODY, type NodeId } from '../../raft';
+import type { PeerMessage, PeerNetwork } from './messages';
 import { AcceptorHandshake, DialerHandshake, type PeerIdentity, type PeerProof } from './handshake';
 import { CALL_MS_MAX, PeerCall, type CallOutcome } from './peer-call';
 import { PeerLink, type LinkEnding, type LinkOwner } from './peer-link';
@@ -29,6 +29,8 @@ const RETRY_MS_MAX = 500;
 export interface PeerMeshOptions extends PeerIdentity {
   /** Raft's heartbeat interval. The limits for silence are multiples of it. */
   readonly heartbeatMs?: number;
+  /** What the log calls a peer, if it is no config server. */
+  readonly peerName?: string;
 }
 
 export type FollowedPeer = Parameters<PeerNetwork['follow']>[0][number];
@@ -39,7 +41,7 @@ const SILENT_AFTER_HEARTBEATS = 20;
 /** Limit of connections without proof. If there are more, the oldest is closed. */
 const UNPROVEN_MAX = 64;
 const HANDSHAKE_MS_MAX = 1000;
-const UNGUARDED = 'without a secret or certificates, only config servers on this machine can connect';
+const UNGUARDED = 'without a secret or certificates, only peers on this machine can connect';
 
 interface Peer {
   readonly id: NodeId;
@@ -69,6 +71,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
   private readonly calls = new Set<PeerLink>();
   private readonly firstIncarnations = new Map<NodeId, string>();
   private readonly refusals: RefusalLog;
+  private readonly peerName: string;
   private readonly isGuarded: boolean;
   private readonly beatMs: number;
   private readonly silentAfterMs: number;
@@ -84,8 +87,9 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
     private options: PeerMeshOptions,
     private readonly sockets: PeerSockets,
   ) {
-    const { heartbeatMs = HEARTBEAT_MS, secret } = options;
-    this.refusals = new RefusalLog(world, 'config servers');
+    const { heartbeatMs = HEARTBEAT_MS, peerName = 'config server', secret } = options;
+    this.peerName = peerName;
+    this.refusals = new RefusalLog(world, `${peerName}s`);
     this.isGuarded = secret !== '' || sockets.requireCertificates;
     this.beatMs = heartbeatMs * PING_AFTER_HEARTBEATS;
     this.silentAfterMs = heartbeatMs * SILENT_AFTER_HEARTBEATS;
@@ -148,7 +152,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
 
   /** Asks whichever config server is at `host:port`. `done` is called once. */
   call(peerAddress: string, words: readonly string[], done: (outcome: CallOutcome) => void): void {
-    const address = parseAddress(peerAddress);
+    const address = parsePeerAddress(peerAddress);
     if (address === null) return done({ kind: 'failed', reason: 'it is not a valid address' });
     const { link } = new PeerCall(this.world, this.options, words, (outcome) => {
       this.calls.delete(link);
@@ -187,7 +191,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
       if (link.isDialed) dialer.attempt = null;
       else dialer.stop('the connection that the peer dialled is used');
     }
-    if (standing === undefined) this.world.log('notice', `Connected to config server ${node} (${link.address})`);
+    if (standing === undefined) this.world.log('notice', `Connected to ${this.peerName} ${node} (${link.address})`);
     this.onIncarnation(node, incarnation);
   }
 
@@ -220,7 +224,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
         return;
       }
       const level = dialer.isFailing ? 'verbose' : 'notice';
-      this.world.log(level, `Cannot reach config server ${id} (${followed.address}): ${reason}`);
+      this.world.log(level, `Cannot reach ${this.peerName} ${id} (${followed.address}): ${reason}`);
       dialer.failed();
       if (kind === 'gone') this.onGone(id);
       return;
@@ -235,7 +239,7 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
   private linkLost(link: PeerLink, node: NodeId, { kind, reason }: LinkEnding): void {
     if (this.links.get(node) !== link) return;
     this.links.delete(node);
-    this.world.log('notice', `Lost the connection to config server ${node}: ${reason}`);
+    this.world.log('notice', `Lost the connection to ${this.peerName} ${node}: ${reason}`);
     const peer = this.peers.get(node);
     if (peer !== undefined) dialPeer(peer);
     if (kind === 'gone') this.onGone(node);
@@ -245,9 +249,9 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
     const { id } = followed;
     const known = this.peers.get(id);
     const hasMoved = known?.followed.address !== followed.address;
-    const address = parseAddress(followed.address);
+    const address = parsePeerAddress(followed.address);
     if (hasMoved && address === null && followed.address !== '') {
-      this.world.log('warning', `'${followed.address}', of config server ${id}, is not a valid address (host:port)`);
+      this.world.log('warning', `'${followed.address}', of ${this.peerName} ${id}, is not a valid address (host:port)`);
     }
     if (known === undefined) {
       this.peers.set(id, { id, followed, address, dialer: new PeerDialer(this.world, () => this.dial(id)) });
@@ -329,7 +333,7 @@ function dialPeer({ address, dialer }: Peer): void {
   if (address !== null) dialer.begin();
 }
 
-function parseAddress(text: string): Address | null {
+export function parsePeerAddress(text: string): TcpAddress | null {
   const parts = /^(?:\[([^\]]+)\]|([^:[\]]+)):([0-9]{1,5})$/.exec(text);
   const port = parts === null ? 0 : Number(parts[3]);
   return parts === null || port < 1 || port > 65535 ? null : { host: parts[1] ?? parts[2], port };

@@ -1,0 +1,59 @@
+/**
+ * Calls the middleware of a gateway for one command, each from the `next` of the one before it.
+ */
+import type { Reply } from '../../../resp';
+import { Message, type Caller } from './message';
+import type { Command, Middleware } from './middleware';
+
+/** Where commands go after the last middleware. */
+export interface ChainEnd {
+  /** Takes the command of the client. */
+  pass(message: Message): Promise<Reply>;
+  /** Takes a command that a middleware has added. */
+  send(message: Message): Promise<Reply>;
+}
+
+export class Chain {
+  constructor(
+    private readonly middleware: readonly Middleware[],
+    private readonly caller: Caller,
+    private readonly end: ChainEnd,
+    private readonly isAdded = false,
+  ) {}
+
+  /** Middleware need not wait for the result, so its rejection never counts as unhandled. */
+  run(position: number, message: Message, command?: Command): Promise<Reply> {
+    const result = this.step(position, message, command);
+    result.catch(ignore);
+    return result;
+  }
+
+  private step(position: number, message: Message, command?: Command): Promise<Reply> {
+    if (position < this.middleware.length && message.name !== null)
+      return this.call(position, message, command ?? message.describe(this.caller));
+    return this.isAdded ? this.end.send(message) : this.end.pass(message);
+  }
+
+  private async call(position: number, message: Message, command: Command): Promise<Reply> {
+    let passed: Promise<Reply> | undefined;
+    const reply = await this.middleware[position](
+      command,
+      (change = command) => {
+        if (passed !== undefined) throw new Error('next() was called twice; further commands take send()');
+        if (change === command) passed = this.run(position + 1, message, command);
+        else passed = this.run(position + 1, message.changed(command, change));
+        return passed;
+      },
+      (...words) => {
+        const chain = new Chain(this.middleware, { ...this.caller, inTransaction: false }, this.end, true);
+        return chain.run(position + 1, Message.of(words, message.scriptLimits));
+      },
+    );
+    if (reply instanceof Error) throw reply;
+    if (reply !== undefined) return reply;
+    if (passed === undefined) throw new Error('a middleware has neither called next() nor returned a reply');
+    return passed;
+  }
+}
+
+function ignore(): void {}

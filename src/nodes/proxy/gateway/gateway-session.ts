@@ -1,0 +1,286 @@
+/**
+ * GatewaySession: a client of a proxy that has middleware. Without middleware none of this runs.
+ *
+ *   socket → waiting → middleware → Dispatch → servers → middleware → `outgoing` → socket
+ *
+ * Commands of a pipeline overlap, so that they do not cost a round trip each. What always holds:
+ *
+ * - Commands reach Dispatch in their order, because one enters the middleware only after the one before it was passed on.
+ * - Two commands for one key do not overlap unless both only read. So what middleware does after a reply, such as storing a
+ *   loaded value, comes before the client's next write of that key.
+ * - A command that blocks, or that concerns the connection, runs alone. So all others see the right user and database.
+ * - Results leave in the order of the commands, and a push never overtakes a reply that has come before it.
+ *
+ * After MULTI, the client gets QUEUED as soon as a command is passed on or answered. Its `next` waits for its element of the
+ * reply to EXEC, and the client's reply to EXEC is made from the results.
+ */
+import Denque from 'denque';
+import { asBuffer, HEAP, MIB, noHeapRoomFor, Output, sum } from '../../../base';
+import { decodeReply, encodeReplyLike, PushReply, replyTypes, type ReceivedCommand, type Reply } from '../../../resp';
+import { Flow } from '../clients/flow';
+import type { ProxyNode } from '../proxy-node';
+import { arrayOf, elementsOf, errorLine, isError, isNull } from '../servers/replies';
+import { AS_VALUES, Exchange, EXCHANGE_HEAP_BYTES, WORD_HEAP_BYTES } from './exchange';
+import { Message } from './message';
+import type { Command } from './middleware';
+import { RelaySession, SideSession } from './relay-session';
+
+const RUNNING_MAX = 64;
+const RUNNING_BYTES_MAX = 2 * MIB;
+const LOG_AGAIN_MS = 1000;
+const QUEUED = Buffer.from('+QUEUED\r\n');
+const NOT_EXECUTED = errorLine('EXECABORT the transaction has not run');
+
+const loggedMs = new WeakMap<ProxyNode, number>();
+
+export class GatewaySession extends RelaySession {
+  override readonly flow: Flow = new GatewayFlow(this.node, this);
+  readonly client: Command['client'] = {
+    id: this.id,
+    address: this.connection.remoteAddress,
+    onPush: (change) => void (this.pushChanges.includes(change) || this.pushChanges.unshift(change)),
+  };
+
+  private readonly waiting = new Denque<Exchange>();
+  private readonly running: Exchange[] = [];
+  /** The commands of the open transaction. */
+  private queued: Exchange[] = [];
+  private queuedBytes = 0;
+  /** The results of so many of them are known, after EXEC; null before it. */
+  private executed: number | null = null;
+  private readonly outgoing = new Output();
+  private readonly pushChanges: Parameters<Command['client']['onPush']>[0][] = [];
+  private waitingPushBytes = 0;
+  /** CLIENT REPLY applies here and not in the proxy, because middleware needs the replies. */
+  private mutedCommands = 0;
+  private sideSession: SideSession | null = null;
+  private isProceeding = false;
+
+  get side(): SideSession {
+    if (this.sideSession?.closing !== false) this.sideSession = new SideSession(this.node);
+    return this.sideSession;
+  }
+
+  /** Whether further commands must stay in the parser. Its limits change with a login. */
+  get isCrowded(): boolean {
+    return !this.waiting.isEmpty() || (!this.authenticated && this.running.length > 0);
+  }
+
+  get heldBytes(): number {
+    return this.queuedBytes + sum([...this.waiting.toArray(), ...this.running], ({ requestBytes }) => requestBytes);
+  }
+
+  override get unsentBytes(): number {
+    const heldBytes = this.waitingPushBytes + sum(this.running, ({ replyBytes }) => replyBytes);
+    return super.unsentBytes + this.outgoing.length + heldBytes;
+  }
+
+  // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  protected override accept(command: ReceivedCommand): void {
+    // The command counts when it is passed on.
+    this.flow.commands--;
+    const heapBytes = EXCHANGE_HEAP_BYTES + command.argc * WORD_HEAP_BYTES;
+    if (heapBytes + this.queuedBytes > MIB && !HEAP.admits(heapBytes) && command.argc > 1)
+      return this.refuseUnread(noHeapRoomFor('the commands in the middleware of this gateway'));
+    this.waiting.push(new Exchange(this.node, this, new Message(command)));
+    this.proceed();
+  }
+
+  protected override inOrder(step: () => void): void {
+    this.waiting.push(new Exchange(this.node, this, Message.of(['']), step));
+    this.proceed();
+  }
+
+  /** Writes the results whose turn has come, and begins the commands that may begin. */
+  proceed(): void {
+    if (this.isProceeding || this.isClosed) return;
+    this.isProceeding = true;
+    const hasRetired = this.writeResults();
+    while (!this.waiting.isEmpty() && !this.closing && this.mayBegin(this.waiting.peekFront()!))
+      this.begin(this.waiting.shift()!);
+    this.isProceeding = false;
+    if (hasRetired || this.outgoing.length > 0) this.node.turn.join(this);
+    if (this.blocked === null) return;
+    // A blocked client must be read from, or it would be served after it has left.
+    this.isDeferred = false;
+    if (this.isGone) this.closed();
+    else this.regulateReading();
+  }
+
+  private mayBegin(next: Exchange): boolean {
+    const { running } = this;
+    if (running.length === 0) return true;
+    if (running.length >= Math.min(RUNNING_MAX, this.flow.window)) return false;
+    return running.every((each) => each.admits(next)) && sum(running, (each) => each.requestBytes) < RUNNING_BYTES_MAX;
+  }
+
+  private begin(exchange: Exchange): void {
+    const { message } = exchange;
+    this.running.push(exchange);
+    if (this.authenticated && message.name !== null && !message.isReserved) return exchange.enter();
+    exchange.isExclusive = true;
+    if (message.name === 'EXEC')
+      exchange.scriptLimits = [...new Set(this.queued.map((each) => each.scriptLimits))].join('');
+    exchange.bypass(mutedBy(message) === null ? message : Message.of(['CLIENT', 'REPLY', 'ON']));
+  }
+
+  // ── results ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Returns whether a command has ended. */
+  private writeResults(): boolean {
+    const { running } = this;
+    const { length } = running;
+    for (const exchange of running) {
+      if (exchange.isWritten) continue;
+      const result = exchange.state === 'lost' ? null : this.resultOf(exchange);
+      if (result === null) break;
+      this.write(exchange, result);
+    }
+    while (running.length > 0 && running[0].isWritten && running[0].state !== 'passed') running.shift();
+    return running.length < length;
+  }
+
+  /** Returns null if it is not known yet. */
+  private resultOf(exchange: Exchange): Buffer | null {
+    const { caller, result, state } = exchange;
+    if (state === 'passed' && exchange.isExclusive && this.blocked === null) return null;
+    if (caller?.inTransaction === true) return result === null && state !== 'queued' ? null : this.queue(exchange);
+    if (result === null || this.queued.length === 0 || this.transaction !== null) return result;
+    return this.endQueued(result);
+  }
+
+  private queue(exchange: Exchange): Buffer {
+    const { result } = exchange;
+    if (result !== null && isError(result)) {
+      this.transaction!.isFailed = true;
+      return result;
+    }
+    this.queued.push(exchange);
+    this.queuedBytes += exchange.requestBytes + exchange.replyBytes;
+    if (this.queuedBytes > this.node.limits.queryBytesMax) this.closeForInput();
+    return QUEUED;
+  }
+
+  /** @param reply to the EXEC, DISCARD or RESET that has ended the transaction */
+  private endQueued(reply: Buffer): Buffer | null {
+    const { queued } = this;
+    const hasRun = reply[0] === replyTypes.ARRAY && !isNull(reply);
+    if (this.executed === null) {
+      const elements = elementsOf(reply);
+      const failure = isError(reply) ? reply : NOT_EXECUTED;
+      queued
+        .filter(({ state }) => state === 'queued')
+        .forEach((each, i) => each.take(asBuffer(elements[i] ?? failure)));
+      this.executed = 0;
+    }
+    for (; this.executed < queued.length; this.executed++) if (queued[this.executed].result === null) return null;
+    this.queued = [];
+    this.queuedBytes = 0;
+    this.executed = null;
+    return hasRun ? arrayOf(queued.map(({ result }) => result!)) : reply;
+  }
+
+  private write(exchange: Exchange, result: Buffer): void {
+    const muted = isError(result) ? null : mutedBy(exchange.message);
+    if (muted === 0 || exchange.message.name === 'RESET') this.mutedCommands = 0;
+    else if (muted !== null) this.mutedCommands = Math.max(this.mutedCommands, muted);
+    if (this.mutedCommands > 0) this.mutedCommands--;
+    else this.outgoing.constant(result);
+    exchange.isWritten = true;
+    for (const push of exchange.pushes ?? []) {
+      this.waitingPushBytes -= push.length;
+      this.outgoing.constant(push);
+    }
+  }
+
+  protected pushed(original: Buffer): void {
+    const push = this.pushChanges.length === 0 ? original : this.changed(original);
+    if (push === null) return;
+    const before = this.running.filter(({ isWritten, state }) => !isWritten && state === 'answered').at(-1);
+    if (before === undefined) return this.outgoing.constant(push);
+    (before.pushes ??= []).push(push);
+    this.waitingPushBytes += push.length;
+  }
+
+  /** A push has no place for an error, and must not be left out. So a failure closes the client. */
+  private changed(push: Buffer): Buffer | null {
+    // A line of MONITOR has no values.
+    if (push[0] === replyTypes.SIMPLE) return push;
+    try {
+      const decoded = decodeReply(push, 0, push.length, AS_VALUES) as PushReply | Reply[];
+      let values: readonly Reply[] | null = Array.isArray(decoded) ? decoded : decoded.values;
+      for (const change of this.pushChanges) if (values !== null) values = change(values);
+      return values === null ? null : encodeReplyLike(push, new PushReply(values), Array.isArray(decoded) ? 2 : 3);
+    } catch (error) {
+      this.logFailure(error);
+      this.kill();
+      return null;
+    }
+  }
+
+  protected override sendReplies(): void {
+    super.sendReplies();
+    this.proceed();
+    if (this.isGone || this.isClosed) this.outgoing.clear();
+    else this.outgoing.flush(this.connection);
+  }
+
+  // ── failures, and the end ────────────────────────────────────────────────────────────────────────────────────
+
+  logFailure(error: unknown): void {
+    const { node } = this;
+    const nowMs = node.world.clock.monotonicMs();
+    if (nowMs < (loggedMs.get(node) ?? -Infinity) + LOG_AGAIN_MS) return;
+    loggedMs.set(node, nowMs);
+    node.world.log(
+      'warning',
+      `Middleware has failed: ${JSON.stringify((error as Error | null)?.stack ?? typeof error)}`,
+    );
+  }
+
+  /** Ends a blocking command of `send`, behind which all further ones would wait. */
+  unblockSide(): void {
+    this.sideSession?.unblock(null);
+  }
+
+  override checkReading(): void {
+    super.checkReading();
+    if (this.running.length === 0) return;
+    const nowMs = this.node.world.clock.monotonicMs();
+    for (const exchange of [...this.running, ...this.queued]) exchange.checkTimeout(nowMs);
+  }
+
+  protected override get isAnswered(): boolean {
+    return super.isAnswered && (this.running.length === 0 || this.running[0].state === 'lost');
+  }
+
+  protected override get hasCommandsLeft(): boolean {
+    if (this.closing || this.blocked !== null) return false;
+    return this.isDeferred || this.running.length + this.waiting.length > 0;
+  }
+
+  override closed(): void {
+    super.closed();
+    if (!this.isClosed) return;
+    this.unblockSide();
+    this.outgoing.clear();
+    this.waiting.clear();
+    this.running.length = 0;
+    for (const exchange of this.queued.splice(0)) if (exchange.state === 'queued') exchange.take(null);
+  }
+}
+
+class GatewayFlow extends Flow {
+  override get isFull(): boolean {
+    return super.isFull || (this.session as GatewaySession).isCrowded;
+  }
+}
+
+const MUTED_COMMANDS = new Map(Object.entries({ on: 0, skip: 2, off: Infinity }));
+
+/** How many commands get no reply, counting this one; null unless it is a valid CLIENT REPLY. */
+function mutedBy({ bytes: { buffer, starts, ends }, name }: Message): number | null {
+  if (name !== 'CLIENT REPLY') return null;
+  return MUTED_COMMANDS.get(asBuffer(buffer).toString('latin1', starts[2], ends[2]).toLowerCase()) ?? null;
+}

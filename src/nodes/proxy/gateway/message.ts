@@ -1,0 +1,128 @@
+/**
+ * Message: a command in memory of its own, on its way through middleware.
+ */
+import { asBuffer, encodeUtf8, stringOfBytes } from '../../../base';
+import { commands, findKeys, FLAG_READONLY, KeyPositions, resolve, type CommandSpec } from '../../../commands';
+import { User } from '../../../parts/acl';
+import {
+  BatchedCommand,
+  checkWords,
+  CommandParser,
+  encodeCommand,
+  NO_LIMITS,
+  type CommandArgument,
+  type ReceivedCommand,
+} from '../../../resp';
+import { isScript } from '../servers/outcomes';
+import type { Command, CommandChange } from './middleware';
+
+export type Caller = Pick<Command, 'client' | 'database' | 'inTransaction' | 'protocol' | 'user'>;
+
+/** Middleware may add commands. Other characters could make a name look like that of a known command. */
+const OWN_NAME = /^[\w.:-]{1,64}$/;
+/** Middleware does not get these. They decide how the replies of other commands arrive, or come from another proxy. */
+const IS_RESERVED = commands.all.map(({ name }) =>
+  /^(?:MULTI|EXEC|DISCARD|RESET|QUIT|CLIENT REPLY|PROXY CARD)$/.test(name),
+);
+const USES_CONNECTION = commands.all.map(
+  ({ family, name }) =>
+    family === 'transactions' ||
+    (family === 'connection' && name !== 'PING' && name !== 'ECHO') ||
+    /SUBSCRIBE$|^(?:MONITOR|READONLY|READWRITE|PROXY READ)/.test(name),
+);
+
+const parser = new CommandParser(NO_LIMITS);
+const positions = new KeyPositions();
+const checkedLimits = new WeakMap<readonly string[], string>();
+
+export class Message {
+  readonly bytes: BatchedCommand;
+  readonly spec: CommandSpec | null;
+  /** Null if the proxy will refuse the command for its form. */
+  readonly name: string | null;
+  /** The positions of the keys among all words. */
+  readonly keyPositions: number[] = [];
+
+  /** @param scriptLimits see `ClientState.scriptLimits` */
+  constructor(
+    command: ReceivedCommand,
+    readonly scriptLimits = '',
+  ) {
+    this.bytes = BatchedCommand.copyOf(command);
+    this.spec = resolve(commands, command);
+    this.name = nameOf(this.spec, command);
+    const count = this.spec === null || this.name === null ? 0 : findKeys(this.spec, command, positions);
+    for (let i = 0; i < count; i++) this.keyPositions.push(positions.positions[i]);
+  }
+
+  static of(words: readonly CommandArgument[], scriptLimits = ''): Message {
+    const bytes = encodeCommand(checkWords(words));
+    parser.feed(bytes, 0, bytes.length);
+    parser.next();
+    const message = new Message(parser, scriptLimits);
+    // The parser lets go of the bytes when it finds their end.
+    parser.next();
+    return message;
+  }
+
+  get isReserved(): boolean {
+    return this.spec !== null && IS_RESERVED[this.spec.id];
+  }
+
+  /** Whether it reads or changes the state of the client's connection. */
+  get usesConnection(): boolean {
+    return this.spec !== null && USES_CONNECTION[this.spec.id];
+  }
+
+  get isWrite(): boolean {
+    const { spec } = this;
+    return spec !== null && (spec.isWrite || (isScript(spec) && (spec.flags & FLAG_READONLY) === 0));
+  }
+
+  /** The message must have a name. */
+  describe({ client, database, inTransaction, protocol, user }: Caller): Command {
+    const { argc, buffer, starts, ends } = this.bytes;
+    const name = this.name!;
+    const first = name.includes(' ') ? 2 : 1;
+    const args: Buffer[] = [];
+    for (let i = first; i < argc; i++) args.push(asBuffer(buffer).subarray(starts[i], ends[i]));
+    const keys = this.keyPositions.map((at) => args[at - first]);
+    // A change in place would be ignored, so it must fail.
+    Object.freeze(args);
+    Object.freeze(keys);
+    return Object.freeze({ name, args, keys, isWrite: this.isWrite, inTransaction, user, database, protocol, client });
+  }
+
+  /** @param command its description */
+  changed(command: Command, change: CommandChange | readonly CommandArgument[]): Message {
+    if (Array.isArray(change)) return Message.of(change as CommandArgument[], this.scriptLimits);
+    if (typeof change !== 'object') throw new TypeError('next() takes a command, or an array of words');
+    const { args = command.args, keys = command.keys, name = command.name, scriptRules } = change as CommandChange;
+    const words = [...name.split(' '), ...args];
+    if (keys !== command.keys) {
+      const { keyPositions } = args === command.args && name === command.name ? this : Message.of(words);
+      if (keys.length !== keyPositions.length) throw new TypeError('`keys` needs one name for each key of the command');
+      for (const [i, at] of keyPositions.entries()) words[at] = keys[i];
+    }
+    return Message.of(words, this.scriptLimits + (scriptRules === undefined ? '' : limitOf(scriptRules)));
+  }
+}
+
+function nameOf(spec: CommandSpec | null, { argc, buffer, starts, ends }: ReceivedCommand): string | null {
+  if (spec === null) {
+    const name = stringOfBytes(buffer, starts[0], Math.min(ends[0], starts[0] + 100));
+    return OWN_NAME.test(name) ? name.toUpperCase() : null;
+  }
+  const isKnown = spec.subcommands === null || argc === 1;
+  return isKnown && argc >= spec.argcMin && argc <= spec.argcMax ? spec.name : null;
+}
+
+function limitOf(rules: readonly string[]): string {
+  if (!checkedLimits.has(rules)) {
+    const user = new User('gateway');
+    const error = user.change(rules.map((rule) => encodeUtf8(rule)));
+    if (error !== null) throw new TypeError(`a script cannot be limited by the rule '${error.rule}'`);
+    checkedLimits.set(rules, `\n${String(user)}`);
+  }
+  return checkedLimits.get(rules)!;
+}

@@ -1,0 +1,202 @@
+/**
+ * NodeMemory: keeps the data of a node within `maxmemory`, and its process within `memory-limit`.
+ *
+ * `maxmemory` limits the blocks of the arena, which are counted exactly. Near `memory-limit` (see MemoryAccount), the node
+ * takes these steps, each only if those before it were not enough:
+ *
+ *   1. It compacts without pauses.
+ *   2. It evicts below `maxmemory`, if its policy evicts at all. Large buffers of clients and walks are no reason for that.
+ *   3. It stops reading long requests (ClientMemory), and lets writes wait (Throttle) while memory is being won back.
+ *   4. It refuses writes, and any command whose result or reply would not fit.
+ *   5. It closes the clients that hold most.
+ *
+ * A command from a file or from the master is never refused, because the data would differ from then on.
+ */
+import { MemoryAccount, MIB, sum, tightBytesOf, type AccountOwner, type BufferPool, type Output } from '../../../base';
+import { FLAG_DENYOOM, FLAG_READONLY, FLAG_RUNS_SCRIPT, LimitReached, type CommandSpec } from '../../../commands';
+import { ClientMemory, clientParts } from '../../../parts/sessions';
+import type { ReceivedCommand } from '../../../resp';
+import { SEGMENT_BYTES } from '../../../storage';
+import type { DataNode } from '../data-node';
+import { NO_ROOM_FOR_REPLY, NO_ROOM_FOR_WRITE, OUT_OF_MEMORY } from '../error-replies';
+import { DATA_FACTOR } from '../settings/memory-limit';
+
+/** How long one write may evict keys. Later writes continue if memory is still over the limit. */
+const EVICTION_MS_MAX = 0.5;
+const KEY_BYTES_MIN = 16;
+/** Shorter commands and replies always fit into the last margin. */
+const UNCHECKED_BYTES_MAX = MIB;
+/** What an argument may take as an element of a collection, besides its bytes. */
+const ELEMENT_BYTES = 24;
+
+export class NodeMemory implements AccountOwner {
+  /** The used part of V8's heap before any data were loaded. */
+  startupBytes = 0;
+  /** While a replica loads a snapshot, which may fail for lack of memory. */
+  isSynchronising = false;
+  readonly account: MemoryAccount;
+  readonly clients: ClientMemory;
+  readonly pool: BufferPool;
+
+  /** When the data were largest, in ms since the epoch. */
+  peakAtMs: number;
+
+  private peak = 0;
+  /** How much data the limit of the process leaves room for. */
+  private fittingBytes = Infinity;
+  /** The lower one of that and `maxmemory`. Every write reads it, and a field is faster than a setting. */
+  private bytesMax = Infinity;
+  /** This is 0 until a write needs a second victim. Most need one, and do not read the clock. */
+  private evictionEndMs = 0;
+  private readonly isEvictionOver = (): boolean => {
+    const nowMs = this.node.world.clock.monotonicMs();
+    this.evictionEndMs ||= nowMs + EVICTION_MS_MAX;
+    return nowMs >= this.evictionEndMs;
+  };
+
+  constructor(private readonly node: DataNode) {
+    const { arena } = node.keyspace;
+    this.account = new MemoryAccount(node.world, this);
+    this.clients = new ClientMemory(node, this.account);
+    this.pool = arena.pool;
+    this.peakAtMs = node.keyspace.nowMs;
+    arena.mayGrow = (bytes) => this.mayGrow(bytes);
+    node.settings.onChange('maxmemory', () => this.setFitting(this.fittingBytes));
+    this.setFitting(Infinity);
+  }
+
+  /** Bytes of keys, values and their indexes, with those of the eviction policy. */
+  usedBytes(): number {
+    const used = this.node.keyspace.eviction.usedBytes;
+    if (used <= this.peak) return used;
+    this.peak = used;
+    this.peakAtMs = this.node.keyspace.nowMs;
+    return used;
+  }
+
+  /** The highest `usedBytes` that was seen. */
+  peakBytes(): number {
+    this.usedBytes();
+    return this.peak;
+  }
+
+  get reservedBytes(): number {
+    return this.usedBytes();
+  }
+
+  /** A round of compaction allocates before it releases, and must not exhaust the process. */
+  get movedBytesMax(): number {
+    const { exhaustedBytes, marginBytes, usedBytes } = this.account;
+    return Math.max(SEGMENT_BYTES, 0.7 * Math.min(marginBytes, exhaustedBytes - usedBytes));
+  }
+
+  /** Whether a full process is going to have room again without help. */
+  get isRecovering(): boolean {
+    const { compactor, needsReclaim, walks } = this.node.keyspace;
+    return compactor.isRunning || needsReclaim || walks.isAny || this.clients.areLarge;
+  }
+
+  /** Evicts keys until memory is within its limit or time is up. Returns false if the policy permits no more evictions. */
+  makeRoom(isTimeUp: () => boolean): boolean {
+    const { isKeyspaceFrozen, keyspace, replication } = this.node;
+    return (
+      isKeyspaceFrozen || replication.leavesEvictionToMaster || keyspace.eviction.makeRoom(this.bytesMax, isTimeUp)
+    );
+  }
+
+  /** Evicts keys if necessary. Returns the error reply to a write that needs memory, or null if it may run. */
+  refusal(command: ReceivedCommand | null = null): string | null {
+    if (command !== null && command.commandEnd - command.commandStart > UNCHECKED_BYTES_MAX && !this.fits(command))
+      return NO_ROOM_FOR_WRITE;
+    if (this.bytesMax === Infinity) return null;
+    const isWithin = this.usedBytes() <= this.bytesMax && this.bytesMax >= KEY_BYTES_MIN;
+    return isWithin && !this.account.isExhausted ? null : this.refusalAfterEviction();
+  }
+
+  /** The journal and the backlog have a copy each. */
+  private fits({ argc, commandEnd, commandStart }: ReceivedCommand): boolean {
+    return this.account.hasRoom(
+      (commandEnd - commandStart) * (this.node.journal.isActive ? 3 : 1) + argc * ELEMENT_BYTES,
+    );
+  }
+
+  private refusalAfterEviction(): string | null {
+    // Tests of applications set `maxmemory 1` to get OOM, also from an empty server.
+    if (this.bytesMax < KEY_BYTES_MIN && this.usedBytes() === 0) return OUT_OF_MEMORY;
+    this.evictionEndMs = 0;
+    if (!this.makeRoom(this.isEvictionOver)) {
+      if (this.usedBytes() > (this.node.settings.values['maxmemory'] || Infinity)) return OUT_OF_MEMORY;
+      // Data that cannot be evicted may also have the room that is meant for gaps, and may make memory tight.
+      if (this.usedBytes() > this.fittingBytes * DATA_FACTOR + this.account.marginBytes / 2) return NO_ROOM_FOR_WRITE;
+    }
+    return this.account.isExhausted ? NO_ROOM_FOR_WRITE : null;
+  }
+
+  measured(): void {
+    const { account, clients, node } = this;
+    const { arena, compactor } = node.keyspace;
+    clients.measured();
+    compactor.mayMove = account.usedBytes < (account.exhaustedBytes + account.limitBytes) / 2;
+    const passingBytes = clients.totalBytes + sum(Object.values(node.throttle.parts()));
+    const roomBytes =
+      tightBytesOf(account.limitBytes) - account.usedBytes + Math.max(0, passingBytes - account.marginBytes);
+    const arenaBytes = Math.min(arena.committedBytes, account.usedBytes - account.startBytes);
+    let fittingBytes = (arenaBytes + roomBytes) / DATA_FACTOR;
+    // Garbage is collected only when memory is tight. Before that, it must not displace keys.
+    if (!account.isTight) fittingBytes = Math.max(fittingBytes, this.fittingBytes);
+    else if (compactor.hurry(this.movedBytesMax)) node.periodicWork.hurry();
+    else if (account.isFull && !this.isRecovering) fittingBytes = Math.min(fittingBytes, this.usedBytes() + roomBytes);
+    this.setFitting(Math.max(SEGMENT_BYTES, fittingBytes));
+    if (account.isFull) node.throttle.review();
+  }
+
+  outputGrows(out: Output, bytes: number): void {
+    const call = this.node.dispatch.runningCall;
+    if (call?.reply.out !== out || out.length + bytes <= UNCHECKED_BYTES_MAX) return;
+    // A long reply must not make the process full. Its client would be closed, and that may be a proxy.
+    if (this.account.hasRoom(bytes + Math.min(out.length, 1.25 * this.account.marginBytes))) return;
+    // The commands for strings reply before they change anything. Other writes must not be interrupted.
+    if (isRead(call.spec) || call.spec.family === 'string') throw new LimitReached(NO_ROOM_FOR_REPLY);
+    if (out === call.session.out) call.session.kill();
+  }
+
+  bufferWanted(bytes: number, isScratch: boolean): void {
+    const spec = this.node.dispatch.runningCall?.spec;
+    if (spec !== undefined && (isScratch || isRead(spec)) && !this.account.hasRoom(bytes))
+      throw new LimitReached(NO_ROOM_FOR_REPLY);
+  }
+
+  parts(): Record<string, number> {
+    const { keyspace, persistence, replication, sessions, throttle } = this.node;
+    return {
+      data: this.usedBytes(),
+      gaps: keyspace.arena.committedBytes - keyspace.arena.usedBytes,
+      ...clientParts([...sessions.values()].filter(({ isReplica }) => !isReplica)),
+      ...throttle.parts(),
+      replication: (replication.feeds.backlog?.memoryBytes ?? 0) + persistence.appendOnly.pendingBytes,
+    };
+  }
+
+  private setFitting(bytes: number): void {
+    this.fittingBytes = bytes;
+    this.bytesMax = Math.min(bytes, this.node.settings.values['maxmemory'] || Infinity);
+  }
+
+  private mayGrow(bytes: number): boolean {
+    const { fullBytes, marginBytes, startBytes } = this.account;
+    // The source of a long value is resident now, but it is freed while the value is stored.
+    if (this.isSynchronising && bytes > SEGMENT_BYTES)
+      return startBytes + this.node.keyspace.arena.committedBytes + bytes <= fullBytes;
+    const spec = this.node.dispatch.runningCall?.spec;
+    // A deletion may need a smaller page for its table, and must succeed all the same.
+    const mayFail = spec !== undefined && (bytes > SEGMENT_BYTES || !spec.isWrite || (spec.flags & FLAG_DENYOOM) !== 0);
+    // A write that was admitted may take the last margin, so that only one of an unforeseen size is interrupted.
+    const graceBytes = bytes > SEGMENT_BYTES ? 0 : marginBytes / 2;
+    this.account.announce(bytes);
+    return !(mayFail || this.isSynchronising) || this.account.hasRoom(bytes - graceBytes);
+  }
+}
+
+function isRead({ flags }: CommandSpec): boolean {
+  return (flags & (FLAG_READONLY | FLAG_RUNS_SCRIPT)) === FLAG_READONLY;
+}

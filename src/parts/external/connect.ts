@@ -1,0 +1,66 @@
+/**
+ * connect: a Client for the URL of any Redis-compatible server.
+ */
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { checkOptions, demand, realTimers, within } from '../../base';
+import { addressText, Client, namingOf, type ClientEvents, type TcpAddress } from '../../net';
+import type { DecodeOptions } from '../../resp';
+import { NO_ACCESS } from './access';
+import { parseExternalUrl } from './url';
+
+export interface ConnectOptions extends DecodeOptions, ClientEvents {
+  /** The version of RESP. The default is 2; `push` needs 3. */
+  readonly protocol?: 2 | 3;
+  /** The time for connecting and logging in. The default is 10 s. */
+  readonly timeoutMs?: number;
+  /** Turns TLS on, as `rediss://` does, with such options as `ca`, `cert` and `key`. */
+  readonly tls?: SecureContextOptions;
+}
+
+/**
+ * Connects to `redis[s]://[user:password@]host[:port][/database]` or `host:port`, and logs in. The client does not reconnect.
+ * @throws CacheError BAD_SETTING, CONNECT_FAILED, TIMEOUT; REPLY if the login is refused (rejects)
+ * @example
+ * const client = await connect('redis://127.0.0.1:6379');
+ * await client.command('SET', 'greeting', 'hello');
+ */
+export async function connect(url: string, options: ConnectOptions = {}): Promise<Client> {
+  checkOptions('connect()', options, ['binary', 'statusAsText', 'protocol', 'timeoutMs', 'tls', 'push', 'closed']);
+  const { protocol = 2, timeoutMs = 10_000, tls } = options;
+  const { address, database, password, user, usesTls } = parseServerUrl(url);
+  const context =
+    usesTls || tls !== undefined
+      ? { secureContext: createSecureContext(tls), naming: (host: string) => namingOf([host]) }
+      : null;
+  const connecting = Client.connect(address, realTimers, options, options, context);
+  const loggedIn = connecting.then(async (client) => {
+    if (user + password !== '') await client.command('AUTH', ...(user === '' ? [] : [user]), password);
+    if (protocol !== 2) await client.command('HELLO', protocol);
+    if (database !== 0) await client.command('SELECT', database);
+    return client;
+  });
+  try {
+    return await within(realTimers, timeoutMs, addressText(address), loggedIn);
+  } catch (error) {
+    connecting.then((client) => client.close()).catch(() => undefined);
+    throw error;
+  }
+}
+
+interface ServerUrl {
+  readonly address: TcpAddress;
+  readonly database: number;
+  readonly user: string;
+  readonly password: string;
+  readonly usesTls: boolean;
+}
+
+/** @throws CacheError BAD_SETTING */
+export function parseServerUrl(url: string): ServerUrl {
+  demand(typeof url === 'string', 'an address is a text: host:port or redis://host:port');
+  const [, rest, database = '0'] = /^(.*?)(?:\/(\d{1,9})\/?)?$/s.exec(url.trim())!;
+  const { access, address, seeds } = parseExternalUrl(rest);
+  demand(seeds.length === 0 && !/^\w+[+-]sentinel:/i.test(rest), 'the address must be that of one server');
+  const { password, user, usesTls } = access ?? NO_ACCESS;
+  return { address, database: Number(database), password, user, usesTls };
+}

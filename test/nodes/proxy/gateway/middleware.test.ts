@@ -1,0 +1,224 @@
+/**
+ * What middleware sees and may do, and what its clients notice.
+ */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterEach, expect, test } from 'vitest';
+import { connect, rateLimit, realWorld, ReplyError, startGateway, type Command, type Middleware } from 'slotcache';
+import { startServer } from 'slotcache/testing';
+import { MIB } from '../../../../src/base';
+import { build, Daemon, endAll } from '../../../harness/daemon';
+import { makeFolder } from '../../../harness/folder';
+import { freePort } from '../../../harness/ports';
+import { sleep, until } from '../../../harness/until';
+import { gatewayWith, latch } from './setup';
+
+afterEach(endAll);
+
+const pass: Middleware = (command, next) => next(command);
+const late: Middleware = (command, next) => sleep(1).then(() => next(command));
+const never = new Promise<never>(() => undefined);
+
+test.each([
+  'SET a 1; GET a; GET none; MGET a none; INCR a; LPUSH a x; TYPE a; BLPOP none 0.01; GET; NOSUCH 1; CLIENT NOSUCH',
+  'HELLO 3; ZADD z 1 a 2.5 b inf c; ZRANGE z 0 -1 WITHSCORES; HSET h a 1; HGETALL h; SADD s 1; SMEMBERS s; GET none',
+  'MULTI; SET a 1; LPUSH a x; PING; SELECT 1; GET a; BLPOP l 0; EXEC; GET a; MULTI; GET; SET b 1; EXEC; EXEC',
+  'WATCH a; SET a 1; MULTI; WATCH b; GET a; EXEC; MULTI; SET a 2; DISCARD; MULTI; SET a 3; RESET; MULTI; EXEC; GET a',
+  'SUBSCRIBE a b; PING; GET a; PSUBSCRIBE c*; UNSUBSCRIBE; PUNSUBSCRIBE; GET a; HELLO 3; SUBSCRIBE a; GET a',
+  'CLIENT REPLY SKIP; INCR a; INCR a; CLIENT REPLY OFF; INCR a; CLIENT REPLY SKIP; CLIENT REPLY ON; CLIENT REPLY NO; GET a',
+  'SET a 1; GET a; GET "a; GET a',
+])('middleware that passes all on changes no reply: %s', async (commands) => {
+  const texts = [];
+  for (const use of [[], [pass], [late, pass]]) {
+    const client = (await gatewayWith(use)).text();
+    client.send(`${commands}; QUIT`);
+    await client.closed;
+    texts.push(client.text);
+  }
+  expect(texts.slice(1)).toEqual([texts[0], texts[0]]);
+});
+
+test('it runs once for a command, and knows its client and its bytes', async () => {
+  const seen: Command[] = [];
+  const { client, gateway } = await gatewayWith([(command, next) => next(seen[seen.push(command) - 1])]);
+  const key = Buffer.from([255, 0, 13, 10]);
+  await client.command('ACL', 'SETUSER', 'zoë', 'on', '>secret', '~*', '+@all');
+  gateway.node.pause('writes', 50);
+  await client.pipeline([
+    ['AUTH', 'zoë', 'secret'],
+    ['SELECT', 2],
+    ['xgroup', 'create', key, 'g', '$', 'MKSTREAM'],
+    ['MGET', 1, 2],
+  ]);
+  expect(seen.map(({ name }) => name)).toEqual(['ACL SETUSER', 'AUTH', 'SELECT', 'XGROUP CREATE', 'MGET']);
+  expect(seen[3]).toMatchObject({ user: 'zoë', database: 2, keys: [key], isWrite: true, client: seen[0].client });
+  expect(seen[3].args.slice(1).join()).toBe('g,$,MKSTREAM');
+});
+
+test('it changes, answers and refuses, within a transaction too', async () => {
+  const { server, text } = await gatewayWith([
+    async (command, next, send) => {
+      await send('INCR', 'count');
+      if (command.name === 'ANSWER') return 42;
+      if (command.name === 'KEYS') throw new ReplyError('NOPE not here');
+      if (command.name === 'DEL') return next({ ...command, name: 'EXISTS' });
+      if (command.name === 'ECHO') return next(['STRLEN', 'a']);
+      const reply = await next(command);
+      return Array.isArray(reply) ? reply.reverse() : (reply ?? 'missing');
+    },
+  ]);
+  const commands = 'SET a 12; ANSWER; DEL a; ECHO x; MGET a b; GET b';
+  const replies = '+OK :42 :1 :2 *2 $-1 12 missing';
+  expect(await text().ask(`${commands}; KEYS *`, 'NOPE')).toBe(`${replies} -NOPE not here`);
+  expect(await text().ask(`MULTI; ${commands}; EXEC`, 'missing')).toBe(`+OK ${'+QUEUED '.repeat(6)}*6 ${replies}`);
+  expect(await text().ask('MULTI; SET a 3; KEYS *; EXEC; GET a', '12')).toContain('-NOPE not here -EXECABORT');
+  expect(server.command('GET', 'count')).toBe('16');
+});
+
+test('commands and what is sent for them keep their order, whatever the delays', async () => {
+  const { client, server } = await gatewayWith([
+    async ({ args: [key, delays] }, next, send) => {
+      if (delays[0] > 0) await sleep(delays[0]);
+      const length = await next(['RPUSH', 'all', delays[2]]);
+      if (delays[1] > 0) await sleep(delays[1]);
+      await send('RPUSH', key, delays[2]);
+      return length;
+    },
+  ]);
+  const step = fc.tuple(fc.constantFrom('a', 'b', 'c', 'd'), fc.nat(1), fc.nat(3));
+  const property = fc.asyncProperty(fc.array(step, { maxLength: 50, size: 'max' }), async (steps) => {
+    server.command('FLUSHALL');
+    const replies = await client.pipeline(
+      steps.map(([key, ...delays], i) => ['SET', key, Buffer.from([...delays, i])]),
+    );
+    expect(replies).toEqual(steps.map((_, i) => i + 1));
+    expect(server.command('LRANGE', 'a', 0, -1)).toEqual(steps.flatMap(([key], i) => (key === 'a' ? String(i) : [])));
+  });
+  await fc.assert(property, { numRuns: 10 });
+});
+
+test('a long pipeline overlaps, and runs to its end after the client has left', async () => {
+  let [running, most] = [0, 0];
+  const { gateway, server, text } = await gatewayWith([
+    (command, next) => {
+      most = Math.max(most, ++running);
+      return next(command).finally(() => running--);
+    },
+  ]);
+  text().socket.end(Array.from({ length: 3000 }, (_, i) => `SET k${i} v\r\n`).join(''));
+  await until(() => server.command('DBSIZE') === 3000 && gateway.node.sessions.size === 1);
+  expect(most).toBeGreaterThan(10);
+});
+
+test.each<[string, Middleware]>([
+  ['-ERR no  +way', () => Promise.reject(new Error('no\r\n+way'))],
+  ['-ERR undefined', () => Promise.reject(undefined)],
+  ['has not run', () => never],
+  ['was passed on', (command, next) => next(command).then(() => never)],
+  ['has not run', (_, __, send) => send('BLPOP', 'none', 0)],
+  ['neither called', () => undefined],
+  ['is no reply', () => ({}) as never],
+  ['twice', (command, next) => next(command).then(() => next(command))],
+  ['cannot turn GET into MULTI', (_, next) => next(['MULTI'])],
+  ['cannot run SELECT', (_, __, send) => send('SELECT', 1)],
+  ['not undefined', (_, next) => next(['GET', undefined as never])],
+  ['unawaited', (_, next, send) => [void next(['NOSUCH']), void send('NOSUCH'), 'unawaited'][2]],
+])('a faulty middleware costs one command: %s', async (expected, faulty) => {
+  const use: Middleware = (command, ...rest) => (command.name === 'GET' ? faulty : pass)(command, ...rest);
+  const { client, text } = await gatewayWith([use], {
+    'middleware-timeout': /has not|was passed/.test(expected) ? 50 : 60_000,
+  });
+  const replies = text().ask('GET a; ECHO after', 'after');
+  expect(await client.command('PING')).toBe('PONG');
+  expect(await replies).toContain(expected);
+});
+
+test('a blocked command has no time limit, and ends with its client', async () => {
+  const { client, server, text } = await gatewayWith([pass], { 'middleware-timeout': 100 });
+  const [leaving, staying] = [text(), text()];
+  leaving.send(`BLPOP jobs 0${'; PING'.repeat(50)}`);
+  staying.send('BLPOP jobs 0');
+  await until(() => server.node.blocking.count === 2);
+  leaving.socket.destroy();
+  await Promise.all([until(() => server.node.blocking.count === 1), sleep(400)]);
+  await client.command('RPUSH', 'jobs', 'first');
+  expect(await staying.until('first')).toBe('*2 jobs first');
+});
+
+test('an invalidation waits for the reply that middleware holds', async () => {
+  const [read, invalidated] = [latch(), latch()];
+  const { server, text } = await gatewayWith([
+    async (command, next) => {
+      await next(command);
+      if (command.name !== 'GET') return;
+      command.client.onPush((values) => (invalidated.open(), values));
+      read.open();
+      await invalidated;
+    },
+  ]);
+  const replies = text().ask('HELLO 3; SET a old; CLIENT TRACKING ON; GET a', 'invalidate');
+  await read;
+  server.command('SET', 'a', 'new');
+  expect(await replies).toMatch(/ old >2 invalidate \*1 a$/);
+});
+
+test('nothing reaches middleware before the login', async () => {
+  const { client } = await gatewayWith([() => 'answered'], { requirepass: 'secret' });
+  const replies = await client.pipeline([
+    ['GET', 'a'],
+    ['AUTH', 'secret'],
+    ['SET', 'a', Buffer.alloc(MIB)],
+  ]);
+  expect(replies.map(String)).toEqual([expect.stringContaining('NOAUTH'), 'OK', 'answered']);
+});
+
+test('commands that wait in middleware count towards the memory limit', async () => {
+  await using server = await startServer();
+  let residentBytes = 100 * MIB;
+  const world = realWorld({ memory: { limitBytes: 200 * MIB, residentBytes: () => residentBytes } });
+  const hang: Middleware = ({ name }, next) => (name === 'SET' ? ((residentBytes = 195 * MIB), never) : next());
+  await using gateway = await startGateway({ servers: [server], use: [hang] }, world);
+  const [heavy, other] = [await connect(gateway.url), await connect(gateway.url)];
+  await expect(heavy.command('SET', 'a', Buffer.alloc(20 * MIB))).rejects.toMatchObject({ code: 'CLOSED' });
+  expect(await other.command('PING')).toBe('PONG');
+});
+
+test('rateLimit counts for each bucket, and lets clients connect', async () => {
+  const { client } = await gatewayWith([rateLimit({ perSecond: 0.001, burst: 2, by: ({ database }) => database })]);
+  const replies = await client.pipeline([
+    ['INCR', 1],
+    ['INCR', 1],
+    ['INCR', 1],
+    ['SELECT', 1],
+    ['INCR', 1],
+  ]);
+  expect(replies.map(String)).toEqual(['1', '2', expect.stringContaining('ERR rate limit'), 'OK', '1']);
+  const refilled = await gatewayWith([rateLimit({ perSecond: 50, burst: 1 })]);
+  for (const count of [1, 2]) expect(await sleep(30).then(() => refilled.client.command('INCR', 1))).toBe(count);
+  expect(() => rateLimit({ perMinute: 1 } as never)).toThrow("'perMinute'");
+});
+
+test.each<[object, string]>([
+  [{ denied: ['GET'] }, "no option 'denied'"],
+  [{ use: pass }, 'array of functions'],
+  [{ configServers: [] }, 'either'],
+  [{ settings: { middleware: 'file.mjs' } }, 'only cache-proxy'],
+])('a wrong option is refused: %j', async (options, text) => {
+  await using server = await startServer();
+  await expect(startGateway({ servers: [server], ...options })).rejects.toThrow(text);
+});
+
+test('the workers of cache-proxy load a file', async () => {
+  build();
+  await using server = await startServer();
+  const [folder, port] = [makeFolder(), freePort()];
+  const flags = `--port ${port} --bind 127.0.0.1 --group 1 127.0.0.1:${server.port} --dir ${makeFolder()} --workers 2`;
+  const start = (file: string) =>
+    new Daemon('dist/bin/cache-proxy.js', [...flags.split(' '), '--middleware', file], folder);
+  writeFileSync(join(folder, 'my #1.mjs'), "\uFEFFexport default [async (_, next) =>\r\n(await next()) ?? 'missing'];");
+  const missing = start('none.mjs');
+  expect([(await missing.ended).code, missing.log]).toEqual([1, expect.stringContaining('none.mjs')]);
+  await start('./my #1.mjs').says(/Ready to accept/);
+  for (let i = 0; i < 4; i++) expect(await (await connect(`127.0.0.1:${port}`)).command('GET', 'a')).toBe('missing');
+});

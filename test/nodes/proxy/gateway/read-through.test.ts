@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest';
+import { connect, keyPrefix, readThrough, type Middleware } from 'slotcache';
+import { sleep, until } from '../../../harness/until';
+import { gatewayWith, latch } from './setup';
+
+/** Two gateways before one server, whose loads end when the test says so. */
+async function twoGateways(...later: Middleware[]) {
+  const value = latch<string>();
+  const loaded: string[] = [];
+  const use = () => readThrough({ load: (key) => (loaded.push(key), value), ttlMs: 600_000, keys: /^user/g });
+  const first = await gatewayWith([use(), ...later]);
+  return { first, second: await gatewayWith([use()], {}, first.server), loaded, server: first.server, value };
+}
+
+test('a key is loaded once, however many ask at however many gateways, even if the first one leaves', async () => {
+  const { first, loaded, second, server, value } = await twoGateways();
+  first.client.command('GET', 'user').catch(() => undefined);
+  await until(() => loaded.length > 0);
+  await first.client.close();
+  const clients = await Promise.all(Array.from({ length: 20 }, (_, i) => connect([first, second][i % 2].gateway.url)));
+  const replies = Promise.all(clients.map((client) => client.command('MGET', 'user', 'other')));
+  await sleep(50);
+  value.open('Ada');
+  expect(await replies).toEqual(clients.map(() => ['Ada', null]));
+  expect([loaded, server.command('KEYS', '*')]).toEqual([['user'], ['user']]);
+  expect(server.command('TTL', 'user')).toBeGreaterThan(0);
+});
+
+test.each([
+  ['SET user new', 'new'],
+  ['DEL user', null],
+  ['MULTI; UNLINK user; EXEC', null],
+  ['SET user new PX 1', null],
+  ['FLUSHALL', null],
+])('%s at another gateway wins over a load', async (write, stored) => {
+  const { first, loaded, second, server, value } = await twoGateways();
+  const reply = first.client.command('GET', 'user');
+  await until(() => loaded.length > 0);
+  await second.text().ask(`${write}; PING`, 'PONG');
+  await server.advance(5);
+  value.open('old');
+  expect([await reply, server.command('GET', 'user')]).toEqual(['old', stored]);
+});
+
+test('a DEL just before the value is stored wins too', async () => {
+  const { first, second, server, value } = await twoGateways(async ({ keys, name }, next) => {
+    if (name === 'SET' && String(keys) === 'user') await second.client.command('DEL', 'user');
+    await next();
+  });
+  value.open('old');
+  expect([await first.client.command('GET', 'user'), server.command('DBSIZE')]).toEqual(['old', 0]);
+});
+
+test('tenants and databases share no load, even if the prefix is added later', async () => {
+  const load = readThrough({ load: (_, { client, database }) => sleep(20).then(() => `${client.id} ${database}`) });
+  const { gateway } = await gatewayWith([load, keyPrefix(({ client }) => `${client.id % 2}:`)]);
+  const clients = [await connect(gateway.url), await connect(gateway.url), await connect(`${gateway.url}/1`)];
+  expect(await Promise.all(clients.map((client) => client.command('GET', 'a')))).toEqual(['2 0', '3 0', '4 1']);
+});
+
+test('a load that fails, hangs or finds nothing leaves nothing behind, and a full cache still answers', async () => {
+  const loads = [
+    () => Promise.reject(new Error('down')),
+    () => ({}),
+    () => undefined,
+    () => new Promise(() => 0),
+    () => 7,
+  ];
+  const { client, gateway, server } = await gatewayWith([readThrough({ load: () => loads.shift()!() as never })]);
+  await expect(client.command('GET', 'a')).rejects.toThrow('ERR down');
+  await expect(client.command('GET', 'a')).rejects.toThrow('JSON.stringify');
+  expect([await client.command('GET', 'a'), server.command('DBSIZE')]).toEqual([null, 0]);
+  const hanging = client.command('GET', 'a');
+  await until(() => loads.length === 1);
+  gateway.node.settings.assign({ 'middleware-timeout': 1 });
+  await expect(hanging).rejects.toThrow('has not answered');
+  gateway.node.settings.assign({ 'middleware-timeout': 60_000 });
+  await server.advance(4000);
+  server.command('CONFIG', 'SET', 'maxmemory', 1);
+  expect([await client.command('GET', 'a'), server.command('DBSIZE')]).toEqual(['7', 0]);
+});

@@ -1,0 +1,115 @@
+/**
+ * The steps of a data node near its `memory-limit`. The resident size is made up; `npm run drill -- limits` has the real one.
+ */
+import { expect, onTestFinished, test } from 'vitest';
+import { MIB, realWorld } from '../../../src/base';
+import { DataNode, serverSettings } from '../../../src/nodes/server';
+import { clientParts } from '../../../src/parts/sessions';
+import { connectTo } from '../../harness/daemon';
+import { connectResp3 } from '../../harness/node';
+import { freePort } from '../../harness/ports';
+import { sleep, until } from '../../harness/until';
+import { TextClient } from '../../net/text-client';
+
+const LIMIT = 200 * MIB;
+
+async function start(policy = 'noeviction') {
+  const [settings, port] = [serverSettings(), freePort()];
+  settings.assign({ port, bind: '127.0.0.1', save: '', 'maxmemory-policy': policy });
+  const seen = { peakBytes: 0 };
+  const residentBytes = (): number => {
+    const { replies, requests } = clientParts([...node.sessions.values()]);
+    const bytes = 130 * MIB + node.keyspace.arena.committedBytes + replies + requests;
+    seen.peakBytes = Math.max(seen.peakBytes, bytes);
+    return bytes;
+  };
+  const node = new DataNode({ ...realWorld({ log() {} }), memory: { limitBytes: LIMIT, residentBytes } }, settings);
+  await node.start();
+  onTestFinished(() => node.stop());
+  const client = await connectTo(port);
+  const fill = (count: number) => client.pipeline(Array.from({ length: count }, (_, i) => ['SETRANGE', i, 1e5, 'x']));
+  return { client, fill, node, port, seen };
+}
+
+test.each(['noeviction', 'allkeys-lru'])(
+  'without a maxmemory, %s keeps to the limit of the container',
+  async (policy) => {
+    const { client, fill, node, seen } = await start(policy);
+    const errors = new Set((await fill(2000)).filter((reply) => reply instanceof Error).map(String));
+    expect([...errors]).toEqual(policy === 'noeviction' ? [expect.stringMatching(/OOM .*'memory-limit'/)] : []);
+    expect(node.keyspace.eviction.evictedKeys > 0).toBe(policy !== 'noeviction');
+    expect(await client.command('DBSIZE')).toBeGreaterThan(300);
+    expect(seen.peakBytes).toBeLessThan(LIMIT);
+    expect(String(await client.command('INFO', 'memory'))).toContain(`slotcache_memory_limit:${LIMIT}`);
+  },
+);
+
+test.each([
+  ['MGET', 'long', 'long', 'long'],
+  ['DUMP', 'long'],
+  ['SETRANGE', 'other', 100e6, 'x'],
+])('%s is refused if its result does not fit, and the connection goes on', async (...words) => {
+  const { client, seen } = await start();
+  const replies = await client.pipeline([['SETRANGE', 'long', 20e6, 'x'], words, ['DBSIZE']]);
+  expect(replies.map(String)).toEqual(['20000001', expect.stringMatching(/OOM 'memory-limit'/), '1']);
+  expect(seen.peakBytes).toBeLessThan(LIMIT);
+});
+
+test('at last the client that holds most is closed', async () => {
+  const { client, fill, node, port, seen } = await start();
+  await fill(200);
+  const greedy = new TextClient(port);
+  greedy.socket.write('*2\r\n$4\r\nECHO\r\n$100000000\r\n');
+  greedy.socket.write(Buffer.alloc(90e6));
+  await greedy.closed;
+  expect([await client.command('DBSIZE'), node.statistics.evictedClients]).toEqual([200, 1]);
+  expect(seen.peakBytes).toBeLessThan(LIMIT);
+});
+
+test('a long message reaches the subscribers for which there is room, and the others are closed', async () => {
+  const { client, node, port, seen } = await start();
+  const lengths: number[] = [];
+  for (let i = 0; i < 6; i++) {
+    const subscriber = await connectResp3({ port }, undefined, {
+      push: ({ values }) => values[0] === 'message' && lengths.push(String(values[2]).length),
+    });
+    subscriber.tell('SUBSCRIBE', 'frames');
+    await subscriber.command('PING');
+  }
+  expect(await client.command('PUBLISH', 'frames', Buffer.alloc(16e6))).toBe(6);
+  await until(() => lengths.length > 0 && lengths.length + node.statistics.evictedClients >= 6);
+  expect(new Set(lengths)).toEqual(new Set([16e6]));
+  expect(seen.peakBytes).toBeLessThan(LIMIT);
+});
+
+test('the backlog of a walk lets writers wait, and readers pass', async () => {
+  const { client, node, port } = await start();
+  const backlog = { bytes: 90, bytesMax: 100, progress: 0 };
+  node.throttle.add({ part: 'snapshots', read: () => ({ ...backlog, progress: backlog.progress++ }) });
+  node.throttle.review();
+  const writer = new TextClient(port);
+  writer.socket.write('INCR count\r\n'.repeat(1000));
+  await until(() => node.throttle.waits > 0);
+  expect(Number(await client.command('GET', 'count'))).toBeLessThan(100);
+  backlog.bytes = 0;
+  await writer.until(':999 :1000');
+});
+
+test('a replica that falls behind slows the writer, and needs no second full synchronisation', async () => {
+  const [master, replica] = [await start(), await start()];
+  await master.client.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
+  await replica.client.command('REPLICAOF', '127.0.0.1', master.port);
+  await master.client.pipeline([
+    ['SET', 'key', 1],
+    ['WAIT', 1, 0],
+  ]);
+  await master.client.command('CONFIG', 'SET', 'client-output-buffer-limit', 'replica 16mb 2mb 60');
+  const [feed] = master.node.replication.feeds.all;
+  // A replica does this while its own snapshot waits for the disk.
+  replica.node.replication.replicaRole.setPaused(true);
+  while (feed.isAttached && master.node.throttle.waits === 0)
+    await Promise.all([master.client.command('SET', 'key', Buffer.alloc(200_000)), sleep(5)]);
+  replica.node.replication.replicaRole.setPaused(false);
+  expect(await master.client.command('WAIT', 1, 0)).toBe(1);
+  expect(await master.client.command('INFO', 'stats')).toContain('sync_full:1\r');
+});
