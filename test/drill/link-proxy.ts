@@ -58,6 +58,11 @@ export class LinkProxy {
     this.bytesLeft = bytes;
   }
 
+  /** Whether the bytes of `cutWithin` have not all passed yet. */
+  get isCutPending(): boolean {
+    return this.bytesLeft !== Infinity;
+  }
+
   /** Forwards nothing until `release`. Both sides stay connected. */
   hold(): void {
     this.isHeld = true;

@@ -74,6 +74,8 @@ export class Member {
         'repl-diskless-sync-delay': '0',
         // Without pings the offset changes only when a client writes.
         'repl-ping-replica-period': '3600',
+        // So a quiet link must not count as a dead one.
+        'repl-timeout': '7200',
         ...this.settings,
         ...PERSISTENCE_SETTINGS[this.persistence],
         ...follows,

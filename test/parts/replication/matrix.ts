@@ -15,7 +15,7 @@ import type { Persistence, Member, SyncCounts } from '../../drill/member';
 import type { Target } from '../../drill/server-process';
 import { Traffic } from '../../drill/traffic';
 import { one } from '../../fuzz/words';
-import { sleep } from '../../harness/until';
+import { sleep, until } from '../../harness/until';
 import { Group, type Expected, type Formation } from './group';
 
 export const FORMATIONS: readonly Formation[] = [
@@ -133,7 +133,8 @@ class Matrix {
     else if (name === 'ended towards the replica') link.endTowards('replica');
     else if (name === 'ended towards the master') link.endTowards('master');
     else link.hold();
-    await sleep(FAULT_MS);
+    // On a busy machine, the traffic may need longer than FAULT_MS to reach the cut.
+    await Promise.all([sleep(FAULT_MS), until(() => !link.isCutPending)]);
     if (name === 'held') link.release();
   }
 
