@@ -22,6 +22,8 @@ import { NO_EXPIRY, TYPE_FIRST_MODULE, TYPE_STRING, type Records } from './memor
 const EXPIRED_DRAWS_MAX = 100;
 /** The size of a value that is copied is estimated from so many elements. */
 const COPY_SAMPLES = 64;
+/** A deleted value that a snapshot still needs gets more, because other keys are evicted for what the estimate misses. */
+const RETAINED_SAMPLES = 512;
 
 /**
  * The index of an internal database. Clients cannot select it, and observers are not notified of its changes. See
@@ -443,10 +445,11 @@ export class Database {
   }
 
   private freeAfterWalks(record: Address): void {
-    this.keyspace.walks.retain(record, () => {
+    const job = (): boolean => {
       this.records.free(record);
       return true;
-    });
+    };
+    this.keyspace.walks.retain(record, job, this.records.sizeOf(record));
   }
 
   private countType(type: number, change: 1 | -1): void {
@@ -454,8 +457,10 @@ export class Database {
   }
 
   private discardValue(record: Address): void {
-    if (this.records.hasFieldExpiries(record)) this.forgetFieldExpiries(record);
-    this.keyspace.discardValue(record);
+    const { keyspace, records } = this;
+    if (records.hasFieldExpiries(record)) this.forgetFieldExpiries(record);
+    const isRetained = keyspace.walks.isAny && keyspace.walks.isFrozen(records.root(record));
+    keyspace.discardValue(record, isRetained ? memoryUsage({ keyspace }, this, record, RETAINED_SAMPLES) : 0);
   }
 
   /** Must be called when a hash leaves its record. */

@@ -85,9 +85,14 @@ export class Eviction {
     this.sampler = new KeySampler(keyspace, this.victim, firstDrawn);
   }
 
-  /** @internal The bytes that count against the limit: those of the arena, and those that the policy needs. */
+  /**
+   * @internal The bytes that count against the limit: those of the arena, and those that the policy needs. Deleted data that
+   * wait for a snapshot do not count. Otherwise the eviction of such a value would gain nothing, and all keys would follow it.
+   */
   get usedBytes(): number {
-    return this.keyspace.arena.usedBytes + (this.s3fifo === null ? 0 : this.s3fifo.usedBytes);
+    const { arena, walks } = this.keyspace;
+    const dataBytes = walks.isAny ? Math.max(0, arena.usedBytes - walks.retainedBytes) : arena.usedBytes;
+    return dataBytes + (this.s3fifo === null ? 0 : this.s3fifo.usedBytes);
   }
 
   /**
@@ -111,10 +116,11 @@ export class Eviction {
    */
   makeRoom(limitBytes: number, isTimeUp: () => boolean): boolean {
     while (this.usedBytes > limitBytes) {
-      if (this.policy.keys === 'none') return false;
       if (this.keyspace.lazyFrees.pending > 0) {
-        // A large value is freed in steps. Other keys must not go for memory that is about to come back.
+        // A large value is freed in steps. No key must go, and no write must fail, for memory that is about to come back.
         this.keyspace.reclaim(AFTER_ONE_STEP);
+      } else if (this.policy.keys === 'none') {
+        return false;
       } else if (!this.evictOne()) {
         this.s3fifo?.fit();
         return this.usedBytes <= limitBytes;

@@ -245,8 +245,14 @@ export class Keyspace {
     database.reset();
     if (size === 0) return;
     const job = this.reclaimTables(keys);
-    if (this.walks.isAny) this.walks.postpone(job);
-    else this.reclaimer.addValues(job, size);
+    if (!this.walks.isAny) this.reclaimer.addValues(job, size);
+    else this.walks.postpone(job, size, database.index === INTERNAL_DATABASE ? 0 : this.shareOfFlushed(size));
+  }
+
+  /** Estimates the bytes of keys that were just flushed, as if all keys had the same size. */
+  private shareOfFlushed(keys: number): number {
+    const allKeys = this.usedDatabases().reduce((sum, { size }) => sum + size, keys);
+    return Math.max(0, Math.floor((this.arena.usedBytes - this.walks.retainedBytes) * (keys / allKeys)));
   }
 
   /** Whether some deleted values are not freed yet. */
@@ -271,20 +277,20 @@ export class Keyspace {
 
   /**
    * Frees the data outside of a record that is about to be removed or to get another value: small data at once,
-   * the rest by `reclaim`.
+   * the rest by `reclaim`. If a snapshot still needs the value, so many `bytes` of it no longer count as used.
    */
-  discardValue(record: Address): void {
+  discardValue(record: Address, bytes = 0): void {
     const root = this.records.root(record);
-    if (root !== 0) this.discardRoot(this.records.type(record), root);
+    if (root !== 0) this.discardRoot(this.records.type(record), root, bytes);
   }
 
   /**
    * Frees a root of this type, to which no record points any more, and its contents: small data at once, the rest
    * by `reclaim`.
    */
-  discardRoot(type: number, root: Address): void {
+  discardRoot(type: number, root: Address, bytes = 0): void {
     const job = this.types.cursor(type).reclaimJob(root);
-    if (!this.walks.isAny || !this.walks.retain(root, job)) this.reclaimer.addValues(job, 1);
+    if (!this.walks.isAny || !this.walks.retain(root, job, bytes)) this.reclaimer.addValues(job, 1);
   }
 
   /**

@@ -22,15 +22,24 @@ export interface Walk {
   failed(error: Error): void;
 }
 
+/** Deleted data, and the job that frees them. */
+interface Retained {
+  readonly job: ReclaimJob;
+  readonly values: number;
+  readonly bytes: number;
+}
+
 export class Walks {
   isAny = false;
   /** What changes have made the walks write early or copy, since the start. */
   preImageBytes = 0;
+  /** An estimate of the deleted data that are kept for the walks. */
+  retainedBytes = 0;
   private walks: readonly Walk[] = [];
-  /** Deleted values that are still frozen, by root, with the job that frees them. */
-  private readonly retained = new Map<Address, ReclaimJob>();
-  /** Jobs that free what was flushed since the oldest walk began. */
-  private readonly postponed: ReclaimJob[] = [];
+  /** Deleted values that are still frozen, by root. */
+  private readonly retained = new Map<Address, Retained>();
+  /** What was flushed since the oldest walk began. */
+  private readonly postponed: Retained[] = [];
 
   constructor(private readonly reclaimer: Reclaimer) {}
 
@@ -44,7 +53,7 @@ export class Walks {
     this.walks = this.walks.filter((each) => each !== walk);
     this.isAny = this.walks.length > 0;
     if (this.isAny) return;
-    for (const job of this.postponed.splice(0)) this.reclaimer.add(job);
+    for (const data of this.postponed.splice(0)) this.free(data);
   }
 
   /**
@@ -84,23 +93,30 @@ export class Walks {
   }
 
   /** Keeps a deleted value if a walk needs it; `job` frees it afterwards. Returns false if no walk needs it. */
-  retain(root: Address, job: ReclaimJob): boolean {
+  retain(root: Address, job: ReclaimJob, bytes = 0): boolean {
     if (!this.isFrozen(root)) return false;
-    this.retained.set(root, job);
+    this.retained.set(root, { job, values: 1, bytes });
+    this.retainedBytes += bytes;
     return true;
   }
 
   /** Called when a walk has finished with a frozen value and removed it. */
   released(root: Address): void {
-    const job = this.retained.get(root);
-    if (job === undefined || this.isFrozen(root)) return;
+    const data = this.retained.get(root);
+    if (data === undefined || this.isFrozen(root)) return;
     this.retained.delete(root);
-    this.reclaimer.add(job);
+    this.free(data);
   }
 
   /** Keeps flushed tables until all current walks have ended; `job` then frees them. */
-  postpone(job: ReclaimJob): void {
-    this.postponed.push(job);
+  postpone(job: ReclaimJob, values = 1, bytes = 0): void {
+    this.postponed.push({ job, values, bytes });
+    this.retainedBytes += bytes;
+  }
+
+  private free({ bytes, job, values }: Retained): void {
+    this.retainedBytes -= bytes;
+    this.reclaimer.addValues(job, values);
   }
 
   private notify(root: Address, action: (frozen: Frozen) => void): void {

@@ -81,7 +81,13 @@ export class NodeMemory implements AccountOwner {
   }
 
   get reservedBytes(): number {
-    return this.usedBytes();
+    return this.usedBytes() + this.node.keyspace.walks.retainedBytes;
+  }
+
+  /** By how much deleted data that wait for a walk keep the arena above its limit. */
+  get overdrawnBytes(): number {
+    const { retainedBytes } = this.node.keyspace.walks;
+    return Math.max(0, retainedBytes - Math.max(0, this.bytesMax - this.usedBytes()));
   }
 
   /** A round of compaction allocates before it releases, and must not exhaust the process. */
@@ -168,11 +174,13 @@ export class NodeMemory implements AccountOwner {
 
   parts(): Record<string, number> {
     const { keyspace, persistence, replication, sessions, throttle } = this.node;
+    const backlogs = throttle.parts();
     return {
       data: this.usedBytes(),
       gaps: keyspace.arena.committedBytes - keyspace.arena.usedBytes,
       ...clientParts([...sessions.values()].filter(({ isReplica }) => !isReplica)),
-      ...throttle.parts(),
+      snapshots: backlogs.snapshots + keyspace.walks.retainedBytes,
+      moves: backlogs.moves,
       replication: (replication.feeds.backlog?.memoryBytes ?? 0) + persistence.appendOnly.pendingBytes,
     };
   }

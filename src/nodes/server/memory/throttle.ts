@@ -1,9 +1,11 @@
 /**
  * Throttle: lets writers wait while their changes pile up, so that a save, a full synchronisation or a move always ends.
  *
- * During such a walk, a write costs the old value of its key, and an entry in a stream that cannot be sent yet. These bytes
- * are a *backlog*. Above half of its limit, only the clients that have added much to it wait. Above three quarters all writers
- * wait, as they do while the process is full and memory is being won back. Readers go on.
+ * During such a walk, a write costs the old value of its key, and an entry in a stream that cannot be sent yet. On a full
+ * node it may also take the place of an evicted value that the walk still needs. These bytes are a *backlog*.
+ *
+ * Above half of its limit, only the clients that have added much to it wait. Above three quarters all writers wait, as they
+ * do while the process is full and memory is being won back. Readers go on.
  *
  * No command waits longer than WAIT_MS_MAX, so that nobody takes the node for dead. A sink that takes nothing at all is
  * not waited for: its backlog then reaches the limit, and the walk fails.
@@ -14,7 +16,7 @@ import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 
 const WAIT_MS_MAX = 1000;
-const STALLED_MS_MAX = 5000;
+export const STALLED_MS_MAX = 5000;
 const REVIEW_EVERY_MS = 5;
 const REVIEW_EVERY_BYTES = 64 * KIB;
 /** A client counts as a cause if it has added more than this. Its sum is halved at each tick. */
@@ -76,9 +78,9 @@ export class Throttle {
 
   /** Charges what was added since the last call to the session that ran. @param next the one that runs now */
   count(next: Session | null): void {
-    const { journal, keyspace } = this.node;
+    const { journal, keyspace, memory } = this.node;
     const { lastSession } = this;
-    const bytes = journal.offset + keyspace.walks.preImageBytes;
+    const bytes = journal.offset + keyspace.walks.preImageBytes + memory.overdrawnBytes;
     if (lastSession !== null && bytes > this.countedBytes)
       this.addedBytes.set(lastSession, this.bytesOf(lastSession) + bytes - this.countedBytes);
     this.lastSession = next;
@@ -126,6 +128,7 @@ export class Throttle {
   private highestLoad(): number {
     const nowMs = this.node.world.clock.monotonicMs();
     const walkBytesMax = Math.min(WALK_BYTES_MAX, this.node.memory.account.limitBytes * WALK_SHARE_MAX);
+    const overdrawnLoad = this.node.memory.overdrawnBytes / walkBytesMax;
     let load = 0;
     for (const [backlog, seen] of this.backlogs) {
       const now = backlog.read(walkBytesMax);
@@ -136,7 +139,7 @@ export class Throttle {
       if (now.progress !== seen.progress) seen.movedMs = nowMs;
       seen.progress = now.progress;
       seen.bytes = now.bytes;
-      if (nowMs - seen.movedMs < STALLED_MS_MAX) load = Math.max(load, now.bytes / now.bytesMax);
+      if (nowMs - seen.movedMs < STALLED_MS_MAX) load = Math.max(load, now.bytes / now.bytesMax, overdrawnLoad);
     }
     return load;
   }

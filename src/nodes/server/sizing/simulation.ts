@@ -342,7 +342,7 @@ export class Simulation implements KeyProbe {
     const { keyspace, models, rate } = this;
     this.untilResize = RESIZE_EVERY;
     // Deleted values count as used until they are freed.
-    if (keyspace.needsReclaim && models[OWN].bytesMax !== Infinity) return;
+    if ((keyspace.needsReclaim || keyspace.walks.retainedBytes > 0) && models[OWN].bytesMax !== Infinity) return;
     // The policy's own memory grows with the cache.
     const arenaBytesMax = this.memoryBytesMax - (keyspace.eviction.usedBytes - keyspace.arena.usedBytes);
     const otherBytes = keyspace.arena.usedBytes - this.heldBytes / rate - indexBytes(this.heldKeys / rate);
