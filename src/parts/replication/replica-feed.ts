@@ -83,6 +83,8 @@ export class ReplicaFeed {
   transfer: FileTransfer | null = null;
   /** @internal Writers are slowed for it if necessary, until it has nearly all changes. */
   isCatchingUp = false;
+  /** @internal While it is catching up, so many bytes may wait for it even if its output limit is lower. */
+  graceBytes = 0;
 
   /** The connection's unsent bytes at the last check. */
   private unsentSeen = 0;

@@ -4,7 +4,10 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { MIB, realWorld } from '../../../src/base';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
+import { rdbOptions } from '../../../src/nodes/server/persistence/snapshot-options';
+import { STREAM_LEVEL } from '../../../src/parts/replication';
 import { clientParts } from '../../../src/parts/sessions';
+import { RdbFormat, SnapshotWalk } from '../../../src/storage';
 import { connectTo } from '../../harness/daemon';
 import { connectResp3 } from '../../harness/node';
 import { freePort } from '../../harness/ports';
@@ -13,9 +16,9 @@ import { TextClient } from '../../net/text-client';
 
 const LIMIT = 200 * MIB;
 
-async function start(policy = 'noeviction') {
+async function start(policy = 'noeviction', more = {}) {
   const [settings, port] = [serverSettings(), freePort()];
-  settings.assign({ port, bind: '127.0.0.1', save: '', 'maxmemory-policy': policy });
+  settings.assign({ port, bind: '127.0.0.1', save: '', 'maxmemory-policy': policy, ...more });
   const seen = { peakBytes: 0 };
   const residentBytes = (): number => {
     const { replies, requests } = clientParts([...node.sessions.values()]);
@@ -112,4 +115,41 @@ test('a replica that falls behind slows the writer, and needs no second full syn
   replica.node.replication.replicaRole.setPaused(false);
   expect(await master.client.command('WAIT', 1, 0)).toBe(1);
   expect(await master.client.command('INFO', 'stats')).toContain('sync_full:1\r');
+});
+
+test('writers wait while evicted values that a walk still needs pile up', async () => {
+  const { client, node } = await start('allkeys-lru');
+  const write = (key: string) => client.command('SETRANGE', key, 2.2e6, 'x');
+  await client.command('CONFIG', 'SET', 'maxmemory', '20mb');
+  for (let i = 0; i < 10; i++) await write(`old:${i}`);
+  const walk = new SnapshotWalk(node.keyspace, new RdbFormat(node.keyspace, rdbOptions(node, 'rdb', false)));
+  let progress = 0;
+  node.throttle.add({ part: 'snapshots', read: (bytesMax) => ({ bytes: 0, bytesMax, progress: progress++ }) });
+  for (let i = 0; i < 100 && node.throttle.waits === 0; i++) await write(`new:${i}`);
+  expect(node.throttle.waits).toBeGreaterThan(0);
+  expect(node.memory.parts()['snapshots']).toBeGreaterThan(LIMIT / 32);
+  expect(await client.command('DBSIZE')).toBeGreaterThan(7);
+  walk.abandon();
+  node.throttle.review();
+  expect([node.memory.parts()['snapshots'], node.throttle.level]).toEqual([0, 'nobody']);
+});
+
+test.each([
+  ['the default', null, 0],
+  ["the user's", 'replica 25mb 0 0', 1],
+])('a replica that loads for long reaches %s output limit', async (_, limit, disconnects) => {
+  const { client, node, port } = await start('noeviction', { 'memory-limit': LIMIT, maxmemory: 'auto' });
+  await client.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
+  expect(node.settings.values['client-output-buffer-limit'].replica.hardBytes).toBe(25 * MIB);
+  if (limit !== null) await client.command('CONFIG', 'SET', 'client-output-buffer-limit', limit);
+  const replica = new TextClient(port);
+  onTestFinished(() => void replica.socket.destroy());
+  await replica.ask(`REPLCONF capa eof capa psync2 capa ${STREAM_LEVEL}`, '+OK');
+  replica.send('PSYNC ? -1');
+  await until(() => node.replication.feeds.all.some(({ state }) => state === 'received'));
+  // Each writer gets one command through within a second.
+  const writers = await Promise.all(Array.from({ length: 15 }, () => connectTo(port)));
+  await Promise.all(writers.map((writer) => writer.command('SET', 'key', Buffer.alloc(2 * MIB))));
+  node.replication.syncs.tick();
+  expect(node.statistics.outputLimitDisconnects).toBe(disconnects);
 });

@@ -30,7 +30,7 @@ export function isOverOutputLimit(session: Session, { values }: ServerSettings, 
   else if (session.overSoftLimitSinceMs === 0) session.overSoftLimitSinceMs = nowMs;
   const isTooLong =
     session.overSoftLimitSinceMs !== 0 && nowMs - session.overSoftLimitSinceMs >= limit.softSeconds * 1000;
-  return isTooLong || unsentBytes >= hardBytes;
+  return isTooLong || unsentBytes >= Math.max(hardBytes, isCatchingUp ? feed.graceBytes : 0);
 }
 
 /** Whether the operator has chosen to close the clients that do not read. Their commands are then not held back. */

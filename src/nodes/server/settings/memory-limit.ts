@@ -129,11 +129,16 @@ function replicaBytesIn(limitBytes: number): number {
   return Math.min(REPLICAS_BYTES_MAX, Math.floor(limitBytes * REPLICAS_SHARE));
 }
 
-/** A limit for replicas that the user has chosen stays. */
+/** Whether the user has chosen the hard output limit of replicas. Such a limit is never changed or exceeded. */
+export function hasOwnReplicaLimit(settings: ServerSettings): boolean {
+  const name = 'client-output-buffer-limit';
+  return Settings.given(settings, name).replica.hardBytes !== settings.table[name].initial.replica.hardBytes;
+}
+
 function limitReplicas(settings: ServerSettings, limitBytes: number): void {
+  if (hasOwnReplicaLimit(settings)) return;
   const name = 'client-output-buffer-limit';
   const given = Settings.given(settings, name);
-  if (given.replica.hardBytes !== settings.table[name].initial.replica.hardBytes) return;
   Settings.derive(settings, name, { ...given, replica: { ...given.replica, hardBytes: replicaBytesIn(limitBytes) } });
 }
 
