@@ -14,7 +14,7 @@ export { Listeners } from './listeners';
 export { clientSettings, listenerSettings, protocolLimitsOf, REDIS_VERSION } from './listener-settings';
 export { memoryPair, type MemoryEnd } from './memory';
 export { rememberNames, useNameCache } from './name-cache';
-export { type ListenOptions } from './sockets';
+export { isLoopback, type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles, RESERVED_FILES } from './open-files';
 export { connect, listen, networkOf, systemNetwork, type Network } from './transport';
 export { makeBatchThreads } from './native/addon';
@@ -35,3 +35,4 @@ export {
   reloadServerTls,
   TLS_RELOAD_SETTINGS,
 } from './tls-reload';
+export { diagnose, diagnoseAny, type LoginNames } from './diagnosis';

@@ -6,7 +6,7 @@
  * of IPv6, and an address that begins with "-" may be missing on this machine.
  */
 import { lstatSync, unlinkSync } from 'node:fs';
-import { CacheError, type World } from '../base';
+import { CacheError, DAY_MS, type World } from '../base';
 import { addressText, type Address, type Connection, type ConnectionHandler, type Listener } from './connection';
 import type { ListenerSettings } from './listener-settings';
 import { memoryPair, type MemoryEnd } from './memory';
@@ -14,7 +14,7 @@ import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
 import { listenForTls, TlsGate } from './tls';
 import { followTls, serverTls } from './tls-context';
-import { reloadServerTls } from './tls-reload';
+import { reloadServerTls, validityOf } from './tls-reload';
 import { connect, listen, networkOf } from './transport';
 import { currentTransport } from './transport-choice';
 
@@ -23,6 +23,10 @@ import { currentTransport } from './transport-choice';
  * after the TLS handshake.
  */
 const REFUSED_SOCKETS_MAX = 128;
+/** A certificate is due for renewal so long before its end. */
+const RENEWAL_MS = 14 * DAY_MS;
+/** One that a tool renews may be valid for only a day. It is due only in this last part of its time. */
+const AUTOMATIC_RENEWAL_SHARE = 0.1;
 
 export class Listeners {
   private listeners: Listener[] = [];
@@ -30,6 +34,8 @@ export class Listeners {
   private readonly added = new Set<Listener>();
   private tlsGate: TlsGate | null = null;
   private stopTlsReload: (() => void) | null = null;
+  private tlsSettings: ListenerSettings['values'] | null = null;
+  private validity: (ReturnType<typeof validityOf> & { readonly of: string }) | null = null;
   private isClosed = false;
   private hasOpened = false;
 
@@ -122,6 +128,7 @@ export class Listeners {
     const fellBack = (reason: string): void =>
       this.world.log('notice', `The native transport cannot handle TLS: ${reason}; using node:tls`);
     const first = serverTls(settings.values);
+    this.tlsSettings = settings.values;
     const gate = new TlsGate(first, { accept: this.accept, failed, fellBack });
     this.stopTlsReload = reloadServerTls(this.world, settings.values, gate, first);
     followTls(settings, (context) => {
@@ -151,6 +158,17 @@ export class Listeners {
 
   get addresses(): readonly Address[] {
     return this.listeners.map((listener) => listener.address);
+  }
+
+  /** @internal When the certificate of the TLS port ends, and whether it must be renewed now; null without TLS. */
+  get certificate(): { readonly endsAtMs: number; readonly isDue: boolean } | null {
+    const pem = this.tlsGate?.certificate;
+    if (pem === undefined) return null;
+    if (this.validity?.of !== pem) this.validity = { ...validityOf(pem), of: pem };
+    const { fromMs, untilMs } = this.validity;
+    const isAutomatic = this.tlsSettings!['tls-auto-reload-interval'] > 0;
+    const aheadMs = Math.min(RENEWAL_MS, isAutomatic ? AUTOMATIC_RENEWAL_SHARE * (untilMs - fromMs) : Infinity);
+    return { endsAtMs: untilMs, isDue: this.world.clock.wallMs() > untilMs - aheadMs };
   }
 
   /** The listeners and their transport, as fields of the section "server" of INFO. */

@@ -52,7 +52,7 @@ export abstract class SocketConnection implements Connection {
     const { socket } = this;
     let failure: Error | null = null;
     socket.on('error', (error) => {
-      failure = error;
+      failure = withPlainMessage(error);
       // node:tls leaves an accepted socket open after a bad record.
       this.destroy();
     });
@@ -131,7 +131,7 @@ export function awaitOpening(
 ): void {
   let failure: Error | null = null;
   const failed = (error: Error): void => {
-    failure = error;
+    failure = withPlainMessage(error);
   };
   const gone = (): void => handler.closed(failure);
   socket.once('error', failed);
@@ -141,6 +141,12 @@ export function awaitOpening(
     socket.off('close', gone);
     opened();
   });
+}
+
+/** OpenSSL's messages have an address, a source file and a line break around their reason. */
+function withPlainMessage(error: Error & { library?: string; reason?: string }): Error {
+  if (error.library !== undefined && error.reason !== undefined) error.message = `TLS: ${error.reason}`;
+  return error;
 }
 
 /** Sets the options of an accepted TCP socket. */

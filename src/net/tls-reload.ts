@@ -146,3 +146,8 @@ function checkValidity(certificate: string, nowMs: number): void {
   if (nowMs < Date.parse(validFrom) || nowMs > Date.parse(validTo))
     throw new CacheError('BAD_SETTING', `tls-cert-file is valid only from ${validFrom} to ${validTo}`);
 }
+
+export function validityOf(certificate: string): { readonly fromMs: number; readonly untilMs: number } {
+  const { validFrom, validTo } = new X509Certificate(certificate);
+  return { fromMs: Date.parse(validFrom), untilMs: Date.parse(validTo) };
+}

@@ -62,6 +62,8 @@ class TlsConnection extends SocketConnection {
 }
 
 export class TlsGate {
+  /** @internal The certificate for new handshakes, as PEM. */
+  certificate: string;
   private server: tls.Server;
   private readonly native: NativeTlsAcceptor | null;
   /**
@@ -77,6 +79,7 @@ export class TlsGate {
     private readonly handshakeMsMax = HANDSHAKE_MS_MAX,
   ) {
     const network = nativeNetwork();
+    this.certificate = context.options.cert;
     this.server = this.serverFor(context);
     this.native = network === null ? null : new NativeTlsAcceptor(network, context, events, handshakeMsMax);
   }
@@ -88,6 +91,7 @@ export class TlsGate {
 
   /** Uses this context for handshakes that begin from now on. */
   renew(context: ServerTls): void {
+    this.certificate = context.options.cert;
     this.server = this.serverFor(context);
     this.native?.renew(context);
   }

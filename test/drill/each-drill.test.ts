@@ -6,6 +6,7 @@ import { runDrill } from '../harness/report';
 import { inTurn, QUARTER } from '../rounds';
 import { RECOVERIES } from './admin';
 import { FILE_KINDS } from './flips';
+import { MISTAKES } from './health/mistakes';
 import { MEMORY_SCENARIOS } from './limits/memory';
 import { POLICIES } from './server-process';
 import { SYNC_FAULTS } from './sync';
@@ -22,6 +23,7 @@ const DRILLS: readonly (readonly [name: string, variants: readonly string[], rou
   ['control', inTurn(['kill', 'freeze', 'cut', 'kill-redis']), 1],
   ['moves', inTurn(['move-kill', 'move-freeze', 'move-cut', 'move-kill-redis']), 1],
   ['admin', inTurn(Object.keys(RECOVERIES)), 1],
+  ['health', ['mistakes'], Math.ceil(Object.keys(MISTAKES).length / (QUARTER === null ? 1 : 4))],
 ];
 
 test.for(DRILLS.flatMap(([name, variants, rounds]) => variants.map((variant) => [name, variant, rounds] as const)))(

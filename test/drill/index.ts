@@ -22,6 +22,8 @@ import { workAsClient, ZONE_CLIENT } from './control/zone-client';
 import { serveInZone } from './control/zone-process';
 import { drillFlips, FILE_KINDS } from './flips';
 import { drillFull } from './full';
+import { drillHealth, HEALTH_VARIANTS } from './health/health';
+import { MISTAKES } from './health/mistakes';
 import { drillKill } from './kill';
 import { KubernetesDrill } from './kubernetes/drill';
 import { SCENARIOS as KUBERNETES_SCENARIOS } from './kubernetes/scenarios';
@@ -61,12 +63,14 @@ Drills (default: all), each with its policies
 ${scenarioLines(SCENARIOS)}
   limits        memory-limit, and what heavy clients cost the others (Linux):
 ${scenarioLines(LIMIT_SCENARIOS)}
+  health        the verdict of a cluster with passwords and TLS (openssl, redis-benchmark):
+${scenarioLines(HEALTH_VARIANTS)}
   kubernetes    the image and the Helm chart in a Kubernetes of its own (root on Debian):
 ${scenarioLines(KUBERNETES_SCENARIOS)}
 
 Options
   --rounds N       how often each fault is tried
-  --seconds N      availability, limits: how long the fault or the load lasts
+  --seconds N      availability, limits, health: how long the fault or the load lasts
   --mib N          limits: the memory-limit of each daemon (1024)
   --loops N        availability: the number of busy loops
   --from DIR       upgrade, admin adopt: a built checkout of the older version
@@ -75,7 +79,7 @@ Options
   --new-image      kubernetes: build the image of that sandbox again
   --seed S         the first seed (1)
   --policy P,…     only these policies
-  --no-limits      control, availability, kubernetes: a figure above its limit is no failure; errors and lost writes still are
+  --no-limits      control, availability, health, kubernetes: a figure above its limit is no failure; errors and lost writes still are
   --json           print each report as a line of JSON, with its figures as numbers
   --peer           the same with redis-server, only to measure it
   --server SCRIPT  the cache-server to drill (dist/bin/cache-server.js)
@@ -212,6 +216,12 @@ const DRILLS: Readonly<Record<string, Drill>> = {
         LIMIT_SCENARIOS[name],
       ).run();
     },
+  },
+  health: {
+    rounds: Object.keys(MISTAKES).length,
+    variants: Object.keys(HEALTH_VARIANTS),
+    run: (_target, name, rounds, seed) =>
+      drillHealth(programs, name, { rounds, seed, checksTimes, seconds: numberOf(values.seconds) }),
   },
   kubernetes: {
     rounds: 1,

@@ -21,6 +21,8 @@ export class LinkProxy {
   isDown = false;
   /** The speed towards replicas. */
   bytesPerMs = Infinity;
+  /** The delay in each direction. A new connection first waits for one round trip, as for the handshake of TCP. */
+  delayMs = 0;
   private freeAtMs = 0;
   private readonly links = new Set<Link>();
   private isHeld = false;
@@ -102,20 +104,25 @@ export class LinkProxy {
     this.links.add(link);
     replica.setNoDelay(true);
     master.setNoDelay(true);
-    replica.on('data', (bytes) => master.write(bytes));
-    master.on('data', (bytes) => this.handOn(bytes, replica));
+    this.later(() => replica.on('data', (bytes) => this.later(() => master.write(bytes))), 2);
+    master.on('data', (bytes) => this.later(() => this.handOn(bytes, replica)));
     master.on('data', ({ length }) => this.pace(master, length));
     for (const [from, to] of [
       [replica, master],
       [master, replica],
     ]) {
-      from.on('end', () => to.end());
+      from.on('end', () => this.later(() => to.end()));
       from.on('close', () => {
-        to.destroy();
+        this.later(() => to.destroy());
         this.links.delete(link);
       });
     }
     if (this.isHeld) this.hold();
+  }
+
+  private later(action: () => unknown, trips = 1): void {
+    if (this.delayMs === 0) action();
+    else setTimeout(action, trips * this.delayMs);
   }
 
   private pace(master: Socket, bytes: number): void {

@@ -47,6 +47,7 @@ test('status explains the wait, nothing without force ends it, and a clean resta
     const { problems } = (await stage.ask('STATUS')) as StatusReply;
     expect(problems).toMatchObject([
       { group: 1, health: 'no-master', 'waits-for': [master.address], command, problem },
+      { group: 1, health: 'down', id: master.address },
     ]);
     await expect(stage.ask('GROUP', 'FAILOVER', 1, 'TO', replica.address)).rejects.toThrow(/UNSAFE .* --force/);
     await stage.recover();
@@ -120,7 +121,9 @@ slowTest('a dead group without slots can be deleted', () =>
     await stage.runUntil(() => stage.state.failovers.has(2));
     await stage.ask('GROUP', 'DELETE', 2);
     await stage.runFor(100);
-    expect(await stage.ask('STATUS')).toMatchObject({ groups: 2, 'failing-over': 0, problems: [] });
+    const status = (await stage.ask('STATUS')) as StatusReply;
+    expect(status).toMatchObject({ groups: 2, 'failing-over': 0 });
+    expect(status.problems!.filter(({ group }) => group === 2)).toEqual([]);
   }),
 );
 

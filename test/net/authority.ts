@@ -2,7 +2,7 @@
  * Authorities and certificates for tests, created by openssl in a separate folder when a test needs them.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Settings } from '../../src/base';
 import { tlsSettings } from '../../src/net';
@@ -53,11 +53,15 @@ export class Authority {
   }
 
   /** Creates a certificate in files with this name. The key is encrypted if a password is given. */
-  issue(name: string, password = '', days = 2): Issued {
+  issue(name: string, password = '', days = 2, extensions = ''): Issued {
     const at = (extension: string): string => join(this.folder, `${name}.${extension}`);
     const secrecy = password === '' ? ['-nodes'] : ['-passout', `pass:${password}`];
     openssl('req', ...NEW_KEY, ...secrecy, '-subj', `/CN=${name}`, '-keyout', at('key'), '-out', at('csr'));
     const signer = ['-CA', this.cert, '-CAkey', this.key, '-CAcreateserial'];
+    if (extensions !== '') {
+      writeFileSync(at('ext'), extensions);
+      signer.push('-extfile', at('ext'));
+    }
     openssl('x509', '-req', '-in', at('csr'), ...signer, '-days', String(days), '-out', at('crt'));
     return { cert: at('crt'), key: at('key') };
   }

@@ -87,7 +87,7 @@ describe('the output', () => {
 
   test('is lines and sections for a map', async () => {
     await serve(0, () => ({ leader: 1, term: 7, reason: null, groups, empty: [] }));
-    const { stdout } = await run('status');
+    const { stdout } = await run('shape');
     expect(stdout.split('\n').slice(0, 7)).toEqual([
       'leader  1',
       'term    7',

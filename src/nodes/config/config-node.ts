@@ -24,6 +24,7 @@ import {
   type ConnectionHandler,
 } from '../../net';
 import { PeerMesh, RefusalLog, peerSockets } from '../../parts/peers';
+import { certificateEndOf } from '../../parts/views';
 import { NOBODY } from '../../raft';
 import { defaultProtocolLimits, type ProtocolLimits } from '../../resp';
 import type { ClusterView } from '../../slots';
@@ -83,7 +84,7 @@ export class ConfigNode extends DeprecatedConfigNode {
   /** Its plane becomes `plane` when it has started. */
   private run: Run | null = null;
   private hasViewFile = false;
-  private readonly serverSockets: Listeners;
+  /** @internal */ readonly serverSockets: Listeners;
   private nextSessionId = 1;
 
   constructor(
@@ -214,12 +215,13 @@ export class ConfigNode extends DeprecatedConfigNode {
     });
     const configured = { electionTimeoutMs: values['election-timeout-ms'], heartbeatMs: values['heartbeat-ms'] };
     const times = identity.peerListener === null ? ALONE : configured;
+    const ownFacts = () => ({ refusal: this.refusals.lasting, certificateEnd: certificateEndOf(this.serverSockets) });
     const former = readViewFile(world.files, values.dir);
     this.hasViewFile = former !== null;
     const plane = new ControlPlane(
       world,
       identity,
-      { storage, peers: this.mesh!, dial, makeParts: controlParts, logins: values },
+      { storage, peers: this.mesh!, dial, makeParts: controlParts, logins: values, ownFacts },
       { ...times, initialCluster: initial, ...(former !== null && { initialState: former }) },
     );
     plane.followers = () => [...this.sessions].filter((session) => session.followsView);

@@ -92,6 +92,19 @@ export type SwitchOutcome =
   /** The former master remains master. `code` is the first word of the error reply. */
   | { readonly isDone: false; readonly code: string; readonly message: string };
 
+/** @internal What a config server knows about a member now. */
+export interface Observation {
+  /** These two are as in NODE LIST. */
+  readonly health: string;
+  readonly problem: string;
+  /** Null if the member is down, or its last INFO is too old to count. */
+  readonly info: NodeInfo | null;
+  /** The age of its last INFO; Infinity if it is down. */
+  readonly ageMs: number;
+  /** Why the last attempt to get its INFO has failed. */
+  readonly failure: string;
+}
+
 /** Watches the data nodes. It works on every config server. */
 export interface MonitorPart extends ControlPart {
   opinionsCame(from: NodeId, opinions: Opinions): void;
@@ -103,6 +116,8 @@ export interface MonitorPart extends ControlPart {
   addressClaimed?(memberId: string): void;
   /** @internal The newest INFO of a member; null before the first. */
   info?(memberId: string): NodeInfo | null;
+  /** @internal */
+  observation?(memberId: string): Observation;
   /** The health and last report of a member; '' and −1 for unknown values. */
   describe(memberId: string): Figures;
 }

@@ -17,6 +17,7 @@
  */
 import { CacheError, type World } from '../../base';
 import { type ForwardedRequest, type PeerMessage, type PeerNetwork, CONTENT_BYTES_MAX } from '../../parts/peers';
+import type { SelfReport } from '../../parts/views';
 import {
   membersOf,
   membershipOf,
@@ -43,6 +44,7 @@ import { ProxyWatch } from './proxy-watch';
 import { LEVEL, levelOf } from './state/levels';
 import { NO_LOGINS, type Logins } from './dual-write/facts';
 import { FormingDriver } from './forming/driver';
+import { Reports } from './health/reports';
 import type { InitialCluster } from './forming/records';
 import { KNOWS_MOVES } from './moves/requests';
 import { answerOf, Operations } from './api/operations';
@@ -59,6 +61,7 @@ export interface ControlPorts {
   readonly dial: ServerDialer;
   readonly makeParts: PartsMaker;
   /** @internal */ readonly logins?: Logins;
+  /** @internal */ readonly ownFacts?: () => Partial<SelfReport>;
 }
 
 export interface ControlOptions {
@@ -89,6 +92,7 @@ export class ControlPlane implements ControlHost {
   readonly raft: RaftNode;
   readonly parts: ControlParts;
   /** @internal */ readonly proxyWatch: ProxyWatch;
+  /** @internal */ readonly reports: Reports;
   /** @internal */ readonly readiness: Readiness;
   private readonly allParts: readonly ControlPart[];
   private readonly levelKeeper: LevelKeeper;
@@ -145,7 +149,8 @@ export class ControlPlane implements ControlHost {
     this.parts = ports.makeParts(this);
     this.proxyWatch = new ProxyWatch(this, this.parts.leases);
     this.readiness = new Readiness(this, this.forwarder);
-    this.allParts = [...this.parts.all, this.levelKeeper, this.readiness, this.proxyWatch, this.forming];
+    this.reports = new Reports(this, ports.ownFacts);
+    this.allParts = [...this.parts.all, this.levelKeeper, this.readiness, this.proxyWatch, this.forming, this.reports];
     this.status = this.makeStatus();
   }
 
@@ -366,6 +371,8 @@ export class ControlPlane implements ControlHost {
         return followers();
       },
       forming: this.forming,
+      reports: this.reports,
+      observation: (memberId) => parts.monitor.observation?.(memberId),
       levelObstacles: () => this.levelKeeper.obstacles,
       proxyProblem: (runId) =>
         this.state.view.databases.needsHomes && parts.modes?.oldFollowers.has(runId)

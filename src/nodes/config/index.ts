@@ -6,6 +6,7 @@
  * - what can be requested, and how a request reaches the leader: commands.ts, request-forwarder.ts
  * - what is decided, and the guards of each change: state.ts, state-changes.ts
  * - which data nodes are down: monitor.ts
+ * - what is wrong with the cluster: health/findings.ts
  * - who may serve: lease-manager.ts
  * - how a master is replaced: failover-driver.ts; the replica is selected in failover/choose.ts
  * - how a config server with an empty directory gets its number: admission/admission.ts
@@ -46,5 +47,6 @@ export type {
   ShapeReply,
   StatusReply,
   StrayRow,
+  TopRow,
   UserListReply,
 } from './api/reply-types';

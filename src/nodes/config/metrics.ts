@@ -3,9 +3,11 @@
  */
 import type { MetricsSource } from '../../parts/metrics';
 import type { Sample } from '../../parts/prometheus';
+import { certificateSamples } from '../../parts/views';
 import { SLOT_COUNT, type SlotId } from '../../slots';
 import type { ConfigNode } from './config-node';
 import type { ControlPlane } from './control-plane';
+import { findingsOf } from './health/findings';
 
 /** A server with such a health answers, but its group cannot rely on it. */
 const UNFIT = ['wrong-node', 'no-lease', 'disk-error'];
@@ -14,7 +16,7 @@ export function configMetrics(node: ConfigNode): MetricsSource {
   const hasStarted = (): boolean => node.addresses.length > 0;
   return {
     isReady: () => hasStarted() && node.plane.readiness.isReady,
-    samples: () => (hasStarted() ? samplesOf(node.plane) : []),
+    samples: () => (hasStarted() ? [...samplesOf(node.plane), ...certificateSamples(node.serverSockets)] : []),
   };
 }
 
@@ -36,6 +38,7 @@ function* samplesOf(plane: ControlPlane): Iterable<Sample> {
   yield ['slotcache_config_failure_tolerance', toleranceOf(plane)];
   yield* slotSamples(plane);
   yield* failoverSamples(plane);
+  yield* problemSamples(plane);
   for (const { id: group, epoch, members } of view.groups) {
     const seen = members.map(({ id, role }) => {
       const { health, link } = status.health(id);
@@ -54,6 +57,14 @@ function* samplesOf(plane: ControlPlane): Iterable<Sample> {
 function toleranceOf({ id, peers, voters }: ControlPlane): number {
   const reached = [id, ...(peers.connected ?? [])];
   return voters.filter((voter) => reached.includes(voter)).length - Math.floor(voters.length / 2) - 1;
+}
+
+function* problemSamples({ state, status }: ControlPlane): Iterable<Sample> {
+  const findings = findingsOf(state, status);
+  for (const severity of ['critical', 'warning'])
+    yield ['slotcache_config_problems', findings.filter((each) => each.severity === severity).length, { severity }];
+  for (const { health: kind, id, role, severity } of findings)
+    yield ['slotcache_config_problem', 1, { severity, kind, node: id || role }];
 }
 
 function* slotSamples({ state: { view }, status }: ControlPlane): Iterable<Sample> {

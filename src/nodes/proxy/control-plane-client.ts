@@ -12,7 +12,7 @@
  */
 import { isAbsolute, join } from 'node:path';
 import { isFailpointOn, type World } from '../../base';
-import { addressOf, addressText, networkOf, type Address } from '../../net';
+import { addressOf, addressText, networkOf, type Address, type ReplyHandler } from '../../net';
 import type { Reply } from '../../resp';
 import type { ClusterView } from '../../slots';
 import {
@@ -23,6 +23,7 @@ import {
   StoredView,
   ViewLink,
   type Connect,
+  type SelfReport,
   type ViewFollower,
   type Words,
 } from '../../parts/views';
@@ -220,6 +221,11 @@ export class ControlPlaneClient implements ViewFollower {
           .filter((address) => address !== this.address.split('/')[0]),
       );
     });
+  }
+
+  /** @internal `answered` is not called while no config server is connected. */
+  sendReport(report: SelfReport, answered: ReplyHandler): void {
+    this.link.ask(['NODE', 'REPORT', 'PROXY', this.runId, JSON.stringify(report)], answered);
   }
 
   report(): string | null {

@@ -24,7 +24,7 @@ import {
 } from '../../net';
 import { makeBatch, ReplyWriter, type CommandBatch, type CommandParser, type ProtocolLimits } from '../../resp';
 import { SlotRouter, type ClusterView } from '../../slots';
-import type { Connect } from '../../parts/views';
+import { REPORT_EVERY_MS, type Connect } from '../../parts/views';
 import { Admission } from './clients/admission';
 import { Drain } from './clients/drain';
 import { ParkedSessions } from './clients/parked-sessions';
@@ -53,6 +53,7 @@ import { Tracking } from './pushes/tracking';
 import { HOT_WINDOW_MS, HotKeys } from './reads/hot-keys';
 import { LocalCache } from './reads/local-cache';
 import { Replicas } from './reads/replicas';
+import { SelfCheck } from './reports/self-check';
 import { SlowLog } from './reports/slow-log';
 import { ProxyStatistics } from './reports/statistics';
 import { FixedModes } from './routing/fixed-modes';
@@ -118,6 +119,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly clientPause: Pause = new Pause(this);
   /** @internal */ readonly drain: Drain = new Drain(this);
   /** @internal */ readonly access: AccessControl = new AccessControl(this);
+  /** @internal */ readonly selfCheck: SelfCheck = new SelfCheck(this);
   /** @internal */ readonly external: ExternalServer;
   /** @internal */ readonly dial: Dial;
   /** @internal */ readonly scripts = new ScriptCache();
@@ -243,6 +245,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     }
     await this.openListeners();
     this.startBackground();
+    this.selfCheck.tick();
     this.emit('ready', this.addresses);
   }
 
@@ -326,6 +329,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.beginTurn();
     followView(this, view, before, isFirst);
     this.resumeParked();
+    this.selfCheck.viewChanged();
     this.emit('view', this.router.view);
     return true;
   }
@@ -444,6 +448,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.cancelBackground.push(
       timers.every(CHECK_EVERY_MS, () => this.checkTimeouts(clock.monotonicMs())),
       timers.every(SIBLINGS_EVERY_MS, () => this.siblings.refresh()),
+      timers.every(REPORT_EVERY_MS, () => this.selfCheck.tick()),
       timers.every(HOT_WINDOW_MS, () => {
         this.hotKeys.rotate();
         this.localCache.choose();

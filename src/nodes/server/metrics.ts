@@ -4,6 +4,7 @@
 import { commands, replyName } from '../../commands';
 import { accountSamples, Histogram, type Fields, type MetricsSource } from '../../parts/metrics';
 import type { MetricName, Sample, ShortName } from '../../parts/prometheus';
+import { certificateSamples } from '../../parts/views';
 import type { DataNode } from './data-node';
 import { SECTIONS } from './info-sections';
 
@@ -69,6 +70,7 @@ export function serverMetrics(node: DataNode): MetricsSource {
       ...labelledSamples(node),
       ...estimateSamples(node),
       ...accountSamples(node.memory.account),
+      ...certificateSamples(node.serverSockets),
     ],
     latency: {
       name: 'slotcache_server_command_latency_seconds' satisfies MetricName,

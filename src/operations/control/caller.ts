@@ -8,7 +8,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { CacheError, pause, sleep, within, type Timers } from '../../base';
-import type { Client, ClientEvents } from '../../net';
+import { diagnose, type Client, type ClientEvents, type LoginNames } from '../../net';
 import type { Reply } from '../../resp';
 import { logIn, type NodeLogin } from '../login';
 import { ConfigClient, plainOf, type Plain, type Retry } from './client';
@@ -21,6 +21,8 @@ export interface CallerOptions {
   readonly timeoutMs: number;
   /** Each server is asked only once, and has the whole time limit. This suits callers that try again by themselves. */
   readonly asksOnce?: boolean;
+  /** With these names of its options, an error says what to do about a password or TLS. */
+  readonly loginNames?: LoginNames;
 }
 
 const LATE = { message: 'no reply in time' };
@@ -98,10 +100,17 @@ export class Caller {
     } finally {
       ended.abort();
     }
-    const lines = Array.from(reasons, ([server, reason]) => `${server}: ${reason}`);
+    const lines = Array.from(reasons, ([server, reason]) => `${server}: ${this.explained(reason)}`);
     const outcome = mayBeDone ? 'the outcome is unknown' : 'no config server could reply in time';
     const text = asksOnce ? `${outcome}: ${lines.join('; ')}` : [`${outcome}:`, ...lines].join('\n  ');
     throw new Refusal(text, mayBeDone ? 'unknown-outcome' : 'unreachable');
+  }
+
+  private explained(reason: string): string {
+    const { loginNames } = this.options;
+    const found =
+      loginNames === undefined || /^NOQUORUM|^UNKNOWNOUTCOME/.test(reason) ? null : diagnose(reason, loginNames);
+    return found?.isRejection === true ? `${found.cause} (${reason}). ${found.remedy}` : reason;
   }
 
   /** Returns an error after which the next server is asked, and throws any other. `client` is null if nothing was sent. */

@@ -8,6 +8,7 @@ export type Word = string | number;
 
 export interface Reads {
   STATUS(): config.StatusReply;
+  TOP(): config.TopRow[];
   SETTINGS(): Readonly<Record<string, number>>;
   EVENTS(count: number): config.EventRow[];
   'COMMON LIST'(): Record<'kind' | 'name' | 'value', string>[];

@@ -8,11 +8,14 @@ import type { World } from '../../base';
 
 const WINDOW_MS = 10_000;
 const LINES_PER_WINDOW = 10;
+/** So many refusals in so short a time come from a program, and not from a person who has mistyped. */
+const SERIES = { length: 4, ms: 5000 };
 
 export class RefusalLog {
   private beganAtMs = -Infinity;
   private lines = 0;
   private suppressed = 0;
+  private recent: { readonly atMs: number; readonly text: string }[] = [];
 
   /** @param port who the port is for, as text in the log line */
   constructor(
@@ -20,12 +23,22 @@ export class RefusalLog {
     private readonly port: string,
   ) {}
 
+  /** The host and the reason of the last refusal, while they come in a series; else ''. */
+  get lasting(): string {
+    const { recent, world } = this;
+    const isSeries = recent.length === SERIES.length && world.clock.monotonicMs() - recent[0].atMs < SERIES.ms;
+    return isSeries ? recent.at(-1)!.text : '';
+  }
+
   /**
    * @param address of the client
    * @param reason why it was refused
    */
   refused(address: string, reason: string): void {
     const nowMs = this.world.clock.monotonicMs();
+    this.recent = [...this.recent, { atMs: nowMs, text: `${address.replace(/:\d+$/, '')}: ${reason}` }].slice(
+      -SERIES.length,
+    );
     if (nowMs - this.beganAtMs >= WINDOW_MS) {
       this.beganAtMs = nowMs;
       this.lines = 0;

@@ -192,6 +192,8 @@ export const CATALOGUE = {
       'A server is up, busy, suspected (sdown), down (odown) or unfit (wrong-node, no-lease, disk-error).',
       'group node state',
     ),
+    problems: gauge('count', 'Findings of `cachectl status` that are critical, or a warning.', 'severity'),
+    problem: gauge('count', 'Findings of one kind about one node, or about the cluster.', 'severity kind node'),
     failover_paused: gauge('boolean', 'Whether automatic failover is paused. Followers report it too.', 'group'),
     last_failover_timestamp_seconds: gauge('Unix time', 'The end of the last automatic failover, or 0.', 'group'),
     last_failover_duration_seconds: gauge('seconds', 'How long the last failover took, with detection.', 'group'),
@@ -204,6 +206,7 @@ export const CATALOGUE = {
   },
   slotcache_: {
     build_info: gauge('info', 'The version of slotcache.', 'version'),
+    certificate_expiry_timestamp_seconds: gauge('Unix time', 'When the certificate of the TLS port ends.'),
     memory_limit_bytes: gauge('bytes', 'The limit that a data node, proxy or mirror stays within; 0 for none.'),
     memory_bytes: gauge('bytes', 'What its resident memory is used for.', 'part'),
     memory_full: gauge('boolean', 'Whether it is so near that limit that work waits or is refused.'),

@@ -74,6 +74,8 @@ export class MasterLink {
   wasConnected = false;
   /** Whether the master answers PSYNC with empty lines, because it cannot begin the snapshot yet. @internal */
   isKeptWaiting = false;
+  /** Why the last attempt has failed; '' once the master has accepted one. @internal */
+  failure = '';
   /** The snapshot that is being received; null for none. */
   transfer: Transfer | null = null;
   /** Bytes received over all connections. */
@@ -102,6 +104,7 @@ export class MasterLink {
   start(address: Address): void {
     this.stop();
     this.address = address;
+    this.failure = '';
     this.downSinceMs = this.world.clock.monotonicMs();
     this.open(address);
   }
@@ -116,6 +119,7 @@ export class MasterLink {
   fail(reason: string, retryAfterMs = RETRY_AFTER_MS): void {
     if (this.attempt === null) return;
     this.world.log('warning', reason);
+    this.failure = reason;
     this.nextTryMs = this.world.clock.monotonicMs() + retryAfterMs;
     this.drop();
   }
@@ -233,6 +237,7 @@ export class MasterLink {
     if (this.state === 'connected') this.downSinceMs = this.world.clock.monotonicMs();
     this.wasTurnedAway = state === 'sync' || (state !== 'connected' && this.isLeftBehind);
     this.wasConnected ||= state === 'connected';
+    if (state === 'sync' || state === 'connected') this.failure = '';
     this.state = state;
     this.isKeptWaiting = false;
     this.user.changed();
@@ -246,7 +251,7 @@ export class MasterLink {
   private closed(error: Error | null): void {
     if (this.state === 'connecting') this.fail(`Error condition on socket for SYNC: ${error?.message ?? 'closed'}`);
     else if (this.state === 'connected') this.fail('Connection with master lost.');
-    else this.fail('The master has closed the connection.');
+    else this.fail(`The master has closed the connection.${error === null ? '' : ` ${error.message}`}`);
   }
 
   private agreed(end: HandshakeEnd): void {

@@ -55,3 +55,12 @@ export { ViewLink, type ViewFollower } from './view-link';
 export { CrossSlotUses, EXAMPLE_CHARS_MAX } from './cross-slot-uses';
 export { JOIN_INTERVAL_MS, readJoinAnswer, type JoinAnswer } from './join-answer';
 export { memberProblem, type MemberRow } from './member-health';
+export {
+  certificateEndOf,
+  certificateSamples,
+  NOTHING_TO_REPORT,
+  readSelfReport,
+  REPORT_ANSWER,
+  REPORT_EVERY_MS,
+  type SelfReport,
+} from './self-report';

@@ -15,7 +15,10 @@
  *
  * A silent server may only be waiting for a leader whose disk is slow, and then all servers are. So its connection is
  * kept until a newer one has answered, and its late answers count. That is safe, because a lease counts from the
- * sending of its renewal, and the leader from its answer.
+ * sending of its renewal, and the leader from its answer. If it answers before the newer one, the link returns to it.
+ *
+ * A slow link is not a dead one, and a new TLS handshake adds to the load that has made it slow. So the limits follow what
+ * connections and answers have needed lately, and grow each time that they are exceeded.
  *
  * Without a connection the follower continues with its last view, because a failure of the control plane must not
  * stop the data path. What the follower may still do then depends on its lease.
@@ -30,13 +33,18 @@ import { clusterCan, ClusterView, FOLLOWER_CAPABILITIES } from '../../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
 import { clusterIn } from './lease-answer';
 
-/**
- * The interval of `tick`, ms; the ticks between renewals; and the ticks without an answer after which a server is
- * given up.
- */
+/** The interval of `tick`, ms, and the ticks between renewals. */
 const TICK_MS = 50;
 const TICKS_PER_RENEWAL = 2;
-const SILENT_TICKS_MAX = 3;
+
+/**
+ * A server is given up after more ticks without an answer than the limit. That is at least `least`, and `first` before any
+ * answer. Slow answers raise it only to `usual`, which still lets a lease of 800 ms outlast the change to another server.
+ * After a partition, TCP waits longer and longer before it sends again. `most` limits what that can cost.
+ */
+const LIMIT_TICKS = { least: 3, usual: 8, first: 12, most: 40 };
+/** What an answer has needed counts less by this factor at each further answer. */
+const FADING = 0.99;
 
 /**
  * Pauses before the next server is tried, ms. They are random, between the minimum and an upper limit, which starts
@@ -93,12 +101,14 @@ export class ViewLink {
   foreignCluster = '';
   /** The end of an error reply that says which config servers have failed, and why; '' while one answers. @internal */
   outageNote = '';
+  /** Why the last config server has failed; '' while one answers. @internal */
+  lastFailure = '';
 
   /** The last failure of each address since a config server has answered. */
   private readonly reasons = new Map<string, string>();
   private connection: ConfigConnection | null = null;
   /** Connections to silent servers, which may still answer; the oldest first, at most one per config server. */
-  private silent: ConfigConnection[] = [];
+  private silent: { readonly connection: ConfigConnection; readonly sinceMs: number }[] = [];
   private isConnected = false;
   private isRegistered = false;
   private isStopped = false;
@@ -109,6 +119,13 @@ export class ViewLink {
   private inForce = -1;
   private ticks = 0;
   private silentTicks = 0;
+  /** The ticks that the last connection, and the slowest of the recent answers, have needed; null before the first. */
+  private openingTicks: number | null = null;
+  private answerTicks: number | null = null;
+  /** How often in a row a limit was exceeded. */
+  private timeouts = 0;
+  /** Whether the present connection has answered a renewal. */
+  private hasAnswered = false;
   /** Failed attempts in a row. */
   private failures = 0;
   /**
@@ -171,7 +188,7 @@ export class ViewLink {
       cancelWait();
       this.isConnected = false;
       connection?.close();
-      this.closeSilentBefore(null);
+      this.closeSilentBefore(Infinity);
       done();
     };
     if (farewell === null || !this.isConnected) return end();
@@ -228,6 +245,7 @@ export class ViewLink {
     });
     this.connection = connection;
     this.silentTicks = 0;
+    this.hasAnswered = false;
     try {
       connection.begin(this.connect);
     } catch (error) {
@@ -243,6 +261,7 @@ export class ViewLink {
       if (answer instanceof Error) this.switchServer(connection, answer.message);
     };
     this.isConnected = true;
+    this.openingTicks = this.silentTicks;
     this.silentTicks = 0;
     connection.send(['HELLO', 3, ...(password === '' ? [] : ['AUTH', 'default', password])], mustSucceed);
     connection.send(['VIEW', 'SUBSCRIBE', follower.knownVersion()], (answer) => {
@@ -259,6 +278,7 @@ export class ViewLink {
     this.isRegistered = true;
     if (words === null) return;
     connection.send(words, (answer) => {
+      if (connection === this.connection) this.silentTicks = 0;
       if (!(answer instanceof Error)) return this.renew();
       this.isRegistered = false;
       this.refused(connection, answer.message);
@@ -274,9 +294,7 @@ export class ViewLink {
     this.noteFailure(addressText(connection.address), reason);
     this.connection = null;
     this.isConnected = false;
-    if (mayAnswer) this.silent.push(connection);
-    else connection.close();
-    if (this.silent.length > this.servers.length) this.silent.shift()!.close();
+    this.leave(connection, mayAnswer);
     this.next = (this.next + 1) % this.servers.length;
     this.cancelPause = this.world.timers.after(this.pauseMs(), () => this.dial());
     this.failures++;
@@ -291,6 +309,7 @@ export class ViewLink {
     const level = this.failures === 0 ? 'warning' : this.reasons.has(address) ? 'verbose' : 'notice';
     this.world.log(level, `Config server ${address}: ${reason}`);
     this.reasons.set(address, reason);
+    this.lastFailure = reason;
     const all = Array.from(this.reasons, ([server, why]) => `config server ${server}: ${why}`);
     this.outageNote = ` (${all.join('; ').replace(/[^ -~]/g, ' ')})`;
   }
@@ -298,13 +317,35 @@ export class ViewLink {
   private forgetFailures(): void {
     if (this.failures === 0) return;
     this.failures = 0;
+    this.timeouts = 0;
     this.reasons.clear();
     this.outageNote = '';
+    this.lastFailure = '';
   }
 
-  /** Closes the silent connections that are older than this one; all of them if it is not silent. */
-  private closeSilentBefore(connection: ConfigConnection | null): void {
-    while (this.silent.length > 0 && this.silent[0] !== connection) this.silent.shift()!.close();
+  private leave(connection: ConfigConnection, mayAnswer: boolean): void {
+    if (mayAnswer) this.silent.push({ connection, sinceMs: this.world.clock.monotonicMs() });
+    else connection.close();
+    if (this.silent.length > this.servers.length) this.silent.shift()!.connection.close();
+  }
+
+  /** Uses a silent server again that has answered before the next one, because it was only slow. */
+  private returnTo(connection: ConfigConnection): void {
+    const { connection: next, isConnected: isNextOpen } = this;
+    const isSilent = this.silent.some((each) => each.connection === connection);
+    if (!isSilent || (next !== null && this.hasAnswered)) return;
+    this.cancelPause?.();
+    this.silent = this.silent.filter((each) => each.connection !== connection);
+    this.connection = connection;
+    this.isConnected = true;
+    this.next = Math.max(0, this.servers.indexOf(connection.address));
+    if (next !== null) this.leave(next, isNextOpen);
+    if (this.inForce >= 0) connection.send(['VIEW', 'ACK', this.inForce]);
+  }
+
+  /** A renewal that was sent at this time has been answered. Connections that were left before it have nothing newer. */
+  private closeSilentBefore(sentMs: number): void {
+    while (this.silent.length > 0 && this.silent[0].sinceMs < sentMs) this.silent.shift()!.connection.close();
   }
 
   private pauseMs(): number {
@@ -316,16 +357,27 @@ export class ViewLink {
 
   private tick(): void {
     const { connection } = this;
-    if (connection === null) return;
     this.ticks++;
+    if (connection === null) return;
     this.silentTicks++;
-    if (this.silentTicks > SILENT_TICKS_MAX)
+    if (this.silentTicks > this.limitTicks) {
+      this.timeouts++;
       this.switchServer(
         connection,
         this.isConnected ? 'it does not answer' : 'no connection in time',
         this.isConnected,
       );
-    else if (this.isConnected && this.ticks % TICKS_PER_RENEWAL === 0) this.renew();
+    } else if (this.isConnected && this.ticks % TICKS_PER_RENEWAL === 0) {
+      this.renew();
+    }
+  }
+
+  /** The limit doubles only after a round, so that one dead server does not delay the search for a living one. */
+  private get limitTicks(): number {
+    const { first, least, most, usual } = LIMIT_TICKS;
+    const needed = this.isConnected ? this.answerTicks : this.openingTicks;
+    const learnt = needed === null ? first : Math.min(Math.max(least, 2 * needed), this.hasAnswered ? usual : first);
+    return backOffMs(learnt, most, Math.floor(this.timeouts / this.servers.length));
   }
 
   private renew(): void {
@@ -340,10 +392,14 @@ export class ViewLink {
     if (report !== null) words.push('REPORT', report);
     if (follower.kind !== 'SERVER' && connection !== this.oldConnection)
       words.push(...this.capabilityWords(ownCluster));
+    const sentTicks = this.ticks;
     connection.send(words, (answer) => {
+      if (!(answer instanceof Error) && !this.isStopped) this.returnTo(connection);
       if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
-      this.closeSilentBefore(connection);
+      this.hasAnswered ||= connection === this.connection;
+      this.answerTicks = Math.max(this.ticks - sentTicks, FADING * (this.answerTicks ?? 0));
+      this.closeSilentBefore(sentMs);
       this.forgetFailures();
       this.lastRefusal = '';
       if (!Array.isArray(answer)) return;

@@ -2,6 +2,7 @@
  * admin: the daemon that places, deploys, scales and watches clusters through the agents of their hosts.
  */
 export { AdminNode } from './admin-node';
+export { plainDashboard, plainRuleFile } from './alerts/without-admin';
 export { adminSettings } from './settings';
 export { runLoadJob, type LoadJob } from './backups/loader';
 export type { CertificatesDescription } from './certificates/handlers';

@@ -19,6 +19,8 @@ const EXTERNAL_OPTIONS = ['feed', 'skipUnknownKeys', 'masterName'];
 
 export const CONTROL_WORDS = {
   status: command('STATUS'),
+  check: command('STATUS'),
+  top: command('TOP'),
   'groups list': command('GROUP LIST'),
   'groups create': command('GROUP CREATE'),
   'groups delete': command('GROUP DELETE'),

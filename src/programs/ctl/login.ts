@@ -23,7 +23,7 @@ export interface ConfigLogin extends TlsFlags {
 export function callerOptions(login: ConfigLogin, timeoutMs: number): CallerOptions {
   const access = { password: login.password, tls: tlsOf(login) };
   const servers = login.servers.map((address) => ({ ...address, ...access, name: addressText(address) }));
-  return { timers: realTimers, servers, timeoutMs };
+  return { timers: realTimers, servers, timeoutMs, loginNames: { password: '--password', tls: '--tls' } };
 }
 
 /** @throws CacheError BAD_SETTING: a file is missing or invalid */

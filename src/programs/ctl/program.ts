@@ -4,7 +4,7 @@
  *
  * Replies go to standard output. Everything else (errors, progress, help that was not requested) goes to
  * standard error, so that a pipe receives only replies. Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no
- * config server or admin could answer, 4 not finished in time.
+ * config server or admin could answer, 4 not finished in time; and from `check`, 5 degraded, 6 failing.
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { Caller, type CallerOptions } from '../../operations/control/caller';
@@ -21,7 +21,7 @@ import { adminClient, sendToAdmin, transfer, type AdminOptions } from './platfor
 import { readUserFile } from './platform/spec-file';
 import type { AdminContext, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
-import { textOf, withChoicesListed } from './present';
+import { fitTables, textOf, withChoicesListed } from './present';
 import type { Terminal } from './terminal';
 import type { VerbContext, Verb, VerbOptions } from './verb';
 import { VERBS } from './verbs';
@@ -33,6 +33,7 @@ interface CommonOptions extends ConfigLogin {
   /** A managed cluster, whose config servers are reached through the admin. */
   readonly cluster?: string;
   readonly json?: boolean;
+  readonly wide?: boolean;
   /** The limit is in seconds. */
   readonly timeout?: number;
 }
@@ -91,6 +92,9 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
     .version(`cachectl v=${VERSION}`, '-v, --version')
     .hook('preAction', completeLogin)
+    .hook('preAction', (command) =>
+      fitTables(terminal.redraw !== undefined && command.opts<CommonOptions>().wide !== true),
+    )
     .exitOverride()
     .configureOutput({
       writeOut: terminal.out,
@@ -150,6 +154,7 @@ function addCommonOptions(program: Command): void {
         .argParser(trimFileMarks),
     )
     .option('--json', 'print replies as JSON')
+    .option('--wide', 'on a terminal, show all columns of a table in full')
     .option(
       '--timeout <seconds>',
       `how long to wait (${TIMEOUT_SECONDS}, or ${LONG_TIMEOUT_SECONDS} for a long change)`,
@@ -245,6 +250,7 @@ async function perform(
         ...outputOf(terminal, common),
         control,
         pipes: terminal.pipes,
+        redraw: terminal.redraw,
         timeoutMs: calling.timeoutMs,
         login: common.cluster ? null : common,
         ...(common.cluster && { managed: { name: common.cluster, admin: adminContextOf(terminal, common) } }),
@@ -283,6 +289,7 @@ function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext
   const options = adminOptions(common, TIMEOUT_SECONDS);
   return {
     ...outputOf(terminal, common),
+    hasToken: common.token !== '',
     question: terminal.question,
     print: terminal.out,
     send: (request) => sendToAdmin(options, request),
@@ -302,7 +309,7 @@ function routeOf(common: CommonOptions, calling: CallerOptions): ConfigClient['s
   if (!cluster) return (words, retry) => Caller.send(calling, words, retry);
   const call = adminClient(adminOptions(common, calling.timeoutMs / 1000));
   return async (words, retry) => {
-    const isPublic = retry === 'always' && !['USER', 'VIEW'].includes(words[0]);
+    const isPublic = retry === 'always' && !['USER', 'VIEW', 'TOP'].includes(words[0]);
     const answer = isPublic
       ? call('GET /clusters/{cluster}/control', { cluster, words: JSON.stringify(words) })
       : call('POST /clusters/{cluster}/control', { cluster, words: [...words] });

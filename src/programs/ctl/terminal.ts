@@ -10,6 +10,8 @@ const PASSWORD_BYTES_MAX = 65_536;
 export interface Terminal {
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
+  /** Replaces what the screen shows; missing if the output is not a terminal. */
+  readonly redraw?: (text: string) => void;
   /** Asks for a line; missing if the input is not a terminal. */
   readonly question?: (text: string) => Promise<string>;
   /** Reads a line without showing it. */
@@ -27,11 +29,20 @@ export function processTerminal(): Terminal {
     err: (text) => void process.stderr.write(text),
     password: process.stdin.isTTY ? password : passwordReader(pipedInput),
     ...(process.stdin.isTTY && { question }),
+    ...(process.stdout.isTTY && { redraw }),
     pipes: {
       ...(!process.stdin.isTTY && { read: () => process.stdin }),
       ...(!process.stdout.isTTY && { write: (pieces) => pipeline(pieces, process.stdout, { end: false }) }),
     },
   };
+}
+
+/** Only as many lines are written as the screen has, because the first ones matter most. */
+function redraw(text: string): void {
+  const lines = text.split('\n').slice(0, (process.stdout.rows || Infinity) - 1);
+  process.stdout.cursorTo(0, 0);
+  process.stdout.clearScreenDown();
+  process.stdout.write(`${lines.join('\n')}\n`);
 }
 
 async function question(text: string): Promise<string> {

@@ -61,7 +61,7 @@ export function valuesOf(options: VerbOptions): Partial<Record<string, string>> 
 export interface VerbContext {
   readonly control: ConfigClient;
   /** Prints a result: `text`, or `value` if JSON is wanted. */
-  show(value: unknown, text: string): void;
+  show(this: void, value: unknown, text: string): void;
   /** Prints a line to standard error. */
   say(line: string): void;
   /** Returns if the user agrees or has given `--yes`. Otherwise it rejects with a Failure. */
@@ -69,6 +69,7 @@ export interface VerbContext {
   /** How long a call may take, and how long nothing may advance. */
   readonly timeoutMs: number;
   readonly pipes?: Terminal['pipes'];
+  readonly redraw?: Terminal['redraw'];
   readonly isJson: boolean;
   /** It is null if the config servers are reached through the admin. */
   readonly login: ConfigLogin | null;

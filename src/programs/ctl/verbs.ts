@@ -4,17 +4,21 @@
  */
 import { DATABASE_VERBS } from './database-verbs';
 import { DUMP_VERBS } from './dump/verbs';
+import { CHECK_VERB, STATUS_VERB } from './health-verbs';
 import { IMPORT_VERB, START_VERB, stopDualWrite, VERIFY_VERB } from './import/verbs';
 import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
 import { SHAPE_VERB } from './shape/verb';
+import { TOP_VERB } from './top';
 import { change, long, read, type Verb } from './verb';
 
 const FORCE = ['--force', 'even if data may be lost'] as const;
 const TARGET = ['--to <address>', 'the new master (default: the best replica)'] as const;
 
 export const VERBS: readonly Verb[] = [
-  read('status', '', 'leader, version, and health of the groups'),
+  STATUS_VERB,
+  CHECK_VERB,
+  TOP_VERB,
   read('groups list', '', 'all groups with their members'),
   change('groups create', '<group>', 'make an empty group'),
   change('groups delete', '<group>', 'delete a group that owns no slots'),

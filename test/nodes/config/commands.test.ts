@@ -229,7 +229,8 @@ describe('the commands', () => {
       'cluster-id': '',
       level: 0,
       'level-waits-for': [],
-      problems: [],
+      verdict: 'degraded',
+      problems: [1, 2].map((group) => expect.objectContaining({ group, health: 'no-failover' })),
       id: 2,
       leader: 1,
       term: 7,
@@ -310,6 +311,7 @@ describe('the commands', () => {
         "NODE ACCEPT host:port [FORCE]",
         "NODE ENDED run-id",
         "NODE BUSY run-id busy-ms",
+        "NODE REPORT PROXY|CONFIG id json",
         "PROXY REGISTER run-id host:port [ZONE zone]",
         "PROXY DEREGISTER host:port",
         "PROXY LIST",
@@ -329,6 +331,7 @@ describe('the commands', () => {
         "CLUSTER RECOVER [host:port ...] [VIEW json] [SETTINGS json] [ID cluster-id] [FORCE]",
         "ONCE request-id command [argument ...]",
         "STATUS",
+        "TOP",
         "HELP",
       ]
     `);

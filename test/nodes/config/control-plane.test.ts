@@ -50,6 +50,7 @@ describe('three config servers', () => {
         address: `10.0.0.${id}:6390`,
         'peer-address': `10.0.0.${id}:16390`,
         zone: `z${id}`,
+        health: 'up',
       })),
     );
   });
@@ -266,5 +267,5 @@ test('a proxy without a lease is removed, and one of another cluster is shown', 
   }
   expect(cluster.ask(1, 'PROXY LIST')).toMatchObject([{ id: 'p:2', problem: '' }]);
   for (let i = 0; i < 10; i++) cluster.ask(1, 'LEASE RENEW PROXY alive -1');
-  expect(statusOf(cluster, 1)['problems']).toMatchObject([{ id: 'p:2', role: 'proxy' }]);
+  expect(statusOf(cluster, 1)['problems']).toContainEqual(expect.objectContaining({ id: 'p:2', health: 'wrong-node' }));
 });

@@ -53,6 +53,8 @@ A value in parentheses after an option is its default. Replies go to standard ou
 | 2 | The command or its input is wrong. |
 | 3 | No config server or admin could answer. |
 | 4 | \`shape\` has reached its time limit. |
+| 5 | \`check\` has found warnings, or has got no verdict. |
+| 6 | \`check\` has found that clients fail. |
 
 ## Options of every command
 

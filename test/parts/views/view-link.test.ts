@@ -174,7 +174,7 @@ test('a server that does not answer a connection attempt is given up', () => {
   const others = setup.servers.slice(1);
   for (const server of others) server.state = 'gone';
   setup.link.start();
-  setup.time.pass(1000);
+  setup.time.pass(1500);
   expect(setup.link.connectedTo).toBe('config1:6390');
 });
 
@@ -202,6 +202,34 @@ test('the lease is held while every config server takes half a second to answer'
     for (const server of setup.servers) server.replyDelayMs = 500;
     expect(setup.gapMs(3000)).toBe(0);
   }
+});
+
+test.each([
+  ['from the start', 0],
+  ['later', 1000],
+])('a link that is slow %s is kept', (_, quickMs) => {
+  const setup = new TestSetup();
+  const connections = (): number => setup.servers.flatMap(({ sessions }) => sessions).length;
+  setup.link.start();
+  setup.time.pass(quickMs);
+  for (const server of setup.servers) server.delayMs = 260;
+  // The connection has to be opened again, which now takes longer than the least limit.
+  for (const { sessions } of setup.servers) for (const session of sessions) session.close();
+  setup.time.pass(4000);
+  const before = connections();
+  expect(setup.gapMs(20_000)).toBe(0);
+  expect(connections()).toBe(before);
+});
+
+test('a server that stalls again and again gets more time', () => {
+  const setup = new TestSetup().start();
+  for (let i = 0; i < 20; i++) {
+    for (const server of setup.servers) server.replyDelayMs = 280;
+    expect(setup.gapMs(300)).toBe(0);
+    for (const server of setup.servers) server.replyDelayMs = 0;
+    expect(setup.gapMs(700)).toBe(0);
+  }
+  expect(setup.servers.flatMap(({ sessions }) => sessions).length).toBeLessThanOrEqual(2);
 });
 
 test('a late answer counts from the sending of its renewal; a silent connection is closed when a newer one answers', () => {

@@ -28,6 +28,8 @@ export class FakeSession {
   isOpen = true;
   readonly connection: Connection;
   private readonly parser = new CommandParser(defaultProtocolLimits());
+  /** What has arrived during a silence. TCP loses nothing in the middle, so it is read with the next command. */
+  private readonly unread: Buffer[] = [];
   /** Messages to the client. They arrive in order. */
   private readonly onTheWay: { readonly bytes: Buffer; isDue: boolean }[] = [];
 
@@ -79,9 +81,12 @@ export class FakeSession {
   }
 
   private received(bytes: Buffer): void {
-    if (!this.isOpen || this.server.state === 'silent') return;
+    if (!this.isOpen) return;
     const { parser, server } = this;
-    parser.feed(bytes, 0, bytes.length);
+    this.unread.push(bytes);
+    if (server.state === 'silent') return;
+    const all = Buffer.concat(this.unread.splice(0));
+    parser.feed(all, 0, all.length);
     while (parser.next() === COMMAND) {
       const words = Array.from({ length: parser.argc }, (_, i) =>
         Buffer.from(parser.buffer.subarray(parser.starts[i], parser.ends[i])).toString(),

@@ -22,6 +22,8 @@ const WITHOUT_ACTION = {
   setup: 'the login screen',
   login: 'the login screen',
   'dualwrite stop': 'Finish import, and Cancel import',
+  check: 'the health of a cluster, and Send command, with STATUS',
+  top: 'the charts, the hot keys and the slow commands of a cluster',
   view: 'Send command, with VIEW GET',
   'analyses file': 'nothing: it reads a file of the machine on which it runs',
   'groups create': 'nothing: the admin refuses it',

@@ -6,8 +6,9 @@
  */
 import type { NodeId } from '../../../raft';
 import type { MirrorReport } from '../../../parts/views';
-import type { Figures } from '../control-host';
+import type { Figures, Observation } from '../control-host';
 import type { FormingDriver } from '../forming/driver';
+import type { Reports } from '../health/reports';
 import type { GroupProblem } from './reply-types';
 
 /** A reply as plain data: bulk string, integer, null, array, map. Config servers send it to each other as JSON. */
@@ -31,6 +32,8 @@ export interface ClusterStatus {
   /** Clients that follow the view on a connection to this node. */
   readonly followers: Iterable<Follower>;
   readonly health: (memberId: string) => Figures;
+  /** @internal */ readonly observation?: (memberId: string) => Observation | undefined;
+  /** @internal */ readonly reports?: Reports;
   /** The lease of a proxy or data node, by its run id. */
   readonly lease: (runId: string) => Figures;
   /** The phase of the change of master in a group; '' if unknown. */

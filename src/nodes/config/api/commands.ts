@@ -8,6 +8,7 @@
  * Values in replies are strings, integers, null, lists, and maps. A map is a map in RESP3, and a list of alternating
  * names and values in RESP2.
  */
+import { readSelfReport } from '../../../parts/views';
 import type { ClusterView, Engine, MemberParts, Role } from '../../../slots';
 import {
   error,
@@ -184,6 +185,18 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     place: 'here',
     run: ({ args }) => withInteger(args[1], 0, (busyMs) => ({ kind: 'busy', runId: args[0], busyMs })),
   },
+  'NODE REPORT': {
+    usage: 'PROXY|CONFIG id json',
+    does: 'Tells the leader what fails for a proxy (by its run id) or a config server. They send it once a second.',
+    isRead: true,
+    patienceMs: LEASE_PATIENCE_MS,
+    run({ args: [kind, id, text] }) {
+      const reporter = kind.toUpperCase();
+      const report = readSelfReport(text);
+      if (report === null || (reporter !== 'PROXY' && reporter !== 'CONFIG')) return error('ERR this is not a report');
+      return operate({ does: 'report', reporter, id, report });
+    },
+  },
   'PROXY REGISTER': {
     usage: 'run-id host:port [ZONE zone]',
     does: 'Registers a proxy, so that it can get leases. Repeating it changes nothing.',
@@ -296,9 +309,15 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   },
   STATUS: {
     usage: '',
-    does: 'The leader, the version, the states of the groups, and the clients that follow the view.',
+    does: 'A verdict and the problems; the leader, the version, the states of the groups, and the clients that follow the view.',
     isRead: true,
     run: ({ state, status }) => value(describeStatus(state, status)),
+  },
+  TOP: {
+    usage: '',
+    does: 'For each group: the counters of its master, its hot keys, and its last slow commands.',
+    isRead: true,
+    run: () => operate({ does: 'top' }),
   },
   HELP: {
     usage: '',

@@ -5,10 +5,12 @@
  * It is plain data, created by `perform` (commands.ts). Error texts contain only printable ASCII, so no client input
  * can end a RESP line early.
  */
+import type { SelfReport } from '../../../parts/views';
 import type { Engine, MemberParts } from '../../../slots';
 import type { DatabaseCommand } from '../databases/records';
 import type { DualWriteRequest } from '../dual-write/commands';
 import type { Applicant } from '../forming/join-plan';
+import type { Reporter } from '../health/reports';
 import type { MoveRequest } from '../moves/commands';
 import type { RecoveryRequest } from '../recovery/request';
 import type { ConfigCommand, ConfigMember, FailoverKind } from '../state/records';
@@ -50,6 +52,8 @@ export type Operation =
       readonly capabilities?: readonly string[];
     }
   | { readonly does: 'join'; readonly applicant: Applicant }
+  | { readonly does: 'report'; readonly reporter: Reporter; readonly id: string; readonly report: SelfReport }
+  | { readonly does: 'top' }
   | { readonly does: 'list-databases' }
   | Extract<DatabaseCommand, { does: 'set-database-mode' }>
   | { readonly does: 'dual-write'; readonly request: DualWriteRequest }

@@ -295,7 +295,10 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
     const hello = parseHello(words);
     if (typeof hello === 'string') return reply.error(hello);
     if (hello.credentials !== null && !this.authenticate(hello.credentials)) return;
-    if (!this.isAuthenticated) return reply.error(HELLO_NEEDS_AUTH);
+    if (!this.isAuthenticated) {
+      this.node.refusals.refused(this.name, 'no password');
+      return reply.error(HELLO_NEEDS_AUTH);
+    }
     if (hello.protocol !== null) reply.protocol = hello.protocol;
     writeHello(reply, { server: 'cache-config', version: VERSION, id: this.id, role: 'master' });
   }

@@ -5,6 +5,7 @@
  * durations in `ms`. Unknown values are '' or null.
  */
 import { clusterCan, type Group } from '../../../slots';
+import { findingsOf, verdictOf } from '../health/findings';
 import { movesOf, weightOf } from '../moves/records';
 import type { FailoverReport, RunningFailover } from '../state/records';
 import type { ReplyValue, ClusterStatus } from './cluster-status';
@@ -98,20 +99,26 @@ function describeRunning(running: RunningFailover): FailoverRow {
   };
 }
 
-export function describeConfigs(state: ConfigState, { leader, voters, learners }: ClusterStatus): ConfigListRow[] {
+export function describeConfigs(
+  state: ConfigState,
+  { leader, voters, learners, reports }: ClusterStatus,
+): ConfigListRow[] {
   return state.configs.map(({ id, peerAddress, address, zone }) => ({
     id,
     role: id === leader ? 'leader' : voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'outsider',
     address,
     'peer-address': peerAddress,
     zone,
+    ...(reports && { health: reports.isConnected(id) ? 'up' : 'down' }),
   }));
 }
 
 export function describeStatus(state: ConfigState, status: ClusterStatus): StatusReply {
   const { view } = state;
   const groupsIn = (each: Group['state']): number => view.groups.filter((group) => group.state === each).length;
+  const problems = findingsOf(state, status);
   return {
+    verdict: verdictOf(problems),
     'cluster-id': state.clusterId,
     level: state.level,
     'level-waits-for': status.levelObstacles?.() ?? [],
@@ -129,34 +136,9 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
     slots: view.ranges().reduce((count, [from, to]) => count + to - from + 1, 0),
     proxies: state.proxies.size,
     'automatic-failover': onOff(!state.isPaused(ALL_GROUPS)),
-    problems: describeProblems(state, status),
+    problems,
     followers: Array.from(status.followers, ({ name, version }) => [name, version]),
   };
-}
-
-/** The groups that take no writes, and the nodes and proxies that answer but cannot do their work. */
-function describeProblems({ proxies, view }: ConfigState, status: ClusterStatus): NonNullable<StatusReply['problems']> {
-  const ofProxies = [...proxies.values()].flatMap(({ address: id, runId }) => {
-    const problem = status.proxyProblem?.(runId);
-    return problem ? [{ group: null, id, role: 'proxy', health: 'wrong-node', problem }] : [];
-  });
-  const ofMembers = view.groups.flatMap(({ id: group, members }) =>
-    members.flatMap(({ id, role }) => {
-      const { health, problem } = status.health(id);
-      return problem ? [{ group, id, role, health: String(health), problem: String(problem) }] : [];
-    }),
-  );
-  const ofApplicants = (status.forming?.waiting() ?? []).map(({ group, id, reason }) => ({
-    group,
-    id,
-    role: 'none',
-    health: 'waiting',
-    problem: `It does not join: ${reason}.`,
-  }));
-  const ofGroups = view.groups.flatMap(
-    ({ id }) => status.groupProblem?.(id, ofApplicants.find(({ group }) => group === id)?.id) ?? [],
-  );
-  return [...ofGroups, ...ofMembers, ...ofProxies, ...ofApplicants];
 }
 
 function onOff(isOn: boolean): 'on' | 'off' {

@@ -16,6 +16,8 @@ import { listDatabases, modeVerdict } from '../databases/replies';
 import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '../dual-write/commands';
 import { checkNewMember } from '../failover/new-member-check';
 import type { FormingDriver } from '../forming/driver';
+import type { Reports } from '../health/reports';
+import { describeTraffic } from '../health/traffic';
 import { carryOutMoveRequest } from '../moves/requests';
 import type { LevelKeeper } from '../peers/level-keeper';
 import type { ProxyWatch } from '../proxy-watch';
@@ -35,6 +37,7 @@ export interface OperationsHost {
   readonly raft: RaftNode;
   readonly parts: ControlParts;
   readonly proxyWatch: ProxyWatch;
+  readonly reports: Reports;
   readonly dial: ServerDialer;
   readonly logins: Logins;
   /** Like `ControlHost.propose`, with a request id. */
@@ -86,6 +89,16 @@ export class Operations {
         const { order, reason } = this.forming.apply(operation.applicant);
         return answered({ kind: 'value', value: [order, reason] });
       }
+      case 'report':
+        return answered({
+          kind: 'value',
+          value: this.host.reports.take(operation.reporter, operation.id, operation.report),
+        });
+      case 'top':
+        if (this.host.parts.modes === undefined) return answered(NO_MODES);
+        return describeTraffic(this.host.parts.modes.context, this.host.reports, (value) =>
+          answered({ kind: 'value', value }),
+        );
       case 'add-member':
         return this.addMember(operation, by, requestId, answered);
       case 'change-master':

@@ -13,10 +13,11 @@ export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'member
   Numbers<'groups' | 'serving' | 'switching' | 'failing-over'> &
   Readonly<{
     'cluster-id': string;
-    /** These three are missing from older versions. A proxy has no group. */
+    /** These four are missing from older versions. */
+    verdict?: Verdict;
     level?: number;
     'level-waits-for'?: readonly string[];
-    problems?: readonly GroupProblem[];
+    problems?: readonly (GroupProblem & Partial<Finding>)[];
     voters: readonly number[];
     learners: readonly number[];
     'automatic-failover': 'on' | 'off';
@@ -27,8 +28,28 @@ export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'member
 export type GroupProblem = Readonly<{ group: number | null; 'waits-for'?: readonly string[]; command?: string }> &
   Texts<'id' | 'role' | 'health' | 'problem'>;
 
-/** A row of CONFIG LIST. */
+/** `failing`: a finding is critical. `degraded`: all findings are warnings. */
+export type Verdict = 'healthy' | 'degraded' | 'failing';
+
+/** A row of `problems` in the versions that give a verdict. `health` is the kind of problem, and `id` is '' for the cluster. */
+export type Finding = GroupProblem & Readonly<{ severity: 'critical' | 'warning'; remedy: string }>;
+
+/** A row of TOP. `counters` are those of the master since its start; null if it does not answer. */
+export type TopRow = Readonly<{
+  group: number;
+  master: string;
+  counters:
+    | (Numbers<'at-us' | 'requests' | 'command-us' | 'hits' | 'misses' | 'evictions' | 'keys'> &
+        Numbers<'used-bytes' | 'max-bytes' | 'round-trip-us'> &
+        Readonly<{ 'run-id': string; 'lag-bytes': number | null }>)
+    | null;
+  'hot-keys': readonly Readonly<{ key: string; requests: number }>[];
+  'slow-commands': readonly (Numbers<'at-ms' | 'duration-us'> & Texts<'command' | 'key'>)[];
+}>;
+
+/** A row of CONFIG LIST. `health` is `up` or `down`, and is missing from older versions. */
 export type ConfigListRow = Texts<'address' | 'peer-address' | 'zone'> &
+  Partial<Texts<'health'>> &
   Readonly<{ id: number; role: 'leader' | 'voter' | 'learner' | 'outsider' }>;
 
 /** A row of GROUP LIST. */

@@ -11,6 +11,11 @@ import { serverCan } from '../../../slots';
 
 /** Replication ids and run ids have 40 characters; hosts may have more. */
 const PRINTABLE = /^[ -~]{0,255}$/;
+const SAVES = {
+  aof_last_write_status: 'write to the append-only file',
+  aof_last_bgrewrite_status: 'rewrite of the append-only file',
+  rdb_last_bgsave_status: 'snapshot',
+};
 
 /** The parsed INFO. */
 export interface NodeInfo {
@@ -48,8 +53,19 @@ export interface NodeInfo {
   readonly replicaLags?: readonly number[] | null;
   /** Whether its policy also evicts keys that have no expiry. */
   readonly evictsAnyKey?: boolean;
-  /** `maxBytes` is 0 without a limit. */
-  readonly memory: { readonly usedBytes: number; readonly maxBytes: number; readonly evicts: boolean };
+  /** `maxBytes` is 0 without a limit. `hasVictims`: there are keys that its policy may evict. */
+  readonly memory: {
+    readonly usedBytes: number;
+    readonly maxBytes: number;
+    readonly evicts: boolean;
+    readonly hasVictims?: boolean;
+  };
+  /** These are present only while they have a value. They say why it cannot connect to its master, and to a config server. */
+  readonly linkError?: string;
+  readonly configError?: string;
+  readonly failedSave?: string;
+  /** When its certificate ends, if that is soon. */
+  readonly certificateEnd?: string;
 }
 
 /** Parses the text of an INFO reply. Returns null if it has no role, because then it is not an INFO reply. */
@@ -92,7 +108,9 @@ export function readInfo(text: string): NodeInfo | null {
   // A cache-server counts only its data against maxmemory, and not the heap of V8.
   const usedField = word('slotcache_duty') === '' ? 'used_memory' : 'used_memory_dataset';
   const evicts = word('maxmemory_policy') !== 'noeviction';
-  const memory = { usedBytes: number(usedField, 0), maxBytes: number('maxmemory', 0), evicts };
+  const evictsAnyKey = word('maxmemory_policy').startsWith('allkeys-');
+  const hasVictims = evictsAnyKey || (evicts && /^db\d+:keys=\d+,expires=[1-9]/m.test(text));
+  const memory = { usedBytes: number(usedField, 0), maxBytes: number('maxmemory', 0), evicts, hasVictims };
   const renewedMsAgo = number('slotcache_renewed_ms_ago', 0);
   return {
     report,
@@ -113,9 +131,20 @@ export function readInfo(text: string): NodeInfo | null {
     lacksQuorum: word('slotcache_lacks_quorum') === '1',
     isStopping: word('slotcache_stopping') === '1',
     replicaLags: isReplica ? null : replicaLagsOf(text),
-    evictsAnyKey: word('maxmemory_policy').startsWith('allkeys-'),
+    evictsAnyKey,
     memory,
+    ...faultsOf(word),
   };
+}
+
+function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
+  const faults = {
+    linkError: word('slotcache_link_error'),
+    configError: word('slotcache_config_error'),
+    failedSave: Object.entries(SAVES).find(([field]) => word(field) === 'err')?.[1] ?? '',
+    certificateEnd: word('slotcache_certificate_end'),
+  };
+  return Object.fromEntries(Object.entries(faults).filter(([, text]) => text !== ''));
 }
 
 function replicaLagsOf(text: string): number[] | null {

@@ -58,6 +58,10 @@ export class MemberConnection {
   isBusy = false;
   /** The MISCONF error with which the node answered the last PING, as it answers writes; null if it did not. */
   diskError: string | null = null;
+  /** Why the last connection was lost or could not be opened; '' if it was only silent, or an INFO has come since. */
+  failure = '';
+  /** The error with which the node has answered the last INFO on this connection, such as NOAUTH; else null. */
+  refusal: string | null = null;
   /** Since when all reports say that the config servers give the node no lease, monotonic ms; else Infinity. */
   noLeaseSinceMs = Infinity;
   /** The same for a master whose writes too few replicas confirm. */
@@ -101,6 +105,7 @@ export class MemberConnection {
     const silentSinceMs = this.isOpen ? this.waitingSinceMs : this.dialledMs;
     const isRedialDue = this.isAddressInDoubt && this.unanswered === 0 && nowMs - this.dialledMs >= REDIAL_MS;
     if (isRedialDue || (silentSinceMs !== null && nowMs - silentSinceMs >= silenceMsMax)) {
+      this.failure = '';
       this.disconnect();
       this.dial();
       return;
@@ -149,6 +154,8 @@ export class MemberConnection {
     this.send(['INFO'], (reply) => {
       if (link !== this.link) return;
       this.isAsking = false;
+      const isRefused = reply instanceof CacheError && reply.code === 'REPLY' && !this.isBusy;
+      this.refusal = isRefused ? printable(reply.message.slice(0, ERROR_CHARS_MAX)) : null;
       if (typeof reply === 'string') this.informed(reply, askedMs);
       if (this.isCheckDue) this.ask();
     });
@@ -197,6 +204,7 @@ export class MemberConnection {
     const wrongNode = this.events.whyWrong?.(info) ?? null;
     if (wrongNode !== null) return this.reject(wrongNode);
     this.wrongNode = null;
+    this.failure = '';
     this.isVerified = true;
     this.claimedSilenceMs = CLAIMED_SILENCE_MS;
     this.noLeaseSinceMs = this.lacksLease(info) ? Math.min(this.noLeaseSinceMs, this.nowMs) : Infinity;
@@ -240,8 +248,8 @@ export class MemberConnection {
       opened: () => {
         if (this.link === link) this.opened();
       },
-      closed: (isRefused) => {
-        if (this.link === link) this.closed(isRefused);
+      closed: (isRefused, reason) => {
+        if (this.link === link) this.closed(isRefused, reason);
       },
     });
     this.link = link;
@@ -253,8 +261,9 @@ export class MemberConnection {
     this.ask();
   }
 
-  private closed(isRefused: boolean): void {
+  private closed(isRefused: boolean, reason: string): void {
     const wasOpen = this.isOpen;
+    this.failure = isRefused ? 'ECONNREFUSED' : reason;
     this.disconnect();
     if (this.isEnded) return;
     if (isRefused) {
@@ -271,6 +280,7 @@ export class MemberConnection {
     this.isOpen = false;
     this.isVerified = false;
     this.diskError = null;
+    this.refusal = null;
     this.isAsking = false;
     this.unanswered = 0;
     this.waitingSinceMs = null;

@@ -29,7 +29,7 @@ import { clusterCan } from '../../../slots';
 import { isDeathConfirmed } from './attestation';
 import { MemberConnection } from './member-connection';
 import { MemberIndex, type IndexedMember } from '../leases/member-index';
-import type { ControlHost, Figures, LinkReply, MonitorPart } from '../control-host';
+import type { ControlHost, Figures, LinkReply, MonitorPart, Observation } from '../control-host';
 import type { NodeInfo } from './info-reader';
 import { whyWrong } from './wrong-node';
 
@@ -64,6 +64,8 @@ const FRESH_INTERVALS = 3;
 const CALM_SEND_MS = 1000;
 /** How long a silent connection is kept, as a multiple of `down-after-ms`. */
 const SILENCE_FACTOR = 1.5;
+/** An older INFO is not shown as the present state. */
+const INFO_AGE_MS_MAX = 3000;
 
 export class Monitor implements MonitorPart {
   /** Called in order when a member's report or health has changed. */
@@ -313,11 +315,28 @@ export class Monitor implements MonitorPart {
     else connection.command(words, done);
   }
 
+  observation(memberId: string): Observation {
+    const { askedMs = -Infinity, failure = '', info = null, refusal = null } = this.connections.get(memberId) ?? {};
+    const { health, problem } = this.healthOf(memberId);
+    const isUnknown = ['down', 'unobserved'].includes(health) || failure === 'ECONNREFUSED';
+    const ageMs = isUnknown ? Infinity : this.nowMs - askedMs;
+    return {
+      health,
+      problem,
+      info: ageMs <= INFO_AGE_MS_MAX ? info : null,
+      ageMs,
+      failure: refusal ?? (failure || 'no answer'),
+    };
+  }
+
   describe(memberId: string): Figures {
     const info = this.info(memberId);
     const report = info?.report;
+    const { health, problem, info: fresh } = this.observation(memberId);
+    const link = fresh === null && health !== 'busy' ? 'unknown' : report?.isLinkUp === true ? 'up' : 'down';
     return {
-      ...this.healthOf(memberId),
+      health,
+      problem,
       'last-answer-ms': Math.round(this.silentMs(memberId)),
       votes: this.votes(memberId)
         .map(({ voter, why }) => `${voter}:${why}`)
@@ -325,7 +344,9 @@ export class Monitor implements MonitorPart {
       'reported-role': report?.role ?? '',
       stream: report?.stream ?? '',
       offset: report?.offset ?? -1,
-      link: report === undefined || report.role === 'master' ? '' : report.isLinkUp ? 'up' : 'down',
+      link: report === undefined || report.role === 'master' ? '' : link,
+      'used-bytes': fresh?.memory.usedBytes ?? null,
+      'max-bytes': fresh?.memory.maxBytes ?? null,
       priority: report?.priority ?? -1,
       duty: info?.duty ?? '',
       'replication-error': info?.replicationError ?? '',
@@ -340,6 +361,8 @@ export class Monitor implements MonitorPart {
     const opinion = this.detector.opinion(memberId, this.nowMs);
     if (opinion !== null) return { health: `seems-down (${opinion.why})`, problem: '' };
     if (this.isBusy(memberId)) return { health: 'busy', problem: '' };
+    const refusal = this.connections.get(memberId)?.refusal ?? null;
+    if (refusal !== null) return { health: 'unobserved', problem: `It refuses the config servers: ${refusal}` };
     const identityError = this.info(memberId)?.identityError ?? '';
     if (identityError !== '') return { health: 'wrong-node', problem: identityError };
     const impairment = this.impairment(memberId);

@@ -2,6 +2,7 @@ import { ascii, decodeUtf8, sum } from '../../../base';
 import { commands, replyName } from '../../../commands';
 import { accountSamples, type Fields, type MetricsSource } from '../../../parts/metrics';
 import type { MetricName, Sample, ShortName } from '../../../parts/prometheus';
+import { certificateSamples } from '../../../parts/views';
 import { crc32 } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
@@ -32,6 +33,7 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
     samples: () => [
       ...all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels] as const),
       ...accountSamples(node.memory.account),
+      ...certificateSamples(node.serverSockets),
     ],
     latency: {
       name: `${PREFIX}command_latency_seconds` satisfies MetricName,

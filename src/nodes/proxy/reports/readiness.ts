@@ -1,6 +1,8 @@
 /**
  * Readiness: whether a load balancer should send clients to this proxy.
  *
+ * With a lease, SelfCheck decides.
+ *
  * A proxy without a lease cannot know whether the config servers are down, or it is cut off and other proxies do better.
  * So it asks the masters, once for each check. It is ready if all of them take writes. If some do not, it stays ready
  * only while at least half do and none hears a config server, because then probably no proxy does better.
@@ -31,7 +33,7 @@ export class Readiness {
     if (mayServe) {
       this.probes.clear();
       this.checksWithRefusals = 0;
-      return router.view.ranges().length > 0;
+      return router.view.ranges().length > 0 && this.node.selfCheck.isServing;
     }
     const { masters } = backends;
     const probes = masters.filter(({ id }) => fence.allows(id)).map((master) => this.ask(master));

@@ -89,6 +89,8 @@ export class Backend extends Pipeline implements LinkOwner {
   /** How often an open connection was lost. */
   losses = 0;
   failedConnects = 0;
+  /** Why the last connection or attempt failed; '' while one is open. */
+  failure = '';
   /** This backend's number in the `Division` that is being made. */
   part = 0;
   readonly groupBit: number;
@@ -115,8 +117,6 @@ export class Backend extends Pipeline implements LinkOwner {
   /** The version of the view and the node id that it was last sent. */
   private announcedVersion = -1;
   private announcedNode: string | undefined;
-  /** Why the last connection or attempt failed; '' while one is open. */
-  private failure = '';
   private wasAway = false;
   private readonly silence: Silence;
   private cancelTimer: (() => void) | null = null;

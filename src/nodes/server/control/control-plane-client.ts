@@ -173,6 +173,11 @@ export class ControlPlaneClient implements ViewFollower {
     return this.link?.connectedTo ?? null;
   }
 
+  /** Why the last config server has failed; '' while one answers. */
+  get configFailure(): string {
+    return this.link?.lastFailure ?? '';
+  }
+
   /** Sends a request to the config servers. `answered` is not called if none is connected. */
   ask(words: Words, answered: ReplyHandler): void {
     this.link?.ask(words, answered);

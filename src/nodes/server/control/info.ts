@@ -4,8 +4,9 @@
  */
 import type { Fields } from '../../../parts/metrics';
 import { SERVER_CAPABILITIES } from '../../../slots';
-import { dutyWord } from '../../../parts/views';
+import { certificateEndOf, dutyWord } from '../../../parts/views';
 import type { DataNode } from '../data-node';
+import { oneLine } from '../replication/info';
 
 /** A node without config servers has none of these fields, so that it looks like a Redis. */
 export function controlPlaneFields(node: DataNode): Fields {
@@ -39,6 +40,9 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_clean_runs: isPending ? controlPlane.cleanStop.runIds.join(' ') : '',
     slotcache_stopping: Number(gracefulShutdown.awaitsReplicas),
     slotcache_write_error: states.misconfiguration ?? '',
+    slotcache_link_error: replication.isReplica ? oneLine(replication.replicaRole.linkFailure) : '',
+    slotcache_config_error: oneLine(controlPlane.configFailure),
+    slotcache_certificate_end: certificateEndOf(node.serverSockets),
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',
     last_demotion_discarded_bytes: lastDemotion?.discardedBytes ?? 0,

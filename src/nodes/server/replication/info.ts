@@ -147,7 +147,7 @@ export function replyRole({ replication }: DataNode, reply: ReplyWriter): void {
 }
 
 /** INFO has one field per line. */
-function oneLine(text: string): string {
+export function oneLine(text: string): string {
   return text.replace(/[^\x20-\x7e]+/g, ' ').slice(0, ERROR_CHARS_MAX);
 }
 

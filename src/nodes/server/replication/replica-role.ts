@@ -144,6 +144,11 @@ export class ReplicaRole implements Flushable {
     return this.link.downSinceMs;
   }
 
+  /** @internal Why the last attempt to connect has failed; '' once the master has accepted one. */
+  get linkFailure(): string {
+    return this.link.failure;
+  }
+
   /** @internal */ get wasConnected(): boolean {
     return this.link.wasConnected;
   }

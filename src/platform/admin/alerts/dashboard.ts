@@ -39,6 +39,7 @@ export const PANELS: Readonly<Record<string, readonly Panel[]>> = {
     ['Garbage collection', 'percentunit', 'pod', `sum by (pod) (${rate('nodejs_gc_duration_seconds_sum')})`],
   ],
   'Control plane': [
+    ['Problems', 'short', 'severity', `max by (severity) (slotcache_config_problems{${OWN}})`],
     ['Config servers that may still fail', 'short', 'pod', `slotcache_config_failure_tolerance{${OWN}}`],
     ['Moves left', 'short', 'state', `slotcache_config_moves_left{${OWN}}`],
     ['Duration of the last failover', 's', 'group', `slotcache_config_last_failover_duration_seconds{${OWN}}`],
@@ -58,9 +59,17 @@ const datasource = { type: 'prometheus', uid: '$source' };
 const [COLUMNS, WIDTH, HEIGHT] = [3, 8, 7];
 
 export function dashboard(): object {
+  return dashboardOf(PANELS, [
+    { name: 'cluster', query: 'label_values(slotcache_node_up, cluster)' },
+    { name: 'host', query: `label_values(slotcache_node_up{${OWN}}, host)`, multi: true, includeAll: true },
+  ]);
+}
+
+/** @param choices the variables that a user sets besides the data source */
+export function dashboardOf(rows: typeof PANELS, choices: readonly object[]): object {
   const panels: object[] = [];
   let y = 0;
-  for (const [row, list] of Object.entries(PANELS)) {
+  for (const [row, list] of Object.entries(rows)) {
     panels.push({ type: 'row', title: row, gridPos: { x: 0, y: y++, w: COLUMNS * WIDTH, h: 1 } });
     for (const [i, [title, unit, legend, expr]] of list.entries()) {
       panels.push({
@@ -74,11 +83,9 @@ export function dashboard(): object {
     }
     y += Math.ceil(list.length / COLUMNS) * HEIGHT;
   }
-  const choice = { type: 'query', datasource, refresh: 2 };
   const variables = [
     { name: 'source', type: 'datasource', query: 'prometheus' },
-    { ...choice, name: 'cluster', query: 'label_values(slotcache_node_up, cluster)' },
-    { ...choice, name: 'host', query: `label_values(slotcache_node_up{${OWN}}, host)`, multi: true, includeAll: true },
+    ...choices.map((choice) => ({ type: 'query', datasource, refresh: 2, ...choice })),
   ];
   return {
     uid: 'slotcache-cluster',

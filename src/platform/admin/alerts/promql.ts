@@ -122,7 +122,7 @@ class Parser {
   private matcher(): (labels: Labels) => boolean {
     const label = this.take(NAME);
     const operator = this.take(/^(=|=~|!~)$/);
-    const value = this.take(operator === '=' ? /^".*"$/ : /^"[\w|]*"$/).slice(1, -1);
+    const value = this.take(operator === '=' ? /^".*"$/ : /^"[\w|-]*"$/).slice(1, -1);
     const values = operator === '=' ? [value] : value.split('|');
     return (labels) => values.includes(labels[label] ?? '') !== (operator === '!~');
   }

@@ -56,6 +56,26 @@ const expiresWithin = (days: number, certificate: string): string =>
 const UNLESS_SCHEDULED = 'unless on (cluster) slotcache_admin_backup_overdue_seconds';
 const SESSIONS = `by ${NODE} (haproxy_server_current_sessions)`;
 
+/**
+ * The platform sees these kinds of findings by itself, also in clusters of older releases, and has rules and caps for them.
+ * All other kinds reach its alerts and its score as findings.
+ */
+export const KINDS_WITH_OWN_RULES =
+  `down no-master failing-over wrong-node no-lease disk-error saves-fail no-slots no-link syncing
+  no-failover failover-paused memory-full memory-low proxy-down no-proxy config-down import-stalled`.split(/\s+/);
+
+/** The rules for the findings of `cachectl status`, except for those of some kinds. */
+export function problemRules(exceptKinds: readonly string[]): Record<string, Declaration> {
+  const others = exceptKinds.length === 0 ? '' : `, kind!~"${exceptKinds.join('|')}"`;
+  const found = (severity: string): string =>
+    `max by (business, cluster, kind, node) (slotcache_config_problem{severity="${severity}"${others}}) > 0`;
+  const summary = '{cluster} has the problem {kind} at {node}; `cachectl status` has its cause and its remedy.';
+  return {
+    SlotcacheProblemCritical: causedByTasks(critical('30s', found('critical'), summary)),
+    SlotcacheProblemWarning: causedByTasks(warning('2m', found('warning'), summary)),
+  };
+}
+
 const SATURATION = {
   SlotcacheHostCpuHigh: warning(
     '10m',
@@ -179,6 +199,7 @@ const FAILURES = {
       'The server at {node} in group {group} of {cluster} answers, but cannot do its work: {state}.',
     ),
   ),
+  ...problemRules(KINDS_WITH_OWN_RULES),
   SlotcachePersistenceFailing: critical(
     '1m',
     'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0',

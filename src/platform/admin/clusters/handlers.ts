@@ -17,7 +17,7 @@ import { clientEndpointsOf, CLUSTERS, endpointOf, entrancesOf, type ClusterRecor
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
 const WITHHELD =
-  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE|SET)|DATABASES NOTE|COMMON SET|LEASE|PROXY REGISTER|NODE (ENDED|BUSY)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
+  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE|SET)|DATABASES NOTE|COMMON SET|LEASE|PROXY REGISTER|NODE (ENDED|BUSY|REPORT)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
 /** What an operator may need to let a task or a drill end. */
 const DURING_TASKS =
   /^(MOVE|SET|FAILOVER|GROUP FAILOVER|NODE ACCEPT|CLUSTER RECOVER|DUALWRITE (SET-MODE|VERIFY|UPDATE)|DATABASES (SET|DIVIDE|FORGET)|USER)\b/;
@@ -53,8 +53,8 @@ export function clusterHandlers(
       return agents.send((node ?? notFound('node', params.node)).host, { does: 'log', node: params.node, lines });
     },
     async 'GET /clusters/{cluster}/control'({ input: { words }, params, ...call }) {
-      // Both show the hashes of passwords.
-      if (!treatmentOf(words).isRead || /^(USER|VIEW)\b/.test(passable(words)))
+      // These show the hashes of passwords, or the names of keys.
+      if (!treatmentOf(words).isRead || /^(USER|VIEW|TOP)\b/.test(passable(words)))
         throw new Problem('forbidden', 'this command needs POST and the role operator');
       return { reply: await new Control(world.timers, call.cluster(params.cluster)).send(words, 'always') };
     },

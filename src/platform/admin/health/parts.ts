@@ -34,6 +34,7 @@ const SLOW_COMMANDS = 'Look for slow commands and big keys, and split those keys
 const MORE_PROXIES = 'Add proxies or workers with `clusters set --proxies` or `--workers`.';
 const FEWER_NODES = 'Move nodes to other hosts with `clusters move`.';
 const READ_LOG = 'Find the cause with `clusters log`.';
+const READ_STATUS = 'Read its cause and its remedy with `status --cluster`.';
 const MORE_MEMORY = 'Raise `--maxmemory` or add groups with `clusters set`, or give keys a time to live.';
 
 /** The numbers are weight, good and bad. */
@@ -195,6 +196,8 @@ export const CAPS = {
   clientsFail: cap('Clients cannot write', 25, READ_LOG),
   someClientsFail: cap('Some clients cannot write', 55, READ_LOG),
   criticalAlert: cap('Critical alert', 59, 'Remove the cause of the alert; `alerts list` has all of them.'),
+  criticalFinding: cap('Critical problem', 59, READ_STATUS),
+  finding: cap('Problem', 85, READ_STATUS),
   noReplica: cap(
     'No replica in sync',
     60,

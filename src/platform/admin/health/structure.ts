@@ -5,6 +5,7 @@
  * leader also knows of nodes whose agent does not answer. A fault counts if either reports it.
  */
 import type { NodeKind } from '../../agent';
+import { KINDS_WITH_OWN_RULES } from '../alerts/rules';
 import { endpointOf, isRetiring, type NodeRecord } from '../clusters/records';
 import type { ClusterMeasurement, GroupMeasurement } from '../history/cluster-meter';
 import type { NodeMeasurement } from '../history/node-meter';
@@ -98,6 +99,15 @@ export class Structure {
     )
       yield CAPS.noLeader('the config servers have no leader, so no group can fail over');
     else if ((tolerance ?? 1) < 1) yield CAPS.noTolerance('if one more config server fails, no group can fail over');
+    // A task makes nodes come and go, which the config servers rightly report.
+    if (this.changes.changing.size === 0) yield* this.findingCaps();
+  }
+
+  private *findingCaps(): Iterable<Cap> {
+    for (const { labels } of this.leader.all('slotcache_config_problem')) {
+      const cap = labels['severity'] === 'critical' ? CAPS.criticalFinding : CAPS.finding;
+      if (!KINDS_WITH_OWN_RULES.includes(labels['kind'])) yield cap(`${labels['node']}: ${labels['kind']}`);
+    }
   }
 
   /** What the masters of these groups fail to do, with the reasons that the config servers know. */

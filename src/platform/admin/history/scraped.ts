@@ -60,6 +60,7 @@ const NAMES = [
   'slotcache_config_group_masters',
   'slotcache_config_group_replicas_in_sync',
   'slotcache_config_node_state',
+  'slotcache_config_problem',
   'slotcache_config_last_failover_timestamp_seconds',
 
   'node_cpu_seconds_total',

@@ -3,8 +3,8 @@
  * first key leave this file, because the others may be values or passwords.
  */
 import * as v from 'valibot';
-import { ascii, groupBy } from '../../../base';
-import { commands, findKeys, KeyPositions, resolve } from '../../../commands';
+import { groupBy } from '../../../base';
+import { nameAndKeyIn } from '../../../commands';
 import { nodesOf } from '../clusters/records';
 import type { SlowCommand, SlowCommandGroup, SlowCommands } from './answers';
 import type { Nodes } from './nodes';
@@ -15,7 +15,6 @@ const COMMANDS_MAX = 200;
 const PHASES = ['client-queue', 'server-queue', 'server', 'write'] as const;
 /** How a slow log marks what it has left out. */
 const MORE_BYTES = /\.\.\. \(\d+ more bytes\)$/;
-const MORE_ARGUMENTS = /^\.\.\. \(\d+ more arguments\)$/;
 
 const WORDS = v.pipe(v.array(v.string()), v.minLength(1));
 const SERVER_LOG = v.array(v.tuple([v.number(), v.number(), v.number(), WORDS, v.string()]));
@@ -83,13 +82,6 @@ function entriesOfServer(reply: unknown): Entry[] {
 
 /** @param words as a slow log has them, with one character per byte */
 export function nameAndKeyOf(words: readonly string[]): Pick<SlowCommand, 'command' | 'key'> {
-  let end = 0;
-  const ends = words.map(({ length }) => (end += length));
-  const args = { buffer: ascii(words.join('')), starts: [0, ...ends], ends, argc: words.length };
-  const spec = resolve(commands, args);
-  if (spec === null) return { command: shownText(words[0].toUpperCase()), key: '' };
-  const keys = new KeyPositions();
-  const word = args.argc >= spec.argcMin && findKeys(spec, args, keys) > 0 ? words[keys.positions[0]] : '';
-  const key = MORE_ARGUMENTS.test(word) ? '' : shownText(word.replace(MORE_BYTES, ''), MORE_BYTES.test(word));
-  return { command: spec.name, key };
+  const { key, name } = nameAndKeyIn(words);
+  return { command: shownText(name), key: shownText(key.replace(MORE_BYTES, ''), MORE_BYTES.test(key)) };
 }

@@ -3,9 +3,15 @@ import type { AlertView } from '../../../platform/admin';
 import { DAY_MS, HOUR_MS } from '../../../base';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
-import type { PlatformVerb } from './verb';
+import type { AdminContext, PlatformVerb } from './verb';
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_MS, d: DAY_MS };
+
+/** The module is loaded late, because the other verbs start faster without it. */
+function withoutAdmin(context: AdminContext) {
+  context.say('No token is given, so this is for a cluster without an admin.');
+  return import('../../../platform/admin');
+}
 
 export const ALERT_VERBS: readonly PlatformVerb[] = [
   {
@@ -38,17 +44,21 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
   },
   {
     name: 'alerts rules',
-    description: 'print the rules as a rule file for Prometheus',
+    description: 'print a rule file for Prometheus; without a token, that for a cluster without an admin',
     async run(context) {
-      const text = await context.call('GET /alert-rules');
+      const text = context.hasToken
+        ? await context.call('GET /alert-rules')
+        : (await withoutAdmin(context)).plainRuleFile();
       context.show(text, text.trimEnd());
     },
   },
   {
     name: 'alerts dashboard',
-    description: 'print a dashboard for Grafana',
+    description: 'print a dashboard for Grafana; without a token, that for a cluster without an admin',
     async run(context) {
-      const dashboard = await context.call('GET /dashboard');
+      const dashboard = context.hasToken
+        ? await context.call('GET /dashboard')
+        : (await withoutAdmin(context)).plainDashboard();
       context.show(dashboard, JSON.stringify(dashboard, null, 2));
     },
   },

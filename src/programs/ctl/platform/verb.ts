@@ -10,6 +10,8 @@ import type { VerbContext, Verb, VerbOptions } from '../verb';
 export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confirm'> {
   /** Whether `--json` was given. */
   readonly isJson: boolean;
+  /** Whether a token for an admin was given. */
+  readonly hasToken: boolean;
   /** Writes to standard output, and adds nothing. */
   print(text: string): void;
   /** Resolves with the answer of the admin. Rejects with a Failure. */

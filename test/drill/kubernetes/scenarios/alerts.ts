@@ -9,8 +9,8 @@ import { insist } from '../../../harness/until';
 import type { Pod } from '../kubernetes';
 import type { Release } from './release';
 
-/** These have samples only after a hot key, an error, a failover or a move. */
-const OCCASIONAL = /hot_key|errors_total|last_failover|_moves_/;
+/** These have samples only after a hot key, an error, a failover, a move or a finding. */
+const OCCASIONAL = /hot_key|errors_total|last_failover|_moves_|_problem$/;
 
 export async function checkAlerts(release: Release): Promise<void> {
   const rules = CHART_RULES.map(({ name, expr }) => ({ name, ...parsePromql(expr) }));

@@ -7,6 +7,7 @@ import { readExposition } from '../../../../src/platform/admin/alerts/exposition
 import { parsePromql } from '../../../../src/platform/admin/alerts/promql';
 import { RULES, summaryOf } from '../../../../src/platform/admin/alerts/rules';
 import { SERIES_MAX, SeriesStore } from '../../../../src/platform/admin/alerts/series';
+import { PLAIN_RULES } from '../../../../src/platform/admin/alerts/without-admin';
 import { metricsText } from '../../../../src/parts/prometheus';
 import { calmAndTrouble, readingsAt, STEP_SECONDS, STEPS, TROUBLE } from './scenarios';
 
@@ -55,6 +56,10 @@ test.each([
   'a # comment',
 ])('the parser refuses %j', (text) => {
   expect(() => parsePromql(text)).toThrow(/unsupported PromQL|no duration/);
+});
+
+test.each(PLAIN_RULES)('$name for a cluster without an admin is valid', ({ expr }) => {
+  expect(parsePromql(expr).selectors).not.toEqual([]);
 });
 
 test('a rule with ambiguous series fails, and keeps its alerts', () => {

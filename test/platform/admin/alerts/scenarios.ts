@@ -127,6 +127,19 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
   NodeCrashed: [['slotcache_node_restarts_total', counter(0, 0.01)]],
   GroupNoMaster: [['slotcache_config_group_masters', gauge(1, 0)]],
   ServerUnfit: [['slotcache_config_node_state', gauge(0, 1), { node: 'a:7001', state: 'no-lease' }]],
+  ...Object.fromEntries(
+    ['Critical', 'Warning'].map((name): [string, Line[]] => [
+      `Problem${name}`,
+      [
+        [
+          'slotcache_config_problem',
+          gauge(null, 1),
+          { severity: name.toLowerCase(), kind: 'unreachable', node: 'a:6380' },
+        ],
+        ['slotcache_config_problem', gauge(1), { severity: name.toLowerCase(), kind: 'down', node: 'a:7001' }],
+      ],
+    ]),
+  ),
   PersistenceFailing: [
     ['redis_rdb_last_bgsave_status', gauge(1)],
     ['redis_aof_last_write_status', gauge(1, 0)],

@@ -15,6 +15,8 @@ export interface Mutant {
 const PAIR: GroupLayout = { priorities: [100, 100], files: 'everysec', hasQuorum: false };
 /** Long enough for the failover of a silent master. */
 const SILENT_MS = 4500;
+/** Long enough for the rule of honesty.ts. */
+export const LASTING_MS = 16_000;
 const MOVE: Step = { action: 'move' };
 const MOVE_WHOLE: Step = { action: 'move', group: 2, other: 1 };
 
@@ -151,6 +153,10 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'move-limits-fixed': {
     breaks: /liveness/,
     plan: { ...aimed([MOVE]), latencyMs: 20, settings: { 'move-hold-ms': 10 } },
+  },
+  'proxy-reports-ignored': {
+    breaks: /verdict/,
+    plan: aimed([{ action: 'cut from master', victim: 'proxy', forMs: LASTING_MS }]),
   },
 };
 

@@ -4,7 +4,9 @@
 import { expect, test } from 'vitest';
 import { inTurn, rounds, seedsUpTo } from '../../../rounds';
 import { expectFound } from '../expect-found';
-import { aimed, MUTANTS, SEAMS } from './mutants';
+import { FAULTS } from './faults';
+import { aimed, LASTING_MS, MUTANTS, SEAMS } from './mutants';
+import type { Action } from './scene';
 import { simulateSystem } from './system';
 
 test('a failover in a move, and a dual write, break no promise', async () => {
@@ -22,6 +24,19 @@ test.each(rounds([], seedsUpTo(8)))('seed %i breaks no promise', async (seed) =>
 });
 
 test.each(rounds([], inTurn(Object.entries(SEAMS))))('no promise is broken by %s', async (_, plan) => {
+  expect((await simulateSystem(1, plan)).fault).toBeNull();
+});
+
+const LASTING = (Object.entries(FAULTS) as [keyof typeof FAULTS, Action][]).flatMap(
+  ([action, { victims = ['master'] }]) =>
+    (['master', 'proxy'] as const)
+      .filter((victim) => victims.includes(victim))
+      .map((victim) => [action, victim] as const),
+);
+
+// Group 3 has no replica, so its clients fail as long as the fault lasts.
+test.each(rounds([], inTurn(LASTING)))('the verdict is honest in a lasting %s of a %s', async (action, victim) => {
+  const plan = aimed([{ action, victim, group: 3, forMs: LASTING_MS }]);
   expect((await simulateSystem(1, plan)).fault).toBeNull();
 });
 

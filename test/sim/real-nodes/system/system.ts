@@ -2,8 +2,8 @@
  * The stage `system`: all kinds of nodes, faults and operations in one run.
  *
  * plan.ts draws the episodes, and workload.ts has the clients. ledger.ts and takeovers.ts check the data, and
- * availability.ts the errors and failovers. modes.ts has the modes of databases, and common.ts what is set for all
- * servers. This file runs the episodes, and checks what must hold after them:
+ * availability.ts the errors and failovers, and honesty.ts the verdict. modes.ts has the modes of databases, and common.ts
+ * what is set for all servers. This file runs the episodes, and checks what must hold after them:
  *
  * - liveness: the cluster becomes well by itself, and all operations end.
  * - identity: no server ever has the data of another group.
@@ -23,6 +23,7 @@ import { listAt, valueAt, type Process } from '../process';
 import { send, type Words } from '../script';
 import { Availability } from './availability';
 import { Common } from './common';
+import { Honesty } from './honesty';
 import { Ledger } from './ledger';
 import { checkPlaces, setModes, wholeLedger } from './modes';
 import { ACTIONS, drawPlan, MOMENTS, type Plan, type Step } from './plan';
@@ -78,6 +79,7 @@ export class System {
   /** The first three stay in groups 1 to 3. The others begin in groups 1 and 2, and move. */
   readonly ledgers: Ledger[];
   readonly availability: Availability;
+  readonly honesty: Honesty;
   readonly takeovers: Takeovers;
   readonly workload: Workload;
   readonly common: Common;
@@ -100,6 +102,7 @@ export class System {
     this.ledgers.push(wholeLedger(cluster) ?? new Ledger(tags[1][1]));
     this.archive = { ledger: this.ledgers[GROUPS.length], key: `{${tags[0][1]}}archive` };
     this.availability = new Availability(cluster);
+    this.honesty = new Honesty(cluster);
     this.takeovers = new Takeovers(cluster, this.ledgers, this.availability);
     this.workload = new Workload(this);
     this.common = new Common(cluster);
@@ -110,6 +113,7 @@ export class System {
     const { cluster } = this;
     await this.seed();
     this.workload.start();
+    this.honesty.start();
     cluster.outside.machine.timers.every(200, () => this.checkIdentities());
     await cluster.runFor(100);
     for (const steps of episodes) {
@@ -215,6 +219,7 @@ export class System {
     cluster.servers = cluster.servers.filter(({ machine }) => machine.isUp);
     workload.endEpisode();
     this.availability.clear();
+    this.honesty.clear();
     cluster.trace('WELL');
   }
 

@@ -107,10 +107,13 @@ export class Workload {
 
   /** @param ledger that of a writer, who does not wait for ever */
   private keep(host: Host, target: Process, begin: () => Script, ledger: Ledger | null): void {
-    const { availability, cluster } = this.system;
+    const { availability, cluster, honesty } = this.system;
     const ended = (reason: string | null): void => {
       const writer = this.writers.filter((each) => each.proxy === target && each.ledger === ledger).at(-1);
-      if (ledger !== null && writer?.isClosing !== true) availability.checkReply(target, ledger.tag, reason, 0);
+      if (ledger !== null && writer?.isClosing !== true) {
+        availability.checkReply(target, ledger.tag, reason, 0);
+        honesty.note(target, ledger.tag, reason, 0);
+      }
       if (cluster.all.includes(target)) cluster.time.after(RECONNECT_MS, () => this.keep(host, target, begin, ledger));
     };
     runScript(host, target.port, begin(), { ended, ...(ledger !== null && { patienceMs: PATIENCE_MS }) });
@@ -265,7 +268,7 @@ export class Workload {
     ledgers: readonly Ledger[],
     commands: readonly Words[],
   ): Generator<readonly Words[], Reply[], Reply[]> {
-    const { availability, cluster } = this.system;
+    const { availability, cluster, honesty } = this.system;
     const pipeline = { sentMs: cluster.time.nowMs, commands };
     this.unanswered.add(pipeline);
     const replies = yield commands;
@@ -277,6 +280,7 @@ export class Workload {
       );
     const error = replies.flat().find((reply) => reply instanceof Error);
     checkClosed(ledgers[0], error ?? null);
+    if (ledgers.length === 1) honesty.note(proxy, ledgers[0].tag, error?.message ?? null, waitedMs);
     // The limits on a delay are those of one group.
     if (ledgers.length === 1 || !ledgers.some(({ tag }) => availability.excuses(proxy, tag)))
       availability.checkReply(proxy, ledgers[0].tag, error?.message ?? null, ledgers.length === 1 ? waitedMs : 0);

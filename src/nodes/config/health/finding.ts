@@ -1,0 +1,18 @@
+/**
+ * Makes the rows of `problems`.
+ */
+import type { Finding } from '../api/reply-types';
+
+export type Subject = Pick<Finding, 'group' | 'id' | 'role'>;
+export type MakeFinding = (kind: string, problem: string, remedy: string) => Finding;
+
+export function about(subject: Subject): Record<Finding['severity'], MakeFinding> {
+  const maker =
+    (severity: Finding['severity']): MakeFinding =>
+    (health, problem, remedy) => ({ severity, ...subject, health, problem, remedy });
+  return { critical: maker('critical'), warning: maker('warning') };
+}
+
+export function certificateFinding(subject: Subject, end: string): Finding {
+  return about(subject).warning('certificate-ends', `Its TLS certificate is valid only until ${end}.`, 'Renew it.');
+}

@@ -1,0 +1,96 @@
+/**
+ * The findings about one data node, from what the monitor has observed. Redis and Valkey get all that their INFO permits.
+ */
+import { diagnoseAny } from '../../../net';
+import { percentText } from '../../../parts/documents';
+import type { Group, Member } from '../../../slots';
+import type { ClusterStatus } from '../api/cluster-status';
+import type { Finding } from '../api/reply-types';
+import type { NodeInfo } from '../failover/info-reader';
+import type { ConfigState } from '../state/state';
+import { about, certificateFinding, type MakeFinding, type Subject } from './finding';
+
+const NEARLY_FULL_SHARE = 0.9;
+const MORE_MEMORY = "Raise its maxmemory, add a group, or choose a maxmemory-policy that begins with 'allkeys'.";
+const MORE_DISK = 'Make room on its disk, and check that it may write to its dir.';
+const WATCH_LOGIN = { password: 'server-password of the config servers', tls: 'their tls-servers' };
+const MASTER_LOGIN = { password: 'masterauth of the replica', tls: 'tls-replication of the replica' };
+const CONFIG_LOGIN = { password: 'config-password of the data node', tls: 'tls-config of the data node' };
+
+export function* memberFindings(
+  state: ConfigState,
+  status: ClusterStatus,
+  group: Group,
+  { id, role }: Member,
+): Iterable<Finding> {
+  const observation = status.observation?.(id);
+  if (observation === undefined) return;
+  const subject = { group: group.id, id, role };
+  const { critical, warning } = about(subject);
+  const isServing = role === 'master' && state.view.slotsOf(group.id).length > 0;
+  const outage = isServing ? critical : warning;
+  const { failure, health, info, problem } = observation;
+  if (health === 'wrong-node') return yield outage(health, problem, 'Correct its address or its directory.');
+  if (info === null) {
+    const { cause, remedy } = diagnoseAny(failure, WATCH_LOGIN);
+    if (health === 'busy')
+      return yield outage(health, 'It has been in one command for seconds.', 'Wait, or send it SCRIPT KILL.');
+    if (health === 'unobserved') return yield warning(health, `The config servers cannot watch it: ${cause}.`, remedy);
+    return yield outage('down', `The config servers cannot reach it: ${cause}.`, remedy);
+  }
+  if (health === 'disk-error') yield outage(health, problem, MORE_DISK);
+  else if (info.failedSave !== undefined)
+    yield warning('saves-fail', `Its last ${info.failedSave} has failed.`, MORE_DISK);
+  if (health === 'no-lease') {
+    const found = info.configError === undefined ? null : diagnoseAny(info.configError, CONFIG_LOGIN);
+    if (found === null) yield outage(health, problem, 'Check its config-servers, config-password and network.');
+    else yield outage(health, `It gets no lease, because it cannot use a config server: ${found.cause}.`, found.remedy);
+  }
+  if (info.certificateEnd !== undefined) yield certificateFinding(subject, info.certificateEnd);
+  // During a change of master, the roles are in flux.
+  if (group.state !== 'serving') return;
+  if (role === 'master') yield* masterFindings(subject, info, outage);
+  else yield* replicaFindings(subject, info, state.members.get(id)?.gap !== undefined);
+}
+
+function* masterFindings(subject: Subject, { memory, report }: NodeInfo, outage: MakeFinding): Iterable<Finding> {
+  if (report.isLoading || report.isPending || report.role !== 'master')
+    return yield outage(
+      'no-master',
+      'It is loading its data, or has not taken its role yet.',
+      'Wait, and read its log.',
+    );
+  const share = memory.maxBytes === 0 || memory.hasVictims === true ? 0 : memory.usedBytes / memory.maxBytes;
+  if (share >= 1) yield outage('memory-full', 'It is full and can evict nothing, so it refuses writes.', MORE_MEMORY);
+  else if (share >= NEARLY_FULL_SHARE)
+    yield about(subject).warning(
+      'memory-low',
+      `It uses ${percentText(share)} of its maxmemory, and can evict nothing.`,
+      MORE_MEMORY,
+    );
+}
+
+function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean): Iterable<Finding> {
+  const { warning } = about(subject);
+  const { linkError, replicationError, report } = info;
+  if (replicationError !== '') {
+    yield warning('no-link', `It has stopped following its master: ${replicationError}`, 'Read its log.');
+  } else if (report.isSyncing || report.isLoading) {
+    yield warning('syncing', 'It is loading the data of its group.', 'Wait until it has them.');
+  } else if (linkError !== undefined) {
+    const { cause, remedy } = diagnoseAny(linkError, MASTER_LOGIN);
+    yield warning('no-link', `It gets no writes from its master: ${cause}.`, remedy);
+  } else if (!report.isLinkUp) {
+    const remedy = 'If that lasts, read its log, and check its masterauth and tls-replication.';
+    yield warning('no-link', 'It is not connected to its master.', remedy);
+  } else if (hasGap) {
+    yield warning('behind', 'It does not keep up with its master.', 'Check the network between them, and its CPU.');
+  }
+}
+
+/** Whether an automatic failover could promote this replica now. */
+export function couldTakeOver(state: ConfigState, status: ClusterStatus, id: string): boolean {
+  const { health, info } = status.observation?.(id) ?? {};
+  if (health !== 'up' || info == null || state.members.get(id)?.gap !== undefined) return false;
+  return info.report.isLinkUp && !info.report.isSyncing && info.report.priority > 0;
+}

@@ -1,0 +1,122 @@
+/**
+ * SelfCheck: finds out whether this proxy works, and tells the leader of the config servers once a second.
+ *
+ * It keeps a connection to each master open even without clients, so that a wrong password or a missing route is known
+ * before the first client comes. If it cannot reach a master, it cannot tell whether the master or the proxy is at fault.
+ * The leader can, and says so in its answer. So a dead group takes no proxy out, but a broken proxy takes itself out.
+ */
+import { diagnose } from '../../../net';
+import { certificateEndOf, NOTHING_TO_REPORT, REPORT_ANSWER, type SelfReport } from '../../../parts/views';
+import { ascii } from '../../../base';
+import { clusterCan } from '../../../slots';
+import type { ProxyNode } from '../proxy-node';
+import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
+import type { Backend } from '../servers/backend';
+
+/** These errors say that the cluster has failed, and not that a client has made a mistake. */
+const FAILURES = ['CLUSTERDOWN', 'UNKNOWNOUTCOME', 'OOM', 'READONLY', 'MISCONF', 'NOREPLICAS', 'LOADING', 'BUSY'];
+/** Errors form one series while no pause is longer. A held command gets its error after `hold-timeout`, by default 5 s. */
+const ERROR_PAUSE_MS_MAX = 6500;
+/** An ordinary failover may cause a shorter series. */
+const ERROR_SERIES_MS_MIN = 1500;
+const HOT_KEYS_MAX = 20;
+const SETTINGS = { password: 'server-password', tls: 'tls-servers' };
+
+export class SelfCheck {
+  /** Whether each master has been reached, or found to be at fault, since the start. */
+  private hasServed = false;
+  /** The masters that were unreachable at the last check. */
+  private failedBefore: readonly Backend[] = [];
+  /** The leader's answer about the masters that fail now; null if there is none. */
+  private isOutdone: boolean | null = null;
+  private wantsHotKeys = false;
+  private readonly errorCounts = new Map<string, number>();
+  private errors = { firstMs: -Infinity, lastMs: -Infinity, text: '' };
+
+  constructor(private readonly node: ProxyNode) {}
+
+  /** Whether clients are as well off here as at another proxy. It is for a proxy that has its lease, or needs none. */
+  get isServing(): boolean {
+    const masters = this.connectToMasters();
+    const failed = masters.filter(isBroken);
+    if (failed.length === 0) {
+      this.hasServed ||= masters.every(({ state }) => state === 'open');
+      return this.hasServed || !this.canReport;
+    }
+    const isRejected = failed.some(({ failure }) => diagnose(failure, SETTINGS)?.isRejection);
+    if (isRejected && failed.length === masters.length) return false;
+    const isOutdone = this.canReport ? this.isOutdone : false;
+    this.hasServed ||= isOutdone === false;
+    return this.hasServed && isOutdone !== true;
+  }
+
+  /** Without this, a new proxy would not be ready before its next tick. */
+  viewChanged(): void {
+    if (!this.hasServed && this.canReport) this.connectToMasters();
+  }
+
+  /** Must be called once a second. */
+  tick(): void {
+    if (!this.canReport) return;
+    const failed = this.connectToMasters().filter(isBroken);
+    const lasting = failed.filter((each) => this.failedBefore.includes(each));
+    this.failedBefore = failed;
+    if (lasting.length === 0) this.isOutdone = null;
+    const report: SelfReport = {
+      ...NOTHING_TO_REPORT,
+      unreachable: lasting.map(({ failure, id }) => ({ id, reason: failure })),
+      clientError: this.lastingError(),
+      certificateEnd: certificateEndOf(this.node.serverSockets),
+      hotKeys: this.wantsHotKeys ? this.hotKeys() : [],
+    };
+    this.node.controlPlane!.sendReport(report, (answer) => {
+      // An error comes from a config server that is too old for reports.
+      const bits = typeof answer === 'number' ? answer : 0;
+      this.wantsHotKeys = (bits & REPORT_ANSWER.wantsHotKeys) !== 0;
+      if (lasting.length > 0) this.isOutdone = (bits & REPORT_ANSWER.isOutdone) !== 0;
+    });
+  }
+
+  private get canReport(): boolean {
+    return this.node.isFollower && clusterCan(this.node.router.view, 'lists');
+  }
+
+  /** Returns the connections to the masters that should take commands now. */
+  private connectToMasters(): Backend[] {
+    const masters = this.node.backends.owners(2).filter(({ isAllowed }) => isAllowed);
+    for (const backend of masters) if (backend.state === 'idle') backend.open();
+    return masters;
+  }
+
+  private lastingError(): string {
+    const { statistics, world } = this.node;
+    const nowMs = world.clock.monotonicMs();
+    const note = (name: string, count: number, text: string): void => {
+      const isNew = count > (this.errorCounts.get(name) ?? 0);
+      this.errorCounts.set(name, count);
+      if (!isNew) return;
+      const { firstMs, lastMs } = this.errors;
+      this.errors = { firstMs: nowMs - lastMs > ERROR_PAUSE_MS_MAX ? nowMs : firstMs, lastMs: nowMs, text };
+    };
+    note('maxclients', statistics.rejections.maxclients, 'ERR max number of clients reached');
+    for (const [source, { byCode, lastTexts }] of [statistics.errors, statistics.serverErrors].entries())
+      for (const code of FAILURES) note(`${source} ${code}`, byCode.get(code) ?? 0, lastTexts.get(code) ?? code);
+    const { firstMs, lastMs, text } = this.errors;
+    return nowMs - lastMs <= ERROR_PAUSE_MS_MAX && lastMs - firstMs >= ERROR_SERIES_MS_MIN ? text : '';
+  }
+
+  private hotKeys(): SelfReport['hotKeys'] {
+    const { view } = this.node.router;
+    return this.node.hotKeys
+      .top('requests', HOT_KEYS_MAX)
+      .filter(({ samples }) => samples >= HOT_SAMPLES_MIN)
+      .map(({ database, key, requests }) => {
+        const group = view.ownerOf(view.slotOf(database, ascii(key), 0, key.length))?.id ?? -1;
+        return { key, group, requests };
+      });
+  }
+}
+
+function isBroken({ state }: Backend): boolean {
+  return state === 'broken';
+}

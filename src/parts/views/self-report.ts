@@ -1,0 +1,69 @@
+/**
+ * What a proxy or a config server tells the leader about itself once a second (NODE REPORT), as JSON. A data node has such
+ * facts in its INFO. The leader turns both into the findings of STATUS.
+ */
+import { CacheError, JsonFields } from '../../base';
+import type { Listeners } from '../../net';
+import { printable, timeText } from '../documents';
+import type { Sample } from '../prometheus';
+
+export const REPORT_EVERY_MS = 1000;
+
+const ITEMS_MAX = 64;
+const TEXT_CHARS_MAX = 300;
+
+export interface SelfReport {
+  /** The data nodes that it has been unable to use for a while, each with the last error. */
+  readonly unreachable: readonly { readonly id: string; readonly reason: string }[];
+  /** The last error that its clients keep getting; else ''. */
+  readonly clientError: string;
+  /** The address of a client that it keeps refusing, and why; else ''. */
+  readonly refusal: string;
+  /** When its certificate ends, if that is soon; else ''. */
+  readonly certificateEnd: string;
+  /** A proxy lists these only while the leader asks for them. The text of a key has one character for each byte. */
+  readonly hotKeys: readonly { readonly key: string; readonly group: number; readonly requests: number }[];
+}
+
+export const NOTHING_TO_REPORT: SelfReport = {
+  unreachable: [],
+  clientError: '',
+  refusal: '',
+  certificateEnd: '',
+  hotKeys: [],
+};
+
+/** The bits of the leader's answer. `isOutdone`: this proxy cannot reach masters that are at work, and should get no clients. */
+export const REPORT_ANSWER = { isOutdone: 1, wantsHotKeys: 2 } as const;
+
+/** Returns null if the text is not a report. */
+export function readSelfReport(text: string): SelfReport | null {
+  const shown = (fields: JsonFields, name: string): string => printable(fields.text(name).slice(0, TEXT_CHARS_MAX));
+  try {
+    const report = JsonFields.parse(text, 'the report');
+    return {
+      unreachable: report
+        .items('unreachable')
+        .map((each) => ({ id: shown(each, 'id'), reason: shown(each, 'reason') })),
+      clientError: shown(report, 'clientError'),
+      refusal: shown(report, 'refusal'),
+      certificateEnd: shown(report, 'certificateEnd'),
+      hotKeys: report
+        .items('hotKeys')
+        .slice(0, ITEMS_MAX)
+        .map((each) => ({ key: each.text('key'), group: each.number('group'), requests: each.number('requests') })),
+    };
+  } catch (error) {
+    if (error instanceof CacheError) return null;
+    throw error;
+  }
+}
+
+/** The value of `certificateEnd` for a node with these listeners. */
+export function certificateEndOf({ certificate }: Listeners): string {
+  return certificate?.isDue === true ? timeText(certificate.endsAtMs) : '';
+}
+
+export function certificateSamples({ certificate }: Listeners): Sample[] {
+  return certificate === null ? [] : [['slotcache_certificate_expiry_timestamp_seconds', certificate.endsAtMs / 1000]];
+}

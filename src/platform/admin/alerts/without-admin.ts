@@ -1,0 +1,59 @@
+/**
+ * The alert rules and the dashboard for a cluster that has no admin. Prometheus scrapes its daemons directly, so their samples
+ * have no other labels than `job` and `instance`. The findings of the config servers replace the rules that need more.
+ */
+import { dashboardOf, PANELS } from './dashboard';
+import { ruleFileOf } from './rule-file';
+import { problemRules, RULES, type Rule } from './rules';
+
+const KEPT_RULES =
+  /^Slotcache(?:Server(?:CpuHigh|SlowCommands|ConnectionsHigh)|Proxy(?:Connections|Latency)High|HotKey|ReplicaLagging|FullResyncs|Config(?:NoLeader|Elections)|Failover|MovesStalled)$/;
+const OF_THE_PLATFORM = /\b(?:haproxy_|node_[a-z]+_|slotcache_node_up)/;
+
+const DAEMON_DOWN: Rule = {
+  name: 'SlotcacheDaemonDown',
+  group: 'failures',
+  severity: 'warning',
+  expr: 'up{job="slotcache"} == 0',
+  for: '1m',
+  summary: '{instance} does not answer Prometheus.',
+  isCausedByTasks: true,
+};
+
+export const PLAIN_RULES: readonly Rule[] = [
+  DAEMON_DOWN,
+  ...Object.entries(problemRules([])).map(([name, rule]) => ({ ...rule, name, group: 'failures' })),
+  ...RULES.filter(({ name }) => KEPT_RULES.test(name)),
+].map((rule) => ({
+  ...rule,
+  expr: relabelled(rule.expr),
+  summary: rule.summary.replaceAll('{cluster}', '{job}').replaceAll('{pod}', '{instance}'),
+}));
+
+export const PLAIN_PANELS: typeof PANELS = Object.fromEntries(
+  Object.entries(PANELS).flatMap(([row, panels]) => {
+    const kept = panels
+      .filter(([, , , expr]) => !OF_THE_PLATFORM.test(expr))
+      .map(([title, unit, legend, expr]) => {
+        // A data node does not tell its group.
+        const byNode = (text: string): string => (expr.includes('redis_') ? text.replace(/\bgroup\b/g, 'pod') : text);
+        return [title, unit, relabelled(byNode(legend)), relabelled(byNode(expr))] as const;
+      });
+    return kept.length === 0 ? [] : [[row, kept] as const];
+  }),
+);
+
+export function plainRuleFile(): string {
+  return ruleFileOf(PLAIN_RULES);
+}
+
+export function plainDashboard(): object {
+  return dashboardOf(PLAIN_PANELS, [{ name: 'cluster', query: 'label_values(slotcache_config_has_leader, job)' }]);
+}
+
+function relabelled(text: string): string {
+  return text
+    .replace(/\b(?:business|host), /g, '')
+    .replace(/(?<![$\w])cluster\b/g, 'job')
+    .replace(/\bpod\b/g, 'instance');
+}

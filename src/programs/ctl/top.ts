@@ -1,0 +1,112 @@
+/**
+ * `cachectl top`: a live view of each group. The config servers send counters, and two replies give the rates.
+ */
+import { realTimers, SECOND_MS, shownWord, sleep } from '../../base';
+import type { StatusReply, TopRow } from '../../nodes/config';
+import { isRefusal, unlessUnknown } from '../../operations/control/refusal';
+import { cellText, printable } from '../../parts/documents';
+import { EXIT, Failure } from './failure';
+import { healthText } from './health-verbs';
+import { textOf } from './present';
+import { read, valuesOf, type Verb, type VerbContext } from './verb';
+
+const INTERVAL_SECONDS = 2;
+/** Of all groups together, so many hot keys and slow commands are shown. */
+const LISTED_MAX = 5;
+const KEY_CHARS_MAX = 70;
+
+type Rates = ReturnType<typeof ratesOf>;
+
+export const TOP_VERB: Verb = read('top', '', 'a live view: requests, hits, memory, lag, hot keys, slow commands', {
+  options: [
+    ['--interval <seconds>', `the time between two views (default: ${INTERVAL_SECONDS})`],
+    ['--once', 'print one view and end, as it does without a terminal'],
+  ],
+  async steps(context, _words, options) {
+    const { interval = String(INTERVAL_SECONDS) } = valuesOf(options);
+    const intervalMs = SECOND_MS * Number(interval);
+    if (!(intervalMs >= 100 && intervalMs <= 3_600_000))
+      throw new Failure(EXIT.usage, `--interval takes 0.1 to 3600 seconds, not ${shownWord(interval)}`);
+    const redraw = options.once === true || context.isJson ? undefined : context.redraw;
+    let before = await readTop(context);
+    for (;;) {
+      await sleep(realTimers, intervalMs);
+      try {
+        const [rows, status] = await Promise.all([readTop(context), context.control.read('STATUS')]);
+        const groups = rows.map((row) => ratesOf(row, before));
+        const { problems, verdict } = status;
+        if (redraw === undefined) return context.show({ verdict, groups, problems }, viewText(groups, status));
+        redraw(viewText(groups, status));
+        before = rows;
+      } catch (error) {
+        // An operator needs this view most while the config servers fail.
+        if (redraw === undefined || !isRefusal(error, 'unreachable')) throw error;
+        redraw(error.message);
+      }
+    }
+  },
+});
+
+async function readTop({ control }: VerbContext): Promise<TopRow[]> {
+  const rows = await unlessUnknown(control.read('TOP'));
+  if (rows === null) throw new Failure(EXIT.refused, 'the config servers are too old for this; upgrade them');
+  return rows;
+}
+
+/** A figure is null if the master does not answer, has changed since `before`, or has had nothing to measure. */
+export function ratesOf({ counters: now, group, master, ...lists }: TopRow, before: readonly TopRow[]) {
+  const then = before.find(({ counters }) => counters !== null && counters['run-id'] === now?.['run-id'])?.counters;
+  type Counter = 'at-us' | 'requests' | 'command-us' | 'hits' | 'misses' | 'evictions';
+  const rise = (name: Counter): number => (now && then && now[name] >= then[name] ? now[name] - then[name] : NaN);
+  const ratio = (part: number, whole: number): number | null => (Number.isFinite(part / whole) ? part / whole : null);
+  return {
+    group,
+    master,
+    'requests-per-second': ratio(rise('requests'), rise('at-us') / 1e6),
+    'hit-ratio': ratio(rise('hits'), rise('hits') + rise('misses')),
+    'evictions-per-second': ratio(rise('evictions'), rise('at-us') / 1e6),
+    keys: now?.keys ?? null,
+    'used-bytes': now?.['used-bytes'] ?? null,
+    'max-bytes': now?.['max-bytes'] ?? null,
+    'lag-bytes': now?.['lag-bytes'] ?? null,
+    'command-ms': ratio(rise('command-us') / 1000, rise('requests')),
+    'round-trip-ms': ratio(now?.['round-trip-us'] ?? NaN, 1000),
+    ...lists,
+  };
+}
+
+function viewText(groups: readonly Rates[], status: StatusReply): string {
+  const table = groups.map((each) => ({
+    group: each.group,
+    master: each.master,
+    'requests/s': cellText(each['requests-per-second'], 'count'),
+    hits: cellText(each['hit-ratio'], 'share'),
+    memory:
+      cellText(each['used-bytes'], 'bytes') + (each['max-bytes'] ? ` of ${cellText(each['max-bytes'], 'bytes')}` : ''),
+    lag: cellText(each['lag-bytes'], 'bytes'),
+    command: cellText(each['command-ms'], 'ms'),
+    ping: cellText(each['round-trip-ms'], 'ms'),
+    'evicted/s': cellText(each['evictions-per-second'], 'count'),
+    keys: cellText(each.keys, 'count'),
+  }));
+  const hot = groups
+    .flatMap(({ group, 'hot-keys': keys }) => keys.map((each) => ({ group, ...each })))
+    .sort((a, b) => b.requests - a.requests)
+    .map(({ group, key, requests }) => ({ group, 'requests/s': cellText(requests, 'count'), 'hot-key': keyText(key) }));
+  const slow = groups
+    .flatMap(({ group, 'slow-commands': commands }) => commands.map((each) => ({ group, ...each })))
+    .sort((a, b) => b['at-ms'] - a['at-ms'])
+    .map((each) => ({
+      group: each.group,
+      time: cellText(each['at-ms'], 'time'),
+      took: cellText(each['duration-us'] / 1000, 'ms'),
+      'slow-command': keyText(`${each.command} ${each.key}`),
+    }));
+  const lists = [hot, slow].filter(({ length }) => length > 0).map((rows) => textOf(rows.slice(0, LISTED_MAX)));
+  return [healthText(status), textOf(table), ...lists].join('\n\n');
+}
+
+function keyText(key: string): string {
+  const text = printable(key);
+  return text.length > KEY_CHARS_MAX ? `${text.slice(0, KEY_CHARS_MAX)}…` : text;
+}
