@@ -91,6 +91,7 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean): It
 /** Whether an automatic failover could promote this replica now. */
 export function couldTakeOver(state: ConfigState, status: ClusterStatus, id: string): boolean {
   const { health, info } = status.observation?.(id) ?? {};
-  if (health !== 'up' || info == null || state.members.get(id)?.gap !== undefined) return false;
+  // A replica that is busy for a moment still has a fresh INFO. Under load, all replicas of a group can be so at once.
+  if ((health !== 'up' && health !== 'busy') || info == null || state.members.get(id)?.gap !== undefined) return false;
   return info.report.isLinkUp && !info.report.isSyncing && info.report.priority > 0;
 }
