@@ -78,6 +78,8 @@ slowTest('replicas that are down or cut off get a setting later, until an operat
     await stage.runFor(5000);
     expect(eventsAt(stage)).toEqual(['xE']);
     await stage.ask('COMMON', 'UNSET', 'setting', EVENTS);
+    // A node starts with its stored view, and a change reaches that a moment after the reply.
+    await stage.runFor(1000);
     replica.kill();
     await stage.recover();
     expect(replica.node.settings.getText(EVENTS)).toBe('');

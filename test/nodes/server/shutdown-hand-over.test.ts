@@ -65,7 +65,8 @@ test('SHUTDOWN of a master can be aborted, and otherwise ends after a planned sw
 test.skipIf(!IS_FULL_RUN)('a master without replicas or config servers does not wait', () =>
   started(async ({ cluster, master, replica }) => {
     replica.kill();
-    await cluster.runFor(100);
+    // After its last write, a master waits until the config servers can have noticed that a replica lacks it.
+    await cluster.runFor(1000);
     expect(master.node.shutdown()).toBe('ready');
     for (const config of cluster.configs) config.kill();
     await cluster.runFor(3000);
