@@ -343,7 +343,7 @@ export class DataNode extends DeprecatedDataNode {
 
   /** @internal Closes a session if its client reads too slowly, by the limits of client-output-buffer-limit. */
   checkOutputLimit(session: Session): void {
-    if (!isOverOutputLimit(session, this.settings, this.world.clock.monotonicMs())) return;
+    if (session.isKilled || !isOverOutputLimit(session, this.settings, this.world.clock.monotonicMs())) return;
     this.statistics.outputLimitDisconnects++;
     this.world.log('warning', `Client ${session.describe()} closed for overcoming of output buffer limits.`);
     session.kill();

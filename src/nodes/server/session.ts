@@ -106,6 +106,8 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   lastWriteOffset = 0;
   /** No more commands are read: after QUIT, a protocol error, or a CLIENT KILL of the client itself. */
   closing = false;
+  /** The session stays in the node's list until its socket reports that it has closed. */
+  isKilled = false;
   lastSpec: CommandSpec | null = null;
   /** The blocked command. Only `Call.block` sets it. */
   parked: Parked | null = null;
@@ -567,6 +569,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   kill(): void {
     this.stopWaiting();
     this.closing = true;
+    this.isKilled = true;
     this.dropReplies();
     this.connection.destroy();
   }

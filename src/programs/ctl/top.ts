@@ -54,7 +54,7 @@ async function readTop({ control }: VerbContext): Promise<TopRow[]> {
 }
 
 /** A figure is null if the master does not answer, has changed since `before`, or has had nothing to measure. */
-export function ratesOf({ counters: now, group, master, ...lists }: TopRow, before: readonly TopRow[]) {
+function ratesOf({ counters: now, group, master, ...lists }: TopRow, before: readonly TopRow[]) {
   const then = before.find(({ counters }) => counters !== null && counters['run-id'] === now?.['run-id'])?.counters;
   type Counter = 'at-us' | 'requests' | 'command-us' | 'hits' | 'misses' | 'evictions';
   const rise = (name: Counter): number => (now && then && now[name] >= then[name] ? now[name] - then[name] : NaN);

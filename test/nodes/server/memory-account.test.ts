@@ -151,5 +151,6 @@ test.each([
   const writers = await Promise.all(Array.from({ length: 15 }, () => connectTo(port)));
   await Promise.all(writers.map((writer) => writer.command('SET', 'key', Buffer.alloc(2 * MIB))));
   node.replication.syncs.tick();
-  expect(Math.sign(node.statistics.outputLimitDisconnects)).toBe(disconnects);
+  node.replication.syncs.tick();
+  expect(node.statistics.outputLimitDisconnects).toBe(disconnects);
 });

@@ -147,5 +147,7 @@ function inOneTerminal(block: string): string {
 function unattended(line: string): string {
   // A change of master is refused until the replica is in sync. Exit code 2 would be a wrong usage.
   if (/groups (switch|failover)/.test(line)) return `until ${line}; do test $? = 1; sleep 1; done`;
+  // The nodes that the page before has stopped are listed as waiting for some more seconds.
+  if (line === 'cachectl check') return `until ${line}; do test $? -ge 5; sleep 1; done`;
   return line.includes('--follow') ? `timeout 2 ${line} || test $? = 124` : line;
 }

@@ -30,7 +30,7 @@ export const PLAIN_RULES: readonly Rule[] = [
   summary: rule.summary.replaceAll('{cluster}', '{job}').replaceAll('{pod}', '{instance}'),
 }));
 
-export const PLAIN_PANELS: typeof PANELS = Object.fromEntries(
+const PLAIN_PANELS: typeof PANELS = Object.fromEntries(
   Object.entries(PANELS).flatMap(([row, panels]) => {
     const kept = panels
       .filter(([, , , expr]) => !OF_THE_PLATFORM.test(expr))
