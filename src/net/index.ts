@@ -36,3 +36,4 @@ export {
   TLS_RELOAD_SETTINGS,
 } from './tls-reload';
 export { diagnose, diagnoseAny, type LoginNames } from './diagnosis';
+export { certificateOf, newKey, signCertificate, type Certificate, type Party } from './x509';

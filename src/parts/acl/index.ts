@@ -6,3 +6,4 @@ export { User } from './user';
 export { AccessControl } from './access-control';
 export { aclHandlers } from './handlers';
 export { ACCESS_SETTINGS } from './settings';
+export { ACCESS_LEVELS, commandRulesOf, describeUser, rulesOf, type AccessLevel, type UserDescription } from './levels';

@@ -32,4 +32,4 @@ export type { Analysis, Bucket, LargeKey, PrefixNode } from '../analysis';
 export type { Band, ClusterHealth, ClusterHealthDetail, HealthOverview, Score } from './health/records';
 export type { Figures, Lines, Metric } from './history/metrics';
 export type { KeyRight } from './access/accounts';
-export type { AccessLevel, UserDescription } from './credentials/rights';
+export type { AccessLevel, UserDescription } from '../../parts/acl';

@@ -37,3 +37,5 @@ export {
 export { agentSettings } from './settings';
 export { endText } from './process-end';
 export { killNodes } from './node-process';
+export { adminPasswordOf, loginDirectivesOf, type ClusterSecrets } from './node-logins';
+export { PROXY_DEFAULTS, SERVER_DEFAULTS } from './node-settings';

@@ -8,6 +8,15 @@ import type { NodeSpec } from './protocol';
 /** The agent sets these, or relies on their defaults. */
 export const RESERVED_DIRECTIVES = 'bind port dir metrics-bind metrics-port daemonize logfile include'.split(' ');
 
+/** Where managed nodes differ from the defaults of their programs. */
+export const SERVER_DEFAULTS: Readonly<Record<string, string>> = {
+  appendonly: 'yes',
+  save: '',
+  'repl-diskless-sync-delay': '0',
+  'repl-backlog-size': '16mb',
+};
+export const PROXY_DEFAULTS: Readonly<Record<string, string>> = { 'drain-timeout': '5000' };
+
 export function configurationText(spec: NodeSpec, address: string, directory: string): string {
   const directives = {
     ...spec.settings,
@@ -21,7 +30,7 @@ export function configurationText(spec: NodeSpec, address: string, directory: st
   const lines = Object.entries(directives).map(
     ([name, words]) => `${name} ${words.map((word) => quote(Buffer.from(word))).join(' ') || '""'}\n`,
   );
-  return `# Written by cache-agent, which overwrites changes.\n${lines.join('')}`;
+  return `# Written by the program that supervises this node, which overwrites changes.\n${lines.join('')}`;
 }
 
 /** Returns the value as CONFIG SET takes it, or '' if the spec has none. */

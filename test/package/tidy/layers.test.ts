@@ -70,7 +70,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/base/world.ts': 'makes the real World',
   'src/testing/faked-globals.ts': 'reads what test runners have faked',
   'src/parts/documents/time-text.ts': 'formats a given time',
-  'src/platform/admin/certificates/x509.ts': 'writes and parses the dates of a certificate',
+  'src/net/x509.ts': 'writes and parses the dates of a certificate',
   'src/net/tls-reload.ts': 'parses the dates of a certificate',
   'src/base/system/cgroup.ts': 'reads the limits of this process',
   'src/base/system/process-gauge.ts': 'measures this process for INFO',

@@ -19,10 +19,9 @@ import {
   withoutFormerAuthorities,
   type TlsCluster,
 } from '../../../src/platform/admin/certificates/issuing';
-import type { Certificate } from '../../../src/platform/admin/certificates/records';
 import { Renewal } from '../../../src/platform/admin/certificates/renewal';
 import { certifying, droppedNames, requireSameTls } from '../../../src/platform/admin/certificates/spec';
-import { certificateOf } from '../../../src/platform/admin/certificates/x509';
+import { certificateOf, type Certificate } from '../../../src/net/x509';
 import { accessOf, applicationAccessOf, connectWith } from '../../../src/platform/admin/clusters/access';
 import { CLUSTERS, type ClusterRecord, type ClusterSpec } from '../../../src/platform/admin/clusters/records';
 import { DEFAULT_SPEC, differencesOf, SPEC, specOf } from '../../../src/platform/admin/clusters/spec';

@@ -4,8 +4,9 @@
  */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { CLUSTERS, type ClusterRecord } from '../../../src/platform/admin/clusters/records';
-import { adminLoginOf, loginDirectivesOf } from '../../../src/platform/admin/credentials/logins';
-import { ACCESS_LEVELS, describeUser, rulesOf } from '../../../src/platform/admin/credentials/rights';
+import { loginDirectivesOf } from '../../../src/platform/agent';
+import { adminLoginOf } from '../../../src/platform/admin/credentials/logins';
+import { ACCESS_LEVELS, describeUser, rulesOf } from '../../../src/parts/acl';
 import {
   requireDeletable,
   restoreUsers,

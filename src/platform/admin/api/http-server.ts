@@ -7,10 +7,9 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { CacheError, decodeText, readSettingsBytes, systemReason, type Timers } from '../../../base';
-import { reloadCertificate } from '../../../net';
+import { certificateOf, reloadCertificate } from '../../../net';
 import { Problem } from '../../../operations';
 import { limitConnections, type Sample } from '../../../parts/prometheus';
-import { certificateOf } from '../certificates/x509';
 import type { Platform } from '../platform';
 import { RawAnswer } from './answers';
 import type { Request } from './router';

@@ -28,7 +28,7 @@ import type { CertificatesDescription } from '../certificates/handlers';
 import type { ClusterDescription, ClusterSummary } from '../clusters/handlers';
 import { SPEC, SPEC_FIELDS } from '../clusters/spec';
 import type { CredentialsDescription } from '../credentials/handlers';
-import { ACCESS_LEVELS, type UserDescription } from '../credentials/rights';
+import { ACCESS_LEVELS, type UserDescription } from '../../../parts/acl';
 import { KIND_NAMES } from '../drills/kinds';
 import type { BlastRadius, DrillRecord, DrillSummary } from '../drills/records';
 import type { ClusterHealthDetail, HealthOverview } from '../health/records';

@@ -13,7 +13,7 @@ import {
   withoutFormerAuthorities,
   type TlsCluster,
 } from './issuing';
-import type { Certificate } from './records';
+import type { Certificate } from '../../../net';
 import type { Renewal } from './renewal';
 import { switchingHints } from './spec';
 

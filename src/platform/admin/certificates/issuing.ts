@@ -13,7 +13,7 @@ import { DAY_MS } from '../../../base';
 import type { ClusterRecord } from '../clusters/records';
 import { trustedOf, type ClusterCertificates, type KeyedCertificate } from './records';
 import { givenNamesOf } from './spec';
-import { newKey, signCertificate } from './x509';
+import { newKey, signCertificate } from '../../../net';
 
 type Authorities = Pick<ClusterCertificates, 'authority' | 'former'>;
 export type TlsCluster = ClusterRecord & { readonly certificates: ClusterCertificates };

@@ -1,22 +1,11 @@
 /**
  * What the record of a cluster with TLS has.
  *
- * x509.ts writes certificates, issuing.ts decides which ones a cluster needs, and renewal.ts brings them to the nodes.
+ * net/x509.ts writes certificates, issuing.ts decides which ones a cluster needs, and renewal.ts brings them to the nodes.
  */
+import type { Certificate, Party } from '../../../net';
 
-export interface Certificate {
-  readonly pem: string;
-  /** The SHA-256 of the certificate, as openssl prints it. */
-  readonly fingerprint: string;
-  readonly expiresAtMs: number;
-}
-
-export interface KeyedCertificate extends Certificate {
-  /** The common name. */
-  readonly subject: string;
-  /** The private key as PEM. */
-  readonly key: string;
-}
+export type KeyedCertificate = Certificate & Party;
 
 /** An authority that was replaced, and that clients may still trust. Its key is gone. */
 export interface FormerAuthority extends Certificate {

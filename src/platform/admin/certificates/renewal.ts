@@ -13,8 +13,7 @@ import type { Platform } from '../platform';
 import type { Copies } from '../recovery/copies';
 import { startRounds } from '../rounds';
 import { hasTls, nodeTlsOf, withDueCertificates, type TlsCluster } from './issuing';
-import type { Certificate } from './records';
-import { certificateOf } from './x509';
+import { certificateOf, type Certificate } from '../../../net';
 
 export interface NodeCertificate {
   readonly id: string;

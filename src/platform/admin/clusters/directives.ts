@@ -8,20 +8,12 @@ import type { Settings } from '../../../base';
 import { proxySettings } from '../../../nodes/proxy';
 import { serverSettings } from '../../../nodes/server';
 import { Problem } from '../../../operations';
+import { PROXY_DEFAULTS, SERVER_DEFAULTS } from '../../agent';
 import type { ClusterSpec } from './records';
 
 type Directives = ClusterSpec['settings'];
 export type DirectiveField = 'settings' | 'proxy-settings';
 type Holder = Partial<Pick<ClusterSpec, DirectiveField>>;
-
-/** Where managed nodes differ from the defaults of their programs. */
-export const SERVER_DEFAULTS: Directives = {
-  appendonly: 'yes',
-  save: '',
-  'repl-diskless-sync-delay': '0',
-  'repl-backlog-size': '16mb',
-};
-export const PROXY_DEFAULTS: Directives = { 'drain-timeout': '5000' };
 
 const OF_BOTH = `maxclients timeout tcp-(keepalive|backlog) loglevel log-(timestamp-)?format hide-user-data-from-log slowlog-.+
   proto-max-bulk-len client-query-buffer-limit tracking-table-max-keys redis-version transport memory-limit`;

@@ -1,11 +1,10 @@
 /**
  * Turns the record of a cluster into what an agent needs to run one of its nodes.
  */
-import type { NodeKind, NodeSpec } from '../../agent';
+import { loginDirectivesOf, PROXY_DEFAULTS, SERVER_DEFAULTS, type NodeKind, type NodeSpec } from '../../agent';
 import { MIB, parseMemory } from '../../../base';
 import { nodeTlsOf } from '../certificates/issuing';
-import { PROXY_DEFAULTS, SERVER_DEFAULTS, tellsAddresses } from './directives';
-import { loginDirectivesOf } from '../credentials/logins';
+import { tellsAddresses } from './directives';
 import { metricsPortOf, peerPortOf } from './ports';
 import {
   clientEndpointsOf,

@@ -9,7 +9,7 @@ import type { Planner } from '../plans/planner';
 import type { Platform } from '../platform';
 import { APPLICATION_USER } from './logins';
 import type { Credentials } from './records';
-import { describeUser, rulesOf } from './rights';
+import { describeUser, rulesOf } from '../../../parts/acl';
 import { passwordRotation, secretRotation } from './rotation';
 import { findUser, retirePasswords, setUser } from './users';
 

@@ -12,8 +12,9 @@ import { hashOf, newSecret } from '../access/secrets';
 import type { Control } from '../clusters/control';
 import { nodesOf, type NodeRecord } from '../clusters/records';
 import type { StepContext, StepHandlers } from '../tasks/steps/context';
-import { APPLICATION_USER, loginDirectivesOf } from './logins';
-import { commandRulesOf } from './rights';
+import { loginDirectivesOf } from '../../agent';
+import { APPLICATION_USER } from './logins';
+import { commandRulesOf } from '../../../parts/acl';
 import { findUser, firstRulesOf, retirePasswords } from './users';
 
 const VIEW_WITHIN_MS = 60_000;

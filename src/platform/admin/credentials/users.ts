@@ -4,7 +4,7 @@
  * Each change goes to the config servers first and to the record second, and can be repeated after a crash in between.
  */
 import { Problem } from '../../../operations';
-import { ADMIN_USER, User } from '../../../parts/acl';
+import { ADMIN_USER, commandRulesOf, User } from '../../../parts/acl';
 import { encodeUtf8 } from '../../../base';
 import { hashOf } from '../access/secrets';
 import { Control } from '../clusters/control';
@@ -15,7 +15,6 @@ import { startRounds } from '../rounds';
 import type { StepContext } from '../tasks/steps/context';
 import { APPLICATION_USER } from './logins';
 import type { Credentials } from './records';
-import { commandRulesOf } from './rights';
 
 const EXPIRE_EVERY_MS = 2000;
 

@@ -6,9 +6,20 @@
  */
 import { createHash, createPublicKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIPv4 } from 'node:net';
-import type { Certificate, KeyedCertificate } from './records';
 
-export type Party = Pick<KeyedCertificate, 'subject' | 'key'>;
+export interface Certificate {
+  readonly pem: string;
+  /** The SHA-256 of the certificate, as openssl prints it. */
+  readonly fingerprint: string;
+  readonly expiresAtMs: number;
+}
+
+export interface Party {
+  /** The common name. */
+  readonly subject: string;
+  /** The private key as PEM. */
+  readonly key: string;
+}
 
 export interface Terms {
   readonly fromMs: number;

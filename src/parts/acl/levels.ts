@@ -1,7 +1,7 @@
 /**
  * Users of the proxies in plain terms: a level of access, keys and channels. The functions are pure.
  */
-import { User } from '../../../parts/acl';
+import { User } from './user';
 
 export const ACCESS_LEVELS = ['full', 'write', 'read', 'off'] as const;
 export type AccessLevel = (typeof ACCESS_LEVELS)[number];
