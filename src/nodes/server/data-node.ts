@@ -212,6 +212,7 @@ export class DataNode extends DeprecatedDataNode {
         throw new CacheError('BAD_SETTING', "'group' needs the setting 'config-servers'");
       this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
       this.memory.account.open(this.settings.values['memory-limit']);
+      this.settings.onChange('memory-limit', (bytes) => this.memory.account.open(bytes));
       this.users.loadAtStart();
       this.persistence.lockDirectoryAtStart();
       this.controlPlane?.readFiles();

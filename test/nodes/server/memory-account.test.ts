@@ -34,6 +34,19 @@ async function start(policy = 'noeviction', more = {}) {
   return { client, fill, node, port, seen };
 }
 
+test('a new memory-limit holds at once, and only `maxmemory auto` follows it', async () => {
+  const { client, node } = await start('noeviction', { maxmemory: 'auto', 'memory-limit': '1gb' });
+  const limitsAfter = async (...pairs: string[]): Promise<number[]> => {
+    await client.command('CONFIG', 'SET', ...pairs);
+    return [node.memory.account.limitBytes / MIB, node.settings.values.maxmemory / MIB];
+  };
+  expect(await limitsAfter('memory-limit', '512mb')).toEqual([512, 257]);
+  await expect(limitsAfter('memory-limit', '100mb')).rejects.toThrow('no room for data');
+  await expect(limitsAfter('memory-limit', '0')).rejects.toThrow('needs a restart');
+  expect(await limitsAfter('memory-limit', '2gb', 'maxmemory', '257mb')).toEqual([2048, 257]);
+  expect(await limitsAfter('memory-limit', '1gb')).toEqual([1024, 257]);
+});
+
 test.each(['noeviction', 'allkeys-lru'])(
   'without a maxmemory, %s keeps to the limit of the container',
   async (policy) => {

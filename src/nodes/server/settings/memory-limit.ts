@@ -53,7 +53,6 @@ const maxmemory: Setting<number> = {
 export const MEMORY_SETTINGS = {
   maxmemory,
   'memory-limit': memory(0, {
-    immutable: true,
     does: 'Resident memory that the daemon stays within, and from which `maxmemory auto` is computed; 0 for the limit of its container (cgroup).',
   }),
 };
@@ -61,12 +60,17 @@ export const MEMORY_SETTINGS = {
 type Values = ServerSettings['values'];
 
 /**
- * Replaces `auto` by a number, now and whenever a client sets it.
+ * Replaces `auto` by a number, now and whenever a client sets it or changes `memory-limit`.
  * @throws CacheError BAD_SETTING if the limit leaves no room for data
  */
 export function bindAutoMemory(settings: ServerSettings, log: Log): void {
   const plan = (values: Values): string | (() => void) => {
-    if (values.maxmemory !== AUTO) return () => undefined;
+    const isUnchanged = values.maxmemory === settings.values.maxmemory;
+    const followsLimit =
+      isUnchanged &&
+      Settings.given(settings, 'maxmemory') === AUTO &&
+      values['memory-limit'] !== settings.values['memory-limit'];
+    if (values.maxmemory !== AUTO && !followsLimit) return () => undefined;
     const known = limitOf(values);
     const limitBytes = known ?? totalmem() / 2;
     const bytes = Math.min(AUTO_BYTES_MAX, dataBytesIn(limitBytes, values));
@@ -74,6 +78,8 @@ export function bindAutoMemory(settings: ServerSettings, log: Log): void {
       return `maxmemory auto finds no room for data in ${shown(limitBytes)}: raise the memory limit to ${shown(limitFor(DATA_BYTES_MIN, values))} or more`;
     }
     return () => {
+      // The same command may have fixed `maxmemory` at the number that it had.
+      if (Settings.given(settings, 'maxmemory') !== AUTO) return;
       Settings.derive(settings, 'maxmemory', bytes);
       limitReplicas(settings, limitBytes);
       if (known === null)
@@ -84,7 +90,10 @@ export function bindAutoMemory(settings: ServerSettings, log: Log): void {
   const apply = plan(settings.values);
   if (typeof apply === 'string') throw new CacheError('BAD_SETTING', apply);
   apply();
-  settings.judgeTogether(['maxmemory'], plan);
+  settings.judgeTogether(['maxmemory', 'memory-limit'], plan);
+  settings.guard('memory-limit', (bytes) =>
+    bytes === 0 && settings.values['memory-limit'] !== 0 ? 'removing the limit needs a restart' : null,
+  );
 }
 
 /** Logs a warning if `maxmemory` does not fit into the limit of the process, now and after each change. */
@@ -100,7 +109,8 @@ export function warnOfMemoryLimit(settings: ServerSettings, log: Log): void {
     );
   };
   check();
-  for (const name of ['maxmemory', 'repl-backlog-size', 'repl-diskless-load'] as const) settings.onChange(name, check);
+  for (const name of ['maxmemory', 'memory-limit', 'repl-backlog-size', 'repl-diskless-load'] as const)
+    settings.onChange(name, check);
 }
 
 function limitOf(values: Values): number | null {
