@@ -28,7 +28,7 @@ const SLOW_BY_NATURE = [
  */
 const WITH_CLUSTERS = [
   /^test\/drill\/.*-drill\./,
-  /\/platform\/daemons\/|\/(production|documentation|applications-drill)\./,
+  /\/platform\/daemons\/|\/(production|separate-daemons|documentation|applications-drill)\./,
 ];
 
 /** These take minutes. If one began late, the other workers would have to wait for it. */

@@ -1,10 +1,12 @@
 /**
  * How long does the platform take to create a cluster, what do clients notice if a master or a proxy is killed, and what
- * does an agent cost?
+ * does an agent cost? A master of `slotcache node` is killed in the same way, for comparison.
  *
  * All hosts are simulated on this machine, so about twenty Node processes share its cores.
  */
-import { resolve } from 'node:path';
+import { randomUUID } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runProgram } from '../src/programs/ctl/program';
 import { SimulatedPlatform } from '../src/programs/local/simulated-platform';
@@ -12,6 +14,10 @@ import type { ClusterDescription } from '../src/platform/admin';
 import { cpuSecondsOf, residentBytesOf } from '../src/platform/agent/metrics/system';
 import { realTimers } from '../src/base';
 import { Client } from '../src/net';
+import { ClusterView } from '../src/slots';
+import { Child } from '../test/harness/child';
+import { makeFolder } from '../test/harness/folder';
+import { until } from '../test/harness/until';
 import { BenchError } from './processes';
 import { CACHE_SERVER } from './programs';
 import { circumstances, median, row, type Options, type Report } from './table';
@@ -69,12 +75,18 @@ export async function benchPlatform(options: Options): Promise<Report> {
   } finally {
     await platform.stop();
   }
+  const gaps = await machineKills(masterKills);
+  rows.push(
+    row(`slotcache node, killed master: longest gap, median of ${masterKills}, ms`, median(gaps), null),
+    row('… the longest on machines, ms', Math.max(...gaps), { must: 300, aim: 250 }),
+  );
   return {
     name: 'platform',
     title: 'cache-admin and six agents on one machine',
     method: [
       'The cluster has 2 groups × 2, 2 proxies, 3 config servers and a load balancer, with default settings. Its creation is timed from the command until a write has passed the load balancer.',
       `${KEYS.length} clients write every ${WRITE_EVERY_MS} ms through the load balancer, and connect again after an error. A gap is the longest time after \`kill -9\` in which one of them has no new write acknowledged.`,
+      'The cluster of `slotcache node` has three machines and 2 groups × 2, with TLS. Its clients write to a proxy.',
       `The agent is measured for ${idleSeconds} s, while the admin reads the metrics of its nodes every 10 s.`,
       ...(await circumstances([CACHE_SERVER], options)),
     ],
@@ -102,17 +114,53 @@ async function kills(
     const victims = (await platform.call('GET /clusters/{cluster}', { cluster: 'c' })).nodes.filter(isVictim);
     const { id, pid } = victims[round % victims.length];
     if (pid === 0) throw new BenchError(`${id} does not run`);
-    const kill = { atMs: Infinity };
-    const writing = Promise.all(KEYS.map((key) => write(new URL(url), key, kill)));
-    await sleep(500);
-    kill.atMs = performance.now();
-    process.kill(pid, 'SIGKILL');
-    gaps.push(Math.max(...(await writing)));
-    console.error(`${id}: ${gaps[round].toFixed(0)} ms`);
+    gaps.push(await gapOfKill(url, id, pid));
     // Otherwise the agent would take five kills for a crash loop. It also waits until the node is in sync.
     await cachectl(platform, `clusters restart c ${id} --yes`);
   }
   return gaps;
+}
+
+async function machineKills(rounds: number): Promise<number[]> {
+  const folder = makeFolder();
+  const hosts = ['127.0.8.1', '127.0.8.2', '127.0.8.3'];
+  writeFileSync(join(folder, 'secret'), randomUUID());
+  const line = `node --peers ${String(hosts)} --secret-file secret --groups 2 --replicas 1`.split(' ');
+  const start = (host: string): Child =>
+    new Child([process.execPath, resolve('dist/bin/slotcache.js'), ...line, '--host', host, '--dir', host], {
+      cwd: folder,
+    });
+  const ask = async (verb: string): Promise<string | null> => {
+    let output = '';
+    const terminal = { out: (text: string) => void (output += text), err: () => undefined };
+    return (await runProgram(['--node-dir', join(folder, hosts[0]), verb], terminal)) === 0 ? output : null;
+  };
+  const machines = hosts.map(start);
+  const gaps: number[] = [];
+  try {
+    const url = await until(() => ask('url'));
+    for (let round = 0; round < rounds; round++) {
+      await until(() => ask('check'));
+      const { id: group, master } = ClusterView.parse((await ask('view'))!).groups[round % 2];
+      const record = readFileSync(join(folder, master!.host, 'nodes', `group-${group}`, 'node.json'), 'utf8');
+      const { pid } = (JSON.parse(record) as { state: { run: { pid: number } } }).state.run;
+      gaps.push(await gapOfKill(url, master!.id, pid));
+    }
+  } finally {
+    await Promise.all(machines.map((machine) => machine.kill('SIGTERM')));
+  }
+  return gaps;
+}
+
+async function gapOfKill(url: string, name: string, pid: number): Promise<number> {
+  const kill = { atMs: Infinity };
+  const writing = Promise.all(KEYS.map((key) => write(new URL(url), key, kill)));
+  await sleep(500);
+  kill.atMs = performance.now();
+  process.kill(pid, 'SIGKILL');
+  const gapMs = Math.max(...(await writing));
+  console.error(`${name}: ${gapMs.toFixed(0)} ms`);
+  return gapMs;
 }
 
 /** Returns the longest time without an acknowledged write after the kill. */

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * slotcache: a whole cluster on this machine, or one of the other programs by a short name.
+ * slotcache: a whole cluster on this machine, one machine of a cluster, or one of the other programs by a short name.
  */
 import { fileURLToPath } from 'node:url';
 
@@ -10,7 +10,9 @@ const PROGRAMS = new Map([
 ]);
 
 const program = PROGRAMS.get(process.argv[2]);
-if (program === undefined) {
+if (process.argv[2] === 'node') {
+  await (await import('../src/programs/machine/program')).runMachine(process.argv.slice(3));
+} else if (program === undefined) {
   const options = (await import('../src/programs/local/options')).readOptions();
   if (options.platform) await (await import('../src/programs/local/platform')).runPlatform(options);
   else await import('../src/programs/local/single');

@@ -44,7 +44,7 @@ export {
 export { decodeText, encodingOf } from './text-encoding';
 export { REDIS_VERSION, VERSION } from './version';
 export { globMatch, isGlob } from './glob';
-export { parseCommandLine, type CommandLine } from './settings/command-line';
+export { assignmentLine, parseCommandLine, type CommandLine } from './settings/command-line';
 export { changeFailed, Settings, type SettingsInput, type SettingsValues } from './settings/settings';
 export { outputLimits, percentiles, savePoints, someOf } from './settings/composites';
 export { loadSettings, type Directives } from './settings/file';

@@ -50,6 +50,7 @@ export interface Changes {
   'GROUP REMOVE': [group: number, member: string];
   'GROUP SWITCH': [group: number, ...options: Word[]];
   'MOVE CANCEL': [move: number | 'ALL'];
+  'NODE ADMIT': [member: string];
   'PROXY DEREGISTER': [proxy: string];
   'REBALANCE START': [basis: string, plan: string];
   'SHAPE BALANCED': [groups: number];

@@ -6,6 +6,8 @@
  * `NodeProcess` until that state is reached. `Installation` writes its configuration and knows its command line, and
  * `Faults` applies the faults of drills.
  *
+ * `slotcache node` supervises its daemons with `Nodes` too.
+ *
  * Nodes outlive the agent. Everything that the next agent needs to adopt them is stored before it takes effect.
  */
 export { AgentNode } from './agent-node';
@@ -39,3 +41,7 @@ export { endText } from './process-end';
 export { killNodes } from './node-process';
 export { adminPasswordOf, loginDirectivesOf, type ClusterSecrets } from './node-logins';
 export { PROXY_DEFAULTS, SERVER_DEFAULTS } from './node-settings';
+export { Installation } from './installation';
+export { tlsContextOf } from './node-tls';
+export { Nodes } from './nodes';
+export { readState, writeState } from './state-files';

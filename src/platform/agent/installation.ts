@@ -26,6 +26,8 @@ export class Installation {
     readonly directory: string,
     private readonly own: Programs,
     readonly haproxy: string | null,
+    /** Returns lines for the end of a node's configuration, where they override the others. */
+    private readonly laterLines: (spec: NodeSpec) => string = () => '',
   ) {}
 
   directoryOf(node: string): string {
@@ -71,7 +73,7 @@ export class Installation {
     const directory = this.directoryOf(spec.id);
     const path = join(directory, 'node.conf');
     writeTlsFiles(this.world.files, spec, directory);
-    replaceFile(this.world.files, path, configurationText(spec, this.address, directory));
+    replaceFile(this.world.files, path, configurationText(spec, this.address, directory) + this.laterLines(spec));
     const { nodePath, nodeFlags = [] } = this.own;
     return [nodePath, ...nodeFlags, join(this.programsOf(spec.release), `cache-${spec.kind}.js`), path];
   }

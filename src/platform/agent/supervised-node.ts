@@ -124,6 +124,7 @@ export class SupervisedNode {
   async stop(): Promise<void> {
     this.storeEnd({ shouldRun: false });
     await this.converge();
+    this.tryToStore();
   }
 
   /** Ends the process before the directory is deleted. It works on a full disk too. */

@@ -18,6 +18,8 @@ export interface TlsFlags {
 export interface ConfigLogin extends TlsFlags {
   readonly servers: readonly TcpAddress[];
   readonly password: string;
+  /** The proxy that takes a restore, without TLS, if the login is that of a machine of `slotcache node`. */
+  readonly proxy?: TcpAddress & { readonly password: string };
 }
 
 export function callerOptions(login: ConfigLogin, timeoutMs: number): CallerOptions {

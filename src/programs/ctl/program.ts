@@ -17,6 +17,7 @@ import { completionScript, SHELLS, type Shell } from './completion';
 import { EXIT, Failure, failureOf } from './failure';
 import { followEvents, pollEvents, showProgress } from './follow';
 import { callerOptions, type ConfigLogin, type TcpAddress } from './login';
+import { findMachineLogin } from './machine-login';
 import { adminClient, sendToAdmin, transfer, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';
 import type { AdminContext, PlatformVerb } from './platform/verb';
@@ -32,13 +33,14 @@ interface CommonOptions extends ConfigLogin {
   readonly token: string;
   /** A managed cluster, whose config servers are reached through the admin. */
   readonly cluster?: string;
+  readonly nodeDir?: string;
   readonly json?: boolean;
   readonly wide?: boolean;
   /** The limit is in seconds. */
   readonly timeout?: number;
 }
 
-const DEFAULT_SERVER: TcpAddress = { host: '127.0.0.1', port: 6390 };
+const DEFAULT_SERVERS: readonly TcpAddress[] = [{ host: '127.0.0.1', port: 6390 }];
 const DEFAULT_ADMIN = 'http://127.0.0.1:6399';
 const TIMEOUT_SECONDS = 5;
 /** A long change replies only when it is complete. */
@@ -104,7 +106,9 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     .showHelpAfterError('(cachectl --help says more)');
   addCommonOptions(program);
   for (const verb of VERBS)
-    addCommand(program, verb, (args, options, common) => perform(terminal, verb, args, options, common));
+    addCommand(program, verb, (args, options, common) =>
+      perform(terminal, verb, args, options, options['standalone'] === undefined ? withMachineLogin(common) : common),
+    );
   for (const verb of PLATFORM_VERBS)
     addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
   program
@@ -112,9 +116,19 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     .argument('<words...>', 'words of the API; HELP lists them')
     .description('send words unchanged')
     .action(async (words: string[], _, command: Command) => {
-      const common = command.optsWithGlobals<CommonOptions>();
+      const common = withMachineLogin(command.optsWithGlobals<CommonOptions>());
       const calling = callerOptions(common, (common.timeout ?? TIMEOUT_SECONDS) * 1000);
       show(terminal, await routeOf(common, calling)(words, 'never'), common);
+    });
+  program
+    .command('url')
+    .description('on a machine of slotcache node: wait until the cluster serves, and print the URL for applications')
+    .option('--only', 'end all other passwords of the user default, such as that of a former secret')
+    .action(async ({ only }: { only?: boolean }, command: Command) => {
+      const common = command.optsWithGlobals<CommonOptions>();
+      const limitMs = (common.timeout ?? LONG_TIMEOUT_SECONDS) * 1000;
+      const url = await (await import('./url')).awaitUrl(common.nodeDir, limitMs, only === true);
+      outputOf(terminal, common).show({ url }, url);
     });
   program
     .command('completion')
@@ -130,7 +144,7 @@ function addCommonOptions(program: Command): void {
       new Option('--servers <addresses>', 'config servers, host:port separated by commas')
         .env('CACHECTL_SERVERS')
         .argParser(parseServers)
-        .default([DEFAULT_SERVER], '127.0.0.1:6390'),
+        .default(DEFAULT_SERVERS, '127.0.0.1:6390'),
     )
     .addOption(
       new Option('--password <text>', 'password of the config servers')
@@ -139,6 +153,14 @@ function addCommonOptions(program: Command): void {
         .default(''),
     )
     .addOption(fileOption('password-file', 'a file that has this password'))
+    .addOption(
+      new Option(
+        '--node-dir <directory>',
+        'instead of these: the --dir of slotcache node, if cachectl does not find it',
+      )
+        .env('CACHECTL_NODE_DIR')
+        .argParser(trimFileMarks),
+    )
     .addOption(
       new Option('--admin <url>', 'address of cache-admin')
         .env('CACHECTL_ADMIN')
@@ -182,6 +204,13 @@ function completeLogin(program: Command): void {
   if (password !== '' && source === program.getOptionValueSource('passwordFile'))
     throw new Failure(EXIT.usage, 'a password and a password file are both given: use only one of them');
   if (source !== 'cli') program.setOptionValue('password', readSecretFile(passwordFile, '--password-file'));
+}
+
+/** On a machine of `slotcache node`, its login stands in for options that were not given. */
+function withMachineLogin(common: CommonOptions): CommonOptions {
+  const { cluster, nodeDir, password, servers, tls } = common;
+  const hasOwn = Boolean(cluster) || servers !== DEFAULT_SERVERS || password !== '' || tls === true;
+  return hasOwn && !nodeDir ? common : { ...common, ...findMachineLogin(nodeDir || undefined) };
 }
 
 /** An error of usage repeats the wrong words. Near a URL, any of them may be a part of a password that lacks its quotes. */

@@ -8,7 +8,7 @@ const LINE = /\S.{0,79}(?= |$)|\S+/g;
 /** The text of `--help`, which lists each setting that has an effect. */
 export function helpText({ name, description, settings, ignoredSettings = [] }: Daemon): string {
   const working = Object.entries(settings.table).filter(([each]) => !ignoredSettings.includes(each));
-  const list = (isTls: boolean): string[] => working.filter(([each]) => each.startsWith('tls-') === isTls).map(entry);
+  const list = (isTls: boolean): string => settingsHelp(working.filter(([each]) => each.startsWith('tls-') === isTls));
   return `Usage: ${name} [/path/to/${name}.conf] [--name value ...] [-]
        ${name} - (reads the configuration from standard input)
        ${name} -v or --version
@@ -17,11 +17,15 @@ export function helpText({ name, description, settings, ignoredSettings = [] }: 
 ${description}
 
 Settings with their defaults, in the file as "name value", here as "--name value":
-${list(false).join('')}
+${list(false)}
 Settings of TLS:
-${list(true).join('')}
+${list(true)}
 docs/reference/settings.md has the allowed values, and the settings that are accepted but have no effect.
 `;
+}
+
+export function settingsHelp(settings: readonly [string, Setting<unknown>][]): string {
+  return settings.map(entry).join('');
 }
 
 /** The default as a configuration file has it, such as `64mb`. */

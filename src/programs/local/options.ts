@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { VERSION } from '../../base';
 
 const USAGE = `Usage: slotcache [options]                                    a whole cluster on this machine
+       slotcache node --peers a,b,c --secret-file F           one machine of a production cluster
        slotcache <program> [arguments]                        server, proxy, config, mirror, agent, admin or ctl
 
   --platform          with cache-admin and simulated hosts, which deploy and scale clusters

@@ -8,6 +8,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 
 const LISTENS = '0A';
+const ANY_ADDRESS = '0.0.0.0';
 
 /** Returns the port, or one that the system chooses for 0; null if it cannot be listened on. */
 export async function freePort(host: string, port: number): Promise<number | null> {
@@ -23,9 +24,9 @@ export async function freePort(host: string, port: number): Promise<number | nul
 }
 
 /** Returns `command line (process 123)`, or 'another program' if this user may not know it. */
-export function portOwner(port: number): string {
+export function portOwner(port: number, host = ANY_ADDRESS): string {
   const pid =
-    process.platform === 'linux' ? ownerInProc(port) : output('lsof', '-nPt', `-iTCP:${port}`, '-sTCP:LISTEN');
+    process.platform === 'linux' ? ownerInProc(port, host) : output('lsof', '-nPt', `-iTCP:${port}`, '-sTCP:LISTEN');
   if (pid === '') return 'another program';
   const command =
     process.platform === 'linux'
@@ -39,13 +40,16 @@ function output(tool: string, ...args: string[]): string {
   return (spawnSync(tool, args, { encoding: 'utf8' }).stdout ?? '').split('\n')[0];
 }
 
-function ownerInProc(port: number): string {
+function ownerInProc(port: number, host: string): string {
+  // The tables have an IPv4 address in hexadecimal, with its last byte first.
+  const hex = Buffer.from(host.split('.').reverse().map(Number)).toString('hex').toUpperCase();
+  const isAtHost = (local: string): boolean => host === ANY_ADDRESS || new RegExp(`^(0+|${hex}):`).test(local);
   const lines = ['tcp', 'tcp6'].flatMap((table) =>
     readOr([], () => readFileSync(`/proc/net/${table}`, 'utf8').trim().split('\n')),
   );
   const sockets = lines
     .map((line) => line.trim().split(/\s+/))
-    .filter(([, local, , state]) => state === LISTENS && parseInt(local.split(':')[1], 16) === port)
+    .filter(([, local, , state]) => state === LISTENS && parseInt(local.split(':')[1], 16) === port && isAtHost(local))
     .map((columns) => `socket:[${columns[9]}]`);
   const isOwner = (pid: string): boolean =>
     readOr([], () => readdirSync(`/proc/${pid}/fd`)).some((file) =>

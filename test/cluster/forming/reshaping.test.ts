@@ -164,6 +164,20 @@ test('a scale-in that does not fit changes nothing, unless evictions are accepte
     expect(await shape(pods, {})).toBe('done');
   }));
 
+test('on machines, a scale-in records the shape first, and waits a while for the memory that this frees', () =>
+  play({ groups: 2, replicas: 0 }, async (pods) => {
+    const [first] = await pods.install();
+    await pods.viaProxy(...KEYS.map((key) => `SETRANGE ${key} 50000 x`));
+    await pods.tell(first, 'CONFIG SET maxmemory 2mb');
+    await pods.runFor(500);
+    expect(await shape(pods, { sharesMemory: true })).toMatch(
+      /^1 the data do not fit.*with the former one to go back/s,
+    );
+    expect(await shape(pods, { groups: 2 })).toBe('done');
+    const raise = (line: string) => line.startsWith('SHAPE SET') && pods.tell(first, 'CONFIG SET maxmemory 0');
+    expect(await shape(pods, { sharesMemory: true }, raise)).toBe('done');
+  }));
+
 test('a run stops for strays, paused moves, a database that must stay together, and another shape', () =>
   play({ groups: 2, replicas: 0 }, async (pods) => {
     await install(pods);

@@ -24,7 +24,8 @@ interface Step {
 }
 
 const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$(mktemp -d)"`;
-const INLINE_CACHECTL = inlineCode(/^cachectl /);
+/** production.test.ts runs `cachectl url`, which needs a machine of `slotcache node`. */
+const INLINE_CACHECTL = inlineCode(/^cachectl (?!url)/);
 
 /** The pages of a tour run one after the other, in one shell on a new machine. */
 const TOURS: Readonly<Record<string, readonly Step[]>> = {
@@ -79,8 +80,9 @@ const TOURS: Readonly<Record<string, readonly Step[]>> = {
 };
 
 const RUN_ELSEWHERE = [
-  // production.test.ts follows these on three machines.
+  // production.test.ts and separate-daemons.test.ts follow these on several machines.
   'docs/guides/production.md',
+  'docs/guides/separate-daemons.md',
   'docs/guides/backups.md',
   'docs/guides/upgrades.md',
   // .ci/run installs Kubernetes and starts its drill, which plays the operations of the guide.

@@ -1,106 +1,253 @@
 /**
- * Follows the guides to production, backups and upgrades on three machines, with the commands as they are printed.
- * SLOTCACHE_UPGRADE_FROM may name the tarball of an earlier version: then the cluster begins with that one.
+ * `slotcache node`, as the installed package runs it. The first test follows the guide to production on four machines,
+ * with the commands as they are printed.
  */
 import { rmSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
-import { realTimers } from '../../../src/base';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { CacheError, realTimers } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { Zones } from '../../harness/zones';
 import { hasMachines, Machine } from './machine';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack } from './project';
 
-const GUIDES = ['production', 'backups', 'upgrades'].map((name) => textOf(`docs/guides/${name}.md`)).join('\n');
-const NAMES = ['a', 'b', 'c'];
-const [, PASSWORD] = /^PASSWORD=(.*)/m.exec(GUIDES)!;
-const EARLIER = process.env['SLOTCACHE_UPGRADE_FROM'];
-/** A cluster of an earlier version does not form by itself. */
-const DROP_NEW_SETTINGS = "sed -i -E '/^(groups?|replicas|announce-host|zone) /d' /etc/slotcache/*.conf";
-const FORM_BY_HAND = `cachectl groups create 1
-for machine in a b c; do cachectl groups add 1 $machine:7001 --zone $machine; done
-cachectl slots spread 1`;
+const GUIDE = textOf('docs/guides/production.md');
+const NAMES = ['a', 'b', 'c', 'd'];
+const UNTIL_HEALTHY = 'until cachectl check; do sleep 1; done';
+const KEY_COUNT = 2000;
+const GUIDE_MS_MAX = 1_200_000;
+
+const project = emptyProject();
+let hasFailed = false;
+beforeAll(async () => install(project, await pack(project)));
+afterAll(() => (hasFailed ? console.log(`The logs are in ${project}`) : rmSync(project, { recursive: true })));
 
 function section(title: string): string[] {
   return blocksOf(
-    GUIDES.split('\n## ').find((text) => text.startsWith(title))!,
+    GUIDE.split('\n## ').find((text) => text.startsWith(title))!,
     'sh',
   );
 }
 
-test.skipIf(!hasMachines)(
-  'a cluster is set up, backed up, upgraded, restored, and gets the data of a Redis',
-  async () => {
-    const project = emptyProject();
-    const tarball = await pack(project);
-    await install(project, EARLIER ?? tarball);
-    const zones = Zones.make(NAMES.length);
-    const machines = NAMES.map((name, i) => new Machine(name, project, zones.all[i].enter));
-    onTestFinished(async ({ task }) => {
-      await Promise.all(machines.map((machine) => machine.stop()));
-      zones.dispose();
-      if (task.result?.state === 'fail') console.log(`The logs are in ${project}`);
-      else rmSync(project, { recursive: true });
-    });
-    const [a, , c] = machines;
-    const hosts = [...NAMES.map((name, i) => `${zones.all[i].host} ${name}`), `${zones.all[2].host} old`];
-    for (const machine of machines) await machine.run(`echo '${hosts.join('\n')}' >/etc/hosts`);
-    const untried = new Set(blocksOf(GUIDES, 'sh'));
-    const follow = async (blocks: readonly string[]): Promise<void> => {
-      for (const block of blocks) {
-        for (const machine of block.startsWith('# on each machine') ? machines : [a])
-          await machine.run(`receive_files\n${block}`);
-        untried.delete(block);
-      }
-    };
-    const expectEverywhere = async (greeting: string): Promise<void> => {
-      for (const machine of machines) {
-        await machine.run(
-          'until redis-cli -p 7001 INFO | grep -qE "slotcache_duty:serve|master_link_status:up"; do sleep 1; done',
-        );
-        expect(await machine.run('redis-cli -p 7001 GET greeting')).toBe(greeting);
-        expect(await machine.run('redis-cli -p 6380 SET probe 1')).toBe('OK');
-      }
-    };
+/** The members of each group, as the names of their machines. */
+async function placesOf(machine: Machine): Promise<string[]> {
+  const { groups } = JSON.parse(await machine.run('cachectl view')) as { groups: { members: { host: string }[] }[] };
+  return groups.map(({ members }) => String(members.map(({ host }) => host).sort()));
+}
 
-    await follow(section('Install'));
-    if (EARLIER) for (const machine of machines) await machine.run(DROP_NEW_SETTINGS);
-    await follow(section('Start with systemd'));
-    if (EARLIER) await a.run(FORM_BY_HAND);
-    await follow(section('Connect'));
-    await expectEverywhere('hello');
-    await follow(section('Back up'));
-
-    await install(project, tarball);
-    const [configs, servers, proxies, level] = section('A cluster');
-    await writeDuring(zones.all[1].host, () => follow([configs, servers]));
-    await follow([proxies, level]);
-    await follow(section('Dump and restore'));
-
-    for (const way of ['Restore the files', 'Start a group']) {
-      await a.run('redis-cli -p 6380 SET greeting mistake');
-      await expectEverywhere('mistake');
-      await follow(section(way));
-      await expectEverywhere('hello');
+test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, async () => {
+  const zones = Zones.make(NAMES.length);
+  const hosts = NAMES.map((name, i) => `${zones.all[i].host} ${name}`).join('\n');
+  const machines = new Map<string, Machine>();
+  const boot = async (name: string): Promise<Machine> => {
+    await machines.get(name)?.stop();
+    const machine = new Machine(name, project, zones.all[NAMES.indexOf(name)].enter);
+    machines.set(name, machine);
+    // As on Debian, a machine's own name is a loopback address.
+    await machine.run(`echo '${hosts}' | sed 's/.* ${name}$/127.0.1.1 ${name}/' >/etc/hosts`);
+    return machine;
+  };
+  onTestFailed(() => void (hasFailed = true));
+  onTestFinished(async () => {
+    await Promise.all([...machines.values()].map((machine) => machine.stop()));
+    zones.dispose();
+  });
+  const untried = new Set(blocksOf(GUIDE, 'sh'));
+  const follow = async (blocks: readonly string[], everywhere = [...machines.keys()]): Promise<void> => {
+    for (const block of blocks) {
+      const place = /^# on (.*)/.exec(block)![1];
+      for (const name of place === 'each machine' ? everywhere : [place])
+        await machines.get(name)!.run(`receive_files\n${block}`);
+      untried.delete(block);
     }
+  };
+  const a = await boot('a');
+  for (const name of ['b', 'c']) await boot(name);
+  const redis = (words: string): Promise<string> => a.run(`redis-cli --no-auth-warning -u "$URL" ${words}`);
+  const setUpAgain = async (name: string): Promise<void> => {
+    await boot(name);
+    await a.run(`scp /etc/slotcache.secret ${name}:/etc/slotcache.secret`);
+    await follow([section('Set up')[1]], [name]);
+  };
 
-    await c.run(
-      'redis-server --requirepass $PASSWORD --daemonize yes\nuntil redis-cli SET greeting moved; do sleep 1; done',
+  await follow(section('Set up'));
+  expect(await placesOf(a)).toEqual(['a,b,c']);
+  expect(await redis("CONFIG GET '*pass*' '*auth*'")).not.toMatch(/[0-9a-f]{32}/);
+  expect(await redis('CONFIG SET server-password wrong')).toMatch(/^NOPERM/);
+  expect(await a.run('redis-cli -h b -p 7001 PING 2>&1 || true')).not.toMatch(/PONG|NOAUTH/);
+  await a.run(`seq ${KEY_COUNT} | sed 's/.*/SET key:& &/' | redis-cli --no-auth-warning -u "$URL" >/dev/null`);
+  const expectAllKeys = async (): Promise<void> => {
+    expect(await a.run(`redis-cli --no-auth-warning -u "$URL" --scan --pattern 'key:*' | sort -u | wc -l`)).toBe(
+      String(KEY_COUNT),
     );
-    await follow([...section('Take over'), ...section('Restore the files')]);
-    await expectEverywhere('moved');
-    expect([...untried]).toEqual([]);
+    expect(await redis('GET greeting')).toBe('hello');
+  };
+
+  // The machine of a master is lost, with its disk.
+  await a.run(
+    'cachectl groups | grep -q "c:7001 master" || until cachectl groups switch 1 --to c:7001; do sleep 1; done',
+  );
+  // Until a replica follows the new master, the group would wait for that one.
+  await a.run(
+    `until printf 'SET probe 0\\nWAIT 2 1000\\n' | redis-cli --no-auth-warning -u "$URL" | grep -qx 2; do sleep 0.2; done\n${UNTIL_HEALTHY}`,
+  );
+  await machines.get('c')!.stop();
+  machines.delete('c');
+  await a.run('until redis-cli --no-auth-warning -u "$URL" SET probe 1 | grep -q OK; do sleep 1; done');
+  await setUpAgain('c');
+  await a.run(UNTIL_HEALTHY);
+  await expectAllKeys();
+
+  const writer = new Writer(
+    zones.all.slice(0, 3).map(({ host }) => host),
+    new URL(await a.run('echo $URL')).password,
+  );
+  onTestFinished(() => writer.stop());
+  await follow(section('Settings'));
+  expect(await redis('CONFIG GET maxmemory-policy')).toContain('allkeys-s3fifo');
+  await follow(section('Add groups'));
+  expect(await placesOf(a)).toEqual(['a,b,c', 'a,b,c']);
+  await boot('d');
+  await follow(section('Add a machine'));
+  // Its name leads to a loopback address there, so it is known by its address.
+  const hasMoved = (places: string): boolean => places.split(',').length === 3 && places.includes(zones.all[3].host);
+  await expect
+    .poll(async () => (await placesOf(a)).filter(hasMoved), { timeout: 90_000, interval: 1000 })
+    .toHaveLength(1);
+  await a.run(UNTIL_HEALTHY);
+
+  const [replace, endFormer] = section('Change the secret');
+  const former = await a.run('cat /var/lib/slotcache/password');
+  // A file arrives when its machine takes it.
+  const receiving = Promise.all(
+    ['b', 'c', 'd'].map((name) =>
+      machines
+        .get(name)!
+        .run('until test -d /project/sent/$(hostname)/etc; do sleep 0.2; done; sleep 0.5; receive_files'),
+    ),
+  );
+  await Promise.all([follow([replace]), receiving]);
+  const configServer = 'redis-cli -h b -p 6390 --tls --cacert /var/lib/slotcache/authorities.pem';
+  await a.run(`until REDISCLI_AUTH=${former} ${configServer} PING 2>&1 | grep -q WRONGPASS; do sleep 1; done`);
+  await a.run(UNTIL_HEALTHY);
+  await follow(section('Upgrade'));
+  await writer.stop();
+  expect(writer.faults).toEqual([]);
+  expect(writer.count).toBeGreaterThan(100);
+
+  await follow([endFormer]);
+  expect(await redis('PING 2>&1')).toContain('WRONGPASS');
+  await follow(section('Stop and start'));
+  await a.run(`URL=$(cachectl url)\n${UNTIL_HEALTHY}`);
+  await expectAllKeys();
+  expect(await redis('GET counter')).toBe(String(writer.count));
+
+  await a.run('cachectl dump /tmp/dump\ncachectl restore --flush /tmp/dump');
+  await expectAllKeys();
+
+  await Promise.all(['b', 'c'].map(boot));
+  for (const name of ['b', 'c']) await setUpAgain(name);
+  await follow(section('If most machines'));
+  await a.run(UNTIL_HEALTHY);
+  await expectAllKeys();
+  expect([...untried]).toEqual([]);
+});
+
+test.skipIf(!hasMachines)(
+  'bad input changes nothing, a crash is attested, and a spare machine takes over',
+  async () => {
+    const machine = new Machine('trial', project);
+    onTestFailed(() => void (hasFailed = true));
+    onTestFinished(() => machine.stop());
+    await machine.run(`
+    npm install --global ./slotcache-*.tgz
+    cd "$(mktemp -d)"
+    openssl rand -hex 32 >secret
+    openssl rand -hex 32 >other
+    PEERS='--peers 127.0.0.1,127.0.0.2,127.0.0.3'
+    start() { slotcache node $PEERS --secret-file secret --host 127.0.0.$1 --dir $1 --replace-after 3 >>/project/trial-$1.log 2>&1 & echo $! >$1.pid; }
+    pids() { for folder; do sed -n 's/.*"pid": //p' $folder/node.json | tr -d ,; done; }
+    start 1; start 2; start 3
+    URL=$(cachectl url)
+    redis-cli -u $URL SET greeting hello
+    ${UNTIL_HEALTHY}
+    for i in 1 2 3; do until grep -q "Ready: \${URL%@*}@127.0.0.$i:6380" /project/trial-$i.log; do sleep 0.2; done; done`);
+
+    const refusal = (flags: string): Promise<string> => machine.run(`slotcache node ${flags} && exit 1\ntest ! -e 5`);
+    const fourth = '--host 127.0.0.4 --dir 5';
+    expect(await refusal(`$PEERS --secret-file other ${fourth}`)).toContain('127.0.0.1 has another secret');
+    expect(await refusal(`$PEERS,127.0.0.4 --secret-file secret ${fourth}`)).toContain(
+      'has --peers 127.0.0.1,127.0.0.2,127.0.0.3',
+    );
+    expect(await refusal('$PEERS --secret-file secret --host 127.0.0.1 --dir 5')).toMatch(
+      /port 6389 is in use by .*slotcache node/,
+    );
+    expect(await refusal('$PEERS --secret-file secret --host 127.0.0.4 --dir 1')).toContain(
+      'belongs to the machine 127.0.0.1',
+    );
+
+    // The daemons outlive their supervisor, and are adopted.
+    const master = /127\.0\.0\.(\d):7001 master/.exec(await machine.run('cachectl groups'))![1];
+    const pidOfMaster = `pids ${master}/nodes/group-1`;
+    const pid = await machine.run(pidOfMaster);
+    await machine.run(`kill -9 $(cat ${master}.pid); wait $(cat ${master}.pid) || true; start ${master}
+    until test $(grep -c Ready /project/trial-${master}.log) = 2; do sleep 0.2; done`);
+    expect(await machine.run(pidOfMaster)).toBe(pid);
+    await machine.run(
+      `${UNTIL_HEALTHY}\nkill -9 ${pid}\nwhile cachectl groups | grep -q ".${master}:7001 master"; do sleep 0.2; done\n${UNTIL_HEALTHY}`,
+    );
+    expect(JSON.parse(await machine.run('cachectl failover reports 1 --json'))).toMatchObject([
+      { attested: 'yes', outcome: 'promoted' },
+    ]);
+
+    await machine.run(`start 4; kill -9 $(cat 2.pid) $(pids 2/nodes/*)
+    until cachectl configs | grep -q 127.0.0.4; do sleep 1; done
+    ${UNTIL_HEALTHY}`);
+    expect(await placesOf(machine)).toEqual(['127.0.0.1,127.0.0.3,127.0.0.4']);
+    expect(await refusal('$PEERS --secret-file other --host 127.0.0.2 --dir 2')).toContain(
+      'is not that of the cluster',
+    );
   },
 );
 
-/** Counts through a proxy during an operation. No write may fail, be lost, or run twice. */
-async function writeDuring(host: string, operation: () => Promise<void>): Promise<void> {
-  const client = await Client.connect({ host, port: 6380 }, realTimers);
-  await client.command('AUTH', PASSWORD);
-  const replies: Promise<unknown>[] = [];
-  const timer = setInterval(() => replies.push(client.command('INCR', 'counter').catch(String)), 5);
-  await operation().finally(() => clearInterval(timer));
-  expect((await Promise.all(replies)).find((reply, i) => reply !== i + 1)).toBeUndefined();
-  expect(replies.length).toBeGreaterThan(100);
-  await client.close();
+/** Counts through the proxies. A proxy that stops runs no command that it leaves unanswered, so that one is sent again. */
+class Writer {
+  count = 0;
+  readonly faults: string[] = [];
+  private isStopping = false;
+  private readonly ended: Promise<void>;
+
+  constructor(
+    private readonly hosts: readonly string[],
+    private readonly password: string,
+  ) {
+    this.ended = this.write();
+  }
+
+  stop(): Promise<void> {
+    this.isStopping = true;
+    return this.ended;
+  }
+
+  private async write(): Promise<void> {
+    for (let turn = 0; !this.isStopping; turn++) {
+      const client = await Client.connect({ host: this.hosts[turn % this.hosts.length], port: 6380 }, realTimers).catch(
+        () => null,
+      );
+      try {
+        await client?.command('AUTH', this.password);
+        while (client !== null && !this.isStopping) {
+          const reply = await client.command('INCR', 'counter');
+          if (reply !== this.count + 1) this.faults.push(`${String(reply)} after ${this.count}`);
+          this.count = Number(reply);
+          await sleep(10);
+        }
+      } catch (error) {
+        if (error instanceof CacheError && error.code === 'REPLY') this.faults.push(error.message);
+      }
+      await client?.close();
+      await sleep(10);
+    }
+  }
 }

@@ -1,6 +1,7 @@
 # Replaces the programs that a Machine (machine.ts) cannot run: it has no registry, no sshd and no systemd.
 
 npm() {
+  if [ "$1" = root ]; then command npm "$@"; return; fi
   test "${*:1:2} ${3##*/}" = "install --global $(cd /project && ls slotcache-*.tgz)"
   command npm install --global --offline --ignore-scripts --no-audit /project/node_modules/slotcache
 }
@@ -15,30 +16,44 @@ receive_files() {
   if [ -d "$sent" ]; then cp -r "$sent/." / && rm -r "$sent"; fi
 }
 
-# Follows User, StateDirectory and ExecStart of the unit.
-systemctl() {
-  local verb=$1 unit
-  for unit in "$@"; do
-    case $verb/$unit in
-      enable/*@* | start/*@*) start_unit "$unit" ;;
-      stop/*@*) stop_unit "$unit" ;;
-      restart/*@*) stop_unit "$unit"; start_unit "$unit" ;;
-    esac
-  done
+# Programs call systemctl too, so it is a file. It follows User, StateDirectory and ExecStart of the unit.
+mkdir /stand-ins
+export PATH=/stand-ins:$PATH
+install /dev/stdin /stand-ins/systemctl <<'END'
+#!/bin/bash -e
+setting() {
+  sed -n "s/%p/${unit%@*}/g; s/%i/${unit#*@}/g; s/^$1=//p" "/etc/systemd/system/${unit/@*/@}.service"
 }
 
-unit_setting() {
-  sed -n "s/%p/${1%@*}/g; s/%i/${1#*@}/g; s/^$2=//p" "/etc/systemd/system/${1%@*}@.service"
+start() {
+  local user=$(setting User) state=$(setting StateDirectory)
+  test -z "$state" || install -d -o "$user" -g "$user" "/var/lib/$state"
+  rm -f "/run/$unit".*
+  (
+    cd /
+    setpriv --reuid "$user" --regid "$user" --clear-groups $(setting ExecStart) &
+    echo $! >"/run/$unit.pid"
+    wait $! && code=0 || code=$?
+    echo $code >"/run/$unit.code"
+  ) >>"/project/$(hostname)-$unit.log" 2>&1 </dev/null &
+  until test -s "/run/$unit.pid"; do sleep 0.05; done
 }
 
-start_unit() {
-  local user=$(unit_setting "$1" User)
-  install -d -o "$user" -g "$user" "/var/lib/$(unit_setting "$1" StateDirectory)"
-  (cd / && exec setpriv --reuid "$user" --regid "$user" --clear-groups $(unit_setting "$1" ExecStart)) >>"/project/$(hostname)-$1.log" 2>&1 &
-  echo $! >"/run/$1.pid"
+stop() {
+  test -e "/run/$unit.pid" || return 0
+  kill "$(cat "/run/$unit.pid")"
+  until test -s "/run/$unit.code"; do sleep 0.05; done
+  rm "/run/$unit.pid"
+  test "$(cat "/run/$unit.code")" = 0
 }
 
-stop_unit() {
-  kill "$(cat "/run/$1.pid")"
-  wait "$(cat "/run/$1.pid")"
-}
+verb=$1
+shift
+if [ "$verb $1" = 'enable --now' ]; then verb=start && shift; fi
+for unit in "${@%.service}"; do
+  case $verb in
+    start | stop) $verb ;;
+    restart) stop; start ;;
+  esac
+done
+END

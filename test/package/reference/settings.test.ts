@@ -9,17 +9,24 @@ import { proxyDaemon } from '../../../src/programs/daemon/cache-proxy';
 import { serverDaemon } from '../../../src/programs/daemon/cache-server';
 import type { Daemon } from '../../../src/programs/daemon/daemon';
 import { defaultText, helpText } from '../../../src/programs/daemon/help';
+import { DESCRIPTION } from '../../../src/programs/machine/program';
+import { machineSettings } from '../../../src/programs/machine/settings';
 import { LISTENER_SETTINGS } from '../../../src/net';
 import { IGNORED_VALUES, SERVER_DIRECTIVES } from '../../../src/nodes/server/settings/directives';
 import { expectCurrent } from '../../generated';
 import { code, markdownTable } from './markdown-table';
 
-const WITH_CONFIG_SET: Daemon[] = [serverDaemon, proxyDaemon];
-const DAEMONS: Daemon[] = [...WITH_CONFIG_SET, configDaemon, mirrorDaemon, adminDaemon, agentDaemon];
+type Program = Pick<Daemon, 'name' | 'description' | 'ignoredSettings'> & {
+  settings: { table: Record<string, Setting<unknown>> };
+};
+
+const MACHINE: Program = { name: 'slotcache node', description: DESCRIPTION, settings: machineSettings() };
+const WITH_CONFIG_SET: Program[] = [serverDaemon, proxyDaemon];
+const DAEMONS: Daemon[] = [serverDaemon, proxyDaemon, configDaemon, mirrorDaemon, adminDaemon, agentDaemon];
 
 type Entry = [name: string, setting: Setting<unknown>];
 
-function entriesOf({ settings, ignoredSettings = [] }: Daemon, kind: 'working' | 'ignored'): Entry[] {
+function entriesOf({ settings, ignoredSettings = [] }: Program, kind: 'working' | 'ignored'): Entry[] {
   return Object.entries(settings.table)
     .filter(([name]) => ignoredSettings.includes(name) === (kind === 'ignored'))
     .sort(([a], [b]) => (a < b ? -1 : 1));
@@ -35,7 +42,7 @@ function meaningOf({ traits: { does, alias, newerNames = [] } }: Setting<unknown
   return others.length === 0 ? does : `${does} Also named ${others.join(', ')}.`;
 }
 
-function sectionOf(daemon: Daemon): string {
+function sectionOf(daemon: Program): string {
   const hasConfigSet = WITH_CONFIG_SET.includes(daemon);
   const rows = entriesOf(daemon, 'working').map(([name, setting]) => [
     code(name),
@@ -46,13 +53,13 @@ function sectionOf(daemon: Daemon): string {
   ]);
   return `## ${daemon.name}
 
-${daemon.description}${hasConfigSet ? '' : '\nIt has no `CONFIG SET`: a change of a setting needs a restart.'}
+${daemon.description}${hasConfigSet ? '' : `\n${daemon === configDaemon ? 'Its `CONFIG SET` changes only passwords: any other' : 'It has no `CONFIG SET`: a'} change of a setting needs a restart.`}
 
 ${markdownTable(['setting', 'values', 'default', ...(hasConfigSet ? ['CONFIG SET'] : []), 'meaning'], rows)}
 ${daemon === serverDaemon ? redisSections() : ignoredSentence(daemon)}`;
 }
 
-function ignoredSentence({ ignoredSettings }: Daemon): string {
+function ignoredSentence({ ignoredSettings }: Program): string {
   return ignoredSettings ? `\nThese are accepted but have no effect: ${ignoredSettings.map(code).join(', ')}.\n` : '';
 }
 
@@ -106,7 +113,7 @@ test('docs/reference/settings.md has every setting', () => {
 
 Every setting of each daemon, with its allowed values and its default. \`npm run generate\` writes this page.
 
-${DAEMONS.map(({ name }) => `[${name}](#${name})`).join(' · ')} · [the whole cluster](#the-whole-cluster)
+${[...DAEMONS, MACHINE].map(({ name }) => `[${name}](#${name.replace(' ', '-')})`).join(' · ')} · [the whole cluster](#the-whole-cluster)
 
 Give a setting in the configuration file as \`maxmemory 4gb\`, or on the command line as \`--maxmemory 4gb\` or
 \`--maxmemory=4gb\`. The command line wins. \`--help\` lists the settings too.
@@ -117,7 +124,7 @@ Give a setting in the configuration file as \`maxmemory 4gb\`, or on the command
 - The column **CONFIG SET** says whether that command changes the setting while the daemon runs. For a protected setting,
   \`enable-protected-configs\` must allow it.
 
-${DAEMONS.map(sectionOf).join('\n')}
+${[...DAEMONS, MACHINE].map(sectionOf).join('\n')}
 ## The whole cluster
 
 The config servers store these. \`cachectl settings set <name> <value>\` changes one while the cluster runs.

@@ -25,6 +25,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['api'],
   ['daemon', 'ctl'],
   ['local'],
+  ['machine'],
   ['public', 'bin'],
 ];
 
@@ -32,7 +33,7 @@ const LAYERS: readonly (readonly string[])[] = [
 const MODULE_FOLDER = /^(bin|src\/sim\/disk(?=\/|$)|src\/((parts|nodes|platform|programs)\/)?[^/]+)/;
 
 /** The code of the programs is not exported. It may use the process, and is imported file by file to load less. */
-const PROGRAMS = ['daemon', 'ctl', 'local', 'bin'];
+const PROGRAMS = ['daemon', 'ctl', 'local', 'machine', 'bin'];
 
 /** Imports that the layers would allow but that are forbidden. */
 const FORBIDDEN: readonly (readonly [string, string])[] = [
@@ -51,6 +52,7 @@ const INSIDERS: Readonly<Record<string, readonly string[]>> = {
   // The entry point would load the storage engine for each verb.
   ctl: ['operations'],
   local: ['operations'],
+  machine: ['operations'],
 };
 
 /** These files take types, but no code, from a higher layer. */

@@ -14,7 +14,7 @@ import {
   type Pieces,
   type World,
 } from '../../../base';
-import { addressOf } from '../../../net';
+import { addressOf, addressText } from '../../../net';
 import {
   backUp,
   badInput,
@@ -132,8 +132,9 @@ export async function restoreFiles(
 async function targetOf(context: VerbContext, options: VerbOptions): Promise<RestoreContext> {
   const { proxy, proxyPasswordFile, standalone } = valuesOf(options);
   const login = loginOf(context);
-  const access = { password: passwordOf(login, proxyPasswordFile, 'CACHECTL_PROXY_PASSWORD_FILE'), tls: tlsOf(login) };
-  const named = standalone ?? proxy;
+  const password = passwordOf(login.proxy ?? login, proxyPasswordFile, 'CACHECTL_PROXY_PASSWORD_FILE');
+  const access = { password, tls: login.proxy === undefined ? tlsOf(login) : null };
+  const named = standalone ?? proxy ?? (login.proxy && addressText(login.proxy));
   const addresses = (named === undefined ? await registeredProxies(context) : [named]).map(checkedAddress);
   const operation = operationOf(context);
   const connect = () =>
@@ -222,7 +223,7 @@ function loginOf({ login }: VerbContext): ConfigLogin {
   return login;
 }
 
-function passwordOf(login: ConfigLogin, file: string | undefined, variable: string): string {
+function passwordOf(login: Pick<ConfigLogin, 'password'>, file: string | undefined, variable: string): string {
   const path = file ?? process.env[variable];
   return path ? readSecretFile(path) : login.password;
 }

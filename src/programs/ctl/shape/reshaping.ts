@@ -28,6 +28,8 @@ const POLL_MS = 250;
 /** The pause after an error is longer, because each refused change is an entry of the Raft log. */
 const RETRY_MS = 1000;
 const FAILED_PLANS_MAX = 3;
+/** Machines need some rounds to give their nodes the memory of a smaller shape. */
+const MEMORY_ARRIVES_MS = 10_000;
 
 export interface Goal {
   readonly groups: number;
@@ -38,6 +40,8 @@ export interface Goal {
   /** The `maxmemory` that the nodes are about to get; 0 if it is unknown or no limit. */
   readonly maxBytes: number;
   readonly limitMs: number;
+  /** The nodes share the memory of their machines, and those that stay get more of it when the shape is recorded. */
+  readonly sharesMemory?: boolean;
 }
 
 export interface ReshapingContext extends Pick<VerbContext, 'control' | 'say'> {
@@ -67,6 +71,7 @@ export class Reshaping {
   private queued: 'drain' | 'rebalance' | null = null;
   private failedPlans = 0;
   private isBalanced = false;
+  private firstPlanMs: number | null = null;
 
   constructor(
     private readonly context: ReshapingContext,
@@ -123,7 +128,7 @@ export class Reshaping {
     const { list, shape, view, wanted } = facts;
     const { groups } = this.goal;
     if (isSame(shape, wanted)) return null;
-    if (this.needsDrain(view)) await this.plan();
+    if (this.needsDrain(view) && this.goal.sharesMemory !== true) await this.plan();
     await this.refuseStrays(facts);
     const addsGroup = groups !== shape.groups && view.group(groups) === null;
     const division = addsGroup
@@ -223,9 +228,13 @@ export class Reshaping {
 
   /** Unlike other refusals, that of a plan ends the run. */
   private plan(): Promise<RebalancePlanReply> {
-    const { groups, maxBytes } = this.goal;
+    const { groups, maxBytes, sharesMemory = false } = this.goal;
+    const nowMs = this.context.nowMs();
+    this.firstPlanMs ??= nowMs;
+    const isEarly = sharesMemory && nowMs - this.firstPlanMs < MEMORY_ARRIVES_MS;
+    const remedy = sharesMemory ? '\nThe shape is recorded: run the command with the former one to go back.' : '';
     return this.context.control.read('SHAPE PLAN', groups, 'MAXMEMORY', maxBytes).catch((error: Error) => {
-      throw isRefusal(error, 'refused') ? new Failure(EXIT.refused, error.reason) : error;
+      throw isRefusal(error, 'refused') && !isEarly ? new Failure(EXIT.refused, error.reason + remedy) : error;
     });
   }
 

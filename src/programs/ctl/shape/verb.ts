@@ -33,7 +33,7 @@ export const SHAPE_VERB = change(
       }
       if (context.login === null)
         throw new Failure(EXIT.usage, "cache-admin scales its clusters itself: use 'cachectl clusters set'");
-      const goal = await goalOf(options);
+      const goal = { ...(await goalOf(options)), sharesMemory: context.login.proxy !== undefined };
       const time = { nowMs: () => performance.now(), sleep: (ms: number) => sleep(realTimers, ms) };
       // All rounds share a connection, which saves TLS handshakes and stays with a config server that answers.
       const caller = new Caller(callerOptions(context.login, context.timeoutMs));

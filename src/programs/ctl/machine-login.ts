@@ -1,0 +1,100 @@
+/**
+ * The login that `slotcache node` leaves in its directory, so that cachectl on that machine needs no address or password.
+ *
+ * Only the owner of the directory and root can read it. The password of the data nodes is in a file of its own too, for
+ * programs such as redis-cli.
+ */
+import {
+  accessSync,
+  constants,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  statSync,
+  type Stats,
+} from 'node:fs';
+import { join } from 'node:path';
+import { replaceFile, systemReason, type Files } from '../../base';
+import { addressText } from '../../net';
+import { EXIT, Failure } from './failure';
+import type { ConfigLogin, TcpAddress } from './login';
+
+type Access = TcpAddress & { readonly password: string };
+
+export interface MachineLogin {
+  readonly servers: readonly TcpAddress[];
+  readonly password: string;
+  /** The file of the authorities, relative to the directory. */
+  readonly authorities: string;
+  /** The proxy of this machine, with the password of its admin user, and as applications see it. */
+  readonly proxy: Access;
+  readonly application: Access;
+}
+
+const FILE = 'cachectl.json';
+export const USUAL_DIRECTORY = '/var/lib/slotcache';
+export const SERVICE_SETTINGS = '/etc/slotcache/node.conf';
+
+export function writeMachineLogin(files: Files, directory: string, login: MachineLogin): void {
+  replaceFile(files, join(directory, 'password'), `${login.password}\n`);
+  replaceFile(files, join(directory, FILE), `${JSON.stringify(login, null, 2)}\n`);
+}
+
+/**
+ * Returns null if this is no such machine. A running `slotcache node` is found by its working directory.
+ * @param given the directory that the user has named
+ */
+export function findMachineLogin(given: string | undefined): (MachineLogin & ConfigLogin) | null {
+  if (given !== undefined) return readLogin(given);
+  const running = existsSync('/proc') ? readdirSync('/proc').flatMap(directoryOfProcess).sort() : [];
+  // A trial may have all machines of a cluster here.
+  const clusters = new Set(running.map((directory) => String(readLogin(directory).servers.map(addressText).sort())));
+  if (clusters.size > 1)
+    throw new Failure(EXIT.usage, `several clusters run here; give --node-dir, one of: ${running.join(' ')}`);
+  if (running.length > 0) return readLogin(running[0]);
+  // The settings of the service are seen even by a user who may not look into its directory.
+  const isUsual =
+    existsSync(join(USUAL_DIRECTORY, FILE)) || (existsSync(SERVICE_SETTINGS) && isClosed(USUAL_DIRECTORY));
+  return isUsual ? readLogin(USUAL_DIRECTORY) : null;
+}
+
+function isClosed(directory: string): boolean {
+  try {
+    accessSync(directory, constants.X_OK);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
+  }
+}
+
+function readLogin(directory: string): MachineLogin & ConfigLogin {
+  const path = join(directory, FILE);
+  try {
+    const login = JSON.parse(readFileSync(path, 'utf8')) as MachineLogin;
+    return { ...login, tls: true, cacert: join(directory, login.authorities) };
+  } catch (error) {
+    // The message of the parser could quote a password.
+    const reason = error instanceof SyntaxError ? 'it is damaged' : systemReason(error);
+    const remedy =
+      (error as NodeJS.ErrnoException).code === 'EACCES' ? '; run cachectl as root, or give --servers' : '';
+    throw new Failure(EXIT.usage, `the login of this machine, ${path}, cannot be read: ${reason}${remedy}`);
+  }
+}
+
+function directoryOfProcess(pid: string): string[] {
+  try {
+    if (!/slotcache(\.js)?\0node\0/.test(readFileSync(`/proc/${pid}/cmdline`, 'latin1'))) return [];
+    const directory = readlinkSync(`/proc/${pid}/cwd`);
+    return isTrusted(statSync(join(directory, FILE))) ? [directory] : [];
+  } catch {
+    // It is no process, has ended, or belongs to another user.
+    return [];
+  }
+}
+
+/** Any user can start a process with that name, and must not lead the commands of root to other servers with it. */
+function isTrusted({ gid, uid }: Stats): boolean {
+  const isOwn = [0, process.getuid?.(), Number(process.env['SUDO_UID'])].includes(uid);
+  return isOwn || gid === statSync(SERVICE_SETTINGS, { throwIfNoEntry: false })?.gid;
+}

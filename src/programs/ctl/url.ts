@@ -1,0 +1,75 @@
+/**
+ * `cachectl url`: the URL for applications, on a machine of `slotcache node`.
+ */
+import { createHash } from 'node:crypto';
+import { realTimers, sleep } from '../../base';
+import { addressText } from '../../net';
+import { Caller } from '../../operations/control/caller';
+import { ConfigClient } from '../../operations/control/client';
+import { isRefusal } from '../../operations/control/refusal';
+import { User } from '../../parts/acl';
+import { memberProblem } from '../../parts/views';
+import type { ClusterView } from '../../slots';
+import { EXIT, Failure } from './failure';
+import { callerOptions } from './login';
+import { findMachineLogin, type MachineLogin } from './machine-login';
+
+const POLL_MS = 250;
+const CALL_MS_MAX = 5000;
+
+/**
+ * Waits until the cluster has formed, and the proxy of this machine serves.
+ * @param isOnly whether all other passwords of the applications end
+ */
+export async function awaitUrl(directory: string | undefined, limitMs: number, isOnly: boolean): Promise<string> {
+  const endMs = performance.now() + limitMs;
+  let reason = "no 'slotcache node' runs on this machine, or it waits for its peers; its log says for which";
+  while (performance.now() < endMs) {
+    const login = findMachineLogin(directory);
+    try {
+      const url = login === null ? null : await readUrl(login, isOnly);
+      if (url !== null) return url;
+      if (login !== null) reason = "the cluster does not serve yet; 'cachectl status' says why";
+    } catch (error) {
+      if (!isRefusal(error, 'unreachable')) throw error;
+      reason = error.message;
+    }
+    await sleep(realTimers, POLL_MS);
+  }
+  throw new Failure(EXIT.unreachable, reason);
+}
+
+async function readUrl(
+  login: NonNullable<ReturnType<typeof findMachineLogin>>,
+  isOnly: boolean,
+): Promise<string | null> {
+  const control = new ConfigClient((words, retry) => Caller.send(callerOptions(login, CALL_MS_MAX), words, retry));
+  // The user must get its rights from a machine first.
+  if (isOnly && applicationUserOf(await control.view()) !== null)
+    await control.change('USER SET', 'default', 'resetpass', passwordRule(login.application.password));
+  const view = await control.view();
+  const user = applicationUserOf(view);
+  const own = addressText(login.application);
+  const isServing =
+    view.groups.every(({ state }) => state === 'serving') &&
+    (await control.read('NODE LIST')).every((row) => row.role !== 'master' || memberProblem(row) === null) &&
+    (await control.read('PROXY LIST')).some((row) => row.id.split('/')[0] === own && row['lease-left-ms'] > 0);
+  return user !== null && isServing ? urlOf(login, user) : null;
+}
+
+/** The URL has no password if the operator has given the user another one. */
+export function urlOf({ application }: MachineLogin, user: User): string {
+  const login = user.accepts(application.password) ? `default:${application.password}@` : '';
+  return `redis://${login}${addressText(application)}`;
+}
+
+/** Returns null until a machine has created the user. */
+export function applicationUserOf({ users }: ClusterView): User | null {
+  const line = users.find((each) => each.startsWith('user default '));
+  return line === undefined ? null : User.parse(line);
+}
+
+/** The ACL rule that adds a password to a user. It is hashed, so that no log can have it. */
+export function passwordRule(password: string): string {
+  return `#${createHash('sha256').update(password).digest('hex')}`;
+}

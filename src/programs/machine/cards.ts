@@ -1,0 +1,137 @@
+/**
+ * Cards: what the machines tell each other about themselves. Each serves its own as JSON over HTTPS, and polls the others.
+ *
+ * The config servers know the daemons, but not the machines. And a machine must find out whether it has the right secret
+ * and the right peers before there is a cluster to ask. Machines of different versions read each other's cards, so fields
+ * may only be added.
+ */
+import { timingSafeEqual } from 'node:crypto';
+import { once } from 'node:events';
+import { Agent, createServer, type Server } from 'node:https';
+import { JsonFields, KIB } from '../../base';
+import { httpRequest } from '../../net';
+import type { NodeTls } from '../../platform/agent';
+import { acceptedOf, cardTokenOf, tlsOf, type Keys } from './credentials';
+
+export interface ConfigSeat {
+  readonly host: string;
+  readonly id: number;
+}
+
+export interface Card {
+  readonly host: string;
+  readonly zone: string;
+  readonly peers: readonly string[];
+  /** The shape that its flags give a new cluster, as a text. */
+  readonly founding: string;
+  /** The id of the cluster; '' until the machine has seen that it has formed. */
+  readonly cluster: string;
+  readonly configs: readonly ConfigSeat[];
+  /** The memory for all its data nodes. */
+  readonly dataBytes: number;
+  /** The groups for which it runs a data node. */
+  readonly groups: readonly number[];
+  /** The fingerprints of the keys that any of its daemons may use, and of those that all of them accept. */
+  readonly uses: readonly string[];
+  readonly accepts: readonly string[];
+}
+
+/** A machine that has given no card. `isForeign`: it has answered, but with other credentials or under another name. */
+export interface NoCard {
+  readonly host: string;
+  readonly isForeign: boolean;
+  readonly reason: string;
+}
+
+const ANSWER_MS_MAX = 3000;
+const CARD_BYTES_MAX = 64 * KIB;
+const CONNECTIONS_MAX = 1024;
+const OTHER_SECRET = 'has another secret; copy the same --secret-file to all machines';
+const OTHER_NAME = 'has another name for itself; give all machines the same --peers';
+
+export class Cards {
+  tls: NodeTls;
+  private readonly agent = new Agent({ keepAlive: true });
+  private server: Server | null = null;
+
+  constructor(
+    private readonly host: string,
+    private readonly port: number,
+    private keys: Keys,
+  ) {
+    this.tls = tlsOf(keys, host);
+  }
+
+  useKeys(keys: Keys): void {
+    this.keys = keys;
+    this.tls = tlsOf(keys, this.host);
+    this.server?.setSecureContext({ cert: this.tls.certificate, key: this.tls.key });
+  }
+
+  /** @param address null for all */
+  async serve(address: string | null, own: () => Card): Promise<void> {
+    const { certificate: cert, key } = this.tls;
+    const options = { cert, key, handshakeTimeout: ANSWER_MS_MAX };
+    this.server = createServer(options, (request, response) => {
+      if (this.admits(request.headers.authorization ?? '')) response.end(JSON.stringify(own()));
+      else response.writeHead(403, { connection: 'close' }).end();
+    });
+    this.server.maxConnections = CONNECTIONS_MAX;
+    await once(this.server.listen(this.port, address ?? undefined), 'listening');
+  }
+
+  close(): void {
+    this.agent.destroy();
+    this.server?.close();
+    this.server?.closeAllConnections();
+  }
+
+  async read(hosts: Iterable<string>): Promise<{ cards: Card[]; missing: NoCard[] }> {
+    const others = [...new Set(hosts)].filter((host) => host !== this.host);
+    const all = await Promise.all(others.map((host) => this.ask(host)));
+    return {
+      cards: all.filter((each): each is Card => !('reason' in each)),
+      missing: all.filter((each) => 'reason' in each),
+    };
+  }
+
+  private async ask(host: string): Promise<Card | NoCard> {
+    try {
+      const { body, status } = await httpRequest(new URL(`https://${host}:${this.port}`), {
+        agent: this.agent,
+        ca: this.tls.authorities,
+        headers: { authorization: acceptedOf(this.keys).map(cardTokenOf).join(' ') },
+        signal: AbortSignal.timeout(ANSWER_MS_MAX),
+        bytesMax: CARD_BYTES_MAX,
+      });
+      return status === 403 ? { host, isForeign: true, reason: OTHER_SECRET } : { ...parseCard(body), host };
+    } catch (error) {
+      const { code = '', message } = error as NodeJS.ErrnoException;
+      if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return { host, isForeign: true, reason: OTHER_NAME };
+      if (code === 'UNABLE_TO_VERIFY_LEAF_SIGNATURE') return { host, isForeign: true, reason: OTHER_SECRET };
+      return { host, isForeign: false, reason: `does not answer at port ${this.port} (${code || message})` };
+    }
+  }
+
+  private admits(header: string): boolean {
+    const given = header.split(' ', 2).map((token) => Buffer.from(token));
+    return acceptedOf(this.keys)
+      .map((key) => Buffer.from(cardTokenOf(key)))
+      .some((token) => given.some((each) => each.length === token.length && timingSafeEqual(each, token)));
+  }
+}
+
+function parseCard(text: string): Omit<Card, 'host'> {
+  const fields = JsonFields.parse(text, 'its answer');
+  return {
+    zone: fields.text('zone'),
+    peers: fields.texts('peers'),
+    founding: fields.text('founding'),
+    cluster: fields.text('cluster'),
+    configs: fields.items('configs').map((seat) => ({ host: seat.text('host'), id: seat.number('id') })),
+    dataBytes: fields.number('dataBytes'),
+    groups: fields.numbers('groups'),
+    uses: fields.texts('uses'),
+    accepts: fields.texts('accepts'),
+  };
+}

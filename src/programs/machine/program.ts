@@ -1,0 +1,73 @@
+/**
+ * machine: `slotcache node`, the one command that makes a machine a part of a production cluster.
+ *
+ * site.ts examines this machine, and admission.ts compares it with the others. `Machine` then runs the `Daemons` that
+ * placement.ts gives it. All credentials come from one secret (credentials.ts), which rotation.ts changes under load.
+ */
+import { CacheError, parseCommandLine, realWorld, VERSION, withoutCredentials } from '../../base';
+import { settingsHelp } from '../daemon/help';
+import { makeLog } from '../daemon/log';
+import { Machine } from './machine';
+import { machineSettings, readOptions, type MachineOptions } from './settings';
+import { checkPorts, examineSite } from './site';
+import { installService } from './systemd';
+
+export const DESCRIPTION =
+  'Runs the config server, the data nodes and the proxy of one machine. The same line on each machine gives a cluster.';
+
+const USAGE = `Usage: slotcache node --peers a,b,c --secret-file FILE [--dir DIRECTORY] [--name value ...]
+       slotcache node install --peers a,b,c ...      the same as a service of systemd
+       slotcache node /path/to/node.conf
+
+${DESCRIPTION}
+
+Settings of the daemons, each of which may be repeated:
+  --server maxmemory-policy allkeys-s3fifo
+  --proxy workers 4
+  --config election-timeout-ms 500
+
+Settings with their defaults, in the file as "name value", here as "--name value":
+`;
+
+/** Runs the program to its end. */
+export async function runMachine(args: readonly string[]): Promise<void> {
+  const isInstall = args[0] === 'install';
+  const commandLine = parseCommandLine(args.slice(isInstall ? 1 : 0));
+  if (commandLine.wantsVersion) return console.log(`slotcache v=${VERSION}`);
+  if (commandLine.wantsHelp)
+    return void process.stdout.write(USAGE + settingsHelp(Object.entries(machineSettings().table)));
+  try {
+    const options = readOptions(commandLine);
+    await (isInstall ? installService(commandLine, options) : serve(options));
+  } catch (error) {
+    if (!(error instanceof CacheError || (error instanceof Error && 'syscall' in error))) throw error;
+    console.error(`slotcache node: ${error.message}`);
+    process.exitCode = 1;
+  }
+  // Abandoned connection attempts would keep the process alive.
+  process.stdout.write('', () => process.exit());
+}
+
+async function serve(options: MachineOptions): Promise<void> {
+  const site = await examineSite(options);
+  await checkPorts(site);
+  // The files have passwords and data.
+  process.umask(0o077);
+  // Neither a closed pipe nor a terminal that hangs up is a reason to stop a cache.
+  process.stdout.on('error', () => undefined);
+  process.on('SIGHUP', () => undefined);
+  const log = makeLog(null, { values: options, roleMark: () => 'M', usesOutput: () => true });
+  // More people may read the journal than may use the cache.
+  const isJournal = process.env['JOURNAL_STREAM'] !== undefined && !process.stdout.isTTY;
+  const machine = new Machine(realWorld({ log }), site, (url) =>
+    log('notice', `Ready: ${isJournal ? `${withoutCredentials(url)} ('cachectl url' shows the password)` : url}`),
+  );
+  for (const signal of ['SIGTERM', 'SIGINT'] as const)
+    process.on(signal, () => {
+      log('notice', `Received ${signal}. The daemons hand their work over, and end`);
+      machine.stop();
+    });
+  log('notice', `slotcache node ${site.host} is starting, version=${VERSION}, pid=${process.pid}, dir=${options.dir}`);
+  await machine.run();
+  log('notice', 'All daemons have ended');
+}

@@ -1,0 +1,150 @@
+/**
+ * The settings of `slotcache node`, and the ports that follow from them.
+ */
+import { resolve } from 'node:path';
+import {
+  assignmentLine,
+  CacheError,
+  commaList,
+  daemonSettings,
+  integer,
+  loadSettings,
+  memory,
+  Settings,
+  settingsFromDisk,
+  shownWord,
+  text,
+  type CommandLine,
+  type Directives,
+} from '../../base';
+import { GROUPS_MAX, isZone } from '../../slots';
+import { USUAL_DIRECTORY } from '../ctl/machine-login';
+
+export const DAEMON_KINDS = ['config', 'server', 'proxy'] as const;
+export type DaemonKind = (typeof DAEMON_KINDS)[number];
+/** A line of a daemon's configuration file: the name of a setting, and its words. */
+export type Line = readonly [name: string, ...words: string[]];
+
+const PROXY_PORT = 6380;
+const METRICS_PORT_DISTANCE = 12_000;
+const PEERS_MAX = 7;
+const NAME = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,252}$/;
+
+const nameFault = (name: string): string | null =>
+  NAME.test(name) ? null : `${shownWord(name)} is neither a host name nor an IPv4 address; give it without a port`;
+
+function peersFault(peers: readonly string[]): string | null {
+  if (peers.length === 2) return 'two machines have no majority when one fails: name three';
+  if (peers.length > PEERS_MAX) return 'name three or five machines; further ones join with the same line';
+  if (new Set(peers.map((peer) => peer.toLowerCase())).size < peers.length) return 'a machine is named twice';
+  return peers.map(nameFault).find((fault) => fault !== null) ?? null;
+}
+
+const { loglevel, 'log-format': logFormat } = daemonSettings();
+
+const table = {
+  peers: commaList([], {
+    check: peersFault,
+    does: 'The first three or five machines, which run the config servers. The same on all machines, also on later ones.',
+  }),
+  'secret-file': text('', {
+    does: 'File with the secret of the cluster. A change of it is followed without a restart.',
+  }),
+  dir: text(USUAL_DIRECTORY, { does: 'Directory for the data, logs and credentials of this machine.' }),
+  host: text('', {
+    check: (host) => (host === '' ? null : nameFault(host)),
+    does: 'Name by which the others reach this machine. Empty: its entry in `peers`, or its address towards them.',
+  }),
+  bind: text('', {
+    does: 'The only address to listen on. Empty: all, unless several of the peers are on this machine.',
+  }),
+  'metrics-bind': text('', {
+    does: 'Address of the metrics ports, which have no password. Empty: the loopback address.',
+  }),
+  port: integer(PROXY_PORT, {
+    min: 1024,
+    max: 50_000,
+    does: 'Port of the proxy. All other ports move with it, so it must be the same on all machines.',
+  }),
+  zone: text('', {
+    check: (zone) => (isZone(zone) ? null : "a zone has at most 64 letters, digits, '.', '_' and '-'"),
+    does: 'Data center or rack. The members of a group are placed in different ones if possible. Empty: the host.',
+  }),
+  groups: integer(1, { min: 1, max: GROUPS_MAX, does: 'Groups of a new cluster. Later, use `cachectl shape`.' }),
+  replicas: integer(2, {
+    max: PEERS_MAX - 1,
+    does: 'Replicas of each group of a new cluster; 0 for a single peer. Later, use `cachectl shape`.',
+  }),
+  'memory-limit': memory(0, {
+    does: 'Memory for all daemons together. 0: the limit of the container or unit, or three quarters of the machine.',
+  }),
+  'replace-after': integer(60, {
+    does: 'Seconds after which a machine without data nodes takes the place of a silent one; 0 for never.',
+  }),
+  loglevel,
+  'log-format': logFormat,
+} as const;
+
+export const machineSettings = (): Settings<typeof table> => new Settings(table);
+
+export type MachineOptions = Settings<typeof table>['values'] & {
+  /** What the user adds to the configuration of each kind of daemon. */
+  readonly lines: Readonly<Record<DaemonKind, readonly Line[]>>;
+};
+
+/** Names are in lower case, peers are sorted, and paths are absolute. @throws CacheError BAD_SETTING */
+export function readOptions(commandLine: CommandLine): MachineOptions {
+  const settings = machineSettings();
+  const lines: Record<DaemonKind, Line[]> = { config: [], server: [], proxy: [] };
+  const directiveFor =
+    (kind: DaemonKind): Directives[string] =>
+    (given) => {
+      // The setting and its value may be one word, as in --server 'hz 20' and --server=hz=20.
+      const [name, ...words] = given.length === 1 ? given[0].split(/[= ](.*)/s, 2) : given;
+      if (words.length === 0) return `${kind} takes a setting of that daemon and its value`;
+      lines[kind].push([name.toLowerCase(), ...words]);
+      return null;
+    };
+  const directives = Object.fromEntries(DAEMON_KINDS.map((kind) => [kind, directiveFor(kind)]));
+  for (const [name] of commandLine.assignments)
+    if (name.startsWith('maxmemory')) refuse(`--${name} is a setting of the data nodes: write --server ${name} …`);
+  loadSettings(settings, commandLine, settingsFromDisk, { directives });
+  const { values } = settings;
+  const { peers } = values;
+  if (peers.length === 0) refuse('--peers is missing: name the first three machines, as in --peers a,b,c');
+  if (values['secret-file'] === '')
+    refuse("--secret-file is missing: make one with 'openssl rand -hex 32', and copy it to each machine");
+  const replicas = settings.sourceOf('replicas') === 'default' && peers.length === 1 ? 0 : values.replicas;
+  if (replicas >= peers.length) refuse(`${replicas} replicas need ${replicas + 1} machines in --peers`);
+  return {
+    ...values,
+    peers: peers.map((peer) => peer.toLowerCase()).sort(),
+    host: values.host.toLowerCase(),
+    dir: resolve(values.dir),
+    'secret-file': resolve(values['secret-file']),
+    replicas,
+    lines,
+  };
+}
+
+export function lineText([name, ...words]: Line): string {
+  return `${assignmentLine(name, words)}\n`;
+}
+
+export function refuse(message: string): never {
+  throw new CacheError('BAD_SETTING', message);
+}
+
+export type Ports = ReturnType<typeof portsOf>;
+
+export function portsOf(proxy: number) {
+  const shift = proxy - PROXY_PORT;
+  return {
+    proxy,
+    card: 6389 + shift,
+    config: 6390 + shift,
+    peer: 16_390 + shift,
+    ofGroup: (group: number): number => 7000 + group + shift,
+    metricsOf: (port: number): number => port + METRICS_PORT_DISTANCE,
+  };
+}

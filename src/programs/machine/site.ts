@@ -1,0 +1,178 @@
+/**
+ * Site: what `slotcache node` finds out about its own machine before it starts. Nothing here writes a file, so a refused
+ * start changes nothing.
+ */
+import { createSocket } from 'node:dgram';
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
+import { hostname, networkInterfaces, totalmem } from 'node:os';
+import { dirname, join } from 'node:path';
+import { formatMemory, GIB, memoryLimitBytes, MIB, realFiles, systemReason } from '../../base';
+import { isLoopback } from '../../net';
+import { freePort, portOwner } from '../local/ports';
+import { readKey } from './credentials';
+import { checkLines } from './daemons';
+import { NODE_BYTES_MIN } from './placement';
+import { readRecord, type MachineRecord } from './record';
+import { portsOf, refuse, type MachineOptions, type Ports } from './settings';
+
+export interface Site {
+  readonly options: MachineOptions;
+  readonly ports: Ports;
+  readonly host: string;
+  readonly zone: string;
+  /** Null for all addresses. */
+  readonly bind: string | null;
+  /** The address at which programs of this machine reach its daemons. */
+  readonly localAddress: string;
+  readonly metricsAddress: string;
+  readonly proxyBytes: number;
+  readonly dataBytes: number;
+  /** The key of the secret file, and the record, at the start. */
+  readonly key: string;
+  readonly record: MachineRecord | null;
+}
+
+const LOOPBACK = '127.0.0.1';
+const ZONE_CHARS_MAX = 64;
+/** The rest of a machine is left to its system, and to the cache of the append-only files. */
+const MACHINE_SHARE = 3 / 4;
+/** This program and a config server. */
+const CONTROL_BYTES = 192 * MIB;
+const PROXY_SHARE = 1 / 8;
+const PROXY_BYTES_MIN = 192 * MIB;
+const PROXY_BYTES_MAX = 2 * GIB;
+/** A single daemon or an agent has one of these in its directory. */
+const FILES_OF_OTHERS = ['dump.rdb', 'appendonlydir', 'raft', 'nodes'];
+
+/** @throws CacheError BAD_SETTING, FILE_FAILED */
+export async function examineSite(options: MachineOptions): Promise<Site> {
+  const key = readKey(options['secret-file']);
+  await checkLines(options.lines);
+  checkDirectory(options.dir);
+  const record = readRecord(realFiles, options.dir);
+  const localAddresses = await Promise.all(options.peers.map(localAddressOf));
+  const localPeers = options.peers.filter((_, i) => localAddresses[i] !== null);
+  const host = options.host || (await ownName(options, localPeers, record));
+  checkRecord(options, host, record);
+  const address = await localAddressOf(host);
+  // On Debian, a machine's own name is a loopback address, so the name alone is no reason to listen only there.
+  const isShared = localPeers.some((peer) => peer !== host);
+  const bind = options.bind || (isShared || isLoopback(host) || host === 'localhost' ? address : null);
+  const localAddress = bind === null || bind === '0.0.0.0' ? LOOPBACK : bind;
+  return {
+    options,
+    ports: portsOf(options.port),
+    host,
+    zone: options.zone || host.slice(0, ZONE_CHARS_MAX),
+    bind,
+    localAddress,
+    metricsAddress: options['metrics-bind'] || (isLoopback(localAddress) ? localAddress : LOOPBACK),
+    ...divideMemory(options, isShared ? Math.max(2, localPeers.length) : 1, record === null),
+    key,
+    record,
+  };
+}
+
+function checkDirectory(directory: string): void {
+  let existing = directory;
+  while (!existsSync(existing)) existing = dirname(existing);
+  try {
+    readdirSync(existing);
+    accessSync(existing, constants.W_OK);
+  } catch (error) {
+    refuse(`--dir '${directory}' cannot be used: ${systemReason(error)}`);
+  }
+}
+
+function checkRecord({ dir, peers, port }: MachineOptions, host: string, record: MachineRecord | null): void {
+  if (record === null) {
+    const found = FILES_OF_OTHERS.find((name) => existsSync(join(dir, name)));
+    if (found === undefined) return;
+    refuse(`'${dir}' has '${found}' of another program. Give an empty --dir; 'cachectl restore' loads RDB files later`);
+  }
+  const remedy = 'For another cluster or machine, give an empty --dir';
+  if (String(record.peers) !== String(peers))
+    refuse(`'${dir}' belongs to a cluster with --peers ${String(record.peers)}, which never change. ${remedy}`);
+  if (record.host !== host) refuse(`'${dir}' belongs to the machine ${record.host}, and this is ${host}. ${remedy}`);
+  if (record.port !== port) refuse(`'${dir}' belongs to a cluster with --port ${record.port}. ${remedy}`);
+}
+
+async function ownName(
+  { peers, port }: MachineOptions,
+  localPeers: readonly string[],
+  record: MachineRecord | null,
+): Promise<string> {
+  // A name may not resolve while the machine boots.
+  const recorded = record === null ? [] : await addressesOf(record.host);
+  if (record !== null && (recorded.length === 0 || recorded.some(isLocal))) return record.host;
+  if (localPeers.length > 1)
+    refuse(`${localPeers.join(' and ')} are all on this machine: say with --host which this is`);
+  if (localPeers.length === 1) return localPeers[0];
+  const [peer] = (await Promise.all(peers.map(addressesOf))).flat();
+  if (peer === undefined) refuse(`none of the names ${peers.join(', ')} has an IPv4 address`);
+  // Connecting a datagram socket sends nothing. It only chooses the route.
+  const socket = createSocket('udp4');
+  socket.connect(port, peer);
+  await once(socket, 'connect').catch((error) => refuse(`there is no route to ${peer}: ${systemReason(error)}`));
+  const { address } = socket.address();
+  socket.close();
+  const name = hostname().toLowerCase();
+  return (await addressesOf(name)).includes(address) ? name : address;
+}
+
+function addressesOf(name: string): Promise<string[]> {
+  return lookup(name, { all: true, family: 4 }).then(
+    (all) => all.map(({ address }) => address),
+    () => [],
+  );
+}
+
+async function localAddressOf(name: string): Promise<string | null> {
+  return (await addressesOf(name)).find(isLocal) ?? null;
+}
+
+function isLocal(address: string): boolean {
+  return (
+    isLoopback(address) ||
+    Object.values(networkInterfaces()).some((all) => all?.some((each) => each.address === address))
+  );
+}
+
+/** @param sharers how many peers share this machine, as in a trial */
+function divideMemory(
+  options: MachineOptions,
+  sharers: number,
+  isNew: boolean,
+): Pick<Site, 'proxyBytes' | 'dataBytes'> {
+  const limitBytes = options['memory-limit'] || (memoryLimitBytes() ?? totalmem() * MACHINE_SHARE) / sharers;
+  const inMib = (bytes: number): number => MIB * Math.floor(bytes / MIB);
+  const proxyBytes = inMib(Math.min(PROXY_BYTES_MAX, Math.max(PROXY_BYTES_MIN, limitBytes * PROXY_SHARE)));
+  const dataBytes = inMib(limitBytes - CONTROL_BYTES - proxyBytes);
+  const nodes = isNew ? Math.ceil((options.groups * (options.replicas + 1)) / options.peers.length) : 1;
+  if (dataBytes < nodes * NODE_BYTES_MIN) {
+    const needed = formatMemory(CONTROL_BYTES + proxyBytes + nodes * NODE_BYTES_MIN);
+    refuse(
+      `the daemons of this machine need ${needed} of memory, but have ${formatMemory(inMib(limitBytes))}; see --memory-limit`,
+    );
+  }
+  return { proxyBytes, dataBytes };
+}
+
+/** Daemons that an earlier run has left behind may keep their ports, because they are adopted. @throws CacheError BAD_SETTING */
+export async function checkPorts({ bind, metricsAddress, options, ports }: Site): Promise<void> {
+  const groups = Array.from({ length: options.groups }, (_, i) => ports.ofGroup(i + 1));
+  const ofDaemons = [ports.proxy, ports.config, ...groups];
+  const all = [
+    ...[ports.card, ports.peer, ...ofDaemons].map((port) => [bind ?? '0.0.0.0', port] as const),
+    ...ofDaemons.map((port) => [metricsAddress, ports.metricsOf(port)] as const),
+  ];
+  for (const [address, port] of all) {
+    if ((await freePort(address, port)) !== null) continue;
+    if ((await freePort(address, 0)) === null) refuse(`${address} is not an address of this machine`);
+    const owner = portOwner(port, address);
+    if (!owner.includes(join(options.dir, 'nodes/')))
+      refuse(`port ${port} is in use by ${owner}. Stop that, or give all machines another --port`);
+  }
+}

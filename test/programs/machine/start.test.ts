@@ -1,0 +1,196 @@
+/**
+ * What `slotcache node` checks before it starts anything.
+ */
+import { X509Certificate } from 'node:crypto';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { parseCommandLine, realFiles } from '../../../src/base';
+import { admit, foundingOf } from '../../../src/programs/machine/admission';
+import { Cards, type Card } from '../../../src/programs/machine/cards';
+import {
+  applicationPasswordOf,
+  fingerprintOf,
+  internalPasswordOf,
+  readKey,
+  tlsOf,
+} from '../../../src/programs/machine/credentials';
+import { writeRecord, type MachineRecord } from '../../../src/programs/machine/record';
+import { readOptions } from '../../../src/programs/machine/settings';
+import { examineSite, type Site } from '../../../src/programs/machine/site';
+import { freePort } from '../../harness/ports';
+
+const SECRET = 'a secret that is long enough';
+const PEERS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
+const folder = mkdtempSync(join(tmpdir(), 'slotcache-machine-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function fileWith(content: string | Buffer): string {
+  const path = join(mkdtempSync(join(folder, 'file-')), 'secret');
+  writeFileSync(path, content);
+  return path;
+}
+
+const secretFile = fileWith(SECRET);
+const KEY = readKey(secretFile);
+const OTHER_KEY = 'ab'.repeat(32);
+const RECORD: MachineRecord = {
+  host: PEERS[0],
+  peers: PEERS,
+  port: 6380,
+  keys: { used: KEY, other: null },
+  cluster: 'one',
+  configs: [],
+};
+
+async function siteOf(
+  flags = '',
+  record: MachineRecord | null = null,
+  dir = mkdtempSync(join(folder, 'dir-')),
+): Promise<Site> {
+  if (record !== null) writeRecord(realFiles, dir, record);
+  const line = `--peers ${String(PEERS)} --host ${PEERS[0]} --memory-limit 4gb ${flags}`.trim().split(' ');
+  return examineSite(readOptions(parseCommandLine(['--dir', dir, '--secret-file', secretFile, ...line])));
+}
+
+function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
+  const fingerprints = [fingerprintOf(KEY)];
+  const card = {
+    host,
+    zone: host,
+    peers: PEERS,
+    founding: foundingOf(site),
+    cluster: '',
+    configs: [],
+    dataBytes: 1,
+    groups: [],
+  };
+  return { ...card, uses: fingerprints, accepts: fingerprints, ...more };
+}
+
+test('all versions derive the same credentials from a secret', () => {
+  const { authorities, certificate } = tlsOf({ used: KEY, other: null }, 'a');
+  const authority = new X509Certificate(authorities);
+  expect(new X509Certificate(certificate).verify(authority.publicKey)).toBe(true);
+  expect([
+    fingerprintOf(KEY),
+    internalPasswordOf(KEY),
+    applicationPasswordOf(KEY),
+    authority.publicKey.export({ format: 'jwk' }).x,
+  ]).toMatchInlineSnapshot(`
+    [
+      "537d76667009fac5",
+      "5b717c06cf8b7a45ad6fdf2ef05749b7f3996d0adc1f7e44c21622c73721ca01",
+      "e5a07051d6ea90c8027af94a7cae43bd",
+      "VvGKUnRY6EJwBxmnAQ0fNF9nb9-qZUilVGhmNOCJsDY",
+    ]
+  `);
+});
+
+test('a secret is the same however its file was saved', () => {
+  const saved = [`${SECRET}\r\n`, `\uFEFF${SECRET}\n\n`, Buffer.from(`\uFEFF${SECRET}\r\n`, 'utf16le')];
+  expect(saved.map((content) => readKey(fileWith(content)))).toEqual([KEY, KEY, KEY]);
+  expect(() => readKey(fileWith('short\n'))).toThrow('fewer than 16 characters');
+});
+
+test('the order and the case of the peers do not matter, and a setting of a daemon may be one word', () => {
+  const flags = [
+    '--peers',
+    'C',
+    'a,B',
+    '--secret-file',
+    'f',
+    '--server',
+    'save 900 1',
+    '--proxy=workers=2',
+    '--server',
+    'HZ',
+    '20',
+  ];
+  expect(readOptions(parseCommandLine(flags))).toMatchObject({
+    peers: ['a', 'b', 'c'],
+    lines: {
+      server: [
+        ['save', '900 1'],
+        ['hz', '20'],
+      ],
+      proxy: [['workers', '2']],
+      config: [],
+    },
+  });
+});
+
+test.each([
+  ['--peers a,b', 'two machines have no majority'],
+  ['--peers a,b,A', 'named twice'],
+  ['--peers a:6390,b,c', 'without a port'],
+  ['--replicas 3', '3 replicas need 4 machines'],
+  ['--memory-limit 500mb', 'need 640mb of memory'],
+  ['--groups 20', 'of memory, but have 4gb'],
+  ['--maxmemory 1gb', 'write --server maxmemory'],
+  ['--server maxmemory-polic x', 'Did you mean --maxmemory-policy'],
+  ['--server masterauth x', 'sets that itself'],
+  ['--server slaveof a 1', 'sets that itself'],
+  ['--config tls-port 1', 'sets that itself'],
+  ['--proxy admin-user no', 'sets that itself'],
+  ['--proxy workers', 'takes a setting of that daemon and its value'],
+])('%s is refused', async (flags, cause) => {
+  const dir = mkdtempSync(join(folder, 'dir-'));
+  await expect(siteOf(flags, null, dir)).rejects.toThrow(cause);
+  expect(readdirSync(dir)).toEqual([]);
+});
+
+test('the directory of another cluster, machine or program is refused', async () => {
+  await expect(siteOf('', { ...RECORD, peers: ['a', 'b', 'c'] })).rejects.toThrow('a cluster with --peers a,b,c');
+  await expect(siteOf('', { ...RECORD, host: PEERS[1] })).rejects.toThrow('belongs to the machine 127.0.0.2');
+  await expect(siteOf('--port 7380', RECORD)).rejects.toThrow('a cluster with --port 6380');
+  const dir = mkdtempSync(join(folder, 'dir-'));
+  writeFileSync(join(dir, 'dump.rdb'), '');
+  await expect(siteOf('', null, dir)).rejects.toThrow("has 'dump.rdb' of another program");
+  const site = await siteOf('', RECORD);
+  expect(() => admit(site, [cardOf(site, PEERS[1], { cluster: 'two' })], [])).toThrow('is in the cluster two');
+});
+
+test('a new machine waits for all peers, and gives up only if most contradict it', async () => {
+  const site = await siteOf();
+  const [, b, c] = PEERS.map((host) => cardOf(site, host));
+  const foreign = { host: c.host, isForeign: true, reason: 'has another secret' };
+  expect(admit(site, [b], [foreign])).toBe('A new cluster waits for all its peers; 127.0.0.3 has another secret');
+  expect(() => admit(site, [], [foreign])).toThrow('127.0.0.3 has another secret');
+  expect(() => admit(site, [{ ...b, founding: '--groups 2' }], [])).toThrow('has --groups 2');
+  expect(admit(site, [b, c], [])).toMatchObject({
+    cluster: '',
+    configs: PEERS.map((host, i) => ({ host, id: i + 1 })),
+  });
+  expect(admit(site, [{ ...b, cluster: 'one', founding: '--groups 2' }], [])).toMatchObject({ cluster: 'one' });
+});
+
+test('a machine starts with another secret than its own only if the others know that one', async () => {
+  const site = await siteOf('', { ...RECORD, keys: { used: OTHER_KEY, other: null } });
+  const accepting = (...keys: string[]): Card[] => [
+    cardOf(site, PEERS[1], { cluster: 'one', accepts: keys.map(fingerprintOf) }),
+  ];
+  expect(() => admit(site, accepting(OTHER_KEY), [])).toThrow('is not that of the cluster');
+  expect(admit(site, accepting(OTHER_KEY, KEY), [])).toMatchObject({ keys: { used: OTHER_KEY, other: KEY } });
+  expect(admit(site, accepting(KEY), [])).toMatchObject({ keys: { used: KEY, other: null } });
+});
+
+test('a card is given only to a machine with the secret, and only under its own name', async () => {
+  const card = cardOf(await siteOf(), '127.0.0.1');
+  const port = freePort();
+  const open = (host: string, used: string, other: string | null = null): Cards => {
+    const cards = new Cards(host, port, { used, other });
+    onTestFinished(() => cards.close());
+    return cards;
+  };
+  const served = open('127.0.0.1', KEY);
+  await served.serve('127.0.0.1', () => card);
+  expect((await open('b', OTHER_KEY, KEY).read(['127.0.0.1'])).cards).toEqual([card]);
+  const reasonFor = async (cards: Cards, host: string): Promise<string> => (await cards.read([host])).missing[0].reason;
+  expect(await reasonFor(open('b', OTHER_KEY), '127.0.0.1')).toContain('another secret');
+  expect(await reasonFor(open('b', KEY), 'localhost')).toContain('another name');
+  const trusting = open('b', OTHER_KEY);
+  trusting.tls = served.tls;
+  expect(await reasonFor(trusting, '127.0.0.1')).toContain('another secret');
+});
