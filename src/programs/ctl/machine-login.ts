@@ -78,7 +78,9 @@ function readLogin(directory: string): MachineLogin & ConfigLogin {
     const reason = error instanceof SyntaxError ? 'it is damaged' : systemReason(error);
     const remedy =
       (error as NodeJS.ErrnoException).code === 'EACCES' ? '; run cachectl as root, or give --servers' : '';
-    throw new Failure(EXIT.usage, `the login of this machine, ${path}, cannot be read: ${reason}${remedy}`);
+    throw new Failure(EXIT.usage, `the login of this machine, ${path}, cannot be read: ${reason}${remedy}`, {
+      cause: error,
+    });
   }
 }
 

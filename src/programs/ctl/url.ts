@@ -25,14 +25,16 @@ export async function awaitUrl(directory: string | undefined, limitMs: number, i
   const endMs = performance.now() + limitMs;
   let reason = "no 'slotcache node' runs on this machine, or it waits for its peers; its log says for which";
   while (performance.now() < endMs) {
-    const login = findMachineLogin(directory);
     try {
+      const login = findMachineLogin(directory);
       const url = login === null ? null : await readUrl(login, isOnly);
       if (url !== null) return url;
       if (login !== null) reason = "the cluster does not serve yet; 'cachectl status' says why";
     } catch (error) {
-      if (!isRefusal(error, 'unreachable')) throw error;
-      reason = error.message;
+      // A machine writes its login only when it has found its peers.
+      const isEarly = error instanceof Failure && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
+      if (!isEarly && !isRefusal(error, 'unreachable')) throw error;
+      reason = (error as Error).message;
     }
     await sleep(realTimers, POLL_MS);
   }

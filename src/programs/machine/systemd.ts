@@ -13,6 +13,7 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  renameSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -53,7 +54,13 @@ export async function installService(commandLine: CommandLine, options: MachineO
   mkdirSync(dirname(SERVICE_SETTINGS), { recursive: true });
   const flags = commandLine.assignments.filter(([name]) => !/^(dir|secret-file)$/i.test(name));
   const lines = [['dir', [dir]] as const, ['secret-file', [secretFile]] as const, ...flags];
-  writeFileSync(SERVICE_SETTINGS, lines.map(([name, words]) => lineText([name, ...words])).join(''), { mode: 0o640 });
+  const settings = lines.map(([name, words]) => lineText([name, ...words])).join('');
+  // The operator may have edited the file.
+  if (existsSync(SERVICE_SETTINGS) && readFileSync(SERVICE_SETTINGS, 'utf8') !== settings) {
+    renameSync(SERVICE_SETTINGS, `${SERVICE_SETTINGS}.former`);
+    console.log(`These flags replace all former settings, which are now in ${SERVICE_SETTINGS}.former.`);
+  }
+  writeFileSync(SERVICE_SETTINGS, settings, { mode: 0o640 });
   for (const path of [SERVICE_SETTINGS, secretFile]) {
     chownSync(path, 0, group);
     chmodSync(path, 0o640);

@@ -169,7 +169,7 @@ test.skipIf(!hasMachines)(
     start() { slotcache node $PEERS --secret-file secret --host 127.0.0.$1 --dir $1 --replace-after 3 >>/project/trial-$1.log 2>&1 & echo $! >$1.pid; }
     pids() { for folder; do sed -n 's/.*"pid": //p' $folder/node.json | tr -d ,; done; }
     start 1; start 2; start 3
-    URL=$(cachectl url)
+    URL=$(cachectl --node-dir 1 url)
     redis-cli -u $URL SET greeting hello
     ${UNTIL_HEALTHY}
     for i in 1 2 3; do until grep -q "Ready: \${URL%@*}@127.0.0.$i:6380" /project/trial-$i.log; do sleep 0.2; done; done`);
