@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { benchAnalysis } from './analysis';
 import { benchBasket } from './basket';
 import { benchBuilds } from './builds';
+import { benchCluster } from './cluster';
 import { benchCollections } from './collections';
 import { benchCommands } from './commands';
 import { benchConnections } from './connections';
@@ -50,6 +51,7 @@ const USAGE = `npm run bench -- [question] [options]
 
 Questions
   basket       CPU in the workloads of applications: cache-server, Redis and Valkey; proxy and server together
+  cluster      CPU and memory of all processes of a cluster, idle and under load, beside a Valkey Cluster
   server       CPU per operation: cache-server with both transports, Redis and Valkey
   proxy        CPU per operation: cache-proxy with both transports and twemproxy
   connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
@@ -125,6 +127,7 @@ const DRILLS: ReadonlyMap<string, Bench> = new Map([
 
 const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['basket', benchBasket],
+  ['cluster', benchCluster],
   ['server', benchServer],
   ['proxy', benchProxy],
   ['connections', benchConnections],

@@ -1,0 +1,149 @@
+/**
+ * What does a whole cluster cost, beside a Valkey Cluster of the same shape? Every process counts: config servers, proxy,
+ * masters and replicas.
+ *
+ * The idle cluster is that of `npx slotcache`, because a newcomer sees that one first. Under load, Valkey's clients go
+ * straight to its masters, and ours go through the proxy.
+ */
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { sum } from '../src/base';
+import { cpuSecondsOf } from '../src/platform/agent/metrics/system';
+import { Child } from '../test/harness/child';
+import { askOf } from '../test/harness/node';
+import { freePort } from '../test/harness/ports';
+import { insist, sleep, until } from '../test/harness/until';
+import { newCluster } from './managed-groups';
+import { newestPeers } from './peers';
+import { scratchDirectory, ServerProcess, type Program } from './processes';
+import { CACHE_SERVER, inDirectory } from './programs';
+import { CLIENTS, redisBenchmark } from './redis-benchmark';
+import { circumstances, figure, judge, median, type Options, type Report, type Target } from './table';
+
+const VALUE_BYTES = 300;
+const KEY_COUNT = 100_000;
+const VALKEY_SLOTS = 16_384;
+const IDLE_CPU: Target = { must: 5, aim: 2 };
+const LOADED_CPU: Target = { must: 2.1, aim: 1.5 };
+const CASES = [1, 16].flatMap((pipeline) => ['SET', 'GET'].map((command) => ({ command, pipeline })));
+
+/** A cluster under load. `flags` tell redis-benchmark how to use it. */
+interface Side {
+  readonly port: number;
+  readonly flags: readonly string[];
+  readonly pids: readonly number[];
+}
+
+export async function benchCluster(options: Options): Promise<Report> {
+  const [, valkey] = newestPeers();
+  const [settleSeconds, idleSeconds, rounds, requests] = options.quick ? [5, 5, 1, 20_000] : [60, 30, 5, 100_000];
+  const rows = await idleRows(valkey, settleSeconds, idleSeconds);
+  for (const appendonly of ['no', 'yes']) rows.push(...(await loadedRows(valkey, appendonly, rounds, requests)));
+  return {
+    name: 'cluster',
+    title: 'A whole cluster, and a Valkey Cluster',
+    method: [
+      'Both have two masters with one replica each. Ours also has three config servers and a proxy. The figures are sums over all processes.',
+      `The idle cluster is that of \`npx slotcache\`, which also has a spare server. It is measured for ${idleSeconds} s, ${settleSeconds} s after its start.`,
+      `Under load, ${CLIENTS} clients of redis-benchmark use ${figure(KEY_COUNT)} keys with values of ${VALUE_BYTES} bytes. Ours go through the proxy. Valkey's use \`--cluster\`, which sends a whole pipeline to one master.`,
+      `The clusters take turns. A figure is the median of ${rounds} rounds, and a ratio is the median of the ratios of the rounds.`,
+      ...(await circumstances([CACHE_SERVER, valkey], options)),
+    ],
+    columns: ['case', 'slotcache', 'Valkey', 'ratio', 'must', 'aim', ''],
+    rows,
+  };
+}
+
+async function idleRows(valkey: Program, settleSeconds: number, seconds: number): Promise<string[][]> {
+  const peers = await startValkeyCluster(valkey, 'no');
+  const launcher = new Child([process.execPath, resolve('dist/bin/slotcache.js')]);
+  try {
+    await launcher.says(/Ctrl-C/);
+    await sleep(1000 * settleSeconds);
+    const children = readFileSync(`/proc/${launcher.pid}/task/${launcher.pid}/children`, 'latin1');
+    const sides = [[launcher.pid, ...children.trim().split(' ').map(Number)], peers.map(({ pid }) => pid)];
+    const before = sides.map(cpuSecondsOfAll);
+    await sleep(1000 * seconds);
+    const percents = sides.map((pids, i) => (100 * (cpuSecondsOfAll(pids) - before[i])) / seconds);
+    const megabytes = sides.map((pids) => sum(pids.map(proportionalBytesOf)) / 1e6);
+    return [
+      rowOf('idle: % of a core', [percents[0]], [percents[1]], IDLE_CPU),
+      rowOf('idle: proportional memory (PSS), MB', [megabytes[0]], [megabytes[1]], null),
+    ];
+  } finally {
+    await Promise.all([launcher.kill('SIGTERM'), ...peers.map((peer) => peer.kill())]);
+  }
+}
+
+async function loadedRows(valkey: Program, appendonly: string, rounds: number, requests: number): Promise<string[][]> {
+  const peers = await startValkeyCluster(valkey, appendonly);
+  const cluster = newCluster({ configs: 3, groups: [2, 2], serverFlags: ['--save', '', '--appendonly', appendonly] });
+  try {
+    await cluster.start();
+    const sides: Side[] = [
+      { port: cluster.proxies[0].port, flags: [], pids: cluster.all.map((node) => node.process.pid) },
+      { port: peers[0].port, flags: ['--cluster'], pids: peers.map(({ pid }) => pid) },
+    ];
+    const costs = CASES.map(() => sides.map((): number[] => []));
+    // In the first round V8 compiles the code, and the keys are created.
+    for (let round = 0; round <= rounds; round++) {
+      for (const [i, { command, pipeline }] of CASES.entries()) {
+        for (const j of round % 2 === 0 ? [0, 1] : [1, 0]) {
+          const micros = await cpuMicrosPerOperation(sides[j], command, pipeline, requests * Math.sqrt(pipeline));
+          if (round > 0) costs[i][j].push(micros);
+        }
+      }
+    }
+    const files = appendonly === 'yes' ? ', append-only file' : '';
+    return CASES.map(({ command, pipeline }, i) =>
+      rowOf(`${command}, pipeline ${pipeline}${files}: µs of CPU`, costs[i][0], costs[i][1], LOADED_CPU),
+    );
+  } finally {
+    await Promise.all([cluster.stop(), ...peers.map((peer) => peer.kill())]);
+  }
+}
+
+async function cpuMicrosPerOperation(side: Side, command: string, pipeline: number, requests: number): Promise<number> {
+  const words = [...side.flags, '-t', command, '-d', String(VALUE_BYTES)];
+  const before = cpuSecondsOfAll(side.pids);
+  await redisBenchmark(side.port, { words, requests, pipeline, range: KEY_COUNT });
+  return (1e6 * (cpuSecondsOfAll(side.pids) - before)) / requests;
+}
+
+/** Resolves with two masters, followed by their replicas, when those are in sync. */
+async function startValkeyCluster(valkey: Program, appendonly: string): Promise<ServerProcess[]> {
+  const busPorts = [0, 1, 2, 3].map(() => freePort());
+  const nodes: ServerProcess[] = [];
+  for (const busPort of busPorts) {
+    const flags = ['--cluster-enabled', 'yes', '--cluster-port', String(busPort), '--appendonly', appendonly];
+    nodes.push(
+      await ServerProcess.start(inDirectory(valkey, mkdtempSync(join(scratchDirectory(), 'valkey-')), ...flags)),
+    );
+  }
+  for (const node of nodes.slice(1)) await askOf(node, ['CLUSTER', 'MEET', '127.0.0.1', nodes[0].port, busPorts[0]]);
+  for (const [i, master] of nodes.slice(0, 2).entries()) {
+    const half = VALKEY_SLOTS / 2;
+    await askOf(master, ['CLUSTER', 'ADDSLOTSRANGE', i * half, (i + 1) * half - 1]);
+    const id = String(await askOf(master, ['CLUSTER', 'MYID']));
+    await insist('the replica knows its master', () => askOf(nodes[i + 2], ['CLUSTER', 'REPLICATE', id]));
+  }
+  const says = async (node: ServerProcess, words: string[], text: string): Promise<boolean> =>
+    String(await askOf(node, words)).includes(text);
+  for (const node of nodes) await until(() => says(node, ['CLUSTER', 'INFO'], 'cluster_state:ok'));
+  for (const node of nodes.slice(2)) await until(() => says(node, ['INFO', 'replication'], 'master_link_status:up'));
+  return nodes;
+}
+
+function cpuSecondsOfAll(pids: readonly number[]): number {
+  return sum(pids.map((pid) => cpuSecondsOf(pid)));
+}
+
+/** Pages that several processes share count for each with its part. */
+function proportionalBytesOf(pid: number): number {
+  return 1024 * Number(/^Pss:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))![1]);
+}
+
+function rowOf(title: string, ours: readonly number[], peer: readonly number[], target: Target | null): string[] {
+  const ratio = median(ours.map((each, i) => each / peer[i]));
+  return [title, figure(median(ours), 1), figure(median(peer), 1), figure(ratio, 2), ...judge(ratio, target)];
+}
