@@ -425,6 +425,7 @@ export class Database {
     this.expiringHashes = expiringHashes;
     this.expirySumMs = expirySumMs;
     this.lookups++;
+    if (this.index !== INTERNAL_DATABASE) this.keyspace.eviction.expiringKeys = null;
     this.keyspace.probe?.replaced(this);
   }
 
@@ -487,6 +488,8 @@ export class Database {
 
   /** Updates counts and bounds when the expiry of the last key that was looked up changes. */
   private noteExpiry(from: number, to: number): void {
+    if (from === NO_EXPIRY) this.keyspace.eviction.expiringKeys?.add(this.index, this.slot, this.hash);
+    else if (to === NO_EXPIRY) this.keyspace.eviction.expiringKeys?.remove(this.index, this.slot, this.hash);
     if (from !== NO_EXPIRY) {
       this.expiring--;
       this.expirySumMs -= from - this.keyspace.bornMs;

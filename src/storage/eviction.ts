@@ -13,6 +13,7 @@ import type { Keyspace } from './keyspace';
 import type { Address } from './memory/arena';
 import { KeySampler, type Score } from './tables/key-sampler';
 import { Candidate } from './victims/candidate';
+import { ExpiringKeys, LISTED_DATABASES } from './victims/expiring-keys';
 import { S3Fifo } from './victims/s3fifo';
 
 interface Policy {
@@ -53,12 +54,16 @@ const LFU_INITIAL = 5;
 const LFU_COUNTER_MAX = 255;
 /** Access clocks are below this limit. */
 const ACCESS_CLOCK_LIMIT = 2 ** 24;
+/** Keys with an expiry are listed when they are less than this share of their databases, and until they are twice that. */
+const RARE_SHARE = 1 / 8;
 const AFTER_ONE_STEP = (): boolean => true;
 
 export class Eviction {
   private policy: Policy = POLICIES.noeviction;
   /** @internal Null under the other policies. */
   s3fifo: S3Fifo | null = null;
+  /** @internal Null unless such keys are rare. Whoever replaces many keys at once sets it to null. */
+  expiringKeys: ExpiringKeys | null = null;
   /** Whether access stamps count accesses (LFU, S3-FIFO) instead of storing the time of the last one. */
   countsUses = false;
   /** Whether the policy uses the time of the last access (LRU) or change (LRM). */
@@ -92,7 +97,7 @@ export class Eviction {
   get usedBytes(): number {
     const { arena, walks } = this.keyspace;
     const dataBytes = walks.isAny ? Math.max(0, arena.usedBytes - walks.retainedBytes) : arena.usedBytes;
-    return dataBytes + (this.s3fifo === null ? 0 : this.s3fifo.usedBytes);
+    return dataBytes + (this.s3fifo?.usedBytes ?? 0) + (this.expiringKeys?.usedBytes ?? 0);
   }
 
   /**
@@ -101,6 +106,7 @@ export class Eviction {
   choose(policy: EvictionPolicy): void {
     if (this.policy === POLICIES[policy]) return;
     this.policy = POLICIES[policy];
+    this.expiringKeys = null;
     this.victim = new Candidate(this.keyspace, this.policy.keys === 'expiring');
     this.sampler = new KeySampler(this.keyspace, this.victim, this.policy.score);
     this.s3fifo = this.policy.stamp === 'credit' ? new S3Fifo(this.keyspace, this.victim) : null;
@@ -128,6 +134,12 @@ export class Eviction {
       if (this.usedBytes > limitBytes && isTimeUp()) return true;
     }
     return true;
+  }
+
+  /** @internal Adapts the memory of the policy to the number of keys. */
+  fit(): void {
+    this.s3fifo?.fit();
+    if (this.expiringKeys !== null && this.expiringShare() > 2 * RARE_SHARE) this.expiringKeys = null;
   }
 
   // ── access stamps that count uses ────────────────────────────────────────────────────────────────────────────
@@ -186,10 +198,30 @@ export class Eviction {
 
   // ── victims ──────────────────────────────────────────────────────────────────────────────────────────────────
 
+  /** The share of keys with an expiry, in the databases that have some. It is 1 if they cannot be listed. */
+  private expiringShare(): number {
+    const databases = this.keyspace.usedDatabases();
+    let expiring = 0;
+    let all = 0;
+    for (let i = 0; i < databases.length; i++) {
+      if (databases[i].expiring === 0) continue;
+      if (databases[i].index >= LISTED_DATABASES) return 1;
+      expiring += databases[i].expiring;
+      all += databases[i].size;
+    }
+    return expiring && expiring / all;
+  }
+
   /** Returns false if no key may be removed. A victim that has expired counts as expired, not as evicted. */
   private evictOne(): boolean {
     const { s3fifo, victim } = this;
     const { arena } = this.keyspace;
+    if (victim.isVolatile) {
+      const share = this.expiringShare();
+      if (share === 0) return false;
+      if (share < RARE_SHARE) this.expiringKeys ??= new ExpiringKeys(this.keyspace);
+      this.expiringKeys?.extend();
+    }
     const samples = this.policy.score === firstDrawn ? 1 : this.samples;
     if (s3fifo?.findVictim() !== true && !this.sampler.findVictim(samples)) return false;
     const { database, record } = victim;

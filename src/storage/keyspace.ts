@@ -270,7 +270,7 @@ export class Keyspace {
    * second.
    */
   trim(): void {
-    this.eviction.s3fifo?.fit();
+    this.eviction.fit();
     const job = this.reclaimer.isPending ? null : this.arena.trimJob();
     if (job !== null) this.reclaimer.add(job);
   }
@@ -396,7 +396,7 @@ export class Keyspace {
     this.arena.reset();
     this.streams.clear();
     for (const database of this.databases) database?.reset();
-    this.eviction.s3fifo?.fit();
+    this.eviction.fit();
   }
 
   /** Creates a job that frees the keys of a flushed database. */

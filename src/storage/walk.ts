@@ -62,7 +62,7 @@ export function forEachKey(
 
 function skipEmpty({ keys }: Database, position: number, skipped: Uint8Array | null): number {
   const first = Math.floor(position / HASH_LIMIT);
-  let slot = first;
-  while (slot < SLOT_COUNT && (keys.count(slot) === 0 || skipped?.[slot] === 1)) slot++;
+  let slot = keys.nextUsedSlot(first);
+  while (slot < SLOT_COUNT && skipped?.[slot] === 1) slot = keys.nextUsedSlot(slot + 1);
   return slot === first ? position : slot * HASH_LIMIT;
 }

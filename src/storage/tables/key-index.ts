@@ -63,6 +63,15 @@ export class KeyIndex {
     return slot;
   }
 
+  /** @internal The first slot from this one on that has keys; at least SLOT_COUNT if there is none. */
+  nextUsedSlot(slot: number): number {
+    while (slot < SLOT_COUNT && this.count(slot) === 0) {
+      const range = slot >>> RANGE_SHIFT;
+      slot = this.rangeCounts[range] === 0 ? (range + 1) << RANGE_SHIFT : slot + 1;
+    }
+    return slot;
+  }
+
   /** The record of a key, or 0. */
   find(slot: number, hash: number, key: Bytes): Address {
     this.foundSlot = slot;

@@ -4,7 +4,7 @@
  * A draw chooses a database and a slot by their numbers of keys, and takes consecutive entries from the position of a
  * random hash on. Their records are fetched together, and one draw has the samples for several victims. A key behind empty entries is
  * more likely than others, which does not matter for eviction. If few keys may be evicted, draws fail, and a hand that
- * goes round the index supplies the samples.
+ * goes round them supplies the samples.
  */
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
@@ -49,7 +49,8 @@ export class KeySampler {
     // With one sample the pool does not choose, so a surplus would evict neighbours in a row.
     const wanted = samples === 1 ? 1 : DRAWN_MAX;
     let missing = samples - this.surplus;
-    for (let failed = 0; missing > 0 && failed < FAILED_DRAWS_MAX;) {
+    const failedMax = this.keyspace.eviction.expiringKeys?.isComplete === true ? 0 : FAILED_DRAWS_MAX;
+    for (let failed = 0; missing > 0 && failed < failedMax;) {
       const database = this.drawDatabase();
       if (database === null) return false;
       const count = this.draw(database, wanted);

@@ -81,6 +81,7 @@ export class KeySlots {
         keys.insert(next, hash, record);
         keys.find(slot, hash, this.key);
         keys.removeFound();
+        keyspace.eviction.expiringKeys = null;
         if (records.expiry(record) !== NO_EXPIRY) keys.noteExpiry(next, hash, records.expiry(record));
         if (records.hasFieldExpiries(record)) keys.noteExpiry(next, hash, keyspace.soonestFieldExpiry(record));
       }

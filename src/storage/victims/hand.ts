@@ -3,7 +3,7 @@
  *
  * It visits a slot in all databases before the next slot, and consecutive slots are far apart. So a part of a round
  * takes evenly from databases and from ranges of slots. The hand keeps no address between two steps. If its page
- * changes, it may skip or repeat a few keys.
+ * changes, it may skip or repeat a few keys. While the keys that may be evicted are listed (expiring-keys.ts), it goes round those.
  */
 import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
@@ -34,11 +34,14 @@ export class Hand {
   /** Sets the candidate to the next key. Returns false if there is none in `pagesMax` pages, or in a whole round. */
   advance(pagesMax: number): boolean {
     const { keyspace, key } = this;
+    const { expiringKeys } = keyspace.eviction;
+    if (expiringKeys?.isComplete === true && expiringKeys.advance(key)) return true;
     const databases = keyspace.usedDatabases();
     for (let tablesLeft = (SLOT_COUNT + 1) * databases.length; tablesLeft > 0; tablesLeft--) {
       const database = databases[this.databaseAt];
       const { keys } = database;
-      const hasKeys = keys.count(this.slot) > 0 && (!key.isVolatile || keys.soonest[this.slot] !== Infinity);
+      const mayExpire = database.expiring > 0 && keys.soonest[this.slot] !== Infinity;
+      const hasKeys = keys.count(this.slot) > 0 && (!key.isVolatile || mayExpire);
       while (hasKeys && this.pageHash < HASH_LIMIT && !keyspace.isTableHidden(database, this.slot)) {
         const page = keys.pageOf(this.slot, this.pageHash);
         if (!key.isVolatile || keys.pages.soonest(page) !== Infinity) {
@@ -47,6 +50,8 @@ export class Hand {
         }
         this.pageHash = keys.pageEnd(page, this.pageHash);
         this.passed = 0;
+        // So the list is complete before the hand has searched the index twice.
+        expiringKeys?.extend();
         if (pagesMax === 0) return false;
       }
       this.pageHash = this.passed = 0;
