@@ -2,7 +2,7 @@
  * LuaState: a set of globals with the standard libraries, and the compiler for code that uses them. States share no
  * value. An Execution runs the compiled functions.
  */
-import { compile } from './compiler/compile';
+import { Templates } from './compiler/templates';
 import { baseLibrary } from './libraries/base';
 import { bitLibrary } from './libraries/bit';
 import { cjsonLibrary } from './libraries/cjson';
@@ -30,6 +30,7 @@ export class LuaState {
     table: tableLibrary(),
   });
   readonly stringMetatable = Table.of({ __index: this.globals.get('string') });
+  private readonly templates = new Templates(this);
 
   constructor() {
     this.globals.set('_G', this.globals);
@@ -41,7 +42,7 @@ export class LuaState {
    * @throws LuaError
    */
   compile(source: string, chunk: string): LuaFunction {
-    return compile(source, chunk, this);
+    return this.templates.compile(source, chunk);
   }
 
   newExecution(limits: ExecutionLimits): Execution {

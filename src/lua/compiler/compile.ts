@@ -17,8 +17,9 @@ import type { Site } from '../runtime/site';
 import { Table } from '../runtime/table';
 import { allOf, firstOf, NO_RESULTS, PENDING, type LuaFunction, type LuaValue } from '../runtime/values';
 import { TOO_DEEP } from '../syntax/expression-parser';
-import { syntaxError } from '../syntax/lexer';
+import { syntaxError, type Literal } from '../syntax/lexer';
 import { parse } from '../syntax/parser';
+import type { NodeOf } from '../syntax/tree';
 import type { Chunk } from './function-writer';
 import { compileFunction } from './statements';
 
@@ -57,14 +58,26 @@ export interface Environment {
   readonly globals: Table;
 }
 
-/** @throws LuaError */
-export function compile(source: string, name: string, environment: Environment): LuaFunction {
-  const chunk: Chunk = { name, sites: [], longStrings: [], functions: [] };
+export interface Template {
+  /** The literals that must have the same values in each instance, because code and messages treat them as names. */
+  readonly keys: readonly NodeOf<'constant'>[];
+  readonly instantiate: (literals: readonly Literal[]) => LuaFunction;
+}
+
+/**
+ * @param isTemplate if false, the code has the literals of this source, and ignores those of an instance
+ * @throws LuaError
+ */
+export function compile(source: string, name: string, environment: Environment, isTemplate: boolean): Template {
+  const chunk: Chunk = { name, isTemplate, sites: [], longStrings: [], functions: [] };
   const scope = { ...SUPPORT, environment, sites: chunk.sites, longStrings: chunk.longStrings };
   try {
-    const main = compileFunction(chunk, parse(source, name));
-    const code = `"use strict";\n${chunk.functions.join('\n')}\nreturn ${main}();`;
-    return compileJavaScript(code, Object.keys(scope), { filename: 'lua' })(...Object.values(scope)) as LuaFunction;
+    const { body, keys } = parse(source, name);
+    const main = compileFunction(chunk, body);
+    // The parentheses make V8 compile the function at once, which saves it a second pass over the text.
+    const code = `"use strict"; return (function (literals) {\n${chunk.functions.join('\n')}\nreturn ${main}(); });`;
+    const compiled = compileJavaScript(code, Object.keys(scope), { filename: 'lua' });
+    return { keys, instantiate: compiled(...Object.values(scope)) as Template['instantiate'] };
   } catch (error) {
     // The compiler is recursive also for chains such as `a + b + …`, which the parser does not limit.
     throw isRangeError(error) ? syntaxError(name, 1, TOO_DEEP) : error;

@@ -33,7 +33,7 @@ export abstract class ExpressionCompiler {
   /** The first value of an expression. Expressions that are evaluated later cannot change it. */
   protected value(node: Expression): string {
     const { out } = this;
-    if (node.kind === 'constant') return out.constant(node.value);
+    if (node.kind === 'constant') return out.literal(node);
     if (node.kind === 'parentheses') return this.value(node.inner);
     if (node.kind === 'variable' && !isBoxed(node.variable)) return out.valueOf(node.variable);
     const target = out.temporary();
@@ -126,7 +126,7 @@ export abstract class ExpressionCompiler {
     const { out } = this;
     switch (node.kind) {
       case 'constant':
-        return out.write(`${target} = ${out.constant(node.value)};`);
+        return out.write(`${target} = ${out.literal(node)};`);
       case 'variable':
         return out.write(`${target} = ${out.valueOf(node.variable)};`);
       case 'varargs':

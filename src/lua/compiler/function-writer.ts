@@ -26,6 +26,8 @@ export const NIL = 'void 0';
 /** What the functions of a chunk share. */
 export interface Chunk {
   readonly name: string;
+  /** Whether its code reads the literals from an array: see templates.ts. */
+  readonly isTemplate: boolean;
   readonly sites: Site[];
   readonly longStrings: string[];
   readonly functions: string[];
@@ -95,6 +97,10 @@ export class FunctionWriter {
     kind: Site['kind'] = 'operator',
   ): string {
     return `sites[${this.chunk.sites.push(new Site(this.chunk.name, line, kind, first, second)) - 1}]`;
+  }
+
+  literal({ literal, value }: NodeOf<'constant'>): string {
+    return this.chunk.isTemplate && literal !== undefined ? `literals[${literal}]` : this.constant(value);
   }
 
   /** The only way by which text of a script gets into the JavaScript. */

@@ -23,6 +23,9 @@ export abstract class ExpressionParser {
   protected depth = 0;
   /** Values of the current function that are computed and wait for the rest of their list. */
   protected waitingValues = 0;
+  /** The strings that stand alone in brackets. */
+  readonly keys: NodeOf<'constant'>[] = [];
+  private literals = 0;
 
   constructor(protected readonly lexer: Lexer) {
     this.scope = new Scope(lexer, null, 0);
@@ -84,6 +87,7 @@ export abstract class ExpressionParser {
         return { kind: 'unary', operator: type, operand: this.expression(UNARY_PRECEDENCE), line: lexer.lastLine };
       case '<number>':
       case '<string>':
+        return { kind: 'constant', value: lexer.advance().value, literal: this.literals++ };
       case 'nil':
         return { kind: 'constant', value: lexer.advance().value };
       case 'true':
@@ -139,6 +143,9 @@ export abstract class ExpressionParser {
     this.lexer.advance();
     const key = this.expression();
     this.lexer.expect(']');
+    let inner = key;
+    while (inner.kind === 'parentheses') inner = inner.inner;
+    if (inner.kind === 'constant' && typeof inner.value === 'string') this.keys.push(inner);
     return key;
   }
 

@@ -7,7 +7,7 @@ import { HEAP, stringOfBytes } from '../../base';
 import { LuaError, MemoryError } from '../runtime/errors';
 import { parseNumber } from '../runtime/numbers';
 import { shortChunkName, SYNTAX_NAME_BYTES } from '../runtime/site';
-import { untilZero } from '../runtime/strings';
+import { SHORT_STRING_MAX, untilZero } from '../runtime/strings';
 
 const KEYWORDS: ReadonlySet<string> = new Set(
   'and break do else elseif end false for function if in local nil not or repeat return then true until while'.split(
@@ -23,6 +23,8 @@ const REST_OF_LINE = /[^\r\n]*/y;
 const LONG_BRACKET = /\[=*\[/y;
 const BROKEN_BRACKET = /\[=+/y;
 const DECIMAL_ESCAPE = /\d{1,3}/y;
+/** Blanks and whole tokens, up to a literal, a comment or a zero byte. */
+const WITHOUT_LITERALS = /(?:[A-Za-z_]\w*|[^\w"'.[\0-]|\.\.\.?|\.(?!\d)|-(?!-)|\[(?![[=]))*/y;
 const LF = 10;
 
 /** Compiling cannot be interrupted, so its input is limited. The largest script of BullMQ has 7,000 tokens. */
@@ -35,8 +37,10 @@ export interface Token {
   readonly type: string;
   /** As messages show it. */
   readonly text: string;
-  readonly value?: string | number;
+  readonly value?: Literal;
 }
+
+export type Literal = string | number;
 
 export class Lexer {
   token: Token;
@@ -96,6 +100,22 @@ export class Lexer {
 
   fail(message: string, near: string | null = this.is('\0') ? null : this.token.text): never {
     throw syntaxError(this.chunk, this.line, near === null ? message : `${message} near '${untilZero(near)}'`);
+  }
+
+  /**
+   * Reads the whole source. Its *shape* is its text without comments, and with only the kind of each string and number.
+   * Sources of one shape have the same tokens in the same lines, apart from the values of those literals.
+   */
+  readShape(): { shape: string; literals: Literal[] } {
+    const literals: Literal[] = [];
+    let shape = '';
+    for (let { token } = this; token.type !== '<eof>'; token = this.scan()) {
+      const { text, value } = token;
+      if (value !== undefined) literals.push(value);
+      // Here `line` counts only the line ends that the shape leaves out.
+      shape += `\0${this.line} ${value === undefined ? text : kindOf(value)}\0${this.match(WITHOUT_LITERALS)}`;
+    }
+    return { shape, literals };
   }
 
   private scan(): Token {
@@ -192,6 +212,12 @@ export class Lexer {
     const value = stringOfBytes(bytes, 0, length);
     return { type: '<string>', text: opening + value + closing, value };
   }
+}
+
+/** All that the compiler needs to know of a literal, as a text that no other token has. */
+function kindOf(value: Literal): string {
+  if (typeof value === 'number') return '0';
+  return value.length <= SHORT_STRING_MAX ? "'" : '"';
 }
 
 export function syntaxError(chunk: string, line: number, message: string): LuaError {

@@ -13,8 +13,9 @@ const ONE: Expression = { kind: 'constant', value: 1 };
 const LOOP_STATE_VARIABLES = 3;
 
 /** @throws LuaError */
-export function parse(source: string, chunk: string): FunctionBody {
-  return new Parser(new Lexer(source, chunk)).chunk();
+export function parse(source: string, chunk: string): { body: FunctionBody; keys: ExpressionParser['keys'] } {
+  const parser = new Parser(new Lexer(source, chunk));
+  return { body: parser.chunk(), keys: parser.keys };
 }
 
 class Parser extends ExpressionParser {

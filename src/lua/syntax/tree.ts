@@ -43,7 +43,8 @@ export type Assignable =
 
 export type Expression =
   | Assignable
-  | { kind: 'constant'; value: undefined | boolean | number | string }
+  /** `literal` is the position of a string or number among all those in the source. */
+  | { kind: 'constant'; value: undefined | boolean | number | string; literal?: number }
   | { kind: 'varargs' }
   | { kind: 'function'; body: FunctionBody }
   | { kind: 'table'; fields: TableField[] }

@@ -48,7 +48,9 @@ export class LuaTrial {
   async round(seed: number, count: number): Promise<string | null> {
     const { make, runs } = SUBJECTS[seed % SUBJECTS.length];
     const random = new Random(seed);
-    const programs = Array.from({ length: count }, () => make(random, this.peerPort !== null));
+    const made = Array.from({ length: count }, () => make(random, this.peerPort !== null));
+    // The second time, a program is compiled as a template.
+    const programs = [...made, ...made.filter((_, i) => i % 2 === 0)];
     const commandOf = (program: string): string[] =>
       runs === 'as a script'
         ? ['EVAL', program, '2', 'a', 'b', '\xff1']

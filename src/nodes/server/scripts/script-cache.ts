@@ -4,7 +4,7 @@
  * Those of SCRIPT LOAD stay until SCRIPT FLUSH. Of the others, the 500 that were used last stay, as in Redis 7.4:
  * a client that writes its data into the source would otherwise fill the heap. If they are long, fewer stay.
  */
-import { HEAP, MIB, NameMap, sameBytes, sum, widen } from '../../../base';
+import { HEAP, MIB, NameMap, sameBytes, widen } from '../../../base';
 import { argumentString, type CommandArguments } from '../../../commands';
 import type { Environment } from './environment';
 import { sha1Of } from './redis-api';
@@ -19,8 +19,12 @@ const RECENT_SLOTS = 1024;
 interface Entry {
   readonly script: Script;
   readonly source: string;
-  readonly sha: Uint8Array;
-  lastUse: number;
+  /** Null until the script is called by its SHA-1. */
+  sha: Uint8Array | null;
+  /** Its neighbours among the evictable entries, in the order of their last use. */
+  older: Entry | null;
+  newer: Entry | null;
+  isEvictable: boolean;
 }
 
 export class ScriptCache {
@@ -32,8 +36,7 @@ export class ScriptCache {
   private readonly bySource = new NameMap<string, Entry>();
   /** By the first digits of the SHA-1. Saves EVALSHA making a string. */
   private readonly recent = Array.from({ length: RECENT_SLOTS }, (): Entry | undefined => undefined);
-  private readonly evictable = new Set<Entry>();
-  private uses = 0;
+  private readonly evictable = new UseOrder();
 
   constructor(private readonly newEnvironment: () => Environment) {}
 
@@ -46,12 +49,13 @@ export class ScriptCache {
     const start = args.starts[i];
     if (args.ends[i] - start !== SHA_LENGTH) return null;
     let entry = this.recent[slotOf(args.buffer, start)];
-    if (entry === undefined || !sameBytes(entry.sha, 0, args.buffer, start, SHA_LENGTH)) {
+    if (entry === undefined || !sameBytes(entry.sha!, 0, args.buffer, start, SHA_LENGTH)) {
       entry = this.bySha.get(argumentString(args, i).toLowerCase());
       if (entry === undefined) return null;
+      entry.sha ??= widen(Buffer.alloc(SHA_LENGTH, entry.script.name));
       this.recent[slotOf(entry.sha, 0)] = entry;
     }
-    entry.lastUse = ++this.uses;
+    this.evictable.touch(entry);
     return entry.script;
   }
 
@@ -62,7 +66,7 @@ export class ScriptCache {
     const known = this.bySource.get(source);
     const entry = known ?? this.add(source);
     if (typeof entry === 'string') return entry;
-    entry.lastUse = ++this.uses;
+    this.evictable.touch(entry);
     if (isKept) this.evictable.delete(entry);
     else if (known === undefined) while (this.hasTooMany) this.evictOldest();
     return entry.script;
@@ -86,7 +90,7 @@ export class ScriptCache {
     const main = compileScript(environment, source, '@user_script', 'ERR Error compiling script (new function): ');
     if (typeof main === 'string') return main;
     const script = new Script(sha1Of(source), environment, main, flags);
-    const entry = { script, source, sha: widen(Buffer.alloc(SHA_LENGTH, script.name)), lastUse: 0 };
+    const entry = { script, source, sha: null, older: null, newer: null, isEvictable: false };
     this.bySha.set(script.name, entry);
     this.bySource.set(source, entry);
     this.evictable.add(entry);
@@ -95,24 +99,59 @@ export class ScriptCache {
   }
 
   private get hasTooMany(): boolean {
-    const { size } = this.evictable;
-    return (
-      size > EVICTABLE_MAX ||
-      (size > 1 && sum([...this.evictable], ({ source }) => source.length) > EVICTABLE_BYTES_MAX)
-    );
+    const { size, sourceBytes } = this.evictable;
+    return size > EVICTABLE_MAX || (size > 1 && sourceBytes > EVICTABLE_BYTES_MAX);
   }
 
   private evictOldest(): void {
     this.evictions++;
-    this.remove([...this.evictable].reduce((oldest, entry) => (entry.lastUse < oldest.lastUse ? entry : oldest)));
+    this.remove(this.evictable.oldest!);
   }
 
   private remove(entry: Entry): void {
     this.bySha.delete(entry.script.name);
     this.bySource.delete(entry.source);
     this.evictable.delete(entry);
-    this.recent[slotOf(entry.sha, 0)] = undefined;
+    if (entry.sha !== null) this.recent[slotOf(entry.sha, 0)] = undefined;
     this.sourceBytes -= entry.source.length;
+  }
+}
+
+/** The evictable entries. They are linked, because reordering a Set would allocate at each call of a script. */
+class UseOrder {
+  size = 0;
+  sourceBytes = 0;
+  oldest: Entry | null = null;
+  private newest: Entry | null = null;
+
+  add(entry: Entry): void {
+    entry.isEvictable = true;
+    this.link(this.newest, entry);
+    this.link(entry, null);
+    this.size++;
+    this.sourceBytes += entry.source.length;
+  }
+
+  delete(entry: Entry): void {
+    if (!entry.isEvictable) return;
+    this.link(entry.older, entry.newer);
+    entry.isEvictable = false;
+    entry.older = entry.newer = null;
+    this.size--;
+    this.sourceBytes -= entry.source.length;
+  }
+
+  touch(entry: Entry): void {
+    if (entry.newer === null) return;
+    this.delete(entry);
+    this.add(entry);
+  }
+
+  private link(older: Entry | null, newer: Entry | null): void {
+    if (older === null) this.oldest = newer;
+    else older.newer = newer;
+    if (newer === null) this.newest = older;
+    else newer.older = older;
   }
 }
 
