@@ -5,7 +5,7 @@ export { BufferPool, buffers, lastingBuffers, requireScratch } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
 export { Cgroup, memoryLimitBytes, numberAfter, systemFile } from './system/cgroup';
 export { daemonSettings } from './settings/daemon-settings';
-export { discardBy, type DropPages, discardPart, moveBytes } from './discard';
+export { discardBy, discardCollected, type DropPages, discardPart, moveBytes } from './discard';
 export { parseDouble, POWERS_OF_TEN, readDouble, storeAsDoubles } from './doubles';
 export { assert, CacheError, MemoryLimitReached, systemReason, type CacheErrorCode } from './errors';
 export { fileFailed, readWhole, type Files, type ReadableFile, type WritableFile } from './files';

@@ -128,6 +128,11 @@ export class RaftCore {
     return this.memberships.current;
   }
 
+  /** @internal Whether this node leads, and is the only member. */
+  get isAlone(): boolean {
+    return this.leadership?.hasFollowers === false;
+  }
+
   /** When `tick` must be called next; Infinity if this node never campaigns. */
   get wakeAtMs(): number {
     if (this.leadership !== null) return this.leadership.wakeAtMs;

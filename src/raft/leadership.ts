@@ -85,6 +85,10 @@ export class Leadership {
     this.membershipIndex = this.log.lastIndex;
   }
 
+  get hasFollowers(): boolean {
+    return this.followers.size > 0;
+  }
+
   /** When `tick` must be called next. */
   get wakeAtMs(): number {
     const wakeAtMs = Math.min(this.heartbeatAtMs, this.quorumCheckAtMs);

@@ -432,6 +432,8 @@ export class RaftNode {
    * every message would cost more.
    */
   private setTimer(): void {
+    // A leader without peers has no heartbeats to send, and no quorum to lose.
+    if (this.core.isAlone) return;
     const nowMs = this.now();
     // Only a late timer reveals a pause, so a grace is not waited in one piece.
     const latestMs = this.core.graceMs > 0 ? nowMs + this.options.electionTimeoutMs : Infinity;

@@ -1,5 +1,5 @@
 /** RaftNode with core, disk log and state machine, on a virtual clock. */
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { setFailpoint } from '../../src/base/failpoints';
 import type { Outcome } from '../../src/raft/pending-requests';
 import { NodeCluster, type Member } from './node-cluster';
@@ -39,6 +39,17 @@ describe('a node alone', () => {
       cluster.time.until(() => leader.machine.words.length === i + 30);
       expect(leader.machine.words).toEqual(words.slice(0, i + 30));
     }
+  });
+
+  test('sleeps until it is asked', () => {
+    const { leader, time } = new NodeCluster(1);
+    time.run(1000);
+    const clockReads = vi.spyOn(time.clock, 'monotonicMs');
+    time.run(10_000);
+    expect(clockReads).not.toHaveBeenCalled();
+    const read = leader.read();
+    time.run(1);
+    expect(read.isCurrent).toBe(true);
   });
 
   test('saves all proposals of one turn together', () => {

@@ -32,7 +32,7 @@ import {
 import { controlPlaneFields } from './control/info';
 import type { DataNode } from './data-node';
 import { moveFields } from './moves/info';
-import { persistenceFields } from './persistence/info';
+import { fileStateFields, persistenceFields } from './persistence/info';
 import { replicationFields, replicationMemoryFields } from './replication/info';
 
 export const SECTIONS: Sections<DataNode> = {
@@ -53,6 +53,21 @@ export const SECTIONS: Sections<DataNode> = {
   keysizes: { title: 'Keysizes', onlyOnRequest: true, fields: ({ keySizes }) => keySizes.fields() },
   slotcache: sectionInParts('Slotcache', slotcacheFields),
 };
+
+/** All that a config server reads. Each asks four times a second, and most of the cost of an INFO is in the other fields. */
+export const MEMBER_SECTION = sectionInParts('Member', (node: DataNode) => [
+  {
+    run_id: node.runId,
+    used_memory_dataset: node.memory.usedBytes(),
+    maxmemory: node.settings.values['maxmemory'],
+    maxmemory_policy: node.settings.values['maxmemory-policy'],
+    number_of_libraries: node.scripting.functions.libraries.length,
+  },
+  fileStateFields(node),
+  replicationFields(node),
+  controlPlaneFields(node),
+  keyspaceFields(node),
+]);
 
 function nodeFields(node: DataNode): Fields[] {
   const { values } = node.settings;

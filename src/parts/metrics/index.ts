@@ -11,6 +11,7 @@ export {
   human,
   infoText,
   sectionInParts,
+  sectionText,
   selectedSections,
   type Fields,
   type Sections,

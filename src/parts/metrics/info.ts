@@ -88,7 +88,7 @@ class SectionText {
 
 const lastTexts = new WeakMap<object, SectionText>();
 
-function sectionText<Node>(section: Section<Node>, node: Node): string {
+export function sectionText<Node>(section: Section<Node>, node: Node): string {
   let text = lastTexts.get(section);
   if (text === undefined) {
     text = new SectionText();

@@ -51,7 +51,8 @@ const RETRY_AFTER_MS = 1000;
 const QUICK_RETRIES = 3;
 /** These errors come from a process that has not been the master so far. */
 const NOT_AT_WORK = /-(?:LOADING|NOMASTERLINK|WRONGNODE)\b/;
-const SEND_EVERY_MS = 1000;
+/** This is a little less than a second, so that a tick after one second is never too early for it. */
+const SEND_EVERY_MS = 990;
 const LINE_END: Uint8Array = ascii('\n');
 
 /** What the log says after a timeout. */

@@ -33,9 +33,8 @@ import { clusterCan, ClusterView, FOLLOWER_CAPABILITIES } from '../../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
 import { clusterIn } from './lease-answer';
 
-/** The interval of `tick`, ms, and the ticks between renewals. */
 const TICK_MS = 50;
-const TICKS_PER_RENEWAL = 2;
+const RENEW_EVERY_MS = 100;
 
 /**
  * A server is given up after more ticks without an answer than the limit. That is at least `least`, and `first` before any
@@ -134,6 +133,7 @@ export class ViewLink {
   private lastRefusal = '';
   private next: number;
   private cancelTick: (() => void) | null = null;
+  private cancelRenewals: (() => void) | null = null;
   private cancelPause: (() => void) | null = null;
 
   /** @param connect opens connections to config servers; throws a CacheError if it cannot even try */
@@ -171,6 +171,7 @@ export class ViewLink {
   start(): void {
     rememberNames(this.servers);
     this.cancelTick = this.world.timers.every(TICK_MS, () => this.tick());
+    this.cancelRenewals = this.world.timers.every(RENEW_EVERY_MS, () => this.renew());
     this.dial();
   }
 
@@ -179,6 +180,7 @@ export class ViewLink {
     const { connection } = this;
     this.isStopped = true;
     this.cancelTick?.();
+    this.cancelRenewals?.();
     this.cancelPause?.();
     let isOver = false;
     let cancelWait = (): void => undefined;
@@ -367,8 +369,6 @@ export class ViewLink {
         this.isConnected ? 'it does not answer' : 'no connection in time',
         this.isConnected,
       );
-    } else if (this.isConnected && this.ticks % TICKS_PER_RENEWAL === 0) {
-      this.renew();
     }
   }
 

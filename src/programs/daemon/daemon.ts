@@ -16,6 +16,7 @@ import {
   loadSettings,
   memoryLimitBytes,
   parseCommandLine,
+  realClock,
   realTimers,
   realWorld,
   residentBytes,
@@ -35,8 +36,10 @@ import type {
 } from '../../base';
 import type { MetricsSource } from '../../parts/metrics';
 import { addressText, useNameCache, useTransport, type Address, type Transport } from '../../net';
+import { alignedTimers } from './aligned-timers';
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground, writePidFile } from './background';
 import { helpText } from './help';
+import { trimWhenIdle } from './idle-memory';
 import { logLine, logNodeReports, makeLog, openLog } from './log';
 import { economise, tuneV8 } from './node-flags';
 import type { WorkerLink } from './workers/worker';
@@ -180,6 +183,7 @@ class DaemonProcess {
     const faultFile = daemon.faults?.['fault-file'];
     let world = realWorld({
       log,
+      timers: alignedTimers(realTimers, realClock),
       memory: { limitBytes: memoryLimitBytes(), residentBytes: () => residentBytes(0), economise },
     });
     if (faultFile) world = (await import('./faults/fault-layer')).withFaults(world, resolve(faultFile));
@@ -209,6 +213,7 @@ class DaemonProcess {
       return this.fail(`${what}: ${(error as Error).message}`);
     }
     this.announce(this.node.addresses);
+    trimWhenIdle(world.timers);
   }
 
   private async start(node: Node, metrics: Daemon['metrics']): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * How one config server watches the data nodes, and which opinions it sends to the others.
  */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { readInfo } from '../../../src/nodes/config/failover/info-reader';
 import { FakeHost } from './fake-host';
 
@@ -28,6 +28,23 @@ test('knows the reports of all members soon after the start', () => {
     'reported-role': 'replica',
   });
   expect(host.monitor.describe('nobody:1')).toMatchObject({ offset: -1 });
+});
+
+test('asks for the short INFO only where the present connection has offered it', () => {
+  const host = watching();
+  const server = host.servers.get(MASTER)!;
+  const answer = vi.spyOn(server, 'answer');
+  const askedIn = (durationMs: number): string[] => {
+    answer.mockClear();
+    host.time.run(durationMs);
+    return [...new Set(answer.mock.calls.map(([words]) => words.join(' ')).filter((text) => text.startsWith('INFO')))];
+  };
+  server.fields = { capabilities: 'member-info' };
+  expect(askedIn(1000)).toEqual(['INFO', 'INFO member']);
+  server.health = 'gone';
+  host.time.run(200);
+  Object.assign(server, { health: 'well', fields: {} });
+  expect(askedIn(1000)).toEqual(['INFO']);
 });
 
 test('a stopped process is considered down within two pings, and reported at once', () => {

@@ -4,11 +4,13 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { CacheError, realTimers, realWorld, type Files } from '../../../src/base';
 import { commands } from '../../../src/commands';
 import { Client } from '../../../src/net';
 import { encodeCommand } from '../../../src/resp';
+import * as metrics from '../../../src/parts/metrics';
+import { readInfo } from '../../../src/nodes/config/failover/info-reader';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
@@ -43,6 +45,25 @@ async function demote(node: ManagedNode, stream: string, offset: number): Promis
 
 const sent = (...commands: string[]): string =>
   commands.map((line) => Buffer.from(encodeCommand(line.split(' '))).toString()).join('');
+
+test('INFO MEMBER has every field of INFO that a config server reads', async () => {
+  const [node] = await beginMaster({ maxmemory: '9mb', 'maxmemory-policy': 'volatile-lru' });
+  await node.ask('SET k v EX 100');
+  const compare = async (): Promise<void> => {
+    const [short, whole] = (await Promise.all([node.ask('INFO member'), node.ask('INFO')])).map(String);
+    const lookups = vi.spyOn(metrics, 'infoField');
+    expect({ ...readInfo(short), renewedMsAgo: 0 }).toEqual({ ...readInfo(whole), renewedMsAgo: 0 });
+    const names = lookups.mock.calls.map(([, name]) => name);
+    lookups.mockRestore();
+    const namesIn = (text: string): string[] => names.filter((name) => metrics.infoField(text, name) !== null);
+    expect(namesIn(short)).toEqual(namesIn(whole));
+    expect(namesIn(short)).toContain('aof_last_write_status');
+    expect(short.length).toBeLessThan(whole.length / 3);
+  };
+  await compare();
+  await demote(node, '', -1);
+  await compare();
+});
 
 describe('writes that a demotion discards', () => {
   test('are saved in a file, and counted', async () => {

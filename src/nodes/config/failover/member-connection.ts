@@ -13,11 +13,14 @@
  */
 import { CacheError } from '../../../base';
 import type { MemberReport } from '../../../failover';
+import { serverCan } from '../../../slots';
 import type { Attestation } from './attestation';
 import type { ControlHost, LinkReply, ServerLink } from '../control-host';
 import { printable, readInfo, type NodeInfo } from './info-reader';
 
 const INFO_INTERVAL_MS = 250;
+/** Ticks vary a little. What is due within this share of the time between pings does not wait for another tick. */
+const EARLY_SHARE = 0.1;
 const REDIAL_MS = 5000;
 const CLAIMED_SILENCE_MS = 1000;
 const ERROR_CHARS_MAX = 120;
@@ -78,6 +81,8 @@ export class MemberConnection {
   private waitingSinceMs: number | null = null;
   private unanswered = 0;
   private isAsking = false;
+  /** Each connection learns this anew, because another program may have the address by then. */
+  private hasMemberInfo = false;
   /** `check` waits for the end of a request or a dial that began before it. */
   private isCheckDue = false;
   private isAddressInDoubt = false;
@@ -98,8 +103,9 @@ export class MemberConnection {
    * @param silenceMsMax how long a silent connection is kept
    */
   tick(nowMs: number, pingIntervalMs: number, silenceMsMax: number): void {
+    const soonMs = nowMs + pingIntervalMs * EARLY_SHARE;
     if (this.link === null) {
-      if (nowMs - this.dialledMs >= (this.wrongNode === null ? pingIntervalMs : INFO_INTERVAL_MS)) this.dial();
+      if (soonMs - this.dialledMs >= (this.wrongNode === null ? pingIntervalMs : INFO_INTERVAL_MS)) this.dial();
       return;
     }
     const silentSinceMs = this.isOpen ? this.waitingSinceMs : this.dialledMs;
@@ -111,9 +117,9 @@ export class MemberConnection {
       return;
     }
     if (!this.isOpen) return;
-    if (nowMs - this.infoAskedMs >= INFO_INTERVAL_MS) this.ask();
+    if (soonMs - this.infoAskedMs >= INFO_INTERVAL_MS) this.ask();
     // A node that does not answer gets no more pings.
-    if (nowMs - this.pingedMs >= pingIntervalMs && this.unanswered < 2) {
+    if (soonMs - this.pingedMs >= pingIntervalMs && this.unanswered < 2) {
       this.pingedMs = nowMs;
       this.send(['PING'], (reply) => {
         const isRefused = reply instanceof Error && reply.message.startsWith('MISCONF ');
@@ -151,7 +157,7 @@ export class MemberConnection {
     // INFO replaces the next ping.
     this.pingedMs = askedMs;
     const { link } = this;
-    this.send(['INFO'], (reply) => {
+    this.send(this.hasMemberInfo ? ['INFO', 'member'] : ['INFO'], (reply) => {
       if (link !== this.link) return;
       this.isAsking = false;
       const isRefused = reply instanceof CacheError && reply.code === 'REPLY' && !this.isBusy;
@@ -206,6 +212,7 @@ export class MemberConnection {
     this.wrongNode = null;
     this.failure = '';
     this.isVerified = true;
+    this.hasMemberInfo = serverCan(info, 'member-info');
     this.claimedSilenceMs = CLAIMED_SILENCE_MS;
     this.noLeaseSinceMs = this.lacksLease(info) ? Math.min(this.noLeaseSinceMs, this.nowMs) : Infinity;
     this.noQuorumSinceMs = info.lacksQuorum ? Math.min(this.noQuorumSinceMs, this.nowMs) : Infinity;
@@ -279,6 +286,7 @@ export class MemberConnection {
     this.link = null;
     this.isOpen = false;
     this.isVerified = false;
+    this.hasMemberInfo = false;
     this.diskError = null;
     this.refusal = null;
     this.isAsking = false;

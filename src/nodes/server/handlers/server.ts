@@ -14,8 +14,8 @@ import {
   type Handlers,
   type server,
 } from '../../../commands';
-import { infoText, selectedSections } from '../../../parts/metrics';
-import { SECTIONS } from '../info-sections';
+import { infoText, sectionText, selectedSections } from '../../../parts/metrics';
+import { MEMBER_SECTION, SECTIONS } from '../info-sections';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { configHandlers } from './config';
 import { controlHandlers } from './control';
@@ -52,6 +52,8 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...tracingHandlers,
 
   INFO(call) {
+    if (call.argc === 2 && call.is(1, 'member') && call.node.controlPlane !== null)
+      return call.reply.verbatim(sectionText(MEMBER_SECTION, call.node));
     for (let i = 1; i < call.argc; i++)
       if (call.is(i, 'keysizes') && call.mayBlock && call.node.keySizes.needsPass) return infoAfterRecount(call);
     call.reply.verbatim(infoText(SECTIONS, call.node, call.shortTextsFrom(1)));

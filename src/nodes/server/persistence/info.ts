@@ -7,15 +7,28 @@
 import { fixed, type Fields } from '../../../parts/metrics';
 import type { DataNode } from '../data-node';
 
+/** The fields that say whether the node loads, and whether its files work. */
+export function fileStateFields({ persistence, states }: DataNode) {
+  const { appendOnly, saves, rewrites } = persistence;
+  return {
+    loading: Number(persistence.isLoading),
+    async_loading: Number(states.isAsyncLoading),
+    rdb_last_bgsave_status: status(!saves.hasFailed),
+    aof_enabled: Number(appendOnly.state !== 'off'),
+    aof_last_bgrewrite_status: status(!rewrites.hasFailed),
+    aof_last_write_status: status(appendOnly.health.failure === null),
+  };
+}
+
 export function persistenceFields(node: DataNode): Fields {
   const { persistence } = node;
   const { appendOnly, saves, rewrites } = persistence;
   const run = saves.running ?? rewrites.running;
-  const isHealthy = appendOnly.health.failure === null;
+  const state = fileStateFields(node);
   const secondsOf = (beganMs: number): number => Math.floor((node.world.clock.monotonicMs() - beganMs) / 1000);
   return {
-    loading: Number(persistence.isLoading),
-    async_loading: Number(node.states.isAsyncLoading),
+    loading: state.loading,
+    async_loading: state.async_loading,
     current_cow_peak: run?.preImageBytes ?? 0,
     current_cow_size: run?.preImageBytes ?? 0,
     current_cow_size_age: 0,
@@ -25,7 +38,7 @@ export function persistenceFields(node: DataNode): Fields {
     rdb_changes_since_last_save: saves.unsavedChanges,
     rdb_bgsave_in_progress: Number(saves.running !== null),
     rdb_last_save_time: saves.lastSavedAt,
-    rdb_last_bgsave_status: status(!saves.hasFailed),
+    rdb_last_bgsave_status: state.rdb_last_bgsave_status,
     rdb_last_bgsave_time_sec: saves.lastSeconds,
     rdb_current_bgsave_time_sec: saves.running === null ? -1 : secondsOf(saves.running.beganMs),
     rdb_saves: saves.count,
@@ -33,15 +46,15 @@ export function persistenceFields(node: DataNode): Fields {
     rdb_last_cow_size: saves.lastPreImageBytes,
     rdb_last_load_keys_expired: persistence.lastKeysExpired,
     rdb_last_load_keys_loaded: persistence.lastKeysLoaded,
-    aof_enabled: Number(appendOnly.state !== 'off'),
+    aof_enabled: state.aof_enabled,
     aof_rewrite_in_progress: Number(rewrites.isBusy),
     aof_rewrite_scheduled: Number(rewrites.isScheduled),
     aof_last_rewrite_time_sec: rewrites.lastSeconds,
     aof_current_rewrite_time_sec: rewrites.beganMs === null ? -1 : secondsOf(rewrites.beganMs),
-    aof_last_bgrewrite_status: status(!rewrites.hasFailed),
+    aof_last_bgrewrite_status: state.aof_last_bgrewrite_status,
     aof_rewrites: rewrites.count,
     aof_rewrites_consecutive_failures: rewrites.consecutiveFailures,
-    aof_last_write_status: status(isHealthy),
+    aof_last_write_status: state.aof_last_write_status,
     aof_last_cow_size: rewrites.lastPreImageBytes,
     module_fork_in_progress: 0,
     module_fork_last_cow_size: 0,

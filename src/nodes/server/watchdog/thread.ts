@@ -29,6 +29,8 @@ export interface Recipients {
 export function watch(load: (name: string) => unknown): void {
   const missedBeatsMin = 2;
   const unansweredReportsMax = 20;
+  const sleepsMax = 50;
+  const neverChanged = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   const { parentPort, workerData } = load('node:worker_threads') as typeof Threads;
   const { beat, tickMs, runId } = workerData as WatchData;
   const links = new Map<object, { readonly socket: Net.Socket; unanswered: number }>();
@@ -51,8 +53,7 @@ export function watch(load: (name: string) => unknown): void {
     return link;
   }
 
-  parentPort!.on('message', (message: Recipients) => (recipients = message));
-  setInterval(() => {
+  function tick(): void {
     const present = Atomics.load(beat, 0);
     missedBeats = present === lastBeat && present !== 0 ? missedBeats + 1 : 0;
     lastBeat = present;
@@ -67,5 +68,18 @@ export function watch(load: (name: string) => unknown): void {
       link.unanswered++;
       link.socket.write(`NODE BUSY ${runId} ${missedBeats * tickMs}\r\n`);
     }
-  }, tickMs);
+  }
+
+  /** Sleeping costs much less than a timer. The event loop is needed only for new recipients, and after a missed beat. */
+  function run(): void {
+    tick();
+    for (let i = 0; i < sleepsMax && missedBeats === 0; i++) {
+      Atomics.wait(neverChanged, 0, 0, tickMs);
+      tick();
+    }
+    setTimeout(run, tickMs);
+  }
+
+  parentPort!.on('message', (message: Recipients) => (recipients = message));
+  setTimeout(run, tickMs);
 }
