@@ -45,6 +45,7 @@ import { benchSnapshot } from './snapshot';
 import { type Options, renderReport, type Report } from './table';
 import { benchTestKit } from './test-kit';
 import { benchTurns } from './turns';
+import { benchUnusual } from './unusual';
 import { benchWide } from './wide';
 
 const USAGE = `npm run bench -- [question] [options]
@@ -52,6 +53,7 @@ const USAGE = `npm run bench -- [question] [options]
 Questions
   basket       CPU in the workloads of applications: cache-server, Redis and Valkey; proxy and server together
   cluster      CPU and memory of all processes of a cluster, idle and under load, beside a Valkey Cluster
+  unusual      CPU with unusual data and settings: cache-server and Redis
   server       CPU per operation: cache-server with both transports, Redis and Valkey
   proxy        CPU per operation: cache-proxy with both transports and twemproxy
   connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
@@ -94,7 +96,7 @@ Otherwise the default leaves out the benches from failover on, which run drills.
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
-  --only TEXT  for basket: the workloads whose name contains TEXT; may be repeated
+  --only TEXT  for basket and unusual: the workloads whose name contains TEXT; may be repeated
   --against D  for builds: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
   --write      put the tables into ${TABLES_PAGE}, and renew the summary, the charts and README
@@ -128,6 +130,7 @@ const DRILLS: ReadonlyMap<string, Bench> = new Map([
 const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['basket', benchBasket],
   ['cluster', benchCluster],
+  ['unusual', benchUnusual],
   ['server', benchServer],
   ['proxy', benchProxy],
   ['connections', benchConnections],

@@ -26,7 +26,7 @@ const NEEDS: readonly Need[] = [
   [
     'SLOTCACHE_PEERS',
     () => newestPeers().every(({ command }) => existsSync(command)),
-    ['basket', 'cluster', 'server', 'memory', 'misses', 'expiry', 'modules', 'wide', 'limits'],
+    ['basket', 'cluster', 'unusual', 'server', 'memory', 'misses', 'expiry', 'modules', 'wide', 'limits'],
   ],
   ['SLOTCACHE_TEST_DATA', () => testData('traces') !== null, ['misses']],
   library('SLOTCACHE_JSON_MODULE'),

@@ -26,7 +26,7 @@ export async function redisBenchmark(port: number, load: Load): Promise<number> 
   const { words, requests } = load;
   const said = await run('redis-benchmark', argumentsOf(port, load), REMEDY);
   // The last line of its CSV: "SET","81300.81","0.352",…: name, operations per second, latencies.
-  const match = /^".*?","([0-9.]+|inf)",[^\n]*$/.exec(said.trimEnd().split('\n').at(-1) ?? '');
+  const match = /^.*?","([0-9.]+|inf)",[^\n]*$/.exec(said.trimEnd().split('\n').at(-1) ?? '');
   if (match === null) throw new BenchError(`redis-benchmark printed no figure for ${words.join(' ')}: ${said.trim()}`);
   // It prints "inf" for a run of less than 1 ms, so the rate is at least that of 1 ms.
   return match[1] === 'inf' ? requests * 1000 : Number(match[1]);

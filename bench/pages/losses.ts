@@ -32,6 +32,15 @@ function versus(ours: number[], peers: number[], digits: number, unit: string): 
 const UNEXPLAINED = 'No cause has been established.';
 
 const LOSSES: readonly Loss[] = [
+  ['A whole cluster under load', 'cluster', ratio(/pipeline/), 'Each command passes through the proxy too.'],
+  [
+    'An idle cluster',
+    'cluster',
+    ratio(/^idle: %/),
+    'For a fast failover, each node renews its lease and is pinged ten times a second.',
+  ],
+  ['A script that runs once', 'unusual', ratio(/^a script/), 'V8 compiles it, unless only its values are new.'],
+  ['A very long key', 'unusual', ratio(/key of 4 KB/), 'A key is hashed twice: for its slot, and for its table.'],
   [
     'The mean of the workloads',
     'basket',

@@ -8,7 +8,9 @@ const EXCEPTIONS_MAX = 3;
 const LIST = new Intl.ListFormat('en-GB');
 
 /** The benches from which the headline figures are taken. */
-export const HEADLINE_BENCHES = 'basket server proxy memory misses snapshot platform sentinel failover'.split(' ');
+export const HEADLINE_BENCHES = 'cluster basket server proxy memory misses snapshot platform sentinel failover'.split(
+  ' ',
+);
 
 export function headlines(measured: Measurements): string {
   const of = measured.figures.bind(measured);
@@ -19,7 +21,11 @@ export function headlines(measured: Measurements): string {
   const [waits, peerWaits] = [/^cache-server/, /^redis-server/].map((column) => of('snapshot', /: during, ms/, column));
   const longer = waits.filter((ms, i) => ms > peerWaits[i]).length;
   const killed = (name: string): string => spanOf(of(name, /^master killed/, /median|result/), 0, ' ms');
+  const idle = (column: RegExp): string =>
+    `${spanOf(of('cluster', /^idle: %/, column), 1, ' % of a core')}; ${spanOf(of('cluster', /PSS/, column), 0, ' MB')}`;
   const rows = [
+    ['CPU of a whole cluster per SET or GET', spanOf(of('cluster', /pipeline/, /^ratio$/), 2), '1 (Valkey Cluster)'],
+    ['all processes of an idle cluster', idle(/^slotcache/), idle(/^Valkey/)],
     [
       `server CPU in ${measured.section('basket').tables[1].rows.length} application workloads`,
       `geometric mean ${basket(/^geometric/)}; worst ${basket(/^worst/)}`,
