@@ -44,6 +44,6 @@ export function nativeNetwork(): NativeNetwork | null {
 
 /** As `timers.endOfTurn`. The native transport knows when its last socket is read, which saves a `setImmediate`. */
 export function atEndOfTurn(timers: Timers, task: () => void): void {
-  if (timers !== realTimers || loaded === null) timers.endOfTurn(task);
+  if (timers.endOfTurn !== realTimers.endOfTurn || loaded === null) timers.endOfTurn(task);
   else if (!loaded.poller.deferToEnd(task)) timers.endOfTurn(loaded.poller.runAsTurn.bind(loaded.poller, task));
 }

@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { realClock, realTimers } from '../../src/base';
+import { atEndOfTurn, currentTransport, nativeNetwork, useTransport } from '../../src/net/transport-choice';
 import { alignedTimers } from '../../src/programs/daemon/aligned-timers';
+import { HAS_ADDON } from '../net/transports';
 import { VirtualTime } from '../sim/virtual-time';
 
 function setUp(wallAheadMs = 0) {
@@ -61,4 +64,16 @@ test('a task may cancel others, add others and throw', () => {
     [100, 150],
     [50, 100, 150],
   ]);
+});
+
+test.runIf(HAS_ADDON)('the native transport ends a turn by itself with these timers too', () => {
+  const before = currentTransport();
+  useTransport('native');
+  const deferToEnd = vi.spyOn(nativeNetwork()!.poller, 'deferToEnd');
+  onTestFinished(() => {
+    deferToEnd.mockRestore();
+    useTransport(before);
+  });
+  atEndOfTurn(alignedTimers(realTimers, realClock), () => undefined);
+  expect(deferToEnd).toHaveBeenCalledOnce();
 });
