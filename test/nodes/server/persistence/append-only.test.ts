@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { Random } from '../../../../src/base';
 import { makeFolder } from '../../../harness/folder';
+import { until } from '../../../harness/until';
 import { endAll, simulatedDisk, StoredNode } from './stored-node';
 
 afterEach(endAll);
@@ -105,7 +106,8 @@ test('a growing file is rewritten automatically', async () => {
     'auto-aof-rewrite-percentage': '100',
   });
   for (let i = 0; i < 100; i++) await node.say(`SET k ${i}`);
-  await node.reaches('aof_rewrites', '1');
+  // If the writes are slow, a second rewrite may have begun by now.
+  await until(async () => Number(await node.info('aof_rewrites')) > 0);
   await node.reaches('aof_rewrite_in_progress', '0');
   expect(node.log.some((line) => /^Starting automatic rewriting of AOF on \d+% growth$/.test(line))).toBe(true);
   expect(Number(await node.info('aof_base_size'))).toBeGreaterThan(0);
