@@ -15,13 +15,18 @@ class StandIn {
   constructor(readonly name: string) {}
 }
 
+/**
+ * This stands in for an unknown long name. On Node 26, a lookup in code that is not optimized yet would copy the name into
+ * the old generation of the heap, even if it finds nothing (measured).
+ */
+const ABSENT = new StandIn('');
+
 /** The stand-ins of one collection. Each method returns what that collection has as the key. */
 class StandIns<Key> {
   private readonly byDigest = new Map<string, StandIn>();
 
-  /** An unknown name is returned itself, which no collection contains. */
   find(name: string): Key {
-    return ((this.byDigest.size > 0 && this.byDigest.get(digestOf(name))) || name) as Key;
+    return ((this.byDigest.size > 0 && this.byDigest.get(digestOf(name))) || ABSENT) as Key;
   }
 
   add(name: string): Key {
@@ -31,10 +36,11 @@ class StandIns<Key> {
   }
 
   remove(name: string): Key {
+    if (this.byDigest.size === 0) return ABSENT as Key;
     const digest = digestOf(name);
     const standIn = this.byDigest.get(digest);
     this.byDigest.delete(digest);
-    return (standIn ?? name) as Key;
+    return (standIn ?? ABSENT) as Key;
   }
 }
 
@@ -47,11 +53,11 @@ export class NameMap<Key, Value> extends Map<Key, Value> {
   }
 
   override get(key: Key): Value | undefined {
-    return super.get(this.#standIns !== null && isLong(key) ? this.#standIns.find(key) : key);
+    return super.get(isLong(key) ? (this.#standIns ??= new StandIns()).find(key) : key);
   }
 
   override has(key: Key): boolean {
-    return super.has(this.#standIns !== null && isLong(key) ? this.#standIns.find(key) : key);
+    return super.has(isLong(key) ? (this.#standIns ??= new StandIns()).find(key) : key);
   }
 
   override set(key: Key, value: Value): this {
@@ -59,7 +65,7 @@ export class NameMap<Key, Value> extends Map<Key, Value> {
   }
 
   override delete(key: Key): boolean {
-    return super.delete(this.#standIns !== null && isLong(key) ? this.#standIns.remove(key) : key);
+    return super.delete(isLong(key) ? (this.#standIns ??= new StandIns()).remove(key) : key);
   }
 
   override clear(): void {
@@ -93,7 +99,7 @@ export class NameSet extends Set<string> {
   }
 
   override has(name: string): boolean {
-    return super.has(this.#standIns !== null && isLong(name) ? this.#standIns.find(name) : name);
+    return super.has(isLong(name) ? (this.#standIns ??= new StandIns()).find(name) : name);
   }
 
   override add(name: string): this {
@@ -101,7 +107,7 @@ export class NameSet extends Set<string> {
   }
 
   override delete(name: string): boolean {
-    return super.delete(this.#standIns !== null && isLong(name) ? this.#standIns.remove(name) : name);
+    return super.delete(isLong(name) ? (this.#standIns ??= new StandIns()).remove(name) : name);
   }
 
   override clear(): void {

@@ -32,3 +32,14 @@ test('V8 gets no key that it would hash by its length, also from a table of Lua'
   const stored = [...Map.prototype.keys.call(table['index']), ...Set.prototype.keys.call(new NameSet([`${LONG}a`]))];
   expect(stored.filter((key) => typeof key === 'string').length).toBe(0);
 });
+
+test('nor is V8 asked for a long name that is unknown', () => {
+  const name = `${LONG}a`;
+  const map = new NameMap<string, number>();
+  const set = new NameSet();
+  // Only a lookup that passes the name itself on finds these.
+  Map.prototype.set.call(map, name, 1);
+  Set.prototype.add.call(set, name);
+  expect(map.get(name)).toBeUndefined();
+  expect([map.has(name), map.delete(name), set.has(name), set.delete(name)]).toEqual([false, false, false, false]);
+});
