@@ -73,8 +73,10 @@ test('while the target is frozen, clients go on, and names go to the disk and ar
     await proxies[0].say('MSET', ...pairs(count, `${count}:`));
     await shows({ problem: expect.stringContaining('no answer') });
     expect(await ctl('dualwrite set-mode target-first')).toMatch(/^1 .*UNSAFE/);
+    // The timeout may have begun with the freeze, but the lag begins only when the keys arrive.
+    await expect.poll(async () => (await show())['lag-ms']).toBeGreaterThan(400);
     const shown = await show();
-    expect([shown['spooled-bytes'] > 0, shown['lag-ms'] > 400, shown.dropped > 0]).toEqual([true, true, count > 1000]);
+    expect([shown['spooled-bytes'] > 0, shown.dropped > 0]).toEqual([true, count > 1000]);
     target.child.kill('SIGCONT');
     await shows({ state: 'following', queued: 0, 'spooled-bytes': 0 });
     await isVerified();
