@@ -66,6 +66,9 @@ export class LoopDisk {
   /** Restores the power after a cut. No process may have files open on the disk. */
   remount(): void {
     execFileSync('umount', [this.path]);
+    // A mount namespace that was created meanwhile still holds the dead file system, and the same file would lead to it again.
+    execFileSync('cp', ['--sparse=always', this.image, `${this.image}.new`]);
+    execFileSync('mv', [`${this.image}.new`, this.image]);
     this.mount();
     if (contentOf(join(this.path, KEPT)) !== KEPT) throw new Error('the disk has lost synced data');
     if (contentOf(join(this.path, LOST)) === LOST) throw new Error('the power was not cut: the disk has unsynced data');
