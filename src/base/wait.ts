@@ -43,3 +43,33 @@ export function within<Value>(
 export function nextTurn(timers: Timers): Promise<void> {
   return new Promise((resolve) => timers.endOfTurn(resolve));
 }
+
+/**
+ * Like `timers.every`, but every second tick is left out while there is nothing to watch closely. The others then share
+ * their wake-up with slower tasks. Returns the cancellation.
+ * @param tick gets the interval after which it was due
+ * @param isCalm is asked once in two intervals, before the tick
+ */
+export function everyUnlessCalm(
+  timers: Timers,
+  intervalMs: number,
+  tick: (elapsedMs: number) => void,
+  isCalm: () => boolean,
+): () => void {
+  const startFast = (): (() => void) => timers.every(intervalMs, () => tick(intervalMs));
+  let cancelFast: (() => void) | null = startFast();
+  const cancelSlow = timers.every(2 * intervalMs, () => {
+    if (cancelFast === null) {
+      if (!isCalm()) cancelFast = startFast();
+      tick(2 * intervalMs);
+    } else if (isCalm()) {
+      cancelFast();
+      cancelFast = null;
+      tick(intervalMs);
+    }
+  });
+  return () => {
+    cancelSlow();
+    cancelFast?.();
+  };
+}

@@ -12,6 +12,9 @@
  * withdrawn for `downAfterMs`. Opinions of others that arrive within `freshMs` are ignored, because they may have
  * waited in a buffer during the stall.
  *
+ * An observer may leave questions out. That time is no silence of the node, unless another observer has missed the node
+ * too. So if one observer asks often, the majority is reached as early as if all did.
+ *
  * Opinions of others count only for `freshMs` after they arrived, so those of an observer that is cut off expire.
  *
  * A master that was just promoted may be busy with the promotion, so its silence counts only after up to twice the time.
@@ -49,6 +52,8 @@ export interface DetectorRules {
 
 interface Observation {
   answeredMs: number;
+  /** When the observer last left a question out. */
+  unaskedMs: number;
   isRefused: boolean;
   /** Until then silence does not count, neither here nor in the opinions of others. */
   graceUntilMs: number;
@@ -88,7 +93,13 @@ export class Detector {
   /** Starts to observe a node. Has no effect if the node is observed already. */
   watch(memberId: string, nowMs: number): void {
     if (this.nodes.has(memberId)) return;
-    this.nodes.set(memberId, { answeredMs: nowMs, isRefused: false, graceUntilMs: -Infinity, promotedMs: -Infinity });
+    this.nodes.set(memberId, {
+      answeredMs: nowMs,
+      unaskedMs: nowMs,
+      isRefused: false,
+      graceUntilMs: -Infinity,
+      promotedMs: -Infinity,
+    });
   }
 
   /** Stops observing a node. */
@@ -103,6 +114,12 @@ export class Detector {
     if (node === undefined) return;
     node.answeredMs = nowMs;
     node.isRefused = false;
+  }
+
+  /** The node owes no answer, and the observer leaves a question out. @internal */
+  unasked(memberId: string, nowMs: number): void {
+    const node = this.nodes.get(memberId);
+    if (node !== undefined) node.unaskedMs = nowMs;
   }
 
   /** The node's machine refused a connection: no process listens there. */
@@ -161,7 +178,10 @@ export class Detector {
     if (node.isRefused) return { memberId, forMs, why: 'refused' };
     const { downAfterMs, extraSilenceMs = 0 } = this.rules;
     if (forMs < downAfterMs + extraSilenceMs || nowMs < node.graceUntilMs) return null;
-    return { memberId, forMs, why: 'silent' };
+    const isCertain =
+      nowMs - node.unaskedMs >= downAfterMs + extraSilenceMs ||
+      [...this.received.keys()].some((voter) => this.voteOf(voter, memberId, nowMs) !== null);
+    return isCertain ? { memberId, forMs, why: 'silent' } : null;
   }
 
   /** Returns the voters that currently consider the node down, and why. */

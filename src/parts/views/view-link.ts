@@ -20,13 +20,16 @@
  * A slow link is not a dead one, and a new TLS handshake adds to the load that has made it slow. So the limits follow what
  * connections and answers have needed lately, and grow each time that they are exceeded.
  *
+ * The link is *calm* while each renewal is answered before the next is due. A follower that holds no lease and waits for
+ * nothing then renews less often. It misses nothing, because views are pushed, and it renews at once for each.
+ *
  * Without a connection the follower continues with its last view, because a failure of the control plane must not
  * stop the data path. What the follower may still do then depends on its lease.
  *
  * Config servers of another cluster, such as those that have lost their disks, count as absent. Their versions cannot be
  * compared with those of the follower, so it gets none of their views and answers, and reports no version to them.
  */
-import { backOffMs, isFailpointOn, jitterMs, type World } from '../../base';
+import { backOffMs, everyUnlessCalm, isFailpointOn, jitterMs, type World } from '../../base';
 import { addressText, rememberNames, type Address, type ReplyHandler } from '../../net';
 import type { PushReply, Reply } from '../../resp';
 import { clusterCan, ClusterView, FOLLOWER_CAPABILITIES } from '../../slots';
@@ -35,6 +38,10 @@ import { clusterIn } from './lease-answer';
 
 const TICK_MS = 50;
 const RENEW_EVERY_MS = 100;
+/** A follower at rest leaves out so many renewals in a row. */
+const SKIPPED_RENEWALS_MAX = 2;
+/** A shorter lease leaves no time to rest. */
+const CALM_LEASE_MS_MIN = 800;
 
 /**
  * A server is given up after more ticks without an answer than the limit. That is at least `least`, and `first` before any
@@ -76,6 +83,8 @@ export interface ViewFollower {
   password(): string;
   /** What it has to say about a dual write or a move; null if it knows of none, because older config servers refuse it. */
   report?(): string | null;
+  /** Whether it holds no lease, and expects no other answer before the next view. @internal */
+  isAtRest?(): boolean;
   /**
    * Returns the command that registers the follower; null if it need not register. It is sent over the first
    * connection, and again if a config server does not know the follower.
@@ -116,6 +125,11 @@ export class ViewLink {
   /** The connection on which a config server did not understand the capabilities of a renewal. */
   private oldConnection: ConfigConnection | null = null;
   private inForce = -1;
+  private leaseMs = 0;
+  /** The numbers of the last renewal that was sent, and of the last that was answered without an error. */
+  private sentRenewal = 0;
+  private answeredRenewal = 0;
+  private skippedRenewals = 0;
   private ticks = 0;
   private silentTicks = 0;
   /** The ticks that the last connection, and the slowest of the recent answers, have needed; null before the first. */
@@ -168,10 +182,21 @@ export class ViewLink {
     return this.inForce;
   }
 
+  /** @internal */ get isCalm(): boolean {
+    const isAnswered = this.isConnected && this.hasAnswered && this.answeredRenewal === this.sentRenewal;
+    return isAnswered && this.leaseMs >= CALM_LEASE_MS_MIN;
+  }
+
   start(): void {
+    const { timers } = this.world;
     rememberNames(this.servers);
-    this.cancelTick = this.world.timers.every(TICK_MS, () => this.tick());
-    this.cancelRenewals = this.world.timers.every(RENEW_EVERY_MS, () => this.renew());
+    this.cancelTick = everyUnlessCalm(
+      timers,
+      TICK_MS,
+      (elapsedMs) => this.tick(elapsedMs),
+      () => this.isCalm,
+    );
+    this.cancelRenewals = timers.every(RENEW_EVERY_MS, () => this.renewIfDue());
     this.dial();
   }
 
@@ -357,10 +382,10 @@ export class ViewLink {
 
   // ── renewals and views ───────────────────────────────────────────────────────────────────────────────────────
 
-  private tick(): void {
+  private tick(elapsedMs: number): void {
     const { connection } = this;
-    this.ticks++;
-    if (connection === null) return;
+    this.ticks += elapsedMs / TICK_MS;
+    if (connection === null || this.isCalm) return;
     this.silentTicks++;
     if (this.silentTicks > this.limitTicks) {
       this.timeouts++;
@@ -380,6 +405,18 @@ export class ViewLink {
     return backOffMs(learnt, most, Math.floor(this.timeouts / this.servers.length));
   }
 
+  private renewIfDue(): void {
+    const maySkip = this.isRegistered && this.skippedRenewals < SKIPPED_RENEWALS_MAX;
+    if (this.isCalm && maySkip && this.follower.isAtRest?.() === true) {
+      this.skippedRenewals++;
+      return;
+    }
+    // The limit counts from the last answer, and so includes the interval before this renewal.
+    if (this.isCalm) this.silentTicks = RENEW_EVERY_MS / TICK_MS;
+    this.skippedRenewals = 0;
+    this.renew();
+  }
+
   private renew(): void {
     const { connection, follower } = this;
     if (connection === null || !this.isConnected || this.isStopped) return;
@@ -393,10 +430,12 @@ export class ViewLink {
     if (follower.kind !== 'SERVER' && connection !== this.oldConnection)
       words.push(...this.capabilityWords(ownCluster));
     const sentTicks = this.ticks;
+    const number = ++this.sentRenewal;
     connection.send(words, (answer) => {
       if (!(answer instanceof Error) && !this.isStopped) this.returnTo(connection);
       if (connection === this.connection) this.silentTicks = 0;
       if (answer instanceof Error) return this.refused(connection, answer.message);
+      this.answeredRenewal = Math.max(this.answeredRenewal, number);
       this.hasAnswered ||= connection === this.connection;
       this.answerTicks = Math.max(this.ticks - sentTicks, FADING * (this.answerTicks ?? 0));
       this.closeSilentBefore(sentMs);
@@ -457,6 +496,7 @@ export class ViewLink {
       rememberNames([...this.servers, ...identified]);
       const own = this.follower.knownCluster?.() ?? '';
       this.viewLevel = view.level;
+      this.leaseMs = view.settings['lease-ms'] ?? 0;
       if (view.cluster !== '') {
         this.oldConnection = null;
         this.compareClusters(view.cluster);

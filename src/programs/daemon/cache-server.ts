@@ -30,7 +30,8 @@ export const serverDaemon: Daemon<DataNode> = {
   check: (log) => fitClientsToOpenFiles(settings, log, false) ?? chooseTransport(values.transport, log),
   async make(world, configFile) {
     // The warm-up comes first, so that the objects of the node get the shapes for which the code was compiled.
-    if (!isOverloaded()) await warmUp(world);
+    // A member of a cluster gets none: it runs other code than a lone node, and its group may be waiting for it.
+    if (values['config-servers'].length === 0 && !isOverloaded()) await warmUp(world);
     const reason = currentTransport() === 'native' ? useBatchThreads() : null;
     if (reason !== null) world.log('verbose', `Background threads keep their scheduling policy: ${reason}`);
     const node = new DataNode(world, settings, configFile);

@@ -12,6 +12,7 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import {
+  alignedTimers,
   CacheError,
   loadSettings,
   memoryLimitBytes,
@@ -36,7 +37,6 @@ import type {
 } from '../../base';
 import type { MetricsSource } from '../../parts/metrics';
 import { addressText, useNameCache, useTransport, type Address, type Transport } from '../../net';
-import { alignedTimers } from './aligned-timers';
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground, writePidFile } from './background';
 import { helpText } from './help';
 import { trimWhenIdle } from './idle-memory';

@@ -28,15 +28,11 @@ export function tuneV8(): void {
   // type, and then every compilation of code that stores there is aborted, without end. That doubled the cost of all
   // commands (measured, Node 20).
   setFlagsFromString('--no-track-field-types');
-  // A command passes many small functions. With three times the default budget V8 inlines most of them, which saves 5 to
-  // 15 % (measured, Node 20).
-  setFlagsFromString('--max-inlined-bytecode-size-cumulative=3000');
-  setFlagsFromString('--max-inlined-bytecode-size-absolute=10000');
 }
 
 /**
- * Saves another 5 % of CPU in daemons that run the commands of clients. Compiling then takes 10 MB more, and on two
- * cores it makes the longest pause after the start of a load 8 ms instead of 5 (measured, Node 20).
+ * For daemons that pass the commands of clients through many small functions. With these budgets V8 inlines most of them,
+ * which saves 10 to 20 % of CPU. Compiling then takes longer and needs more memory (measured, Node 20).
  */
 export function inlineMore(): void {
   setFlagsFromString('--max-inlined-bytecode-size=1000');
@@ -47,4 +43,9 @@ export function inlineMore(): void {
 /** Keeps the young generation of the heap at its size. It would grow to 64 MiB (measured, Node 26). */
 export function economise(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
+}
+
+/** While this is on, V8 soon compacts the heap in steps, and keeps its young generation small. */
+export function preferSmallHeap(isOn: boolean): void {
+  setFlagsFromString(isOn ? '--optimize-for-size' : '--no-optimize-for-size');
 }

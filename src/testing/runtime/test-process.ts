@@ -2,12 +2,25 @@
  * TestProcess: stands for the process of one node. Every event of the node (a timer, bytes, the disk) passes through it,
  * so it can be frozen as by SIGSTOP, or killed without running any code of the node.
  */
-import { realClock, realFiles, realTimers, realWorld, silentLog, type Log, type Timers, type World } from '../../base';
+import {
+  alignedTimers,
+  realClock,
+  realFiles,
+  realTimers,
+  realWorld,
+  silentLog,
+  type Log,
+  type Timers,
+  type World,
+} from '../../base';
 import type { Listener, Network } from '../../net';
 import type { SimulatedDisk } from '../../sim/disk';
 import type { TestClock } from '../test-clock';
 import type { Endpoint } from './endpoint';
 import type { TestNetwork } from './test-network';
+
+/** All nodes of a test process wake together. */
+const SHARED_TIMERS = alignedTimers(realTimers, realClock);
 
 export class TestProcess {
   state: 'running' | 'frozen' | 'dead' = 'running';
@@ -30,7 +43,7 @@ export class TestProcess {
     clock: TestClock,
     readonly disk: SimulatedDisk | null,
     log: Log = silentLog,
-    base: Timers = realTimers,
+    base: Timers = SHARED_TIMERS,
   ) {
     const timers: Timers = {
       every: (intervalMs, task) => this.plan(task, true, (due) => base.every(intervalMs, due)),

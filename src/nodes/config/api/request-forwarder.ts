@@ -11,7 +11,7 @@
  * One timer serves all pending requests: it ends those whose timeout is over, and repeats those whose message may have
  * been lost.
  */
-import { AwakeClock, JsonFields, type World } from '../../../base';
+import { AwakeClock, everyUnlessCalm, JsonFields, type World } from '../../../base';
 import type { ForwardedRequest, PeerMessage } from '../../../parts/peers';
 import { NOBODY, type NodeId } from '../../../raft';
 import type { ReplyValue } from './cluster-status';
@@ -72,7 +72,9 @@ export class RequestForwarder {
   }
 
   start(): void {
-    this.cancelTick = this.node.world.timers.every(TICK_MS, () => this.tick());
+    const isCalm = (): boolean =>
+      this.pending.size === 0 || [...this.pending.values()].every((each) => each.sentTo !== NOBODY);
+    this.cancelTick = everyUnlessCalm(this.node.world.timers, TICK_MS, () => this.tick(), isCalm);
   }
 
   /** Ends all pending requests with an error. */

@@ -20,7 +20,7 @@
  * Conditions are checked when a member or a proxy reports something new, and at least every 50 ms. A running
  * change is checked every 5 ms.
  */
-import { AwakeClock, isFailpointOn } from '../../../base';
+import { AwakeClock, everyUnlessCalm, isFailpointOn } from '../../../base';
 import {
   FailoverMachine,
   fenceOf,
@@ -146,7 +146,12 @@ export class FailoverDriver implements FailoverDriverPart {
       return;
     }
     const intervalMs = this.host.state.settings['down-after-ms'] / CHECKS_PER_DOWN_AFTER;
-    this.cancelCheck = this.host.world.timers.every(Math.min(intervalMs, CHECK_INTERVAL_MS_MAX), () => this.checkAll());
+    this.cancelCheck = everyUnlessCalm(
+      this.host.world.timers,
+      Math.min(intervalMs, CHECK_INTERVAL_MS_MAX),
+      () => this.checkAll(),
+      () => this.monitor.isCalm,
+    );
     this.stateChanged();
   }
 

@@ -18,7 +18,7 @@ import type { Attestation } from './attestation';
 import type { ControlHost, LinkReply, ServerLink } from '../control-host';
 import { printable, readInfo, type NodeInfo } from './info-reader';
 
-const INFO_INTERVAL_MS = 250;
+export const INFO_INTERVAL_MS = 250;
 /** Ticks vary a little. What is due within this share of the time between pings does not wait for another tick. */
 const EARLY_SHARE = 0.1;
 const REDIAL_MS = 5000;
@@ -126,6 +126,23 @@ export class MemberConnection {
         this.diskError = isRefused ? printable(reply.message.split('. ')[0].slice(0, ERROR_CHARS_MAX)) : null;
       });
     }
+  }
+
+  /** Whether the node has answered everything, and its last report shows nothing that could change soon. */
+  get isCalm(): boolean {
+    const { info } = this;
+    if (!this.isVerified || info === null || this.unanswered > 0 || this.isBusy || this.refusal !== null) return false;
+    const { isLinkUp, isLoading, isPending, role } = info.report;
+    const isAtWork = !isLoading && !isPending && info.isStopping !== true && (role === 'master' || isLinkUp);
+    const hasGoodDisk = this.diskError === null && info.failedSave === undefined;
+    return isAtWork && hasGoodDisk && Math.min(this.noLeaseSinceMs, this.noQuorumSinceMs) === Infinity;
+  }
+
+  /** Leaves out the ping that is due now, and returns whether it does. Only a cache-server shows every trouble in INFO. */
+  skipPing(nowMs: number): boolean {
+    if (!this.hasMemberInfo || this.unanswered > 0) return false;
+    this.pingedMs = nowMs;
+    return true;
   }
 
   /** The silence so far has a known cause, and is no reason to close the connection. */

@@ -7,13 +7,17 @@
  * of `down-after-ms`. Therefore the majority is reached within some milliseconds of the last necessary opinion, and
  * the opinion of a config server that is cut off soon stops counting.
  *
+ * The monitor is *calm* while all members answer and work, no config server misses one, and its own timers are punctual.
+ * It then asks only for INFO. The leader still knows within 100 ms when a master fell silent, because a renewal of the
+ * lease stands for a ping. The others agree with its opinion at once (failover/detector.ts), so no failover is later.
+ *
  * A member at whose address a wrong node answers (wrong-node.ts) is gone. The opinion on it is `refused`, which all
  * versions can read. A member whose watchdog reports a long command is alive until `busy-limit-ms`.
  *
  * The monitor decides nothing and stores nothing: other parts ask it, and its data ends with the process.
  */
 import { isIP } from 'node:net';
-import { isFailpointOn } from '../../../base';
+import { everyUnlessCalm, isFailpointOn } from '../../../base';
 import {
   Detector,
   LocalHealth,
@@ -27,7 +31,7 @@ import type { Opinions } from '../../../parts/peers';
 import type { NodeId } from '../../../raft';
 import { clusterCan } from '../../../slots';
 import { isDeathConfirmed } from './attestation';
-import { MemberConnection } from './member-connection';
+import { INFO_INTERVAL_MS, MemberConnection } from './member-connection';
 import { MemberIndex, type IndexedMember } from '../leases/member-index';
 import type { ControlHost, Figures, LinkReply, MonitorPart, Observation } from '../control-host';
 import type { NodeInfo } from './info-reader';
@@ -54,6 +58,8 @@ const PINGS_PER_DOWN_AFTER = 10;
 const TICKS_PER_PING = 2;
 /** A crash and a restart must be noticed quickly, however long a silence is tolerated. */
 const PING_INTERVAL_MS_MAX = 100;
+/** A renewal stands for a ping if it is not older than this multiple of their interval. */
+const RENEWAL_AGE_FACTOR = 1.1;
 /** A node may lack its lease for so long after a pause or a change of leader. */
 const NO_LEASE_AFTER_MS = 1000;
 /** The most that a starved config server adds to `down-after-ms`, as a multiple of it. */
@@ -70,6 +76,7 @@ const INFO_AGE_MS_MAX = 3000;
 export class Monitor implements MonitorPart {
   /** Called in order when a member's report or health has changed. */
   readonly listeners: ((memberId: string) => void)[] = [];
+  isCalm = false;
   private readonly connections = new Map<string, MemberConnection>();
   private readonly detector: Detector;
   private readonly localHealth: LocalHealth;
@@ -80,6 +87,7 @@ export class Monitor implements MonitorPart {
   private sentDown = '';
   private sentMs = -Infinity;
   private pingIntervalMs = 0;
+  private infoRound = 0;
   private cancelTick: (() => void) | null = null;
 
   constructor(private readonly host: ControlHost) {
@@ -132,6 +140,7 @@ export class Monitor implements MonitorPart {
   opinionsCame(from: NodeId, opinions: Opinions): void {
     this.detector.heard(from, opinions, this.observe());
     this.peerOpinions.set(from, { ...opinions, atMs: this.nowMs });
+    if (opinions.down.length > 0) this.sendIfChanged();
     for (const { memberId } of opinions.down) this.notifyListeners(memberId);
   }
 
@@ -172,7 +181,9 @@ export class Monitor implements MonitorPart {
   /** The member has asked this leader for its lease or duty. */
   renewed(memberId: string): void {
     const connection = this.connections.get(memberId);
-    if (connection !== undefined) connection.calledMs = this.nowMs;
+    if (connection === undefined) return;
+    connection.calledMs = this.nowMs;
+    if (this.isCalm && connection.isCalm) this.alive(connection);
   }
 
   /** Milliseconds since the member itself called this config server, with a renewal or by its watchdog. */
@@ -433,15 +444,44 @@ export class Monitor implements MonitorPart {
     return nowMs;
   }
 
-  private tick(): void {
+  private findsCalm(): boolean {
+    if (this.pingIntervalMs < PING_INTERVAL_MS_MAX || this.localHealth.extraSilenceMs > 0) return false;
+    if (this.sentDown !== '' || this.host.state.failovers.size > 0) return false;
+    for (const { atMs, down } of this.peerOpinions.values())
+      if (down.length > 0 && this.nowMs - atMs < CALM_SEND_MS) return false;
+    for (const connection of this.connections.values()) if (!connection.isCalm) return false;
+    return true;
+  }
+
+  /** All config servers ask at the same times of day, so that a node wakes once for them. Nothing else depends on that. */
+  private askCalmly(nowMs: number): void {
+    const round = Math.floor((this.host.world.clock.wallMs() + this.pingIntervalMs / 4) / INFO_INTERVAL_MS);
+    for (const connection of this.connections.values()) {
+      if (round !== this.infoRound) connection.ask();
+      if (this.isWatchedClosely(connection.memberId)) {
+        if (nowMs - connection.calledMs <= this.pingIntervalMs * RENEWAL_AGE_FACTOR) connection.skipPing(nowMs);
+      } else if (connection.skipPing(nowMs)) {
+        this.detector.unasked(connection.memberId, nowMs);
+      }
+    }
+    this.infoRound = round;
+  }
+
+  /** Whether a failover may wait for the opinion on this member: a master, or one of several replicas. */
+  private isWatchedClosely(memberId: string): boolean {
+    const group = this.host.isLeader ? this.memberIndex.at(this.host.state, memberId)?.group : undefined;
+    return group !== undefined && (group.master?.id === memberId || group.members.length > 2);
+  }
+
+  private tick(elapsedMs: number): void {
     const nowMs = this.observe();
     const extraMsMax = STARVED_FACTOR_MAX * this.host.state.settings['down-after-ms'];
-    this.localHealth.tick(nowMs, this.pingIntervalMs / TICKS_PER_PING, extraMsMax);
+    this.localHealth.tick(nowMs, elapsedMs, extraMsMax);
     this.detector.rules = this.rules;
+    if (this.isCalm) this.askCalmly(nowMs);
     for (const connection of this.connections.values()) connection.tick(nowMs, this.pingIntervalMs, this.silenceMsMax);
     this.sendIfChanged();
-    const isCalm = this.sentDown === '';
-    if (nowMs - this.sentMs >= (isCalm ? CALM_SEND_MS : this.pingIntervalMs)) this.sendOpinions();
+    if (nowMs - this.sentMs >= (this.sentDown === '' ? CALM_SEND_MS : this.pingIntervalMs)) this.sendOpinions();
   }
 
   private sendIfChanged(): void {
@@ -469,7 +509,13 @@ export class Monitor implements MonitorPart {
     this.pingIntervalMs = pingMs;
     this.detector.rules = this.rules;
     this.cancelTick?.();
-    this.cancelTick = this.host.world.timers.every(pingMs / TICKS_PER_PING, () => this.tick());
+    this.isCalm = false;
+    this.cancelTick = everyUnlessCalm(
+      this.host.world.timers,
+      pingMs / TICKS_PER_PING,
+      (elapsedMs) => this.tick(elapsedMs),
+      () => (this.isCalm = this.findsCalm()),
+    );
   }
 
   private get rules(): Detector['rules'] {

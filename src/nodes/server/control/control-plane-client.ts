@@ -5,7 +5,7 @@
  * A managed node starts *pending*: it loads its data from disk, and then accepts neither writes nor replicas until it
  * is told its duty. So a node that lost its data and starts empty cannot wipe its replicas, and a master that was
  * replaced while it was down cannot continue as master. The duty comes with each answer to a lease renewal
- * (views/lease-answer.ts), ten times a second.
+ * (views/lease-answer.ts).
  *
  * An answer may be late. It is ignored if it is based on an older view than the newest one known here, or if it was
  * requested before the last change of role. Otherwise a replica that has just been promoted could follow its former
@@ -17,7 +17,7 @@
  * and then becomes a replica, which discards them. Writes of clients run, and are acknowledged, only under a lease
  * (LeaseGuard).
  */
-import { decodeUtf8, isFailpointOn } from '../../../base';
+import { decodeUtf8, everyUnlessCalm, isFailpointOn } from '../../../base';
 import { addressOf, networkOf, type ReplyHandler } from '../../../net';
 import type { Reply } from '../../../resp';
 import { GROUP_NONE, hasMasterRestarted, type ClusterView } from '../../../slots';
@@ -48,9 +48,9 @@ import { WriteFreeze } from './write-freeze';
 const FAILPOINT_LEASE_MS = 3_600_000;
 /** How often the leases are checked if no client sends anything. */
 const TICK_MS = 50;
-const TICKS_PER_STORE = 10;
+const STORE_EVERY_MS = 500;
 /** Creating a file can wait for a busy disk. So a new view is stored only after the renewal that ends a failover. */
-const TICKS_AFTER_VIEW = 2;
+const STORE_AFTER_VIEW_MS = 150;
 /** After so long without an answer of the config servers, a node takes its role from its master. */
 const OUTAGE_MS = 1000;
 /** A restarted node that has no keys gives up its group after so many answers that do not know it. */
@@ -89,7 +89,7 @@ export class ControlPlaneClient implements ViewFollower {
   /** Why the last duty was refused; else ''. */
   private refusedDuty = '';
   private unassignedAnswers = 0;
-  private ticksToStore = TICKS_PER_STORE;
+  private storeInMs = STORE_EVERY_MS;
   /** How much longer a new master pauses writes for which it lacks replicas. */
   private replicasAwaitedMs = 0;
   private tenure: Tenure | null = null;
@@ -132,7 +132,12 @@ export class ControlPlaneClient implements ViewFollower {
     world.log('notice', 'Waiting for the config servers to assign a role to this node');
     if (isFailpointOn('pending-serves')) this.guard.renewed(world.clock.monotonicMs(), FAILPOINT_LEASE_MS, 0);
     if (this.identity.directory === null && !this.node.moves!.hasKeys) this.identity.bind('', GROUP_NONE);
-    this.cancelTick = world.timers.every(TICK_MS, () => this.tick());
+    this.cancelTick = everyUnlessCalm(
+      world.timers,
+      TICK_MS,
+      (elapsedMs) => this.tick(elapsedMs),
+      () => this.isCalm,
+    );
     this.link = new ViewLink(world, servers, this, this.connect);
     settings.onChange('config-servers', (addresses) => this.link?.useServers(addresses.map(addressOf)));
     if (settings.values['group'] > 0) this.joinRequest = new JoinRequest(this.node, this, this.link);
@@ -187,24 +192,28 @@ export class ControlPlaneClient implements ViewFollower {
     this.link?.renewNow();
   }
 
-  private tick(): void {
+  private get isCalm(): boolean {
+    return this.link!.isCalm && (this.isAtRest() || (this.duty === 'serve' && this.replicasAwaitedMs === 0));
+  }
+
+  private tick(elapsedMs: number): void {
     const { identity } = this;
     const nowMs = this.node.world.clock.monotonicMs();
     this.node.states.outageNote = this.link?.outageNote ?? '';
     this.guard.checkLease(nowMs);
-    if (this.replicasAwaitedMs > 0) this.awaitReplicas(this.replicasAwaitedMs - TICK_MS);
+    if (this.replicasAwaitedMs > 0) this.awaitReplicas(this.replicasAwaitedMs - elapsedMs);
     this.groupLease.tick(nowMs, identity.node);
     this.joinRequest?.tick(nowMs);
     if (this.duty === 'wait') this.node.replication.replicaRole.dropStalledLoad();
-    this.ticksToStore--;
-    if (this.ticksToStore === 0) this.store();
+    this.storeInMs -= elapsedMs;
+    if (this.storeInMs <= 0) this.store();
     // A node that has never been in a group has no reason to stay with its first config servers.
     if (identity.cluster === '' && identity.group === GROUP_NONE && this.link!.foreignCluster !== '') this.forget();
   }
 
   /** The node may get a directory at any time, so this is repeated. */
   private store(): void {
-    this.ticksToStore = TICKS_PER_STORE;
+    this.storeInMs = STORE_EVERY_MS;
     this.identity.store(this.newestView);
     this.grants.storeIfDue();
   }
@@ -300,6 +309,12 @@ export class ControlPlaneClient implements ViewFollower {
     return this.node.settings.values['config-password'];
   }
 
+  isAtRest(): boolean {
+    if (this.duty === 'unassigned') return this.identity.group === GROUP_NONE && this.joinRequest === null;
+    const isServing = this.newestView?.group(this.group)?.state === 'serving';
+    return this.duty === 'follow' && isServing && this.node.replication.replicaRole.isConnected;
+  }
+
   introduction(): null {
     return null;
   }
@@ -322,7 +337,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
     this.groupLease.follow(this.tenure, this.newestView);
-    this.ticksToStore = Math.min(this.ticksToStore, TICKS_AFTER_VIEW);
+    this.storeInMs = Math.min(this.storeInMs, STORE_AFTER_VIEW_MS);
     this.node.proxySessions.follow(this.newestView!, this.group);
     this.node.moves!.review();
     this.link?.viewInForce(version, state === 'serving');

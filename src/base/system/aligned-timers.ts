@@ -9,7 +9,7 @@
  * A task keeps its interval. Only its first run, and the one after a late run, are up to half a step of the grid off.
  * Runs that a paused process has missed are not made up for.
  */
-import type { Clock, Timers } from '../../base';
+import type { Clock, Timers } from '../world';
 
 /** A task gets the first of these that divides its interval. Any other task has a timer of its own. */
 const GRIDS_MS = [100, 50];

@@ -1,7 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { realClock, realTimers } from '../../src/base';
+import { alignedTimers, everyUnlessCalm, realClock, realTimers } from '../../src/base';
 import { atEndOfTurn, currentTransport, nativeNetwork, useTransport } from '../../src/net/transport-choice';
-import { alignedTimers } from '../../src/programs/daemon/aligned-timers';
 import { HAS_ADDON } from '../net/transports';
 import { VirtualTime } from '../sim/virtual-time';
 
