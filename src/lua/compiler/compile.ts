@@ -19,8 +19,9 @@ import { allOf, firstOf, NO_RESULTS, PENDING, type LuaFunction, type LuaValue } 
 import { TOO_DEEP } from '../syntax/expression-parser';
 import { syntaxError, type Literal } from '../syntax/lexer';
 import { parse } from '../syntax/parser';
-import type { NodeOf } from '../syntax/tree';
+import type { Block, NodeOf } from '../syntax/tree';
 import type { Chunk } from './function-writer';
+import { canInterpret, interpret } from './interpreter';
 import { compileFunction } from './statements';
 
 /** Everything that compiled code can name, apart from its own variables. It uses no global of JavaScript. */
@@ -65,19 +66,49 @@ export interface Template {
 }
 
 /**
+ * Returns a function with code of its own. If it can be interpreted, it is compiled only at its second call.
+ * @throws LuaError
+ */
+export function compileLate(source: string, name: string, environment: Environment): LuaFunction {
+  const tree = withinStack(name, () => parse(source, name));
+  if (!canInterpret(tree.body.block)) return compile(tree, name, environment, false).instantiate([]);
+  let block: Block | null = tree.body.block;
+  let compiled: LuaFunction | null = null;
+  return () => {
+    const unused = block;
+    block = null;
+    // Nested interpreters could fill the stack of JavaScript.
+    if (unused !== null && VM.nesting === 0) return interpret(unused, name, environment);
+    compiled ??= compile(source, name, environment, false).instantiate([]);
+    return compiled();
+  };
+}
+
+/**
  * @param isTemplate if false, the code has the literals of this source, and ignores those of an instance
  * @throws LuaError
  */
-export function compile(source: string, name: string, environment: Environment, isTemplate: boolean): Template {
+export function compile(
+  source: string | ReturnType<typeof parse>,
+  name: string,
+  environment: Environment,
+  isTemplate: boolean,
+): Template {
   const chunk: Chunk = { name, isTemplate, sites: [], longStrings: [], functions: [] };
   const scope = { ...SUPPORT, environment, sites: chunk.sites, longStrings: chunk.longStrings };
-  try {
-    const { body, keys } = parse(source, name);
+  return withinStack(name, () => {
+    const { body, keys } = typeof source === 'string' ? parse(source, name) : source;
     const main = compileFunction(chunk, body);
     // The parentheses make V8 compile the function at once, which saves it a second pass over the text.
     const code = `"use strict"; return (function (literals) {\n${chunk.functions.join('\n')}\nreturn ${main}(); });`;
     const compiled = compileJavaScript(code, Object.keys(scope), { filename: 'lua' });
     return { keys, instantiate: compiled(...Object.values(scope)) as Template['instantiate'] };
+  });
+}
+
+function withinStack<Result>(name: string, task: () => Result): Result {
+  try {
+    return task();
   } catch (error) {
     // The compiler is recursive also for chains such as `a + b + …`, which the parser does not limit.
     throw isRangeError(error) ? syntaxError(name, 1, TOO_DEEP) : error;

@@ -13,7 +13,7 @@ import type { ArithmeticOperator, Expression, FunctionBody, NodeOf, OrderOperato
 import { isBoxed, NIL, type FunctionWriter } from './function-writer';
 import { isBoolean, isNumber } from './inference';
 
-const EVENTS: Readonly<Record<ArithmeticOperator, ArithmeticEvent>> = {
+export const EVENTS: Readonly<Record<ArithmeticOperator, ArithmeticEvent>> = {
   '+': '__add',
   '-': '__sub',
   '*': '__mul',
@@ -96,20 +96,8 @@ export abstract class ExpressionCompiler {
     return `${callee}(${[...self, ...args.map((node) => this.value(node))].join()})`;
   }
 
-  /** How an error message names the value of an expression. */
   protected originOf(node: Expression): Origin | null {
-    switch (node.kind) {
-      case 'variable':
-        return { kind: this.out.isUpvalue(node.variable) ? 'upvalue' : 'local', name: node.variable.name };
-      case 'global':
-        return { kind: 'global', name: node.name };
-      case 'index':
-        return { kind: 'field', name: untilZero(stringOf(node.key) ?? '?') };
-      case 'parentheses':
-        return this.originOf(node.inner);
-      default:
-        return null;
-    }
+    return originOf(node, this.out);
   }
 
   /** Evaluates an expression into the newest temporary. */
@@ -182,9 +170,7 @@ export abstract class ExpressionCompiler {
     const a = operator === '..' ? this.value(left) : this.operand(left);
     const b = this.operand(right);
     if (operator === '==' || operator === '~=') return this.equality(target, node, a, b);
-    // In `a .. b .. c`, Lua gives the result of `b .. c` the name of `b`.
-    const named = operator === '..' && right.kind === 'binary' && right.operator === '..' ? right.left : right;
-    const site = out.site(node.line, this.originOf(left), this.originOf(named));
+    const site = out.site(node.line, this.originOf(left), this.originOf(namedOperandOf(node)));
     if (operator === '..') return out.operation(target, `concat(${a}, ${b}, ${site})`);
     const unknown = [...(isNumber(left) ? [] : [a]), ...(isNumber(right) ? [] : [b])];
     this.numeric(target, unknown, onNumbers(operator, a, b), onAnyValues(operator, a, b, site));
@@ -219,7 +205,7 @@ export abstract class ExpressionCompiler {
     const { out } = this;
     if (fields.length === 0) {
       out.write(`${target} = new Table();`);
-    } else if (fields.length <= ELEMENTS_PER_PART && fields.every(({ key }) => key === null)) {
+    } else if (isShortList(fields)) {
       out.write(`${target} = new Table(${this.array(fields.map(({ value }) => value))});`);
     } else if (isSmallRecord(fields)) {
       const entries = fields.flatMap(({ key, value }) => [this.value(key!), this.value(value)]);
@@ -256,6 +242,27 @@ export abstract class ExpressionCompiler {
   }
 }
 
+/** How an error message names the value of an expression. */
+export function originOf(node: Expression, scope?: Pick<FunctionWriter, 'isUpvalue'>): Origin | null {
+  switch (node.kind) {
+    case 'variable':
+      return { kind: scope?.isUpvalue(node.variable) === true ? 'upvalue' : 'local', name: node.variable.name };
+    case 'global':
+      return { kind: 'global', name: node.name };
+    case 'index':
+      return { kind: 'field', name: untilZero(stringOf(node.key) ?? '?') };
+    case 'parentheses':
+      return originOf(node.inner, scope);
+    default:
+      return null;
+  }
+}
+
+/** The expression after which the right operand is named. In `a .. b .. c`, Lua gives `b .. c` the name of `b`. */
+export function namedOperandOf({ operator, right }: NodeOf<'binary'>): Expression {
+  return operator === '..' && right.kind === 'binary' && right.operator === '..' ? right.left : right;
+}
+
 function onNumbers(operator: ArithmeticOperator | OrderOperator, a: string, b: string): string {
   if (operator === '%') return `modulo(${a}, ${b})`;
   return operator === '^' ? `power(${a}, ${b})` : `${a} ${operator} ${b}`;
@@ -289,7 +296,11 @@ function isSmallPrimitive(node: Expression): boolean {
   return node.kind === 'constant' ? (stringOf(node) ?? '').length <= SHORT_STRING_MAX : isNumber(node);
 }
 
-function isSmallRecord(fields: readonly TableField[]): boolean {
+export function isShortList(fields: readonly TableField[]): boolean {
+  return fields.length <= ELEMENTS_PER_PART && fields.every(({ key }) => key === null);
+}
+
+export function isSmallRecord(fields: readonly TableField[]): boolean {
   if (fields.length > UNINDEXED_ENTRIES_MAX) return false;
   const names = new Set(fields.map(({ key }) => stringOf(key)));
   return names.size === fields.length && !names.has(null);

@@ -2,17 +2,17 @@
  * Templates: chunks that differ only in their literals and comments share their code.
  *
  * Many programs write their data into the text of a script, so each script runs once. Compiling it would cost ten times
- * as much as running it. The first chunk of a *shape* (see `Lexer.readShape`) is compiled with its literals, which gives the
- * fastest code. The second one becomes the template, and all further ones are not even parsed.
+ * as much as running it. The first chunk of a *shape* (see `Lexer.readShape`) gets code with its own literals, which is the
+ * fastest. The second one becomes the template, and all further ones are not even parsed.
  */
 import { KIB, NameMap } from '../../base';
 import { LuaError } from '../runtime/errors';
 import type { LuaFunction } from '../runtime/values';
 import { Lexer } from '../syntax/lexer';
-import { compile, type Environment, type Template } from './compile';
+import { compile, compileLate, type Environment, type Template } from './compile';
 
 const SOURCE_BYTES_MAX = 64 * KIB;
-/** All templates are dropped when their sources exceed this. Their code is about twenty times as large. */
+/** All templates are dropped when their sources exceed this. */
 const KEPT_BYTES_MAX = 256 * KIB;
 /** What even the shortest template takes, in bytes of source. */
 const ENTRY_BYTES = 128;
@@ -26,11 +26,14 @@ export class Templates {
 
   /** @throws LuaError */
   compile(source: string, name: string): LuaFunction {
-    return this.fromTemplate(source, name) ?? compile(source, name, this.environment, false).instantiate([]);
+    const { environment } = this;
+    if (source.length + name.length > SOURCE_BYTES_MAX)
+      return compile(source, name, environment, false).instantiate([]);
+    return this.fromTemplate(source, name) ?? compileLate(source, name, environment);
   }
 
   private fromTemplate(source: string, name: string): LuaFunction | null {
-    const read = source.length + name.length > SOURCE_BYTES_MAX ? null : shapeOf(source);
+    const read = shapeOf(source);
     if (read === null) return null;
     const { literals, shape } = read;
     const key = `${name.length} ${name}${shape}`;
