@@ -12,7 +12,7 @@
  * power of two, so `% 1024` is the low ten bits, and the sign of the 32-bit integer does not matter.
  */
 import crc from 'crc-32';
-import { readInt32, wordsOf } from '../base';
+import { asBuffer, readInt32, wordsOf } from '../base';
 import { CRC_TABLES, crc32 } from './crc32';
 
 declare const brand: unique symbol;
@@ -26,6 +26,9 @@ const SLOT_MASK = SLOT_COUNT - 1;
 const OPENING_BRACE = 123;
 const CLOSING_BRACE = 125;
 const EACH_BYTE = 0x01010101;
+const LONG_KEY_BYTES = 512;
+
+let fastCrc32: ((bytes: Uint8Array) => number) | null = null;
 
 /**
  * Returns the slot of a key: `crc32(key) % 1024`. If the key has a hash tag, as `{user:1}:basket` has, only the tag is
@@ -33,15 +36,18 @@ const EACH_BYTE = 0x01010101;
  * cluster.
  */
 export function slotOf(key: string | Uint8Array): SlotId {
-  const bytes = typeof key === 'string' ? Buffer.from(key) : key;
-  const opening = bytes.indexOf(OPENING_BRACE);
-  const closing = opening < 0 ? -1 : bytes.indexOf(CLOSING_BRACE, opening);
-  const hashed = closing > opening + 1 ? bytes.subarray(opening + 1, closing) : bytes;
-  return ((crc.buf(hashed) >>> 0) % SLOT_COUNT) as SlotId;
+  return ((crc.buf(hashedPartOf(typeof key === 'string' ? Buffer.from(key) : key)) >>> 0) % SLOT_COUNT) as SlotId;
 }
 
-/** The slot of the key in `buffer[start, end)`. Allocates nothing. */
+function hashedPartOf(bytes: Uint8Array): Uint8Array {
+  const opening = bytes.indexOf(OPENING_BRACE);
+  const closing = opening < 0 ? -1 : bytes.indexOf(CLOSING_BRACE, opening);
+  return closing > opening + 1 ? bytes.subarray(opening + 1, closing) : bytes;
+}
+
+/** The slot of the key in `buffer[start, end)`. Allocates nothing, unless the key is very long. */
 export function slotOfBytes(buffer: Uint8Array, start: number, end: number): SlotId {
+  if (end - start >= LONG_KEY_BYTES) return slotOfLong(buffer, start, end);
   const tables = CRC_TABLES;
   const words = wordsOf(buffer);
   let hash = -1;
@@ -62,6 +68,12 @@ export function slotOfBytes(buffer: Uint8Array, start: number, end: number): Slo
     hash = (hash >>> 8) ^ tables[(hash ^ byte) & 255];
   }
   return (~hash & SLOT_MASK) as SlotId;
+}
+
+/** Node searches and hashes with vector instructions. Its zlib is loaded only for this. */
+function slotOfLong(buffer: Uint8Array, start: number, end: number): SlotId {
+  fastCrc32 ??= process.getBuiltinModule?.('zlib').crc32 ?? crc32;
+  return (fastCrc32(hashedPartOf(asBuffer(buffer).subarray(start, end))) & SLOT_MASK) as SlotId;
 }
 
 /** Tests four bytes at once: a brace becomes zero, and only a zero byte gains its top bit when 1 is subtracted. */

@@ -39,7 +39,8 @@ describe('slotOf', () => {
 
   test('agrees with slotOfBytes at any position in a buffer', () => {
     fc.assert(
-      fc.property(keys, fc.nat(9), (key, before) => {
+      fc.property(keys, fc.nat(9), fc.constantFrom(0, 505, 2000), (short, before, padding) => {
+        const key = Buffer.concat([short.subarray(0, before), Buffer.alloc(padding, 'x'), short.subarray(before)]);
         expect(slotInside(key, before)).toBe(slotOf(key));
       }),
       { numRuns: 1000 },

@@ -30,6 +30,11 @@ export function numberText(value: number, precision = 14): string {
   if (precision >= 14 && Number.isInteger(value) && Math.abs(value) < (precision > 15 ? 2 ** 53 : 1e14)) {
     return Object.is(value, -0) ? '-0' : String(value);
   }
+  // A double keeps any decimal number of so few digits, so rounding gives its shortest form too.
+  if (precision <= EXACT_DIGITS && Math.abs(value) >= 1e-4 && Math.abs(value) < 1e14) {
+    const shortest = String(value);
+    if (shortest.length <= precision) return shortest;
+  }
   return (hasSign(value) ? '-' : '') + formatGeneral(Math.abs(value), precision, false);
 }
 

@@ -136,9 +136,11 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     if (length > 0) {
       call.replacing(2, TYPE_STRING);
       prepareResult(call, length);
+      for (let i = 2; i < call.argc; i++) RECORDS[i] = call.database.peek(call.arg(i));
       for (let at = 0; at < length; at += BIT_BLOCK_BYTES) {
         combineBlock(call, operation, at, Math.min(BIT_BLOCK_BYTES, length - at));
       }
+      RECORDS.length = KEPT_RECORDS;
       if (operation >= DIFF) propagateResult(call);
       call.changed(1, 'set', 2);
     } else if (call.database.delete(call.arg(2))) {
@@ -224,6 +226,9 @@ const SHARED = 2;
 const NEWLY_SHARED = 3;
 
 const NO_VALUE = new Bytes();
+const KEPT_RECORDS = 16;
+/** The record of each key of a BITOP, by its argument. None moves while the blocks are combined. */
+const RECORDS = Array.from({ length: KEPT_RECORDS }, () => 0);
 
 /**
  * Makes the destination (argument 2) a string of `length` bytes without expiry. If it is also a source, it keeps
@@ -267,12 +272,12 @@ function combineBlock(call: Call, operation: number, at: number, count: number):
   } else if (operation === ONE) {
     combineBitBlocks(RESULT, RESULT, 'andNot', SHARED, count);
   }
-  storeBitBlock(RESULT, call.stringOf(call.database.peek(call.arg(2))), at, count);
+  storeBitBlock(RESULT, call.stringOf(RECORDS[2]), at, count);
 }
 
 /** Loads bytes `at` to `at + count - 1` of the string whose key is argument i. */
 function loadBlock(call: Call, i: number, at: number, count: number, into: BitBlock): void {
-  const record = call.database.peek(call.arg(i));
+  const record = RECORDS[i];
   loadBitBlock(into, record === 0 ? NO_VALUE : call.stringOf(record), at, count);
 }
 
