@@ -26,16 +26,30 @@ import { writeProxyAnswer, writeServerAnswer, type Duty, type ServerLeaseAnswer 
 import type { ControlHost, Figures, LeaseAnswer, LeaseManagerPart } from '../control-host';
 import type { Monitor } from '../failover/monitor';
 import type { ForkPoint } from '../state/records';
+import type { ConfigState } from '../state/state';
 import { MemberIndex } from './member-index';
 
-/** Key in `begun`, in place of a group number, for changes of master that arrived as part of a whole state. */
-const FROM_SNAPSHOT = -1;
-/** The same for the last change of a dual write, which is fenced like a change of master. */
-const DUAL_WRITE = -2;
-/** And for the last hold of moving slots. */
-const HOLD = -3;
-/** And for the last change in which a database gets or loses its home. */
-const MODE_CHANGE = -4;
+/** A change that proxies must obey before it goes on. `mark` tells it from earlier changes of its subject. */
+interface Barrier {
+  readonly subject: string;
+  readonly mark: number;
+  /** The first view that has it. For a change of master, that is the view in which its mark is first seen. */
+  readonly version: number;
+}
+
+function barriersOf({ failovers, view }: ConfigState): Barrier[] {
+  const since = (subject: string, version: number): Barrier => ({ subject, mark: version, version });
+  return [
+    ...Array.from(failovers.values(), ({ epoch, group }) => ({
+      subject: `group ${group}`,
+      mark: epoch,
+      version: view.version,
+    })),
+    since('dual write', view.dualWrite?.version ?? 0),
+    ...view.moves.map(({ hold }) => since('hold', hold)),
+    ...view.databases.entries.map((entry) => since('mode', entry.change?.version ?? entry.since ?? 0)),
+  ].filter(({ version }) => version > 0);
+}
 
 export class LeaseManager implements LeaseManagerPart {
   /** A proxy has reported that a newer view is in force there. */
@@ -51,14 +65,8 @@ export class LeaseManager implements LeaseManagerPart {
   private readonly suspendedGroups = new Set<number>();
   /** Groups with a proposed, undecided `confirm-members`. */
   private readonly confirming = new Set<number>();
-  /**
-   * The view in which each group's last change of master began, and when this node saw it. {@link FROM_SNAPSHOT} stands
-   * for changes that it did not see one by one.
-   */
-  private readonly begun = new Map<
-    number,
-    { readonly epoch: number; readonly version: number; readonly atMs: number }
-  >();
+  /** The last barrier of each subject, and when this node saw it. */
+  private readonly begun = new Map<string, Barrier & { readonly atMs: number }>();
   private seenVersion = -1;
   /** The longest `lease-ms` that was ever set, because a former leader may have granted it. */
   longestLeaseMs = 0;
@@ -89,23 +97,18 @@ export class LeaseManager implements LeaseManagerPart {
   }
 
   stateChanged(): void {
-    const { view, failovers, settings, proxies } = this.host.state;
+    const { view, settings, proxies } = this.host.state;
     if (view.version === this.seenVersion) return;
     this.longestLeaseMs = Math.max(this.longestLeaseMs, settings['lease-ms']);
-    const atMs = this.nowMs;
-    if (view.version > this.seenVersion + 1) this.begun.set(FROM_SNAPSHOT, { epoch: 0, version: view.version, atMs });
+    const barriers = barriersOf(this.host.state);
+    // Views that this node has not seen one by one may have had any barrier.
+    if (view.version > this.seenVersion + 1)
+      barriers.unshift({ subject: 'snapshot', mark: view.version, version: view.version });
     this.seenVersion = view.version;
-    for (const { group, epoch } of failovers.values()) {
-      if (this.begun.get(group)?.epoch !== epoch) this.begun.set(group, { epoch, version: view.version, atMs });
-    }
-    if (view.dualWrite !== null && this.begun.get(DUAL_WRITE)?.version !== view.dualWrite.version)
-      this.begun.set(DUAL_WRITE, { epoch: 0, version: view.dualWrite.version, atMs });
-    for (const { hold } of view.moves)
-      if (hold > (this.begun.get(HOLD)?.version ?? 0)) this.begun.set(HOLD, { epoch: 0, version: hold, atMs });
-    for (const { change, since = 0 } of view.databases.entries) {
-      const version = change?.version ?? since;
-      if (version > (this.begun.get(MODE_CHANGE)?.version ?? 0))
-        this.begun.set(MODE_CHANGE, { epoch: 0, version, atMs });
+    for (const barrier of barriers) {
+      const last = this.begun.get(barrier.subject);
+      if (barrier.mark !== last?.mark && barrier.version > (last?.version ?? -1))
+        this.begun.set(barrier.subject, { ...barrier, atMs: this.nowMs });
     }
     const runs = new Set([...proxies.values()].map(({ runId }) => runId));
     this.proxies.forgetLapsed(this.nowMs, (holder) => runs.has(holder));
