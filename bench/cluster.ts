@@ -25,7 +25,13 @@ const KEY_COUNT = 100_000;
 const VALKEY_SLOTS = 16_384;
 const IDLE_CPU: Target = { must: 5, aim: 2 };
 const LOADED_CPU: Target = { must: 2.1, aim: 1.5 };
-const CASES = [1, 16].flatMap((pipeline) => ['SET', 'GET'].map((command) => ({ command, pipeline })));
+const CASES = [1, 16].flatMap((pipeline) =>
+  ['SET', 'GET'].map((command) => ({ command, pipeline, target: LOADED_CPU })),
+);
+const DIRECT_CASES = [
+  { command: 'SET', pipeline: 1, target: { must: 1.1, aim: 1 } },
+  { command: 'SET', pipeline: 16, target: { must: 1, aim: 0.7 } },
+];
 
 /** A cluster under load. `flags` tell redis-benchmark how to use it. */
 interface Side {
@@ -37,8 +43,15 @@ interface Side {
 export async function benchCluster(options: Options): Promise<Report> {
   const [, valkey] = newestPeers();
   const [settleSeconds, idleSeconds, rounds, requests] = options.quick ? [5, 5, 1, 20_000] : [60, 30, 5, 100_000];
-  const rows = await idleRows(valkey, settleSeconds, idleSeconds);
-  for (const appendonly of ['no', 'yes']) rows.push(...(await loadedRows(valkey, appendonly, rounds, requests)));
+  const parts = {
+    idle: () => idleRows(valkey, settleSeconds, idleSeconds),
+    proxy: () => loadedRows(valkey, 'no', rounds, requests),
+    file: () => loadedRows(valkey, 'yes', rounds, requests),
+    direct: () => directRows(valkey, rounds, requests),
+  };
+  const rows: string[][] = [];
+  for (const [name, measure] of Object.entries(parts))
+    if (options.only?.includes(name) !== false) rows.push(...(await measure()));
   return {
     name: 'cluster',
     title: 'A whole cluster, and a Valkey Cluster',
@@ -84,23 +97,44 @@ async function loadedRows(valkey: Program, appendonly: string, rounds: number, r
       { port: cluster.proxies[0].port, flags: [], pids: cluster.all.map((node) => node.process.pid) },
       { port: peers[0].port, flags: ['--cluster'], pids: peers.map(({ pid }) => pid) },
     ];
-    const costs = CASES.map(() => sides.map((): number[] => []));
-    // In the first round V8 compiles the code, and the keys are created.
-    for (let round = 0; round <= rounds; round++) {
-      for (const [i, { command, pipeline }] of CASES.entries()) {
-        for (const j of round % 2 === 0 ? [0, 1] : [1, 0]) {
-          const micros = await cpuMicrosPerOperation(sides[j], command, pipeline, requests * Math.sqrt(pipeline));
-          if (round > 0) costs[i][j].push(micros);
-        }
-      }
-    }
     const files = appendonly === 'yes' ? ', append-only file' : '';
-    return CASES.map(({ command, pipeline }, i) =>
-      rowOf(`${command}, pipeline ${pipeline}${files}: µs of CPU`, costs[i][0], costs[i][1], LOADED_CPU),
-    );
+    return await compare(sides, CASES, files, rounds, requests);
   } finally {
     await Promise.all([cluster.stop(), ...peers.map((peer) => peer.kill())]);
   }
+}
+
+/** Only the two data nodes count here. Ours has its lease and its slots from a config server. */
+async function directRows(valkey: Program, rounds: number, requests: number): Promise<string[][]> {
+  const peers = await startValkeyCluster(valkey, 'no', 1);
+  const cluster = newCluster({ groups: [2] });
+  try {
+    await cluster.start();
+    const members = cluster.servers;
+    const sides: Side[] = [
+      { port: members[0].port, flags: [], pids: members.map((node) => node.process.pid) },
+      { port: peers[0].port, flags: [], pids: peers.map(({ pid }) => pid) },
+    ];
+    return await compare(sides, DIRECT_CASES, ', one master and its replica, direct', rounds, requests);
+  } finally {
+    await Promise.all([cluster.stop(), ...peers.map((peer) => peer.kill())]);
+  }
+}
+
+async function compare(sides: Side[], cases: typeof CASES, suffix: string, rounds: number, requests: number) {
+  const costs = cases.map(() => sides.map((): number[] => []));
+  // In the first round V8 compiles the code, and the keys are created.
+  for (let round = 0; round <= rounds; round++) {
+    for (const [i, { command, pipeline }] of cases.entries()) {
+      for (const j of round % 2 === 0 ? [0, 1] : [1, 0]) {
+        const micros = await cpuMicrosPerOperation(sides[j], command, pipeline, requests * Math.sqrt(pipeline));
+        if (round > 0) costs[i][j].push(micros);
+      }
+    }
+  }
+  return cases.map(({ command, pipeline, target }, i) =>
+    rowOf(`${command}, pipeline ${pipeline}${suffix}: µs of CPU`, costs[i][0], costs[i][1], target),
+  );
 }
 
 async function cpuMicrosPerOperation(side: Side, command: string, pipeline: number, requests: number): Promise<number> {
@@ -110,9 +144,9 @@ async function cpuMicrosPerOperation(side: Side, command: string, pipeline: numb
   return (1e6 * (cpuSecondsOfAll(side.pids) - before)) / requests;
 }
 
-/** Resolves with two masters, followed by their replicas, when those are in sync. */
-async function startValkeyCluster(valkey: Program, appendonly: string): Promise<ServerProcess[]> {
-  const busPorts = [0, 1, 2, 3].map(() => freePort());
+/** Resolves with the masters, followed by their replicas, when those are in sync. */
+async function startValkeyCluster(valkey: Program, appendonly: string, masters = 2): Promise<ServerProcess[]> {
+  const busPorts = Array.from({ length: 2 * masters }, () => freePort());
   const nodes: ServerProcess[] = [];
   for (const busPort of busPorts) {
     const flags = ['--cluster-enabled', 'yes', '--cluster-port', String(busPort), '--appendonly', appendonly];
@@ -121,16 +155,17 @@ async function startValkeyCluster(valkey: Program, appendonly: string): Promise<
     );
   }
   for (const node of nodes.slice(1)) await askOf(node, ['CLUSTER', 'MEET', '127.0.0.1', nodes[0].port, busPorts[0]]);
-  for (const [i, master] of nodes.slice(0, 2).entries()) {
-    const half = VALKEY_SLOTS / 2;
-    await askOf(master, ['CLUSTER', 'ADDSLOTSRANGE', i * half, (i + 1) * half - 1]);
+  for (const [i, master] of nodes.slice(0, masters).entries()) {
+    const share = VALKEY_SLOTS / masters;
+    await askOf(master, ['CLUSTER', 'ADDSLOTSRANGE', i * share, (i + 1) * share - 1]);
     const id = String(await askOf(master, ['CLUSTER', 'MYID']));
-    await insist('the replica knows its master', () => askOf(nodes[i + 2], ['CLUSTER', 'REPLICATE', id]));
+    await insist('the replica knows its master', () => askOf(nodes[i + masters], ['CLUSTER', 'REPLICATE', id]));
   }
   const says = async (node: ServerProcess, words: string[], text: string): Promise<boolean> =>
     String(await askOf(node, words)).includes(text);
   for (const node of nodes) await until(() => says(node, ['CLUSTER', 'INFO'], 'cluster_state:ok'));
-  for (const node of nodes.slice(2)) await until(() => says(node, ['INFO', 'replication'], 'master_link_status:up'));
+  for (const node of nodes.slice(masters))
+    await until(() => says(node, ['INFO', 'replication'], 'master_link_status:up'));
   return nodes;
 }
 
