@@ -30,6 +30,17 @@ test('tasks that begin at different times keep their intervals, and run together
   ]);
 });
 
+test('a calm task runs half as often, and is told so', () => {
+  const { time, timers } = setUp();
+  const ticks: string[] = [];
+  const tick = (elapsedMs: number) => ticks.push(`${time.nowMs} ${elapsedMs}`);
+  const cancel = everyUnlessCalm(timers, 50, tick, () => time.nowMs < 400);
+  time.run(520);
+  cancel();
+  time.run(500);
+  expect(ticks.slice(-5)).toEqual(['200 100', '300 100', '400 100', '450 50', '500 50']);
+});
+
 test('the grid is that of the wall clock', () => {
   const { record, time } = setUp(1_700_000_000_030);
   const times = record(100);

@@ -3,6 +3,7 @@ import { mirrorMetrics, MirrorNode, mirrorSettings } from '../../nodes/mirror';
 import type { Reply } from '../../resp';
 import type { ClusterView } from '../../slots';
 import { chooseTransport, type Daemon } from './daemon';
+import { inlineMore } from './node-flags';
 
 const settings = mirrorSettings();
 const { values } = settings;
@@ -50,6 +51,7 @@ export const mirrorDaemon: Daemon<MirrorNode> = {
   settings,
   // A mirror accepts no connections.
   ignoredSettings: settings.names.filter((name) => /^tls-(port|auth-clients|dh-|prefer-server-|session-)/.test(name)),
+  setUp: inlineMore,
   metrics: { at: values, of: mirrorMetrics },
   check: (log) => chooseTransport(values.transport, log),
   make: (world) => new (isTemporary ? TemporaryMirror : MirrorNode)(world, settings),

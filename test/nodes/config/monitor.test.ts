@@ -47,6 +47,54 @@ test('asks for the short INFO only where the present connection has offered it',
   expect(askedIn(1000)).toEqual(['INFO']);
 });
 
+/** A group of cache-servers, `phaseMs` after some calm seconds. Its master renews until it is frozen. */
+function calm(isLeader: boolean, phaseMs = 0) {
+  const host = new FakeHost();
+  const [master, replica] = host.group(1, 'slotcache', 2);
+  master.fields = replica.fields = { capabilities: 'member-info' };
+  host.start();
+  host.lead(isLeader);
+  host.time.run(30);
+  host.time.timers.every(100, () => master.health === 'well' && host.leases.renewServer(master.runId, 0));
+  host.time.run(2000 + phaseMs);
+  return { host, master, replica };
+}
+const PHASES_MS = Array.from({ length: 25 }, (_, i) => 20 * i + 5);
+
+test.each([true, false])('a calm group gets only INFO, and pings again after any trouble (leader: %s)', (isLeader) => {
+  const { host, master, replica } = calm(isLeader);
+  const answer = vi.spyOn(master, 'answer');
+  host.time.run(1000);
+  expect(answer.mock.calls.map(([words]) => words[0])).toEqual(['INFO', 'INFO', 'INFO', 'INFO']);
+  replica.isLinkUp = false;
+  host.time.run(700);
+  expect(answer).toHaveBeenCalledWith(['PING']);
+});
+
+test.each([
+  ['the leader', true, false, 1050],
+  ['a follower that hears the same from another', false, true, 1050],
+  ['a follower by itself', false, false, 1250],
+])('%s misses a master of a calm group in time', (_, isLeader, isSeconded, withinMs) => {
+  for (const phaseMs of PHASES_MS) {
+    const { host, master } = calm(isLeader, phaseMs);
+    master.health = 'frozen';
+    host.time.run(895);
+    expect(host.monitor.status(MASTER).isDown).toBe(false);
+    host.time.run(withinMs - 895);
+    if (isSeconded) host.othersReportDown(MASTER, 'silent');
+    expect(lastTold(host)).toMatchObject({ down: [{ memberId: MASTER, why: 'silent' }] });
+  }
+});
+
+test('a master that renews, but does not answer, is missed too', () => {
+  const { host, master } = calm(true);
+  master.health = 'frozen';
+  host.time.timers.every(100, () => host.leases.renewServer(master.runId, 0));
+  host.time.run(1350);
+  expect(host.monitor.status(MASTER).isDown).toBe(true);
+});
+
 test('a stopped process is considered down within two pings, and reported at once', () => {
   const host = watching();
   host.servers.get(MASTER)!.health = 'gone';

@@ -16,6 +16,7 @@ class FakeFollower implements ViewFollower {
   readonly lease = new Lease();
   readonly answers: (readonly Reply[])[] = [];
   secret = '';
+  isAtRest = (): boolean => false;
 
   knownVersion(): number {
     return this.views.at(-1) ?? -1;
@@ -68,6 +69,13 @@ class TestSetup {
     return this;
   }
 
+  calmDown(leaseMs = LEASE_MS): this {
+    this.linked.sessions[0].push(1, { cluster: 'a'.repeat(40), settings: { 'lease-ms': leaseMs } });
+    this.time.pass(300);
+    expect(this.link.isCalm).toBe(leaseMs >= LEASE_MS);
+    return this;
+  }
+
   /** Lets `ms` pass and returns the longest time without a lease. */
   gapMs(ms: number): number {
     let longest = 0;
@@ -114,6 +122,21 @@ test('it renews ten times a second, and at once when a view is in force', () => 
   expect(setup.link.versionInForce).toBe(7);
 });
 
+test.each([
+  [LEASE_MS, 10],
+  [300, 30],
+])('with leases of %i ms, a follower at rest renews %i times in 3 s, and leaves a silent server', (leaseMs, count) => {
+  const setup = new TestSetup().start().calmDown(leaseMs);
+  const former = setup.linked;
+  setup.follower.isAtRest = () => true;
+  former.heard.length = 0;
+  setup.time.pass(3000);
+  expect(former.heard).toHaveLength(count);
+  former.state = 'silent';
+  setup.time.pass(550);
+  expect(setup.linked.state).not.toBe('silent');
+});
+
 test('a view in force that is not urgent is reported with the next renewal', () => {
   const setup = new TestSetup().start();
   const { heard } = setup.linked;
@@ -136,6 +159,7 @@ test.each([
     for (let i = 0; i < round; i++) setup.time.world.random.fraction();
     setup.start();
     const former = setup.linked;
+    if (round % 2 === 1) setup.calmDown();
     setup.time.pass(round * 7);
     fail(former);
     expect(setup.gapMs(1500)).toBe(0);
