@@ -77,6 +77,7 @@ export { appendTo, groupBy, sum } from './lists';
 export { collect, removeFileLater, replaceFile, replaceFileLater, type Pieces, type Saved } from './replace-file';
 export { DAY_MS, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS } from './units';
 export { alignedTimers } from './system/aligned-timers';
+export { LocalHealth } from './system/local-health';
 export { everyUnlessCalm, nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';

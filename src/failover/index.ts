@@ -18,7 +18,6 @@ export {
   type SyncGap,
   type SyncTrack,
 } from './in-sync';
-export { LocalHealth } from './local-health';
 export {
   isComplete,
   isRecorded,

@@ -9,9 +9,8 @@
  *
  * If the storage fails, the node stops for good, because the content of the disk is unknown (promise C6).
  */
-import { assert, CacheError, isFailpointOn, type World } from '../base';
+import { assert, CacheError, isFailpointOn, LocalHealth, type World } from '../base';
 import { RaftCore, type Role } from './core';
-import { LocalHealth } from './local-health';
 import { votersOf } from './membership';
 import { DEFAULTS, type RaftNodeOptions } from './node-options';
 import { PendingRequests, type Outcome } from './pending-requests';
@@ -42,6 +41,9 @@ export interface RaftPorts {
 const SETTLING_TIMEOUTS = 2;
 /** Least time between two rounds of heartbeats for reads, if a quorum must be asked. */
 const READ_GAP_MS = 1;
+/** A timer may be late by this share of the election timeout without any effect. */
+const TOLERANCE_SHARE = 1 / 8;
+const GRACE = { factor: 8, halfLifeMs: 10_000, addsUp: false };
 
 /**
  * One member of a Raft cluster. It holds elections, saves and replicates the log, and applies committed commands to the
@@ -55,7 +57,10 @@ export class RaftNode {
 
   private readonly options: Required<RaftNodeOptions>;
   private readonly requests = new PendingRequests();
-  private readonly health: LocalHealth;
+  private readonly health = new LocalHealth(GRACE);
+  /** The time by which timers were overdue. It does not count, because this process could not listen then. */
+  private skippedMs = 0;
+  private lastTimer = { atMs: 0, skippedMs: 0 };
   private startedCore: RaftCore | null = null;
   private isRunning = false;
   /** A save or a snapshot is in progress. `saving` is the Ready that is being saved, if any. */
@@ -80,7 +85,6 @@ export class RaftNode {
     options: RaftNodeOptions,
   ) {
     this.options = { ...DEFAULTS, ...options };
-    this.health = new LocalHealth(this.options.electionTimeoutMs);
   }
 
   get id(): NodeId {
@@ -241,7 +245,10 @@ export class RaftNode {
   private now(): number {
     const monotonicMs = this.world.clock.monotonicMs();
     // A lease ends for the others even while this process does not run.
-    return this.options.readsByLease ? monotonicMs : this.health.nowMs(monotonicMs, this.timerAtMs);
+    if (this.options.readsByLease) return monotonicMs;
+    const toleratedMs = TOLERANCE_SHARE * this.options.electionTimeoutMs;
+    this.skippedMs = Math.max(this.skippedMs, monotonicMs - this.timerAtMs - toleratedMs);
+    return monotonicMs - this.skippedMs;
   }
 
   private proposeBy(propose: (core: RaftCore) => number | null, done: (outcome: Outcome) => void): void {
@@ -442,7 +449,11 @@ export class RaftNode {
     this.cancelTimer();
     this.timerAtMs = wakeAtMs;
     this.cancelTimer = this.world.timers.after(wakeAtMs - nowMs, () => {
-      this.core.graceMs = this.health.nextGraceMs(this.now());
+      const atMs = this.now();
+      const { health, lastTimer, options, skippedMs } = this;
+      health.timerRan(atMs - lastTimer.atMs, skippedMs - lastTimer.skippedMs, GRACE.factor * options.electionTimeoutMs);
+      this.lastTimer = { atMs, skippedMs };
+      this.core.graceMs = health.graceMs;
       this.timerAtMs = Infinity;
       this.core.tick(this.now());
       this.act();

@@ -17,10 +17,9 @@
  * The monitor decides nothing and stores nothing: other parts ask it, and its data ends with the process.
  */
 import { isIP } from 'node:net';
-import { everyUnlessCalm, isFailpointOn } from '../../../base';
+import { everyUnlessCalm, isFailpointOn, LocalHealth } from '../../../base';
 import {
   Detector,
-  LocalHealth,
   type DownReason,
   type LastSeenPosition,
   type MemberReport,
@@ -64,6 +63,10 @@ const RENEWAL_AGE_FACTOR = 1.1;
 const NO_LEASE_AFTER_MS = 1000;
 /** The most that a starved config server adds to `down-after-ms`, as a multiple of it. */
 const STARVED_FACTOR_MAX = 2;
+/** Timers are this late on a healthy machine too. */
+const TOLERATED_MS = 50;
+/** The node is probably delayed as much as this process. */
+const GRACE = { factor: 2, halfLifeMs: 2700, addsUp: true };
 /** How long an opinion counts, in tenths of `down-after-ms`. Older versions send theirs only once per tenth. */
 const FRESH_INTERVALS = 3;
 /** Interval at which opinions are sent while no node is considered down, ms. */
@@ -79,7 +82,8 @@ export class Monitor implements MonitorPart {
   isCalm = false;
   private readonly connections = new Map<string, MemberConnection>();
   private readonly detector: Detector;
-  private readonly localHealth: LocalHealth;
+  private readonly localHealth = new LocalHealth(GRACE);
+  private tickedMs: number;
   /** The last opinions of each other config server, and when they came. */
   private readonly peerOpinions = new Map<NodeId, Opinions & { readonly atMs: number }>();
   private readonly memberIndex = new MemberIndex();
@@ -92,7 +96,7 @@ export class Monitor implements MonitorPart {
 
   constructor(private readonly host: ControlHost) {
     const nowMs = host.world.clock.monotonicMs();
-    this.localHealth = new LocalHealth(nowMs);
+    this.tickedMs = nowMs;
     this.detector = new Detector(host.id, this.rules, nowMs);
   }
 
@@ -445,7 +449,7 @@ export class Monitor implements MonitorPart {
   }
 
   private findsCalm(): boolean {
-    if (this.pingIntervalMs < PING_INTERVAL_MS_MAX || this.localHealth.extraSilenceMs > 0) return false;
+    if (this.pingIntervalMs < PING_INTERVAL_MS_MAX || this.localHealth.graceMs > TOLERATED_MS) return false;
     if (this.sentDown !== '' || this.host.state.failovers.size > 0) return false;
     for (const { atMs, down } of this.peerOpinions.values())
       if (down.length > 0 && this.nowMs - atMs < CALM_SEND_MS) return false;
@@ -476,7 +480,9 @@ export class Monitor implements MonitorPart {
   private tick(elapsedMs: number): void {
     const nowMs = this.observe();
     const extraMsMax = STARVED_FACTOR_MAX * this.host.state.settings['down-after-ms'];
-    this.localHealth.tick(nowMs, elapsedMs, extraMsMax);
+    const lateMs = Math.max(0, nowMs - this.tickedMs - elapsedMs - TOLERATED_MS);
+    this.tickedMs = nowMs;
+    if (!isFailpointOn('own-stall-counts')) this.localHealth.timerRan(elapsedMs, lateMs, extraMsMax);
     this.detector.rules = this.rules;
     if (this.isCalm) this.askCalmly(nowMs);
     for (const connection of this.connections.values()) connection.tick(nowMs, this.pingIntervalMs, this.silenceMsMax);
@@ -520,7 +526,7 @@ export class Monitor implements MonitorPart {
 
   private get rules(): Detector['rules'] {
     const downAfterMs = this.host.state.settings['down-after-ms'];
-    const { extraSilenceMs } = this.localHealth;
+    const extraSilenceMs = this.localHealth.graceMs;
     return { downAfterMs, extraSilenceMs, freshMs: (FRESH_INTERVALS * downAfterMs) / PINGS_PER_DOWN_AFTER };
   }
 
@@ -530,7 +536,7 @@ export class Monitor implements MonitorPart {
   }
 
   private get silenceMsMax(): number {
-    return SILENCE_FACTOR * this.host.state.settings['down-after-ms'] + this.localHealth.extraSilenceMs;
+    return SILENCE_FACTOR * this.host.state.settings['down-after-ms'] + this.localHealth.graceMs;
   }
 
   private get nowMs(): number {
