@@ -57,7 +57,7 @@ export function everyUnlessCalm(
   isCalm: () => boolean,
 ): () => void {
   const startFast = (): (() => void) => timers.every(intervalMs, () => tick(intervalMs));
-  let cancelFast: (() => void) | null = startFast();
+  let cancelFast: (() => void) | null = null;
   const cancelSlow = timers.every(2 * intervalMs, () => {
     if (cancelFast === null) {
       if (!isCalm()) cancelFast = startFast();
@@ -68,6 +68,8 @@ export function everyUnlessCalm(
       tick(intervalMs);
     }
   });
+  // This timer comes second. Otherwise `isCalm` would always find open what a tick has sent at the same moment.
+  cancelFast = startFast();
   return () => {
     cancelSlow();
     cancelFast?.();

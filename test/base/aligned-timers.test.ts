@@ -38,7 +38,7 @@ test('a calm task runs half as often, and is told so', () => {
   time.run(520);
   cancel();
   time.run(500);
-  expect(ticks.slice(-5)).toEqual(['200 100', '300 100', '400 100', '450 50', '500 50']);
+  expect(ticks).toEqual(['50 50', '100 50', '200 100', '300 100', '400 100', '450 50', '500 50']);
 });
 
 test('the grid is that of the wall clock', () => {

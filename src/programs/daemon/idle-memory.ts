@@ -4,7 +4,7 @@
  * Loading the code grows the young generation of the heap to 8 or 16 MB, and leaves garbage in the old one and in malloc.
  * Giving that back takes milliseconds, and a small heap is collected more often. So it is done only while the daemon is idle.
  */
-import { discardCollected, type Timers } from '../../base';
+import { discardCollected, HEAP, type Timers } from '../../base';
 import { preferSmallHeap } from './node-flags';
 
 const CHECK_EVERY_MS = 1000;
@@ -24,6 +24,12 @@ export function trimWhenIdle(timers: Timers): void {
     if (idleChecks === IDLE_CHECKS_MIN) preferSmallHeap(true);
     if (idleChecks % CHECKS_PER_TRIM === IDLE_CHECKS_MIN) discardCollected();
   });
+}
+
+/** For a process that only waits from now on, so that a pause harms nobody. */
+export function trimForGood(): void {
+  preferSmallHeap(true);
+  HEAP.collect();
 }
 
 function cpuMs(): number {

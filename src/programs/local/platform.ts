@@ -3,6 +3,7 @@
  * everything and removes the data.
  */
 import { runProgram } from '../ctl/program';
+import { trimForGood } from '../daemon/idle-memory';
 import type { Options } from './options';
 import { PROGRAMS } from './processes';
 import { SimulatedPlatform } from './simulated-platform';
@@ -54,6 +55,7 @@ npx cachectl clusters move demo demo-server-1
 
 Logs: ${platform.directory}. Ctrl-C stops everything.
 `);
+    trimForGood();
   } catch (error) {
     if (isStopping) return;
     console.error((error as Error).message);

@@ -10,12 +10,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { HEAP, realTimers } from '../../base';
+import { realTimers } from '../../base';
 import { Client, type Address } from '../../net';
 import { patientClient } from '../../operations/control/caller';
 import { plainOf } from '../../operations/control/client';
 import type { PushReply } from '../../resp';
-import { preferSmallHeap } from '../daemon/node-flags';
+import { trimForGood } from '../daemon/idle-memory';
 import { CONFIG_PORT, readOptions } from './options';
 import { HOST, Processes, type Plan } from './processes';
 
@@ -129,9 +129,7 @@ async function run(): Promise<void> {
   console.log(`\n  Add a group and move slots to it, under load:\n  ${scaleOutLine(proxy, configs[0], spare)}`);
   console.log(`\n  Logs: ${directory}. Ctrl-C stops everything.\n`);
   followEvents(configs.map(({ port }) => ({ host: HOST, port })));
-  // From here on this process only waits.
-  preferSmallHeap(true);
-  HEAP.collect();
+  trimForGood();
 }
 
 function scaleOutLine(proxy: Plan, config: Plan, { group, port }: Server): string {

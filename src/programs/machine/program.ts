@@ -4,8 +4,9 @@
  * site.ts examines this machine, and admission.ts compares it with the others. `Machine` then runs the `Daemons` that
  * placement.ts gives it. All credentials come from one secret (credentials.ts), which rotation.ts changes under load.
  */
-import { CacheError, parseCommandLine, realWorld, VERSION, withoutCredentials } from '../../base';
+import { CacheError, parseCommandLine, realTimers, realWorld, VERSION, withoutCredentials } from '../../base';
 import { settingsHelp } from '../daemon/help';
+import { trimWhenIdle } from '../daemon/idle-memory';
 import { makeLog } from '../daemon/log';
 import { Machine } from './machine';
 import { machineSettings, readOptions, type MachineOptions } from './settings';
@@ -59,6 +60,7 @@ async function serve(options: MachineOptions): Promise<void> {
   const log = makeLog(null, { values: options, roleMark: () => 'M', usesOutput: () => true });
   // More people may read the journal than may use the cache.
   const isJournal = process.env['JOURNAL_STREAM'] !== undefined && !process.stdout.isTTY;
+  trimWhenIdle(realTimers);
   const machine = new Machine(realWorld({ log }), site, (url) =>
     log('notice', `Ready: ${isJournal ? `${withoutCredentials(url)} ('cachectl url' shows the password)` : url}`),
   );

@@ -15,7 +15,7 @@ interface Fault {
 }
 
 const NO_FAULT: Fault = { unreachable: [], isDiskFull: false };
-const POLL_EVERY_MS = 50;
+const POLL_EVERY_MS = 100;
 const FILE_BYTES_MAX = MIB;
 
 export function withFaults(world: World, path: string): World & { readonly network: Network } {
