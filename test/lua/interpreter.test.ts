@@ -33,14 +33,14 @@ m, n = setmetatable({}, meta), setmetatable({}, meta)`;
 
 const ATOMS = `nil false 0 2 2.5 '3' 's' a b c g t m n m n m n show() blame`.split(' ');
 const EXPRESSIONS = [
-  ...'+ - * / % ^ .. == ~= < <= > >= and or'.split(' ').map((operator) => `@ ${operator}\n@`),
-  ...['- @', 'not @', '#@', '(@)', '(@).x', 'a[@]', 't[@]', 'show(@, @)', 'slow(@, @)', '(@)(@)', '(@)\n:rep(@)'],
-  ...['{}', '{@, @}', '{x = @, y = @}', '{@, [@] = @}', '{[1] = @, @}', `{${'1, '.repeat(49)}@, [50] = 0, @}`],
-];
+  '+ - * / % ^ .. == ~= < <= > >= and or'.split(' ').map((operator) => `@ ${operator}\n@`),
+  ['- @', 'not @', '#@', '(@)', '(@).x', 'a[@]', 't[@]', 'show(@, @)', 'slow(@, @)', '(@)(@)', '(@)\n:rep(@)'],
+  ['{}', '{@, @}', '{x = @, y = @}', '{@, [@] = @}', '{[1] = @, @}', `{${'1, '.repeat(49)}@, [50] = 0, @}`],
+].flat();
 const STATEMENTS = [
-  ...['local a, b = @', 'local c = @, @', 'a, b = @, @', 'a[@], a, g = @, @', 'm.x, t[@] = @', 'show(@)'],
-  ...['do local a = @ b = a end', 'if @ then c = @ elseif @ then return @ else return end', 'do return @, @ end'],
-];
+  ['local a, b = @', 'local c = @, @', 'a, b = @, @', 'a[@], a, g = @, @', 'm.x, t[@] = @', 'show(@)'],
+  ['do local a = @ b = a end', 'if @ then c = @ elseif @ then return @ else return end', 'do return @, @ end'],
+].flat();
 
 const filled = (forms: string[], part: fc.Arbitrary<string>) =>
   fc
