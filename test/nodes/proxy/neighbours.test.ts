@@ -1,7 +1,7 @@
 /**
  * The clients of a proxy are as independent of each other as those of one server. `npm run drill -- limits` has the times.
  */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { MIB } from '../../../src/base';
 import { slotOf } from '../../../src/public/slots';
 import { startCluster } from '../../../src/public/testing';
@@ -97,6 +97,15 @@ test('a heavy client stays on the shared link if the server takes no further one
   await master.say('CONFIG', 'SET', 'maxclients', '1');
   const replies = await proxy.text().ask(`${repeated('INCR count', 3000)}; PING`, 'PONG');
   expect(replies).toBe(`${Array.from({ length: 3000 }, (_, i) => `:${i + 1}`).join(' ')} +PONG`);
+});
+
+test('a further lane does not wait until its master has been given the common settings again', async () => {
+  const { proxy } = await start();
+  await proxy.say('SET key value');
+  vi.spyOn(proxy.node.common, 'supply').mockReturnValue(new Promise(() => undefined));
+  proxy.node.lanes.separateReaders();
+  expect(String(await proxy.say('GET key'))).toBe('value');
+  expect([...proxy.node.backends.all].filter(({ isReady }) => isReady)).toHaveLength(2);
 });
 
 test('reads pass a write that the server holds back', async () => {

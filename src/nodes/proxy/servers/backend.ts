@@ -271,8 +271,10 @@ export class Backend extends Pipeline implements LinkOwner {
     assert(this.link !== null && this.state !== 'closed', 'a link that was given up does not open');
     this.endTimer();
     const { link, member } = this;
-    // The server may have restarted without its settings and libraries.
-    const supplied = member.role === 'master' ? this.node.common.supply(member) : null;
+    const shared = this.node.backends.ofGroup(this.group.id, this.protocol);
+    // The server may have restarted without its settings and libraries, unless the shared lane is still using it.
+    const isInUse = shared?.id === this.id && shared.isReady;
+    const supplied = member.role === 'master' && !isInUse ? this.node.common.supply(member) : null;
     if (supplied === null) this.beginService();
     else void supplied.then(() => this.link === link && this.beginService());
   }
