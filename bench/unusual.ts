@@ -55,6 +55,7 @@ const CASES: Readonly<Record<string, Case>> = {
   'a script of one line with new values in its text': script(`return redis.call('SET', 'k', '${RANDOM}')`),
   'a script of seven lines with new values in its text': script(RATE_LIMIT),
   'a script with new names in its text': script(`local t = {f${RANDOM} = 1} return redis.call('GET', 'k')`),
+  'a script with new names and a loop': script(`for k in pairs({f${RANDOM} = 1}) do redis.call('GET', k) end`),
   'GET of a key of 4 KB': { words: ['GET', VALUE.repeat(4) + RANDOM] },
   'SET with an expiry of 1 ms, among keys without one': { words: ['SET', RANDOM, 'v', 'PX', '1'], prepare: withKeys },
   RANDOMKEY: { words: ['RANDOMKEY'], prepare: withKeys },

@@ -32,14 +32,24 @@ function versus(ours: number[], peers: number[], digits: number, unit: string): 
 const UNEXPLAINED = 'No cause has been established.';
 
 const LOSSES: readonly Loss[] = [
-  ['A whole cluster under load', 'cluster', ratio(/pipeline/), 'Each command passes through the proxy too.'],
+  [
+    'A whole cluster under load',
+    'cluster',
+    ratio(/pipeline(?!.*direct)/),
+    'Each command passes through the proxy too.',
+  ],
   [
     'An idle cluster',
     'cluster',
     ratio(/^idle: %/),
-    'For a fast failover, each node renews its lease and is pinged ten times a second.',
+    'For a fast failover, leases are renewed ten times a second, and Raft has twenty heartbeats.',
   ],
-  ['A script that runs once', 'unusual', ratio(/^a script/), 'V8 compiles it, unless only its values are new.'],
+  [
+    'A script that runs once',
+    'unusual',
+    ratio(/^a script/),
+    'V8 compiles it, if it has a loop or a function and more than its values are new.',
+  ],
   ['A very long key', 'unusual', ratio(/key of 4 KB/), 'A key is hashed twice: for its slot, and for its table.'],
   [
     'The mean of the workloads',

@@ -24,7 +24,11 @@ export function headlines(measured: Measurements): string {
   const idle = (column: RegExp): string =>
     `${spanOf(of('cluster', /^idle: %/, column), 1, ' % of a core')}; ${spanOf(of('cluster', /PSS/, column), 0, ' MB')}`;
   const rows = [
-    ['CPU of a whole cluster per SET or GET', spanOf(of('cluster', /pipeline/, /^ratio$/), 2), '1 (Valkey Cluster)'],
+    [
+      'CPU of a whole cluster per SET or GET',
+      spanOf(of('cluster', /pipeline(?!.*direct)/, /^ratio$/), 2),
+      '1 (Valkey Cluster)',
+    ],
     ['all processes of an idle cluster', idle(/^slotcache/), idle(/^Valkey/)],
     [
       `server CPU in ${measured.section('basket').tables[1].rows.length} application workloads`,

@@ -1,7 +1,7 @@
 /**
  * MemberIndex: finds the group member that belongs to a run id or an address.
  *
- * Every data node renews its lease ten times a second, and the result depends only on the state. Therefore the index is
+ * Every master renews its lease ten times a second, and the result depends only on the state. Therefore the index is
  * built once per state. States are immutable, and the index is rebuilt whenever it is asked with another state, so no
  * answer is outdated.
  *
