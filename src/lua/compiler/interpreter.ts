@@ -141,7 +141,7 @@ class Interpreter {
       const node = nodes[i];
       if (node.kind === 'call' && i === nodes.length - 1) {
         const outcome = yield* this.call(node, 'call');
-        return spread(values, outcome === PENDING ? yield : outcome);
+        return spread(values, outcome === PENDING ? yield outcome : outcome);
       }
       values.push(node.kind === 'constant' ? node.value : yield* this.value(node));
     }
@@ -165,13 +165,13 @@ class Interpreter {
     else if (node.kind === 'call') outcome = yield* this.call(node, 'call');
     else if (node.kind === 'unary') outcome = this.unary(node, yield* this.value(node.operand));
     else if (node.kind === 'binary') outcome = yield* this.binary(node);
-    return firstOf(outcome === PENDING ? yield : outcome);
+    return firstOf(outcome === PENDING ? yield outcome : outcome);
   }
 
   private *call({ args, line, method, target }: NodeOf<'call'>, kind: 'call' | 'tail call'): Steps<Outcome> {
     const subject = yield* this.value(target);
     let called = method === null ? subject : getIndex(subject, method.name, this.site(method.line, target));
-    if (called === PENDING) called = firstOf(yield);
+    if (called === PENDING) called = firstOf(yield called);
     const values = yield* this.list(args, method === null ? [] : [subject]);
     const origin: Origin | null = method === null ? originOf(target) : { kind: 'method', name: method.name };
     return apply(callee(called, new Site(this.name, line, kind, origin)), values);
@@ -191,7 +191,7 @@ class Interpreter {
     const b = yield* this.value(right);
     if (operator === '==' || operator === '~=') {
       const outcome = equals(a, b, this.site(line));
-      return (outcome === PENDING ? yield : outcome) === (operator === '==');
+      return (outcome === PENDING ? yield outcome : outcome) === (operator === '==');
     }
     const site = this.site(line, left, namedOperandOf(node));
     if (operator === '..') return concat(a, b, site);
