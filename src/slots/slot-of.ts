@@ -11,6 +11,7 @@
  * Node 20). 1024 is a
  * power of two, so `% 1024` is the low ten bits, and the sign of the 32-bit integer does not matter.
  */
+import { crc32 as fastCrc32 } from 'node:zlib';
 import crc from 'crc-32';
 import { asBuffer, readInt32, wordsOf } from '../base';
 import { CRC_TABLES, crc32 } from './crc32';
@@ -27,8 +28,6 @@ const OPENING_BRACE = 123;
 const CLOSING_BRACE = 125;
 const EACH_BYTE = 0x01010101;
 const LONG_KEY_BYTES = 512;
-
-let fastCrc32: ((bytes: Uint8Array) => number) | null = null;
 
 /**
  * Returns the slot of a key: `crc32(key) % 1024`. If the key has a hash tag, as `{user:1}:basket` has, only the tag is
@@ -70,9 +69,8 @@ export function slotOfBytes(buffer: Uint8Array, start: number, end: number): Slo
   return (~hash & SLOT_MASK) as SlotId;
 }
 
-/** Node searches and hashes with vector instructions. Its zlib is loaded only for this. */
+/** Node searches and hashes with vector instructions. */
 function slotOfLong(buffer: Uint8Array, start: number, end: number): SlotId {
-  fastCrc32 ??= process.getBuiltinModule?.('zlib').crc32 ?? crc32;
   return (fastCrc32(hashedPartOf(asBuffer(buffer).subarray(start, end))) & SLOT_MASK) as SlotId;
 }
 

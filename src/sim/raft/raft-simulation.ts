@@ -29,7 +29,7 @@ const SEARCH_STEPS_MAX = 10_000;
 const SWEEP_EVERY_MS = 50;
 /** A leader without a quorum notices this after at most two election timeouts of 150 ms on its own clock. */
 const LEADERLESS_MS_MAX = 500;
-/** A leader whose timers have come late waits up to eight election timeouts longer (raft/local-health.ts). */
+/** A leader whose timers have come late waits up to eight election timeouts longer (system/local-health.ts). */
 const GRACE_MS_MAX = 1300;
 
 export class RaftSimulation implements RaftEnvironment {
