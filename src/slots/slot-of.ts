@@ -11,7 +11,7 @@
  * Node 20). 1024 is a
  * power of two, so `% 1024` is the low ten bits, and the sign of the 32-bit integer does not matter.
  */
-import { crc32 as fastCrc32 } from 'node:zlib';
+import zlib from 'node:zlib';
 import crc from 'crc-32';
 import { asBuffer, readInt32, wordsOf } from '../base';
 import { CRC_TABLES, crc32 } from './crc32';
@@ -28,6 +28,8 @@ const OPENING_BRACE = 123;
 const CLOSING_BRACE = 125;
 const EACH_BYTE = 0x01010101;
 const LONG_KEY_BYTES = 512;
+/** Node 21 to 22.1 lack this function. */
+const fastCrc32: (bytes: Uint8Array) => number = (zlib as Partial<typeof zlib>).crc32 ?? crc32;
 
 /**
  * Returns the slot of a key: `crc32(key) % 1024`. If the key has a hash tag, as `{user:1}:basket` has, only the tag is

@@ -9,7 +9,8 @@
  *
  * The monitor is *calm* while all members answer and work, no config server misses one, and its own timers are punctual.
  * It then asks only for INFO. The leader still knows within 100 ms when a master fell silent, because a renewal of the
- * lease stands for a ping. The others agree with its opinion at once (failover/detector.ts), so no failover is later.
+ * lease stands for a ping. The others agree with its opinion at once (failover/detector.ts). By themselves they need up to
+ * 200 ms longer, which matters only if the leader falls silent together with the master.
  *
  * A member at whose address a wrong node answers (wrong-node.ts) is gone. The opinion on it is `refused`, which all
  * versions can read. A member whose watchdog reports a long command is alive until `busy-limit-ms`.
