@@ -41,3 +41,4 @@ export { ReplicaFeed, type FeedState } from './replica-feed';
 export { SlotFeed, type SlotFeedSink } from './slot-feed';
 export { SlotSweep } from './slot-sweep';
 export { STREAM_LIMITS, StreamReader } from './stream-reader';
+export { ReadPacer } from './read-pacer';

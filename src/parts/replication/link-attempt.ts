@@ -9,7 +9,7 @@
  * bytes that were already received are kept. If the connection closes meanwhile, this is reported after `release`,
  * because the bytes that came before are still useful.
  */
-import { asBuffer } from '../../base';
+import { asBuffer, type Timers } from '../../base';
 import type { Address, Connection, ConnectionHandler } from '../../net';
 import { encodeCommand } from '../../resp';
 import type { Handshake, HandshakeEnd } from './handshake';
@@ -94,6 +94,14 @@ export class LinkAttempt implements ConnectionHandler {
   setPaused(isPaused: boolean): void {
     this.isPaused = isPaused;
     this.continueReading();
+  }
+
+  /** Leaves the next bytes in the socket for a moment. Under TLS, the length of a chunk does not show whether more wait. */
+  rest(timers: Timers, durationMs: number): void {
+    const { connection } = this;
+    if (connection?.writeShort === undefined || connection.isTls === true) return;
+    connection.pauseReading();
+    timers.after(durationMs, () => this.continueReading());
   }
 
   private continueReading(): void {

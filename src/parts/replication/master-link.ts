@@ -16,6 +16,7 @@ import { addressText, type Address } from '../../net';
 import { encodeCommand } from '../../resp';
 import { Handshake, type HandshakeEnd, type Introduction } from './handshake';
 import { LinkAttempt, type Connect } from './link-attempt';
+import { REST_MS, type ReadPacer } from './read-pacer';
 import type { Transfer } from './transfer';
 
 /** The state as in ROLE and INFO. */
@@ -81,6 +82,8 @@ export class MasterLink {
   transfer: Transfer | null = null;
   /** Bytes received over all connections. */
   receivedBytes = 0;
+  /** Without it, the stream is always read at once. @internal */
+  pacer: ReadPacer | null = null;
 
   private address: Address | null = null;
   private attempt: LinkAttempt | null = null;
@@ -209,6 +212,7 @@ export class MasterLink {
       stream: (buffer, from, to) => {
         assert(this.state === 'connected', 'the stream waits for the snapshot that it follows');
         user.stream(buffer, from, to);
+        if (this.pacer?.restsAfter(to - from, this.lastIoMs) === true) this.attempt?.rest(world.timers, REST_MS);
       },
       protocolError: (reason) => this.fail(reason),
       closed: (error) => this.closed(error),

@@ -32,7 +32,7 @@ export function tuneV8(): void {
 
 /**
  * For daemons that pass the commands of clients through many small functions. With these budgets V8 inlines most of them,
- * which saves 10 to 20 % of CPU. Compiling then takes longer and needs more memory (measured, Node 20).
+ * which saves about 9 % of CPU over many workloads (measured, Node 26). Compiling then takes longer and needs more memory.
  */
 export function inlineMore(): void {
   setFlagsFromString('--max-inlined-bytecode-size=1000');

@@ -81,6 +81,7 @@ export class ControlPlaneClient implements ViewFollower {
   newestView: ClusterView | null = null;
   /** How connections to config servers are opened. A simulation replaces it. */
   connect: Connect;
+  onDuty: () => void = () => undefined;
 
   /** The node has not been told to be master or replica since it started. */
   private waitsForRole = true;
@@ -407,6 +408,7 @@ export class ControlPlaneClient implements ViewFollower {
         ? 'none, because this node is in no group'
         : `${duty}, in group ${this.group}, epoch ${this.epoch}`;
     this.node.world.log('notice', `Duty from the config servers: ${what}`);
+    this.onDuty();
   }
 
   private warnOnce(warning: string): void {

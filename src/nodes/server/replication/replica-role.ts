@@ -21,6 +21,7 @@ import {
   ANNOUNCED_VERSION,
   STREAM_LEVEL,
   MasterLink,
+  ReadPacer,
   type Connect,
   type Introduction,
   type LinkState,
@@ -61,6 +62,8 @@ export class ReplicaRole implements Flushable {
 
   private readonly link: MasterLink;
   private readonly applier: StreamApplier;
+  private readonly pacer = new ReadPacer();
+  private lookups = 0;
   private loader: FullSyncLoader | null = null;
   /** The position of the announced snapshot. */
   private snapshotPosition = { id: '', offset: 0 };
@@ -102,6 +105,7 @@ export class ReplicaRole implements Flushable {
       replication.marks,
     );
     this.link = new MasterLink(world, this.linkUser(), () => this.connect);
+    this.link.pacer = this.pacer;
   }
 
   // ── status ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -242,6 +246,7 @@ export class ReplicaRole implements Flushable {
 
   private acknowledgeSoon(): void {
     this.needsAcknowledgement = true;
+    this.pacer.noteAwaited(this.link.lastIoMs);
     this.node.turn.join(this);
   }
 
@@ -350,6 +355,10 @@ export class ReplicaRole implements Flushable {
   private streamed(buffer: Uint8Array, start: number, end: number): void {
     const { applier, client } = this;
     if (client !== null) client.lastActiveMs = this.link.lastIoMs;
+    const { broker, statistics } = this.node;
+    const lookups = statistics.keyspaceHits + statistics.keyspaceMisses;
+    if (lookups !== this.lookups || broker.hasSubscribers) this.pacer.noteAwaited(this.link.lastIoMs);
+    this.lookups = lookups;
     if (applier.received(buffer, start, end)) {
       if (this.error !== '' && applier.offset > this.errorOffset) this.error = '';
     } else if (applier.failure === null) {

@@ -12,6 +12,7 @@ import { Worker } from 'node:worker_threads';
 import { INT32_MAX, KIB, MIB } from '../../../base';
 import { addressOf, latestClientTlsOptions, tlsSettings, type TlsSettings } from '../../../net';
 import { encodeCommand } from '../../../resp';
+import { GROUP_NONE } from '../../../slots';
 import type { DataNode } from '../data-node';
 import { watch, type Recipients, type WatchData } from './thread';
 
@@ -24,12 +25,16 @@ const FREE_ADDRESS_BYTES_MIN = 512 * MIB;
 
 /** Gives a node that has not started yet a watchdog, if it is managed. The thread uses the real time and network. */
 export function attachWatchdog(node: DataNode): void {
-  if (node.controlPlane === null) return;
+  const { controlPlane, settings } = node;
+  if (controlPlane === null) return;
   const watchdog = new Watchdog(node);
   node.once('ready', () => {
-    const follow = (isOn: boolean): void => (isOn ? watchdog.start() : watchdog.stop());
-    follow(node.settings.values['report-busy']);
-    node.settings.onChange('report-busy', follow);
+    // The thread takes 7 MB, and nobody replaces a node that is in no group.
+    const follow = (): void =>
+      settings.values['report-busy'] && controlPlane.identity.group !== GROUP_NONE ? watchdog.start() : watchdog.stop();
+    follow();
+    settings.onChange('report-busy', follow);
+    controlPlane.onDuty = follow;
   });
   node.once('stopped', () => watchdog.stop());
   // A master that saves before its end will not serve again, so its failover must not wait.

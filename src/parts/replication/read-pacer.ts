@@ -1,0 +1,31 @@
+/**
+ * ReadPacer: decides when a replica leaves its stream unread for a moment.
+ *
+ * A master without pipelines sends a few commands in each turn, and waking the replica costs more than applying them. The
+ * bytes that wait are in the socket of the replica, so the death of the master loses none of them. A sparse stream, a
+ * heavy one, and one for which somebody waits are read at once.
+ */
+export const REST_MS = 2;
+const DENSE_GAP_MS_MAX = 1;
+/** A longer chunk may have filled the socket, and then the master has more. */
+const CHUNK_BYTES_MAX = 60 * 1024;
+const HEAVY_MS = 5;
+const AWAITED_MS = 1000;
+
+export class ReadPacer {
+  private denseUntilMs = -Infinity;
+  private eagerUntilMs = -Infinity;
+
+  /** The master wants acknowledgements, or clients read here. */
+  noteAwaited(nowMs: number): void {
+    this.eagerUntilMs = nowMs + AWAITED_MS;
+  }
+
+  /** Must be called for each chunk. Returns whether the next one should be read only after `REST_MS`. */
+  restsAfter(bytes: number, nowMs: number): boolean {
+    if (bytes > CHUNK_BYTES_MAX) this.eagerUntilMs = Math.max(this.eagerUntilMs, nowMs + HEAVY_MS);
+    const rests = nowMs < this.denseUntilMs && nowMs >= this.eagerUntilMs;
+    this.denseUntilMs = nowMs + DENSE_GAP_MS_MAX + (rests ? REST_MS : 0);
+    return rests;
+  }
+}
