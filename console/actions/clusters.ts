@@ -63,6 +63,11 @@ export const SPEC = {
     kind: 'lines',
     hint: 'Such as read-from nearest, local-cache strict or cluster-protocol yes.',
   }),
+  clusterClients: option('cluster-clients', 'Cluster clients', {
+    choices: ['no', 'yes'],
+    placeholder: 'no',
+    hint: 'Clients of Redis Cluster can go straight to the data nodes. It cannot be changed later.',
+  }),
   databaseCount: count('database-count', 'Number of databases', '16'),
   database: option('database', 'Modes of databases', {
     kind: 'lines',
@@ -70,7 +75,15 @@ export const SPEC = {
   }),
 } as const;
 
-const FIXED = [SPEC.name, SPEC.business, SPEC.configs, SPEC.databaseCount, SPEC.balancer, SPEC.tls];
+const FIXED = [
+  SPEC.name,
+  SPEC.business,
+  SPEC.configs,
+  SPEC.databaseCount,
+  SPEC.balancer,
+  SPEC.tls,
+  SPEC.clusterClients,
+];
 
 function pairsOf(text: string): Record<string, string> {
   const pairs = linesOf(text)

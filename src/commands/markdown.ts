@@ -34,7 +34,7 @@ function entry(spec: CommandSpec): string[] {
     spec.isInRedis
       ? `- Since Redis ${since}${historyText(history)}`
       : isOnlyInProxy(spec)
-        ? '- Only in `cache-proxy`'
+        ? `- Only ${spec.name.startsWith('CLUSTER') ? 'with `cluster-clients`, or `cluster-protocol` of a proxy' : 'in `cache-proxy`'}`
         : '- Not in Redis',
   ];
   const flags = flagNames(spec.flags);

@@ -12,6 +12,7 @@ export {
   readManifest,
   STANDALONE_LAYOUT,
   whyNotRestorable,
+  whyRulesAreLost,
   type Layout,
 } from './backup/layout';
 export { checkRdb, loadRdb } from './backup/load-rdb';

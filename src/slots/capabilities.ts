@@ -33,7 +33,7 @@ const OF_IDENTIFIED_SERVERS = ['homes', 'group-lease', 'durable-moves', 'numbere
  * With `sync-report`, INFO says whether the node keeps files, and how far it has acknowledged writes. With `member-info`,
  * INFO MEMBER has only the fields that a config server reads.
  */
-export const SERVER_CAPABILITIES = [...OF_IDENTIFIED_SERVERS, 'sync-report', 'member-info'] as const;
+export const SERVER_CAPABILITIES = [...OF_IDENTIFIED_SERVERS, 'sync-report', 'member-info', 'cluster-clients'] as const;
 
 /** Those of every proxy or mirror that says HOMES, as version 0.2.0 does. */
 const OF_HOMES_FOLLOWERS = ['homes', 'dual-write-options'] as const;

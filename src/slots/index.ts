@@ -6,6 +6,7 @@ export {
   SERVER_CAPABILITIES,
   serverCan,
 } from './capabilities';
+export { CLUSTER_SLOT_COUNT, CLUSTER_SLOTS_PER_SLOT, clusterSlotOf, slotContaining } from './cluster-slot';
 export { crc32 } from './crc32';
 export { SLOT_COUNT, slotOf, slotOfBytes, type SlotId } from './slot-of';
 export {
@@ -43,7 +44,14 @@ export {
 } from './databases';
 export { whyDivided } from './division';
 export { planAroundHomes, slotCounts } from './home-plan';
-export { coveringBraces, JOB_QUEUE_RULES, NEW_CLUSTER_RULES, plainRule, SlotRules } from './rules';
+export {
+  CLUSTER_CLIENTS_RULE,
+  coveringBraces,
+  JOB_QUEUE_RULES,
+  NEW_CLUSTER_RULES,
+  plainRule,
+  SlotRules,
+} from './rules';
 export {
   DUAL_WRITE_MODES,
   holdsCommands,

@@ -16,8 +16,8 @@ type Properties = Record<string, object>;
 const RESERVED = [
   /^(bind|port|peer-port|metrics-(bind|port)|(replica-)?announce-(host|ip|port)|unixsocket.*|protected-mode)$/,
   /^(dir|dbfilename|append(dir|file)name|aclfile|logfile|pidfile|fault-file|daemonize|log-format)$/,
-  /^(id|peers|join|groups?|replicas|replicaof|zone|config-servers|cluster-(name|settings)|database-modes?|slot-rules)$/,
-  /^(requirepass|masterauth|masteruser|cluster-secret|(config|server)-(password|username))(-file)?$/,
+  /^(id|peers|join|groups?|replicas|replicaof|zone|config-servers|cluster-(clients|name|settings)|database-modes?|slot-rules)$/,
+  /^(requirepass|client-password|masterauth|masteruser|cluster-secret|(config|server)-(password|username))(-file)?$/,
   /^tls-(port|config|servers|peers|replication|auth-clients|(ca-|client-)?(cert|key)-.*)$/,
   /^(maxmemory|memory-limit)$/,
 ];
@@ -126,7 +126,8 @@ export const CHART_SCHEMA = {
   $comment: '`npm run generate` writes this file.',
   definitions: DEFINITIONS,
   // A chart that depends on this one passes `global`, and usually has `enabled` as its condition.
-  ...allOf(VALUES, { global: OBJECT, enabled: BOOLEAN }),
+  // An upgrade with --reuse-values lacks the values that older charts did not have.
+  ...allOf(VALUES, { clusterClients: BOOLEAN, global: OBJECT, enabled: BOOLEAN }),
 };
 
 function text(pattern: string): object {

@@ -28,6 +28,7 @@ export interface Shape<Where extends Place = Place> {
   /** The groups that get slots. The default is all. */
   readonly owners?: readonly number[];
   readonly engine?: EngineName;
+  readonly configFlags?: readonly string[];
   readonly serverFlags?: readonly string[];
   readonly proxyFlags?: readonly string[];
   /** Puts each node into a zone. `index` counts the nodes of its kind from 0. */
@@ -56,7 +57,9 @@ export class Cluster<Where extends Place = Place> {
   ) {
     this.engine = shape.engine ?? 'slotcache';
     const secret = shape.placeOf === undefined ? [] : ['--cluster-secret', 'drill'];
-    this.configs = upTo(shape.configs).map((id) => this.newNode('config', id, ['--id', String(id), ...secret]));
+    this.configs = upTo(shape.configs).map((id) =>
+      this.newNode('config', id, ['--id', String(id), ...secret, ...(shape.configFlags ?? [])]),
+    );
     const peers = this.configs.map(({ zone }, i) => `${i + 1}@${zone.host}:${freePort()}`);
     for (const config of this.configs) config.command = [...config.command, '--peers', ...peers];
     this.lastResponder = this.configs[0];

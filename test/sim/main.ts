@@ -18,12 +18,19 @@ import { failUsage, readArguments } from '../program-arguments';
 import type { RealVerdict } from './real-nodes/cluster';
 import { MAINTENANCE_PROBES, simulateMaintenance } from './real-nodes/maintenance/maintenance';
 import { MOVES_PROBES, simulateMoves } from './real-nodes/moves/simulation';
-import { simulateSystem, SYSTEM_PROBES } from './real-nodes/system/system';
+import { DIRECT_PROBES } from './real-nodes/system/cluster-clients';
+import { simulateDirect, simulateSystem, SYSTEM_PROBES } from './real-nodes/system/system';
 
-/** The last three stages have real nodes. They are much slower, so they run only on request. */
-type Stage = ModelStage | 'system' | 'moves' | 'maintenance';
+/** The last four stages have real nodes. They are much slower, so they run only on request. */
+type Stage = ModelStage | 'system' | 'direct' | 'moves' | 'maintenance';
 type Run = (stage: Stage, seed: number) => Promise<RealVerdict>;
-const PROBES = { ...MODEL_PROBES, system: SYSTEM_PROBES, moves: MOVES_PROBES, maintenance: MAINTENANCE_PROBES };
+const PROBES = {
+  ...MODEL_PROBES,
+  system: SYSTEM_PROBES,
+  direct: DIRECT_PROBES,
+  moves: MOVES_PROBES,
+  maintenance: MAINTENANCE_PROBES,
+};
 
 const EXIT = { liveness: 128, correctness: 129, repetition: 130, rarity: 131 } as const;
 const REPORT_EVERY_MS = 10_000;
@@ -40,7 +47,7 @@ Options
   --minutes N   how long it runs (${DEFAULT_MINUTES})
   --seeds N     how many seeds it runs, instead of --minutes
   --seed S      the first seed (default: from the clock); alone: only this one
-  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system, moves or maintenance
+  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system, direct, moves or maintenance
   --events N    how many events a seed has (5000)
   --jobs N      how many seeds run at once (default: one for each core)
   --bug NAME    switch on this failpoint
@@ -116,6 +123,7 @@ async function workInChild(): Promise<void> {
 
 async function runHere(stage: Stage, seed: number): Promise<RealVerdict> {
   if (stage === 'system') return simulateSystem(seed, {}, values.log ? console.log : null);
+  if (stage === 'direct') return simulateDirect(seed, values.log ? console.log : null);
   if (stage === 'maintenance') return simulateMaintenance(seed, {}, values.log ? console.log : null);
   if (stage === 'moves') return simulateMoves(seed, values.log ? { print: console.log } : {});
   return simulate(stage, seed, events);

@@ -9,6 +9,8 @@ proxies: 2
 
 # The data of each data node, such as 512mb. `auto` follows its memory limit, or else its request.
 maxmemory: auto
+# Lets clients of Redis Cluster go straight to the data nodes (docs/guides/cluster-clients.md). It is fixed.
+clusterClients: false
 # Modes of databases (docs/guides/applications.md), such as `1: whole`. A database that is not named keeps its mode.
 databases: {}
 # Settings of the data nodes (docs/reference/settings.md), such as `maxmemory-policy: allkeys-s3fifo`.

@@ -1,6 +1,7 @@
 /**
- * Commands by which clients of a Redis Cluster prepare a connection. Data nodes answer them as a Redis without cluster
- * support does: some tools (valkey-cli --bigkeys) send them first, and go on only after exactly this error.
+ * Commands by which clients of a Redis Cluster prepare a connection. Without `cluster-clients`, data nodes answer
+ * them as a Redis without cluster support does: some tools (valkey-cli --bigkeys) send them first,
+ * and go on only after exactly this error.
  */
 import type { CommonHandler } from '../call';
 import { family } from '../declaration';
@@ -14,7 +15,7 @@ export const cluster = family(
       usage: '',
       flags: 'fast',
       reply: 'OK',
-      does: 'Tells a node of a Redis Cluster that the next command follows an ASK redirection; a data node refuses it.',
+      does: 'Tells a node of a Redis Cluster that the next command follows an ASK redirection. It has no effect here.',
       since: '3.0.0',
       cost: 'O(1)',
     },
@@ -22,7 +23,7 @@ export const cluster = family(
       usage: '',
       flags: 'loading stale fast',
       reply: 'OK',
-      does: 'Lets a proxy read from the nearest replica; a data node refuses it.',
+      does: 'Lets a proxy read from the nearest replica; with `cluster-clients`, lets a replica answer reads.',
       since: '3.0.0',
       cost: 'O(1)',
     },
@@ -30,7 +31,7 @@ export const cluster = family(
       usage: '',
       flags: 'loading stale fast',
       reply: 'OK',
-      does: 'Makes a proxy read from masters; a data node refuses it.',
+      does: 'Ends READONLY, so that masters answer reads.',
       since: '3.0.0',
       cost: 'O(1)',
     },

@@ -123,6 +123,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE MESSAGE': {
+    usage: '<CHANNEL | SHARD> <DIRECT | ALL> name message',
+    flags: 'admin noscript no_multi loading stale fast no_auth allow_busy',
+    reply: 'any',
+    does: 'Delivers a message that was published at another node, without a reply. It needs the permission for PSYNC.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) in the receivers',
+  },
   'SLOTCACHE NUMBER': {
     usage: '',
     flags: 'noscript no_multi loading stale fast no_auth allow_busy',

@@ -222,7 +222,12 @@ export class ConfigNode extends DeprecatedConfigNode {
       world,
       identity,
       { storage, peers: this.mesh!, dial, makeParts: controlParts, logins: values, ownFacts },
-      { ...times, initialCluster: initial, ...(former !== null && { initialState: former }) },
+      {
+        ...times,
+        initialCluster: initial,
+        hasClusterClients: values['cluster-clients'],
+        ...(former !== null && { initialState: former }),
+      },
     );
     plane.followers = () => [...this.sessions].filter((session) => session.followsView);
     plane.onChange = (events) => this.changed(events);

@@ -71,6 +71,7 @@ export interface ControlOptions {
   /** Initial state of a new cluster. All founders must pass the same one. */
   readonly initialState?: ConfigState;
   /** @internal */ readonly initialCluster?: InitialCluster;
+  /** @internal */ readonly hasClusterClients?: boolean;
 }
 
 const REQUEST_ID = /^[!-~]{1,64}$/;
@@ -142,7 +143,7 @@ export class ControlPlane implements ControlHost {
     );
     this.forwarder = new RequestForwarder(this);
     this.peerDirectory = new PeerDirectory(this, identity, this.forwarder);
-    this.levelKeeper = new LevelKeeper(this, this.forwarder);
+    this.levelKeeper = new LevelKeeper(this, this.forwarder, options.hasClusterClients);
     this.forming = new FormingDriver(this, this.levelKeeper, options.initialCluster);
     this.operations = new Operations(this, this.forwarder, this.levelKeeper, this.forming);
     this.membershipReconciler = new MembershipReconciler(world, this.raft, () => this.state, this.levelKeeper);
@@ -161,13 +162,15 @@ export class ControlPlane implements ControlHost {
    */
   start(done: (error: Error | null) => void = () => undefined): void {
     const { isJoining, initialConfigs } = this.identity;
-    const { initialState = ConfigState.empty } = this.options;
+    const { hasClusterClients, initialState = ConfigState.empty } = this.options;
     const membership = membershipOf(initialConfigs.map((config) => config.id));
     const seed = isJoining
       ? null
       : {
           membership,
-          data: Buffer.from(JSON.stringify(foundingState(this.identity, initialState, this.world.random))),
+          data: Buffer.from(
+            JSON.stringify(foundingState(this.identity, initialState, this.world.random, hasClusterClients)),
+          ),
         };
     this.storage.open(seed, (error) => {
       if (error === null) this.begin();

@@ -188,7 +188,7 @@ export class Dispatch {
     if (session.isSubscriber && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name))
       return notForSubscribers(replyName(spec));
     const redirection = drain.isLeaving && decision === FORWARD ? siblings.redirection(session, spec) : null;
-    return redirection ?? hiddenAccessOf(session, spec) ?? this.misplacementOf(session, spec, decision);
+    return redirection ?? hiddenAccessOf(this.node, session, spec) ?? this.misplacementOf(session, spec, decision);
   }
 
   /** Whether the command is a SWAPDB that one server may be able to run. */
@@ -268,9 +268,9 @@ const PATTERNS_DENIED = 'ERR BY and GET options of SORT denied due to insufficie
  * SORT can reach more keys than its arguments name. A server checks that access against its own user, which is the
  * proxy's. So this returns an error if the command could bypass the rules of the client's user, and else null.
  */
-function hiddenAccessOf({ command, user }: Session, spec: CommandSpec): string | null {
+function hiddenAccessOf({ route }: ProxyNode, { command, user }: Session, spec: CommandSpec): string | null {
   if (user.isUnrestricted) return null;
   // No pattern stays in a slot that does not exist.
-  const hasPatterns = spec.declaration.proxy === 'key patterns' && !patternsStayIn(command, -1);
+  const hasPatterns = spec.declaration.proxy === 'key patterns' && !patternsStayIn(route.rules, command, -1);
   return hasPatterns && !user.mayReadAllKeysWith(spec, command) ? PATTERNS_DENIED : null;
 }

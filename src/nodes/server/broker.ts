@@ -55,30 +55,42 @@ export class Broker {
     }
   }
 
-  /** Returns the number of deliveries. */
-  publish(kind: 'channel' | 'shard', channel: Bytes, message: Bytes): number {
+  /** Returns the number of deliveries. @param isForAll false if proxies get the message from another node */
+  publish(kind: 'channel' | 'shard', channel: Bytes, message: Bytes, isForAll = true): number {
     const { buffer, start, end } = channel;
     const topics = this.topics[kind];
     const topic =
       topics.size === 0 || channel.length > NAME_BYTES_MAX ? undefined : topics.get(stringOfBytes(buffer, start, end));
     let count =
-      topic === undefined ? 0 : this.deliver(topic, kind === 'shard' ? 'smessage' : 'message', channel, message);
+      topic === undefined
+        ? 0
+        : this.deliver(topic, kind === 'shard' ? 'smessage' : 'message', channel, message, isForAll);
     if (kind === 'shard') return count;
     for (const other of this.topics.pattern.values()) {
       const pattern = other.pattern!;
       if (globMatch(pattern.buffer, 0, pattern.end, buffer, start, end, false))
-        count += this.deliver(other, 'pmessage', channel, message);
+        count += this.deliver(other, 'pmessage', channel, message, isForAll);
     }
     return count;
   }
 
-  private deliver({ pattern, subscribers }: Topic, type: string, channel: Bytes, message: Bytes): number {
-    const { size } = subscribers;
-    if (message.length <= COLLECTED_BYTES_MAX) {
+  private deliver(
+    { pattern, subscribers }: Topic,
+    type: string,
+    channel: Bytes,
+    message: Bytes,
+    isForAll: boolean,
+  ): number {
+    let { size } = subscribers;
+    if (isForAll && message.length <= COLLECTED_BYTES_MAX) {
       writeMessage(this.pushes.toAll(subscribers), type, pattern, channel, message);
       return size;
     }
     for (const session of subscribers) {
+      if (!isForAll && !session.isDirect) {
+        size--;
+        continue;
+      }
       const writer = this.pushes.to(session, message.length);
       if (writer !== null) writeMessage(writer, type, pattern, channel, message);
     }

@@ -30,6 +30,7 @@ import { Broker } from './broker';
 import { ControlPlaneClient } from './control/control-plane-client';
 import { ProxySessions } from './control/proxy-sessions';
 import { DeprecatedDataNode } from './deprecated';
+import type { DirectClients } from './direct/direct-clients';
 import { Dispatch } from './dispatch';
 import { Gate } from './gate';
 import { NodeMemory } from './memory/node-memory';
@@ -120,6 +121,8 @@ export class DataNode extends DeprecatedDataNode {
   gate: Gate | null = null;
   /** @internal Null unless slots of this node are moving or have just left. */
   slotGate: SlotGate | null = null;
+  /** @internal Null unless its cluster has `cluster-clients`. */
+  direct: DirectClients | null = null;
   /** @internal */ readonly processGauge = new ProcessGauge();
   /** @internal */ readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
@@ -233,6 +236,10 @@ export class DataNode extends DeprecatedDataNode {
 
   get isReplica(): boolean {
     return this.replication.isReplica;
+  }
+
+  /** @internal */ get mode(): 'standalone' | 'cluster' {
+    return this.direct === null ? 'standalone' : 'cluster';
   }
 
   get masterClient(): Session | null {
@@ -362,6 +369,8 @@ export class DataNode extends DeprecatedDataNode {
     const { slotGate } = this;
     const isChecked = slotGate !== null && (session.routedVersion ?? -1) < slotGate.trustedVersion;
     if (isChecked && args !== undefined && slotGate.holds(session, spec, args)) return true;
+    if (this.direct !== null && session.isDirect && args !== undefined && this.direct.holds(session, spec, args))
+      return true;
     if (this.pauses.mode === 'none') return false;
     const runsScript = (spec.flags & FLAG_RUNS_SCRIPT) !== 0 && args !== undefined;
     return this.pauses.holds(session, spec, runsScript ? this.scripting.flagsOf(spec, args) : spec.flags);

@@ -2,7 +2,7 @@
  * Dispatch: the only path from a parsed command to its handler.
  *
  * Commands of clients, of a file that is loaded, and of the master's stream all take this path. The checks come in
- * Redis' order: the command exists, arity, permission, authentication, ACL, state of the node, slot, memory. A command that
+ * Redis' order: the command exists, arity, permission, authentication, ACL, redirection, state of the node, slot, memory. A command that
  * passes runs, or is queued after MULTI. EXEC runs the queued commands after only the check of the ACL. Commands from a
  * file or from the master (`replay`, see replay.ts) passed them where they first ran.
  *
@@ -47,6 +47,7 @@ import {
 } from '../../parts/sessions';
 import { MONITOR_CLIENT_NAME } from '../../parts/views';
 import type { DataNode } from './data-node';
+import { topologyRefusalOf } from './direct/handlers';
 import { KEYSPACE_OF_REPLICA, READ_ONLY, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';
 import { takeNote } from './moves/notes';
@@ -123,7 +124,9 @@ export class Dispatch {
     if (root.container?.hidesSubcommands === true && args.argc > 1) {
       return this.mayDebug(session) ? unknownSubcommandOrArity(args, root.name) : DEBUG_NOT_ALLOWED;
     }
-    return spec === null ? unknownSubcommand(args, root.name) : wrongArity(replyName(spec));
+    if (spec !== null) return wrongArity(replyName(spec));
+    const isOfTopology = root.name === 'CLUSTER' && this.node.direct !== null;
+    return (isOfTopology ? topologyRefusalOf(args) : null) ?? unknownSubcommand(args, root.name);
   }
 
   private mayDebug(session: Session): boolean {
@@ -161,6 +164,7 @@ export class Dispatch {
       this.reject(session, spec, KEYSPACE_OF_REPLICA);
       return;
     }
+    if (node.direct !== null && session.isDirect && this.isRedirected(session, spec, args)) return;
     const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(spec, args, transaction);
     if (node.gate !== null) {
       const refusal = node.gate.reasonAgainst(spec, transaction, flags);
@@ -229,6 +233,13 @@ export class Dispatch {
   private isDenied(session: Session, spec: CommandSpec, args: ReceivedCommand, prefix = 'NOPERM'): boolean {
     const reason = this.node.access.reasonAgainst(session, spec, args);
     if (reason !== null) this.reject(session, spec, `${prefix} ${reason}`);
+    return reason !== null;
+  }
+
+  /** A client of Redis Cluster must see the code of the error, also for EXEC. */
+  private isRedirected(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
+    const reason = this.node.direct!.reasonAgainst(session, spec, args);
+    if (reason !== null) this.reject(session, spec, reason, true);
     return reason !== null;
   }
 
@@ -429,11 +440,11 @@ export class Dispatch {
     if (!session.closing) session.out.truncate(keptBytes);
   }
 
-  reject(session: Session, spec: CommandSpec | null, error: string): void {
+  reject(session: Session, spec: CommandSpec | null, error: string, keepsCode = false): void {
     if (spec !== null) this.node.statistics.rejectedCalls[spec.id]++;
     if (session.transaction !== null) session.transaction.isFailed = true;
     if (spec?.name === 'EXEC') {
-      error = execAborted(error);
+      if (!keepsCode) error = execAborted(error);
       session.endTransaction();
     }
     session.reply.error(error);

@@ -48,7 +48,7 @@ export const SECTIONS: Sections<DataNode> = {
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: ({ statistics }) => errorFields(statistics.errors) },
   latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: latencyFields },
-  cluster: { title: 'Cluster', fields: () => ({ cluster_enabled: 0 }) },
+  cluster: { title: 'Cluster', fields: ({ direct }) => ({ cluster_enabled: Number(direct !== null) }) },
   keyspace: { title: 'Keyspace', fields: keyspaceFields },
   keysizes: { title: 'Keysizes', onlyOnRequest: true, fields: ({ keySizes }) => keySizes.fields() },
   slotcache: sectionInParts('Slotcache', slotcacheFields),
@@ -335,6 +335,9 @@ function slotcacheFields(node: DataNode): Fields[] {
     { slotcache_arena_used_bytes: usedBytes, slotcache_arena_committed_bytes: committedBytes },
     node.skippedData.fields,
     node.moves === null ? {} : moveFields(node.moves),
+    node.direct === null
+      ? {}
+      : { slotcache_direct_commands: node.direct.commandCount, slotcache_message_gaps: node.direct.messages.gaps },
   ];
 }
 

@@ -4,6 +4,7 @@
  * It is the same object as the Call that data commands see; only its type shows the whole node. So the handlers of
  * data commands depend on the keyspace, and not on replication, persistence and control.
  */
+import type { CommandSpec } from '../../commands';
 import { Call } from '../../parts/call';
 import type { DataNode } from './data-node';
 import type { Session } from './session';
@@ -11,6 +12,10 @@ import type { Session } from './session';
 export class NodeCall extends Call {
   declare readonly node: DataNode;
   declare session: Session;
+
+  override offers(spec: CommandSpec): boolean {
+    return super.offers(spec) || (this.node.direct !== null && spec.name.startsWith('CLUSTER'));
+  }
 }
 
 export type NodeHandler = (call: NodeCall) => void;

@@ -36,6 +36,8 @@ export class ClientState {
   libraryVersion = '';
   /** @internal */
   followsRedirects = false;
+  /** @internal Whether it has sent READONLY. */
+  acceptsReplica = false;
   noEvict = false;
   noTouch = false;
   /** The commands queued since MULTI; null outside a transaction. */
@@ -52,6 +54,8 @@ export class ClientState {
   numbering: Numbering | null = null;
   /** @internal Whether it carries the commands or the subscriptions of a proxy's clients. */
   isLink = false;
+  /** @internal False for the daemons of the cluster, which route by the view themselves. */
+  isDirect = true;
   /** @internal The user of the proxy's client, and the limits of middleware. All apply to the calls of scripts too. */
   callers: readonly User[] = [];
   /** Gets all further bytes, because slots arrive over this connection; see Importer. */
@@ -382,6 +386,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.database = this.node.keyspace.database(0);
     this.reply.protocol = 2;
     this.name = '';
+    this.acceptsReplica = false;
     this.noEvict = false;
     this.noTouch = false;
   }
@@ -475,6 +480,14 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     if (this.reply.out !== this.out) this.unmute();
     this.resumeLater();
     return true;
+  }
+
+  /** @internal Treats the blocked command as if it arrived at the end of this turn. */
+  restartBlocked(): void {
+    const { args } = this.parked!;
+    this.stopWaiting();
+    this.postponed = args;
+    this.resumeLater();
   }
 
   /** At the end of the turn, sends the reply and runs the commands that arrived during the wait. */

@@ -4,9 +4,12 @@
 import * as v from 'valibot';
 import { collect, MIB, type Pieces } from '../../base';
 import {
+  CLUSTER_CLIENTS_RULE,
   ClusterView,
   CROSS_SLOT_USES,
   DATABASE_MODES,
+  JOB_QUEUE_RULES,
+  plainRule,
   spread,
   whyDivided,
   type DatabaseEntry,
@@ -56,7 +59,13 @@ export async function readManifest(pieces: Pieces): Promise<{ layout: Required<L
 
 /** Returns why keys that were in one group may be divided in this cluster, with the remedy; or null. */
 export function whyNotRestorable(layout: Layout, view: ClusterView): string | null {
-  const rule = layout.rules.find((each) => !view.rules.texts.includes(each) && !view.rules.plainTexts.includes(each));
+  const { hasClusterClients, plainTexts, texts } = view.rules;
+  const lost = hasClusterClients ? whyRulesAreLost(layout) : null;
+  if (lost !== null) return `${lost}; create a cluster without cluster-clients`;
+  // Both hashes keep the keys of a hash tag together.
+  const rule = hasClusterClients
+    ? undefined
+    : layout.rules.find((each) => ![CLUSTER_CLIENTS_RULE, ...texts, ...plainTexts].includes(each));
   if (rule !== undefined) return `the backup has the slot rule ${rule}; add it with 'cachectl slots set-rules'`;
   for (const { database, mode } of layout.databases ?? []) {
     if (mode !== 'spread' && ![mode, 'whole'].includes(view.databases.modeOf(database)))
@@ -64,6 +73,12 @@ export function whyNotRestorable(layout: Layout, view: ClusterView): string | nu
   }
   const division = view.soleOwner === null ? divisionOf(layout, (database) => view.databases.modeOf(database)) : null;
   return division && `${division.reason}; make it whole with 'cachectl databases set'`;
+}
+
+/** Names a rule that a cluster with `cluster-clients` cannot follow. Those that every cluster has show no intent. */
+export function whyRulesAreLost({ rules }: Layout): string | null {
+  const rule = rules.find((each) => each !== CLUSTER_CLIENTS_RULE && !JOB_QUEUE_RULES.includes(plainRule(each)));
+  return rule === undefined ? null : `the backup has the slot rule ${rule}, which cluster clients cannot follow`;
 }
 
 /** The data of one group are divided by a restore into several, as they are by a move. Returns the first database that this harms. */

@@ -42,26 +42,30 @@ export class AccessControl implements CallAccess {
   constructor(private readonly node: AclHost) {}
 
   get hasDefaultPassword(): boolean {
-    return !this.node.users.defaultUser.acceptsAnyPassword || this.node.users.adminUser !== null;
+    const { users } = this.node;
+    const { acceptsAnyPassword, name } = users.defaultUser;
+    return !acceptsAnyPassword || users.adminUser !== null || users.getShared(name) !== undefined;
   }
 
   hasUser(name: string): boolean {
-    return this.node.users.get(name) !== undefined;
+    return (this.node.users.get(name) ?? this.node.users.getShared(name)) !== undefined;
   }
 
   authenticate(session: AclSession, { user: name, password }: Credentials, command: string): boolean {
     const { users } = this.node;
     // Tools that know only `requirepass` give no name.
     const isAdmin = name === users.defaultUser.name && users.adminUser?.accepts(password) === true;
-    const user = (isAdmin ? users.adminUser : users.get(name)) ?? NO_USER;
+    const own = (isAdmin ? users.adminUser : users.get(name)) ?? NO_USER;
+    const shared = users.getShared(name) ?? NO_USER;
     // `requirepass` is text, in which bytes that are not UTF-8 have been replaced.
-    const isAccepted =
-      user.accepts(password) ||
-      (password.length <= DECODED_BYTES_MAX && user.accepts(encodeUtf8(decodeUtf8(password))));
-    if (isAccepted) session.user = user;
+    const accepts = (each: User): boolean =>
+      each.accepts(password) ||
+      (password.length <= DECODED_BYTES_MAX && each.accepts(encodeUtf8(decodeUtf8(password))));
+    const user = (own.acceptsAnyPassword ? [shared, own] : [own, shared]).find(accepts);
+    if (user !== undefined) session.user = user;
     else
       this.record(session, { reason: 'auth', context: contextOf(session), object: command, username: shortened(name) });
-    return isAccepted;
+    return user !== undefined;
   }
 
   /** Why the client's user may not run a command, as the text after the error code; null if it may. */

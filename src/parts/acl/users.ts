@@ -6,6 +6,9 @@
  *
  * With `admin-user`, it sets the password of ADMIN_USER instead. No user of the cluster replaces that one, and `default`
  * is off until the cluster defines it. So the operator of a proxy keeps all rights, whatever happens to other users.
+ *
+ * A data node with direct clients keeps the users of the cluster apart, as *shared* users. They replace none of its own, with
+ * which the daemons log in, so `default` can be both. The password then decides.
  */
 import { resolve } from 'node:path';
 import {
@@ -46,6 +49,7 @@ export class Users {
   private heapBytes = 0;
   private adoptedNames: readonly string[] = [];
   private hidden: readonly User[] = [];
+  private shared = new NameMap<string, User>();
 
   constructor(private readonly node: AclHost) {
     const { settings } = node;
@@ -143,6 +147,32 @@ export class Users {
     this.replace([...own, ...adopted], null);
   }
 
+  /**
+   * Takes the users of the cluster as shared users. @internal
+   * @param password that of `default` if the lines lack that user; '' for none
+   */
+  share(lines: readonly string[], password: string): void {
+    const given = lines.map((line) => User.parse(line));
+    if (password !== '' && !given.some(({ name }) => name === DEFAULT)) {
+      given.push(User.unrestricted(DEFAULT));
+      given.at(-1)!.change([`>${encodeUtf8(password)}`]);
+    }
+    // A proxy guards a `default` without a password by its protected mode. Here it would defeat `requirepass`.
+    const users = given.filter(({ acceptsAnyPassword, name }) => name !== DEFAULT || !acceptsAnyPassword);
+    this.shared = new NameMap(
+      users.map((user) => [user.name, Object.assign(this.shared.get(user.name) ?? user, user)] as const),
+    );
+    this.reviewSessions(null);
+  }
+
+  /** @internal */ getShared(name: string): User | undefined {
+    return this.shared.get(name);
+  }
+
+  /** @internal */ isShared(user: User): boolean {
+    return this.shared.get(user.name) === user;
+  }
+
   // ── files ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   get hasFile(): boolean {
@@ -235,7 +265,7 @@ export class Users {
         (['channel', 'pattern', 'shard'] as const).every((kind) =>
           [...subscriptions[kind]].every((name) => user.maySubscribe(name, kind === 'pattern')),
         );
-      if (mayListen && this.byName.get(user.name) === user) continue;
+      if (mayListen && (this.byName.get(user.name) === user || this.isShared(user))) continue;
       if (session === caller) session.closing = true;
       else session.kill();
     }

@@ -1,37 +1,12 @@
 /**
- * The slots of a Redis Cluster, which are not ours: CRC-16/XMODEM of the key or its hash tag, modulo 16,384.
- *
- * The package cluster-key-slot is not used, because it differs from Redis for a key with an empty tag, such as `a{}{b}`.
+ * Hash tags and redirections of an external Redis Cluster.
  */
 import { ascii } from '../../base';
 import { addressOf, addressText, type TcpAddress } from '../../net';
+import { CLUSTER_SLOT_COUNT, clusterSlotOf } from '../../slots';
 import { isAddress } from '../views';
 
-export const CLUSTER_SLOT_COUNT = 16_384;
-
-const OPENING_BRACE = 123;
-const CLOSING_BRACE = 125;
-const POLYNOMIAL = 0x1021;
-const CRC_TABLE = Uint16Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte << 8;
-  for (let bit = 0; bit < 8; bit++) crc = (crc << 1) ^ (crc & 0x8000 ? POLYNOMIAL : 0);
-  return crc;
-});
-
-export function clusterSlotOf(buffer: Uint8Array, start = 0, end = buffer.length): number {
-  let opening = start;
-  while (opening < end && buffer[opening] !== OPENING_BRACE) opening++;
-  let closing = opening + 1;
-  while (closing < end && buffer[closing] !== CLOSING_BRACE) closing++;
-  const isTagged = closing < end && closing > opening + 1;
-  return (isTagged ? crc16(buffer, opening + 1, closing) : crc16(buffer, start, end)) % CLUSTER_SLOT_COUNT;
-}
-
-function crc16(buffer: Uint8Array, start: number, end: number): number {
-  let crc = 0;
-  for (let at = start; at < end; at++) crc = ((crc << 8) & 0xffff) ^ CRC_TABLE[(crc >> 8) ^ buffer[at]];
-  return crc;
-}
+export { CLUSTER_SLOT_COUNT, clusterSlotOf };
 
 const tags = new Map<number, string>();
 let tagsTried = 0;

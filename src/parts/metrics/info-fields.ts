@@ -15,19 +15,27 @@ export interface NodeFacts {
   readonly settings: { readonly values: { readonly port: number; readonly 'redis-version': string } };
   readonly processGauge: ProcessGauge;
   readonly runId: string;
+  readonly mode?: 'standalone' | 'cluster';
   /** Start of the node, in ms of the monotonic clock. */
   readonly startedMs: number;
 }
 
 /** The first fields of the section "server". */
-export function serverFields({ world, settings, processGauge, runId, startedMs }: NodeFacts): Fields {
+export function serverFields({
+  mode = 'standalone',
+  world,
+  settings,
+  processGauge,
+  runId,
+  startedMs,
+}: NodeFacts): Fields {
   const uptimeSeconds = Math.floor((world.clock.monotonicMs() - startedMs) / 1000);
   return {
     redis_version: settings.values['redis-version'],
     redis_git_sha1: '00000000',
     redis_git_dirty: 0,
     redis_build_id: 0,
-    redis_mode: 'standalone',
+    redis_mode: mode,
     os: processGauge.operatingSystem,
     arch_bits: processGauge.pointerBits,
     monotonic_clock: 'POSIX clock_gettime',

@@ -9,6 +9,7 @@ const USAGE = `Usage: slotcache [options]                                    a w
        slotcache <program> [arguments]                        server, proxy, config, mirror, agent, admin or ctl
 
   --platform          with cache-admin and simulated hosts, which deploy and scale clusters
+  --cluster-clients   clients of Redis Cluster can go straight to the data nodes
   --groups 2
   --replicas 1        of each group
   --configs 3         1, 3 or 5
@@ -24,6 +25,7 @@ export const CONFIG_PORT = 6390;
 const TEXT = { type: 'string' } as const;
 const OPTIONS = {
   platform: { type: 'boolean' },
+  'cluster-clients': { type: 'boolean' },
   groups: TEXT,
   replicas: TEXT,
   configs: TEXT,
@@ -61,9 +63,14 @@ function parseOptions() {
   };
   const configs = Number(values.configs ?? 3);
   if (![1, 3, 5].includes(configs)) throw new Error('--configs must be one of 1, 3, 5');
+  if (values.platform === true && values['cluster-clients'] === true)
+    throw new Error(
+      "With --platform, each cluster has this choice: 'cachectl clusters create … --cluster-clients yes'",
+    );
   const shift = integer('port', PROXY_PORT, 1, 64_000) - PROXY_PORT;
   return {
     platform: values.platform === true,
+    'cluster-clients': values['cluster-clients'] === true,
     shift,
     configs,
     groups: integer('groups', 2, 1, 16),

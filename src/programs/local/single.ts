@@ -54,11 +54,12 @@ async function planConfigs(): Promise<Plan[]> {
     peerPorts.push(await processes.freePort(above < FIRST_EPHEMERAL_PORT ? above : ports[i] - PEER_PORT_DISTANCE));
   }
   const peers = howMany === 1 ? [] : ['--peers', ...peerPorts.map((port, i) => `${i + 1}@${HOST}:${port}`)];
+  const common = [...peers, '--cluster-clients', options['cluster-clients'] ? 'yes' : 'no'];
   return ports.map((port, i) => ({
     name: `config ${i + 1}`,
     program: 'cache-config',
     port,
-    args: ['--id', String(i + 1), '--peer-port', String(peerPorts[i]), '--zone', ZONES[i % ZONES.length], ...peers],
+    args: ['--id', String(i + 1), '--peer-port', String(peerPorts[i]), '--zone', ZONES[i % ZONES.length], ...common],
   }));
 }
 
@@ -122,6 +123,8 @@ async function run(): Promise<void> {
   ]);
   const victim = servers.find(({ port }) => view.groups[0].master?.port === port)!;
   console.log(`\n  redis-cli -p ${proxy.port} SET greeting hello`);
+  if (options['cluster-clients'])
+    console.log(`  redis-cli -c -p ${victim.port} GET greeting   as a cluster client, without the proxy`);
   if (options.replicas > 0)
     console.log(
       `  ${process.platform === 'win32' ? 'taskkill /f /pid' : 'kill -9'} ${processes.pidOf(victim.name)}   and watch its replica take over`,

@@ -268,6 +268,7 @@ export class Daemons {
           'announce-host': host,
           groups: options.groups,
           replicas: options.replicas,
+          ...(options['cluster-clients'] && { 'cluster-clients': 'yes' }),
         };
       case 'server':
         return {

@@ -14,6 +14,7 @@ import {
   settingsFromDisk,
   shownWord,
   text,
+  yesNo,
   type CommandLine,
   type Directives,
 } from '../../base';
@@ -74,6 +75,9 @@ const table = {
   replicas: integer(2, {
     max: PEERS_MAX - 1,
     does: 'Replicas of each group of a new cluster; 0 for a single peer. Later, use `cachectl shape`.',
+  }),
+  'cluster-clients': yesNo(false, {
+    does: 'Lets clients of Redis Cluster go straight to the data nodes of a new cluster. The same on all machines.',
   }),
   'memory-limit': memory(0, {
     does: 'Memory for all daemons together. 0: the limit of the container or unit, or three quarters of the machine.',

@@ -63,7 +63,7 @@ export class KeySlots {
     this.formerRules = this.rules;
     this.rules = rules;
     this.doneSlots = 0;
-    this.isRuled.fill(0);
+    this.isRuled.fill(Number(rules.hasClusterClients || this.formerRules.hasClusterClients));
     for (const text of [...rules.texts, ...this.formerRules.texts]) this.isRuled[text.charCodeAt(0)] = 1;
   }
 

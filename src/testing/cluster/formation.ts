@@ -33,6 +33,8 @@ export interface ClusterOptions extends CommonOptions {
   readonly proxies?: number;
   /** The number of config servers is 3 by default. */
   readonly configs?: number;
+  /** Lets clients of Redis Cluster use the data nodes: see `seeds`. */
+  readonly clusterClients?: boolean;
   /** The modes of databases by their numbers, such as `{ 1: 'whole' }`. The others are spread. */
   readonly databases?: Readonly<Record<number, DatabaseMode>>;
   /** The settings of the whole cluster (`cachectl settings`), such as `down-after-ms`. */
@@ -87,7 +89,7 @@ export class Formation {
   }
 
   async start(options: ClusterOptions): Promise<void> {
-    const { configs = 3, groups = 2, proxies = 1, replicas = 1 } = options;
+    const { clusterClients = false, configs = 3, groups = 2, proxies = 1, replicas = 1 } = options;
     for (const [name, count] of Object.entries({ configs, groups, proxies, replicas })) {
       const least = name === 'replicas' ? 0 : 1;
       if (!Number.isInteger(count) || count < least || count > COUNT_MAX)
@@ -101,7 +103,8 @@ export class Formation {
       (options.serverSettings?.port ?? options.proxySettings?.port) === undefined,
       'the nodes of a cluster choose their ports; read them from cluster.port and cluster.node(name).port',
     );
-    await this.startConfigs(configs);
+    demand(typeof clusterClients === 'boolean', "'clusterClients' is true or false");
+    await this.startConfigs(configs, clusterClients);
     for (const [name, value] of Object.entries({ ...SETTINGS, ...options.settings }))
       await this.setUp('SET', name, value);
     for (const group of numbersUpTo(groups)) {
@@ -159,14 +162,14 @@ export class Formation {
     return { 'config-servers': this.configs.map(addressText) };
   }
 
-  private async startConfigs(count: number): Promise<void> {
+  private async startConfigs(count: number, clusterClients: boolean): Promise<void> {
     // Each config server has its number as its port for peers.
     const peers = numbersUpTo(count).map((id) => `${id}@${HOST}:${id}`);
     for (const id of numbersUpTo(count)) this.context.network.addInternalPort(id);
     for (const id of numbersUpTo(count)) {
       await this.add(this.configs, `config ${id}`, (world, common) => {
         const settings = configSettings();
-        settings.assign({ ...common, id, peers, zone: zoneOf(id) });
+        settings.assign({ ...common, id, peers, zone: zoneOf(id), 'cluster-clients': clusterClients });
         return new ConfigNode(world, settings);
       });
     }

@@ -21,9 +21,14 @@ export class Settling {
     const { formation } = this;
     const { leader, proxies, view } = formation;
     if (leader === undefined) return 'the config servers have no leader';
-    const late = proxies.find(
-      (proxy) => formation.hasQuorum(proxy) && !(proxy.node.mayServe && proxy.node.knownVersion === view.version),
-    );
+    const redirecting = view.rules.hasClusterClients ? formation.servers : [];
+    const late = [
+      ...proxies.filter(({ node }) => !node.mayServe || node.knownVersion !== view.version),
+      ...redirecting.filter(
+        ({ node }) =>
+          node.direct?.view.version !== view.version || (node.direct.group !== null && node.direct.self === null),
+      ),
+    ].find((each) => formation.hasQuorum(each));
     return (
       view.groups.map((group) => this.obstacleIn(group, leader.node)).find(Boolean) ??
       (late === undefined ? '' : `${late.name} has no lease, or an old view`)

@@ -12,7 +12,7 @@ import { Settling } from './settling';
 
 const INFO_AGE_MS_MAX = 400;
 const OPTIONS =
-  'configs data databases followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
+  'clusterClients configs data databases followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
     ' ',
   );
 
@@ -57,6 +57,14 @@ export class TestCluster extends TestBed {
 
   get url(): string {
     return this.node('proxy').url;
+  }
+
+  /**
+   * Returns the addresses of the data nodes, for a client of Redis Cluster. It needs the option `clusterClients`.
+   */
+  seeds(): { host: string; port: number; url: string }[] {
+    demand(this.formation.view.rules.hasClusterClients, 'seeds() needs startCluster({ clusterClients: true })');
+    return this.formation.servers.map(({ host, port, url }) => ({ host, port, url }));
   }
 
   /**

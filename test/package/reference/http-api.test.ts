@@ -59,6 +59,7 @@ const SPEC: Record<keyof typeof SPEC_FIELDS, string> = {
   'tls-names': 'further DNS names and addresses for its certificate',
   settings: 'settings of the data nodes',
   'proxy-settings': 'settings of the proxies',
+  'cluster-clients': 'whether clients of Redis Cluster can go straight to the data nodes',
   'database-count': 'the number of databases',
   databases: 'modes by the number of the database; others keep theirs',
 };

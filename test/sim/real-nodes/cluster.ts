@@ -9,7 +9,7 @@ import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { SimulatedTime, Violation, type Verdict } from '../../../src/public/sim';
 import { faultOf } from '../../../src/sim/simulation';
 import { Probes } from '../../../src/sim/violation';
-import { slotOf, type ClusterView } from '../../../src/slots';
+import type { ClusterView, SlotId } from '../../../src/slots';
 import { VirtualNetwork, type Host } from '../virtual-network';
 import { EXTERNAL, HOST, Process, Server, type GroupLayout } from './process';
 import type { Words } from './script';
@@ -25,6 +25,7 @@ export interface Layout {
   readonly settings: Partial<ConfigState['settings']>;
   /** Whether a mirror and an external server run. */
   readonly hasMirror: boolean;
+  readonly hasClusterClients?: boolean;
 }
 
 export type RealVerdict = Omit<Verdict, 'stage'>;
@@ -79,7 +80,14 @@ export class Cluster<Swarm extends Layout = Layout> {
       (id) =>
         new Process(this, `config ${id}`, CONFIG_PORT + id, (world, port) => {
           const settings = configSettings();
-          settings.assign({ ...this.configSettings, id, peers, bind: [HOST], port });
+          settings.assign({
+            ...this.configSettings,
+            id,
+            peers,
+            bind: [HOST],
+            port,
+            'cluster-clients': layout.hasClusterClients === true,
+          });
           const node = new ConfigNode(world, settings);
           node.on('view', () => this.applied.push(node.plane.state));
           return node;
@@ -128,8 +136,12 @@ export class Cluster<Swarm extends Layout = Layout> {
     return this.membersOf(group, 'master')[0];
   }
 
+  slotOf(key: string): SlotId {
+    return this.view.rules.slotOf(Buffer.from(key), 0, key.length);
+  }
+
   ownerOf(key: string): number {
-    return this.view.ownerOf(slotOf(key))!.id;
+    return this.view.ownerOf(this.slotOf(key))!.id;
   }
 
   trace(line: string): void {

@@ -10,6 +10,8 @@
 {{- fail "Give either auth.password or auth.existingSecret." -}}
 {{- else if and (not .auth.enabled) (or .auth.password .auth.existingSecret) -}}
 {{- fail "auth.password and auth.existingSecret need auth.enabled=true." -}}
+{{- else if and .clusterClients (or .standalone (not .auth.enabled)) -}}
+{{- fail "clusterClients needs a cluster with a password: standalone=false and auth.enabled=true." -}}
 {{- else if and .prometheusRule.enabled (not .podMonitor.enabled) -}}
 {{- fail "prometheusRule.enabled needs podMonitor.enabled=true, which gives the metrics their labels." -}}
 {{- else if and (eq (toString .maxmemory) "auto") (not (include "slotcache.memoryResource" $)) -}}
@@ -40,6 +42,7 @@ groups: {{ int .groups | quote }}
 replicas: {{ int .replicas | quote }}
 databases: {{ include "slotcache.pairs" .databases | quote }}
 clusterSettings: {{ include "slotcache.pairs" .clusterSettings | quote }}
+clusterClients: {{ empty .clusterClients | not | quote }}
 tls.enabled: {{ quote .tls.enabled }}
 auth.existingInternalSecret: {{ include "slotcache.internalSecret" $ | quote }}
 config.persistence.size: {{ quote .config.persistence.size }}
@@ -55,6 +58,13 @@ config.persistence.storageClass: {{ quote .config.persistence.storageClass }}
 {{- $rules := list (list
   (print "the pods would start without their present data. Keep the value, or install a second release and copy the data with cachectl dump and restore (docs/guides/kubernetes.md). " $startEmpty)
   "standalone" "fullnameOverride" "persistence.enabled" "settings.appendonly") -}}
+{{- /* The record of an older chart lacks this value. */ -}}
+{{- if and (hasKey .before "groups") (not (hasKey .before "clusterClients")) -}}
+{{- $_ := set .before "clusterClients" "false" -}}
+{{- end -}}
+{{- $rules = append $rules (list
+  "it decides where keys are stored. Keep the value, or install a second release and copy the data (docs/guides/cluster-clients.md)."
+  "clusterClients") -}}
 {{- if .root.Release.IsUpgrade -}}
 {{- $rules = append $rules (list
   "old and new pods could not reach each other. Keep the value, or uninstall the release and install it with the new one. The data on volumes stay."

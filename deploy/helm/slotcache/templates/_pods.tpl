@@ -5,6 +5,11 @@
 {{ mergeOverwrite (deepCopy .root.Values.pods) (deepCopy (get .root.Values .component)) | toJson }}
 {{- end }}
 
+{{/* Not empty if applications log in at these pods. */}}
+{{- define "slotcache.hasClients" -}}
+{{ if or (eq .component (include "slotcache.front" .root)) (and .root.Values.clusterClients (eq .component "server")) }}yes{{ end }}
+{{- end }}
+
 {{/* The Secrets that a pod needs, by the name of their folder. */}}
 {{- define "slotcache.secretVolumes" -}}
 {{- $values := .root.Values -}}
@@ -13,7 +18,7 @@ internal:
   secretName: {{ include "slotcache.internalSecret" .root | quote }}
   items: [{ key: internal-secret, path: secret }]
 {{- end }}
-{{- if and $values.auth.enabled (eq .component (include "slotcache.front" .root)) }}
+{{- if and $values.auth.enabled (include "slotcache.hasClients" .) }}
 password:
   secretName: {{ include "slotcache.passwordSecret" .root | quote }}
   items: [{ key: {{ include "slotcache.passwordKey" .root | quote }}, path: secret }]
@@ -29,7 +34,7 @@ tls:
 {{- $values := .root.Values -}}
 {{- $own := include "slotcache.podValues" . | fromJson -}}
 {{- $annotations := $own.annotations | default dict -}}
-{{- if and $values.auth.password (eq .component (include "slotcache.front" .root)) -}}
+{{- if and $values.auth.password (include "slotcache.hasClients" .) -}}
 {{- /* A new password restarts the pods. The hash is short, so that it cannot confirm a guess. */ -}}
 {{- $_ := set $annotations "slotcache/password" (sha256sum $values.auth.password | trunc 4) -}}
 {{- end -}}

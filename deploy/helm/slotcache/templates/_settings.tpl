@@ -82,8 +82,13 @@
 {{- if .group }}
 {{ include "slotcache.args.managed" . }}
 - --group={{ .group }}
-- --announce-host=$(POD_NAME)
-- --replica-announce-ip=$(POD_NAME)
+{{- /* Cluster clients are sent to this name, and may be in another namespace. */}}
+{{- $host := empty $values.clusterClients | ternary "$(POD_NAME)" (printf "$(POD_NAME).%s.svc" .root.Release.Namespace) }}
+- --announce-host={{ $host }}
+- --replica-announce-ip={{ $host }}
+{{- if $values.clusterClients }}
+- --client-password-file=/secrets/password/secret
+{{- end }}
 - --masterauth-file=/secrets/internal/secret
 - --tls-replication={{ include "slotcache.text" $values.tls.enabled }}
 - --repl-diskless-sync-delay=0
@@ -116,6 +121,9 @@
 - --replicas=$(INITIAL_REPLICAS)
 - --database-modes=$(INITIAL_DATABASES)
 - --cluster-settings=$(INITIAL_CLUSTER_SETTINGS)
+{{- if $values.clusterClients }}
+- --cluster-clients=yes
+{{- end }}
 {{- include "slotcache.flags" $values.config.settings }}
 {{- end }}
 

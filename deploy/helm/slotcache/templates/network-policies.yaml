@@ -16,17 +16,23 @@ spec:
     - from: {{ toJson . }}
       ports: [{ port: 9121 }]
     {{- end }}
-{{- with .Values.networkPolicy.clientsFrom }}
+{{- $fronts := dict "clients" (include "slotcache.front" .) }}
+{{- if .Values.clusterClients }}
+{{- $_ := set $fronts "cluster-clients" "server" }}
+{{- end }}
+{{- range $suffix, $component := $fronts }}
+{{- with $.Values.networkPolicy.clientsFrom }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: {{- include "slotcache.metadata" (dict "root" $ "name" (print (include "slotcache.fullname" $) "-clients")) | nindent 2 }}
+metadata: {{- include "slotcache.metadata" (dict "root" $ "name" (print (include "slotcache.fullname" $) "-" $suffix)) | nindent 2 }}
 spec:
   podSelector:
-    matchLabels: {{- include "slotcache.selector" (dict "root" $ "component" (include "slotcache.front" $)) | nindent 6 }}
+    matchLabels: {{- include "slotcache.selector" (dict "root" $ "component" $component) | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
     - from: {{ toJson . }}
       ports: [{ port: 6379 }]
+{{- end }}
 {{- end }}
 {{- end }}

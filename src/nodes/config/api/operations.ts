@@ -170,11 +170,13 @@ export class Operations {
     );
   }
 
-  /** An application that is started after the reply to a change must find that change at every proxy. */
+  /** An application that is started after the reply to a change must find that change wherever it connects. */
   private awaitProxies(done: () => void): void {
     const { parts, state } = this.host;
+    const { rules, version } = state.view;
+    const leases = parts.modes?.context.leases;
     this.waitUntil(
-      () => !parts.modes?.context.leases.proxiesBehind(state.view.version),
+      () => !leases?.proxiesBehind(version) && !(rules.hasClusterClients && leases?.isAnyMemberBehind(version)),
       done,
       state.settings['lease-ms'],
     );

@@ -7,6 +7,7 @@ import { CONTENT_BYTES_MAX } from '../../../parts/peers';
 import { plainRule, type ClusterView } from '../../../slots';
 import type { Declaration } from './commands';
 import { error, printable, propose, value, type ConfigReply } from './config-reply';
+import { whyRulesStay } from '../state/cluster-clients';
 import { userLineOf } from '../state/state-changes';
 
 /** Each view carries all users. */
@@ -27,6 +28,8 @@ export const PROXY_RULE_COMMANDS: Readonly<Record<string, Declaration>> = {
       'Replaces the slot rules. Moves no data, so it needs FORCE once slots have owners. A new rule covers keys with ' +
       'braces, and a present one keeps its meaning. EXACT: only the rules that end with {} cover them.',
     run({ args: rules, options, state, status }) {
+      const fixed = whyRulesStay(state.view, rules);
+      if (fixed !== null) return error(`REFUSED ${fixed}`);
       const oldFollower = status.oldFollowerBlocker?.() ?? '';
       const asksForBraces = rules.some((rule) => rule !== plainRule(rule) && !state.view.rules.texts.includes(rule));
       if (asksForBraces && oldFollower !== '') return error(`REFUSED ${oldFollower}`);

@@ -13,6 +13,7 @@ import { parseInfo } from '../../../parts/metrics';
 import { serverCan, type Engine } from '../../../slots';
 import { askServer, type ServerAsker } from '../ask-server';
 import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
+import { whyUnfitForClients } from '../state/cluster-clients';
 import { STREAM_CHARS_MAX } from '../state/records';
 import type { StateParts } from '../state/state-parts';
 
@@ -74,7 +75,10 @@ function judge(info: Info, candidate: NewMember, state: StateParts): Finding {
   });
   const runId = info.get('run_id') ?? '';
   if (runId === '') return unfit('REFUSED', 'has no run id, so it cannot be a member');
-  if (info.get('cluster_enabled') === '1') return unfit('REFUSED', 'is a node of a Redis Cluster');
+  if (info.get('cluster_enabled') === '1' && !info.has('slotcache_managed'))
+    return unfit('REFUSED', 'is a node of a Redis Cluster');
+  const lack = whyUnfitForClients(state.view, { capabilities: info.get('slotcache_capabilities')?.split(' ') });
+  if (lack !== null) return unfit('REFUSED', lack);
   if (info.get('loading') === '1') return unfit('REFUSED', 'is loading its data; try again when it has');
   const knowsHomes = serverCan({ node: info.get('slotcache_node') }, 'homes');
   if (info.get('slotcache_managed') === '1' && !knowsHomes && state.view.databases.needsHomes)

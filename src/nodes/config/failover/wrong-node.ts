@@ -10,6 +10,7 @@ import { isComplete, isRecorded, OFFSET_OF_NOTHING, positionOf, type MemberRepor
 import { serverCan, type Group } from '../../../slots';
 import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import type { IndexedMember } from '../leases/member-index';
+import { whyUnfitForClients } from '../state/cluster-clients';
 import type { ConfigState } from '../state/state';
 import type { NodeInfo } from './info-reader';
 
@@ -35,6 +36,8 @@ function reasonOf(state: ConfigState, member: IndexedMember, found: FoundNode): 
   if ((report.hasKeys || report.isLoading) && dataGroup >= 0 && dataGroup !== group.id)
     return `has the data of group ${dataGroup}, not of group ${group.id}`;
   if (duty !== '' && !serverCan(found.info, 'homes') && state.view.databases.needsHomes) return TOO_OLD_FOR_HOMES;
+  const lack = whyUnfitForClients(state.view, found.info);
+  if (lack !== null) return lack;
   if (found.twin !== null) return `also answers as the member ${found.twin}`;
   const hasNode = ({ members }: Group): boolean => members.some((each) => each.node === node);
   const home = node === '' || hasNode(group) ? undefined : state.view.groups.find(hasNode);

@@ -10,6 +10,7 @@
 import { groupBy } from '../../../base';
 import type { JoinAnswer } from '../../../parts/views';
 import type { NodeInfo } from '../failover/info-reader';
+import { whyUnfitForClients } from '../state/cluster-clients';
 import type { StateParts } from '../state/state-parts';
 import { isFormed, joinBlocker } from './changes';
 import type { FormingCommand, InitialCluster, Joiner } from './records';
@@ -93,6 +94,8 @@ function answerAboutData(state: StateParts, candidate: Candidate, role: 'master'
   if (typeof info === 'string') return waitFor(info);
   if (isOfOtherCluster(state, candidate))
     return waitFor(`it belongs to the cluster ${info.cluster}; check its config-servers, or ${EMPTY_IT}`);
+  const lack = whyUnfitForClients(state.view, info);
+  if (lack !== null) return waitFor(`it ${lack}`);
   const twin = state.view.groups.flatMap(({ members }) => members).find(({ node }) => node === info.node);
   if (twin !== undefined)
     return waitFor(`it has the directory of the member ${twin.id}; give it that address, or remove that member`);

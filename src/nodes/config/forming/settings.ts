@@ -1,7 +1,7 @@
 /**
  * The settings of a config server that describe a new cluster. They have no effect on a cluster that has a shape and slots.
  */
-import { CacheError, commaList, integer, shownWord, type Settings } from '../../../base';
+import { CacheError, commaList, integer, shownWord, yesNo, type Settings } from '../../../base';
 import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../../slots';
 import { DEFAULT_CLUSTER_SETTINGS, NEW_CLUSTER_SETTINGS, withSettings } from '../state/cluster-settings';
 import { refuse } from '../state/state-parts';
@@ -23,6 +23,10 @@ export const FORMING_SETTINGS = {
     immutable: true,
     check: (items) => faultOf(() => parseModes(items)),
     does: 'Modes that the databases have when a cluster forms by itself, such as `0=whole,1=split`.',
+  }),
+  'cluster-clients': yesNo(false, {
+    immutable: true,
+    does: 'A new cluster hashes keys as Redis Cluster does, so that clients of that can go straight to the data nodes. The same on all founders.',
   }),
   'cluster-settings': commaList([], {
     immutable: true,

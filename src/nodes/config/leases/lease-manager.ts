@@ -217,6 +217,10 @@ export class LeaseManager implements LeaseManagerPart {
     return behind.length > 0 ? behind.length : this.nowMs < this.proxies.formerUntilMs ? 1 : 0;
   }
 
+  isAnyMemberBehind(version: number): boolean {
+    return [...this.host.state.members.keys()].some((id) => this.servers.versionOf(id) < version);
+  }
+
   /** Whether every registered proxy has reported this view or a newer one, with or without a lease. */
   haveAllProxies(version: number): boolean {
     return [...this.host.state.proxies.values()].every(({ runId }) => this.proxies.versionOf(runId) >= version);

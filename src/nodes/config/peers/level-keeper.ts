@@ -10,9 +10,10 @@
  * one, and a config server can read a copy of a log without changing it.
  */
 import type { NodeId } from '../../../raft';
-import { JOB_QUEUE_RULES } from '../../../slots';
+import { CLUSTER_CLIENTS_RULE, JOB_QUEUE_RULES } from '../../../slots';
 import type { RequestForwarder } from '../api/request-forwarder';
 import type { ControlHost, ControlPart, ControlParts } from '../control-host';
+import { whyRulesStay } from '../state/cluster-clients';
 import { NEW_CLUSTER_SETTINGS } from '../state/cluster-settings';
 import { FOUNDERS, LEVEL } from '../state/levels';
 import type { ConfigCommand } from '../state/records';
@@ -31,9 +32,11 @@ export class LevelKeeper implements ControlPart {
   constructor(
     private readonly host: ControlHost & { readonly parts: ControlParts },
     private readonly forwarder: RequestForwarder,
+    private wantsClusterClients = false,
   ) {}
 
   start(): void {
+    this.warnIfTooLate();
     if (!this.host.isLeader) return;
     this.cancelTick = this.host.world.timers.every(ASK_AGAIN_MS, () => this.ask());
     this.ask();
@@ -53,6 +56,14 @@ export class LevelKeeper implements ControlPart {
   stateChanged(): void {
     const { configs } = this.host.state;
     for (const id of this.levels.keys()) if (!configs.some((config) => config.id === id)) this.levels.delete(id);
+    this.warnIfTooLate();
+  }
+
+  private warnIfTooLate(): void {
+    const { clusterId, view } = this.host.state;
+    if (!this.wantsClusterClients || clusterId === '' || view.rules.hasClusterClients) return;
+    this.wantsClusterClients = false;
+    this.host.world.log('warning', `A setting has no effect: ${whyRulesStay(view, [CLUSTER_CLIENTS_RULE])}`);
   }
 
   /** The config servers that keep the level from rising, each with the remedy. */
@@ -106,8 +117,10 @@ export class LevelKeeper implements ControlPart {
     const { id: self, state, world } = this.host;
     const by = `config server ${self}`;
     if (state.clusterId === '') {
-      const command = { does: 'name-cluster', clusterId: world.random.identifier(), rules: JOB_QUEUE_RULES } as const;
-      return this.propose(command, state.view.groups.length === 0 ? FOUNDERS : by);
+      const isEmpty = state.view.groups.length === 0;
+      const rules = this.wantsClusterClients && isEmpty ? [CLUSTER_CLIENTS_RULE] : JOB_QUEUE_RULES;
+      const command = { does: 'name-cluster', clusterId: world.random.identifier(), rules } as const;
+      return this.propose(command, isEmpty ? FOUNDERS : by);
     }
     if (this.isSettled || !state.configs.every(({ id }) => id === self || this.levels.has(id))) return;
     const isNew = state.level === 0 && state.events.some((event) => event.by === FOUNDERS);

@@ -13,7 +13,7 @@
 import { assert, type Random, type World } from '../../../base';
 import type { PeerNetwork } from '../../../parts/peers';
 import { membersOf, NOBODY, type Membership, type NodeId, type RaftNode } from '../../../raft';
-import { NEW_CLUSTER_RULES } from '../../../slots';
+import { CLUSTER_CLIENTS_RULE, NEW_CLUSTER_RULES } from '../../../slots';
 import type { RequestForwarder } from '../api/request-forwarder';
 import type { ConfigMember } from '../state/records';
 import { NEW_CLUSTER_SETTINGS } from '../state/cluster-settings';
@@ -139,7 +139,12 @@ export function announcementOf(words: readonly string[], from: NodeId): ConfigMe
  * of them writes it for all. A single founder needs no agreement and enters all its data.
  * @param initial the state to begin with
  */
-export function foundingState(self: ControlIdentity, initial: ConfigState, random: Random): ConfigState {
+export function foundingState(
+  self: ControlIdentity,
+  initial: ConfigState,
+  random: Random,
+  hasClusterClients = false,
+): ConfigState {
   const { id, initialConfigs, address, peerAddress, zone, incarnation } = self;
   if (initialConfigs.length === 1) {
     assert(initialConfigs[0].id === id, 'a founder is among the founders');
@@ -153,7 +158,7 @@ export function foundingState(self: ControlIdentity, initial: ConfigState, rando
       version,
       cluster: clusterId,
       settings,
-      ...(isNew && { rules: NEW_CLUSTER_RULES }),
+      ...(isNew && { rules: hasClusterClients ? [CLUSTER_CLIENTS_RULE] : NEW_CLUSTER_RULES }),
     });
     return initial.with({ view, clusterId, configs, settings, level: LEVEL });
   }

@@ -103,7 +103,6 @@ function withDurations(own: Fields, ofServers: Fields): Fields {
 function nodeFields(node: ProxyNode): Fields {
   return {
     ...serverFields(node),
-    redis_mode: node.mode,
     hz: 1000 / CHECK_EVERY_MS,
     configured_hz: 1000 / CHECK_EVERY_MS,
     lru_clock: Math.floor(node.world.clock.wallMs() / 1000) % 2 ** 24,

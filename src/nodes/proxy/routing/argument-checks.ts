@@ -9,7 +9,7 @@
  */
 import { Bytes, parseIntegerAt } from '../../../base';
 import type { CommandArguments, CommandSpec } from '../../../commands';
-import { slotOfBytes } from '../../../slots';
+import type { SlotRules } from '../../../slots';
 
 const OPEN = 123;
 const CLOSE = 125;
@@ -18,12 +18,12 @@ const STAR = 42;
 const option = new Bytes();
 
 /** Whether all keys that the patterns of a SORT can produce are in `slot`. */
-export function patternsStayIn(args: CommandArguments, slot: number): boolean {
-  return leavingPatternAt(args, slot) === 0;
+export function patternsStayIn(rules: SlotRules, args: CommandArguments, slot: number): boolean {
+  return leavingPatternAt(rules, args, slot) === 0;
 }
 
 /** The position of the first pattern of a SORT that can produce a key of another slot; 0 if there is none. */
-export function leavingPatternAt(args: CommandArguments, slot: number): number {
+export function leavingPatternAt(rules: SlotRules, args: CommandArguments, slot: number): number {
   const { buffer, starts, ends } = args;
   for (let i = 2; i < args.argc; i++) {
     option.set(buffer, starts[i], ends[i]);
@@ -38,7 +38,7 @@ export function leavingPatternAt(args: CommandArguments, slot: number): number {
       if (star === ends[i]) continue;
       const open = indexOf(buffer, OPEN, starts[i], star);
       const close = indexOf(buffer, CLOSE, open, star);
-      if (close === star || close === open + 1 || slotOfBytes(buffer, starts[i], star) !== slot) return i;
+      if (close === star || close === open + 1 || rules.slotOf(buffer, starts[i], star) !== slot) return i;
     }
   }
   return 0;

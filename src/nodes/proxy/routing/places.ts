@@ -58,7 +58,7 @@ export function placesOf(
     return spec.family === 'scripting' && spec.movableKeys ? [{ database, slot: ANY_SLOT, args, at: 0 }] : [];
   if (spec.name === 'MOVE' || spec.name === 'COPY')
     return [places[0], { ...places.at(-1)!, database: targetDatabaseOf(spec, args, database) }];
-  const at = spec.declaration.proxy === 'key patterns' ? leavingPatternAt(args, places[0].slot) : 0;
+  const at = spec.declaration.proxy === 'key patterns' ? leavingPatternAt(rules, args, places[0].slot) : 0;
   if (at > 0) places.push({ database, slot: ALL_SLOTS, args, at });
   return places;
 }

@@ -152,7 +152,9 @@ export class Route {
     const answer = this.planKeys(spec, args, CROSS_SLOTS, database);
     if (answer !== FORWARD) return answer;
     if (this.roles[spec.id] === ROLE_SORT)
-      return this.databases.homeOf(database) !== NO_HOME || patternsStayIn(args, this.slot) ? FORWARD : CROSS_SLOTS;
+      return this.databases.homeOf(database) !== NO_HOME || patternsStayIn(this.rules, args, this.slot)
+        ? FORWARD
+        : CROSS_SLOTS;
     // Either database may be whole, or be about to change.
     const isAlike = this.databases.entries.length === 0 || targetDatabaseOf(spec, args, database) === database;
     return isAlike ? FORWARD : CROSS_SLOTS;

@@ -436,7 +436,7 @@ export class ControlPlaneClient implements ViewFollower {
     }
     const frozen = this.writeFreeze.last;
     if (frozen?.epoch === epoch && forkStream === replication.history.id && forkOffset >= frozen.offset)
-      this.guard.releaseProxies(this.node.sessions.values());
+      this.guard.releaseReplies(this.node.sessions.values(), this.node.direct !== null);
     this.guard.resign();
     const { discardedBytes, file, successorPosition } = this.rollback.saveWrites();
     if (discardedBytes > 0 && file === '' && isFailpointOn('lost-writes-block-demotion')) return;

@@ -72,6 +72,11 @@ export class LeaseGuard {
     return nowMs < this.lease.untilMs || (this.isGroupTrusted && nowMs < this.groupUntilMs);
   }
 
+  /** The result of the last `checkLease`. */
+  get wasHeld(): boolean {
+    return this.state === 'held';
+  }
+
   /** Who has granted the lease that is held at this moment. */
   source(nowMs: number): 'config' | 'group' | 'none' {
     if (!this.isHeld(nowMs)) return 'none';
@@ -167,12 +172,12 @@ export class LeaseGuard {
   }
 
   /**
-   * The successor has all writes of this node, so their replies are true without a lease. Direct clients must find the
-   * new master anyway, so only proxies get them.
+   * The successor has all writes of this node, so their replies are true without a lease. A client that is not
+   * redirected must find the new master anyway, and gets none.
    */
-  releaseProxies(sessions: Iterable<Session>): void {
+  releaseReplies(sessions: Iterable<Session>, redirectsClients: boolean): void {
     for (const session of sessions) {
-      if (session.routedVersion === null || session.replyHold === null) continue;
+      if ((session.routedVersion === null && !redirectsClients) || session.replyHold === null) continue;
       session.replyHold.awaitsLease = false;
       this.waitingSessions.delete(session);
       this.node.turn.join(session);

@@ -6,7 +6,7 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, CALLER, EXPECT, GRANT, LINK, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
+ * ABANDON, CALLER, EXPECT, GRANT, LINK, MESSAGE, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
  * list of commands need no new ones. Their handlers check the login.
  */
 import { asBuffer, noHeapRoomFor } from '../../../base';
@@ -32,7 +32,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'MESSAGE' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -62,6 +62,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
       return reply.error('NOPERM Only a user that may run SLOTCACHE EPOCH can say this.');
     if (!session.isLink) node.proxySessions.linkCount++;
     session.isLink = true;
+    session.isDirect = false;
     reply.ok();
   },
 
@@ -73,12 +74,14 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const { controlPlane } = call.node;
     if (controlPlane !== null && isStale(call, controlPlane, group, epoch)) return;
     call.session.routedVersion ??= -1;
+    call.session.isDirect = false;
     proxyUsers.set(call.session, call.session.user);
     call.reply.ok();
   },
 
   'SLOTCACHE EXPECT'(call) {
     if (!call.session.authenticated) return call.reply.error(NO_AUTH);
+    call.session.isDirect = false;
     const identity = call.node.controlPlane?.identity;
     const mismatch = identity?.mismatch(call.shortText(2), Number(call.shortText(3)), call.shortText(4));
     if (mismatch === null) return call.reply.ok();
@@ -110,6 +113,15 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const fork = { epoch, forkOffset, forkStream: call.shortText(5) };
     node.tasks.betweenCommands(() => controlPlane.grantedTo(masterNode, fork));
     reply.integer(durationMs);
+  },
+
+  'SLOTCACHE MESSAGE'(call) {
+    const { node, reply, session } = call;
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (node.controlPlane === null) return reply.error(NOT_MANAGED);
+    if (session.isDirect || !session.user.allows(PSYNC, call.args))
+      return reply.error('NOPERM Only a member of the cluster, with a user that may run PSYNC, can say this.');
+    node.broker.publish(call.is(2, 'shard') ? 'shard' : 'channel', call.arg(4), call.arg(5), call.is(3, 'all'));
   },
 
   'SLOTCACHE NUMBER'({ node, reply, session }) {

@@ -4,6 +4,7 @@
  */
 import { commonClusterHandlers } from '../../../commands';
 import { VALUE_HANDLERS } from '../../../values/handlers';
+import { clusterHandlers } from '../direct/handlers';
 import type { NodeHandler } from '../node-call';
 import { connectionHandlers } from './connection';
 import { genericHandlers } from './keys/generic';
@@ -16,6 +17,7 @@ export const handlers: Readonly<Record<string, NodeHandler | undefined>> = {
   ...Object.fromEntries(Object.values(VALUE_HANDLERS).flatMap((family) => Object.entries<NodeHandler>(family))),
   ...genericHandlers,
   ...commonClusterHandlers,
+  ...clusterHandlers,
   ...connectionHandlers,
   ...serverHandlers,
   ...transactionHandlers,

@@ -41,8 +41,10 @@ export const pubsubHandlers: Handlers<typeof pubsub, NodeHandler> = {
 };
 
 function publish(call: NodeCall, kind: 'channel' | 'shard'): void {
-  const { broker, replication } = call.node;
-  call.reply.integer(broker.publish(kind, call.arg(1), call.arg(2)));
+  const { broker, direct, replication } = call.node;
+  const isForAll =
+    direct === null || (!call.isReplay && direct.messages.send(kind, call.arg(1), call.arg(2), !call.session.isDirect));
+  call.reply.integer(broker.publish(kind, call.arg(1), call.arg(2), isForAll));
   if (!call.isReplay) replication.forwardMessage(call.args);
 }
 

@@ -3,7 +3,7 @@
  * is the fence of a move. GateKeeper sets the state of each slot. A state stops more clients than the one before it:
  *
  *   open       The slot belongs to this group.
- *   unowned    It belongs to no group. Proxies are refused.
+ *   unowned    It belongs to no group. Proxies are refused, and with `cluster-clients` all clients.
  *   foreign    It belongs to another group. With `strict-slots`, direct clients are refused too.
  *   departed   It has left in the last minute. All direct clients are refused, and so are undeclared keys of scripts.
  *   away       Its keys are arriving, or are leftovers. Even a proxy with a newer view than this node's is not served.
@@ -98,6 +98,7 @@ export class SlotGate implements SlotTest {
     this.notOpen = { hidden, hiddenSlots };
     this.trustedVersion = this.highestState < AWAY ? this.ownersVersion : Infinity;
     this.directLimit = view.settings['strict-slots'] === 1 ? FOREIGN : DEPARTED;
+    if (view.rules.hasClusterClients) this.directLimit = UNOWNED;
     this.sharesRules = this.keyspace.slots.follows(view.rules);
   }
 

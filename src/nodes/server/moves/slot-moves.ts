@@ -9,6 +9,7 @@ import { isFailpointOn, type Clock } from '../../../base';
 import { clusterCan, ClusterView, NEW_CLUSTER_RULES, SlotRules, type SlotMove } from '../../../slots';
 import type { LeftoversReport } from '../../../parts/views';
 import type { DataNode } from '../data-node';
+import { DirectClients } from '../direct/direct-clients';
 import { Exporter } from './exporter';
 import { GateKeeper } from './gate-keeper';
 import { Importer } from './importer';
@@ -70,12 +71,15 @@ export class SlotMoves implements StockTargetHost {
     this.strays = new Strays(node, this);
     this.scriptKeys = new ScriptKeys(node);
     this.relay = new Relay(node);
+    node.settings.onChange('client-password', () => node.direct?.shareUsers());
     node.keyspace.slots.adopt(this.rules, () => false);
   }
 
   /** Must be called before data are loaded, so that they go into the tables of the rules in the stored view. */
   expectRulesOf(view: ClusterView | null): void {
-    if (view !== null) this.node.keyspace.slots.adopt(view.rules, () => false);
+    if (view === null) return;
+    this.node.keyspace.slots.adopt(view.rules, () => false);
+    this.reviewDirectClients(view, this.node.controlPlane!.identity.group);
   }
 
   start(): void {
@@ -88,6 +92,7 @@ export class SlotMoves implements StockTargetHost {
     this.cancelSlowTick?.();
     this.cancelSlowTick = null;
     this.cancelFastTick?.();
+    this.node.direct?.messages.stop();
     for (const each of [this.exporter, this.importer, this.strays, ...this.stockSweeps.values()]) each?.stop();
     this.exporter = this.importer = null;
   }
@@ -171,6 +176,7 @@ export class SlotMoves implements StockTargetHost {
     this.isBehind = viewVersion > view.version || lastView !== newestView;
     this.awaitsView = duty === 'serve' && this.isBehind && sweepMark !== null && (this.awaitsView || !this.wasServing);
     this.wasServing = duty === 'serve';
+    this.reviewDirectClients(view, group);
     const inputs = [
       view,
       group,
@@ -187,6 +193,18 @@ export class SlotMoves implements StockTargetHost {
     }
     this.leftovers.tendMark();
     if (this.leftovers.hasWork) this.pacer.wake();
+  }
+
+  private reviewDirectClients(view: ClusterView, group: number): void {
+    const { node } = this;
+    if (view.rules.hasClusterClients) {
+      node.direct ??= new DirectClients(node);
+      node.direct.review(view, group);
+    } else if (node.direct !== null) {
+      node.direct.messages.stop();
+      node.users.share([], '');
+      node.direct = null;
+    }
   }
 
   private followView(view: ClusterView): void {

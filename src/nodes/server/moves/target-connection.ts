@@ -83,6 +83,10 @@ export class TargetConnection extends Requests<Request> implements ConnectionHan
     return this.isClosed || this.connection!.write(bytes, sent);
   }
 
+  get unsentBytes(): number {
+    return this.connection?.unsentBytes ?? 0;
+  }
+
   /** Must be called regularly. */
   checkSilence(nowMs: number): void {
     const isWaiting = this.connection === null || this.owed > 0;

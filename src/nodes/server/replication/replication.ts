@@ -236,7 +236,8 @@ export class Replication {
       this.marks.demoted();
       this.quorum.failAll();
       for (const session of node.sessions.values()) {
-        if (!node.gracefulShutdown.sessions.has(session)) session.unblock(ROLE_CHANGED);
+        if (!node.gracefulShutdown.sessions.has(session) && node.direct?.sendsOn(session) !== true)
+          session.unblock(ROLE_CHANGED);
         // The new master may lack this write, and its offsets are not ours. So WAIT must not count it as acknowledged.
         if (session.lastWriteOffset > 0) session.lastWriteOffset = Infinity;
       }

@@ -1,7 +1,7 @@
 /**
- * Settings with which a node joins a group by itself. Redis has none of them.
+ * Settings of a node as a member of a cluster. Redis has none of them.
  */
-import { integer, text } from '../../../base';
+import { integer, secret, text } from '../../../base';
 import { GROUP_ID_MAX, isHost, isZone } from '../../../slots';
 
 export const MEMBERSHIP_SETTINGS = {
@@ -17,6 +17,9 @@ export const MEMBERSHIP_SETTINGS = {
         ? null
         : 'argument must be a host name or an IP address, without a port',
     does: 'Host under which this node joins its group. Empty: `replica-announce-ip`, or the address that it has towards the config servers.',
+  }),
+  'client-password': secret({
+    does: 'With `cluster-clients`: the password of applications, which is the `requirepass` of the proxies. A user `default` of the cluster replaces it.',
   }),
   zone: text('', {
     immutable: true,

@@ -9,6 +9,7 @@ import type { Pieces } from '../../../base';
 import { serverSettings } from '../../../nodes/server';
 import { badInput, MANIFEST_FORMAT, readManifest, type Layout } from '../../../operations';
 import { mayBeCommon } from '../../../parts/views';
+import { CLUSTER_CLIENTS_RULE } from '../../../slots';
 import { checked, wholeNumber } from '../api/inputs';
 import { DEFAULT_SPEC, SPEC, specOf } from '../clusters/spec';
 import type { Backup } from './records';
@@ -72,6 +73,13 @@ function ofBackup({
 
 function ofDump(dump: Required<Layout>): Manifest {
   const databases = Object.fromEntries(dump.databases.map(({ database, mode }) => [database, mode]));
-  const spec = specOf(DEFAULT_SPEC, checked(SPEC, { name: 'dump', databases }));
+  const spec = specOf(
+    DEFAULT_SPEC,
+    checked(SPEC, {
+      name: 'dump',
+      databases,
+      ...(dump.rules.includes(CLUSTER_CLIENTS_RULE) && { 'cluster-clients': true }),
+    }),
+  );
   return { ...dump, spec, createdAtMs: 0, users: [], usedBytes: 0, files: [] };
 }

@@ -72,6 +72,7 @@ const DIRECTIVES = {
       'announce-host': node.address,
       zone: node.zone,
       'cluster-name': spec.name,
+      ...(spec['cluster-clients'] === true && { 'cluster-clients': 'yes' }),
     };
   },
   server: (cluster: ClusterRecord, node: NodeRecord): Directives => ({

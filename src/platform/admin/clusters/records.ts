@@ -55,6 +55,8 @@ export interface ClusterSpec {
   readonly settings: Readonly<Record<string, string>>;
   /** Further directives of the proxies. */
   readonly 'proxy-settings'?: Readonly<Record<string, string>>;
+  /** Whether clients of Redis Cluster can go straight to the data nodes. */
+  readonly 'cluster-clients'?: boolean;
   readonly 'database-count'?: number;
   /** The modes that were last asked for, by the number of the database. The config servers have the present ones. */
   readonly databases?: Readonly<Record<string, DatabaseMode>>;

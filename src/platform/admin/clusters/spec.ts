@@ -114,6 +114,7 @@ export const SPEC_FIELDS = {
   drills: v.exactOptional(YES_OR_NO),
   'backup-every': v.exactOptional(period('never')),
   'backup-keep': v.exactOptional(period('forever')),
+  'cluster-clients': v.exactOptional(YES_OR_NO),
   tls: v.exactOptional(YES_OR_NO),
   'tls-names': v.exactOptional(TLS_NAMES),
   settings: v.exactOptional(SETTINGS),

@@ -1,8 +1,8 @@
 /**
  * ClusterMeter: the figures of a cluster, its groups and its nodes in each round.
  *
- * Requests and latencies are those of the proxies. Keys and memory are those of one member of each group, so that
- * replicas and a former master are not counted.
+ * Requests are those of the proxies and of cluster clients, and latencies those of the proxies. Keys and memory are
+ * those of one member of each group, so that replicas and a former master are not counted.
  */
 import { groupBy } from '../../../base';
 import { ESTIMATED_READS_MIN } from '../../../parts/metrics';
@@ -57,7 +57,7 @@ function groupOf(id: number, own: readonly NodeMeasurement[], proxies: readonly 
   });
   const sent = proxies.flatMap(({ groupRequests = [] }) => groupRequests.map((rates) => rates.get(id)));
   // A proxy has no counter for a group before its first command to it.
-  const requests = sumOf(sent) ?? (total(proxies, 'requests') === undefined ? undefined : 0);
+  const requests = withDirect(sumOf(sent) ?? (total(proxies, 'requests') === undefined ? undefined : 0), members);
   const draft: Draft = {
     ...(master ?? answering.at(0))?.figures,
     ...worstOf(members),
@@ -75,7 +75,7 @@ function clusterFiguresOf(
   proxies: readonly NodeMeasurement[],
 ): Figures {
   return figuresOf({
-    requests: total(proxies, 'requests'),
+    requests: withDirect(total(proxies, 'requests'), servers),
     errors: total(proxies, 'errors'),
     connections: total(proxies, 'connections'),
     receivedBytes: total(proxies, 'receivedBytes'),
@@ -90,6 +90,10 @@ function clusterFiguresOf(
     ...hitEstimatesOf(groups),
     ...worstOf([...servers, ...proxies]),
   });
+}
+
+function withDirect(proxied: Measured, servers: readonly NodeMeasurement[]): Measured {
+  return sumOf([proxied, ...servers.map(({ directRequests }) => directRequests || undefined)]);
 }
 
 function total(parts: readonly WithFigures[], metric: Metric): Measured {

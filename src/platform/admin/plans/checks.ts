@@ -9,13 +9,15 @@ import type { Host } from '../hosts/inventory';
 import type { Plan } from './plan';
 
 const HOST_FILL_MAX = 0.9;
-const FIXED = ['business', 'configs', 'balancer'] as const;
+const FIXED = ['database-count', 'business', 'configs', 'balancer', 'cluster-clients'] as const;
 
 export function requireChangeable(before: ClusterSpec, spec: ClusterSpec): void {
-  const fixed =
-    databaseCountOf(before) === databaseCountOf(spec)
-      ? FIXED.find((name) => before[name] !== spec[name])
-      : 'database-count';
+  const [old, next] = [before, spec].map((each) => ({
+    'cluster-clients': false,
+    ...each,
+    'database-count': databaseCountOf(each),
+  }));
+  const fixed = FIXED.find((name) => old[name] !== next[name]);
   if (fixed === undefined) return;
   const hints = ['back it up, and restore the backup as a new cluster'];
   throw new Problem('refused', `'${fixed}' of a cluster cannot be changed`, { hints });

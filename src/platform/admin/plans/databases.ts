@@ -5,7 +5,7 @@
  * request names, and compares them with the view and not with the former spec.
  */
 import { sum } from '../../../base';
-import { divisionOf, Problem } from '../../../operations';
+import { divisionOf, Problem, whyRulesAreLost } from '../../../operations';
 import { type ClusterView, parseSlots, whyDivided, type SlotId } from '../../../slots';
 import type { Backup, WholeDatabase } from '../backups/records';
 import type { SlotMeasures } from '../clusters/control';
@@ -35,7 +35,10 @@ export function requireUndivided(
 }
 
 /** @throws Problem refused */
-export function requireRestorable(backup: Backup, { databases, groups }: ClusterSpec): void {
+export function requireRestorable(backup: Backup, spec: ClusterSpec): void {
+  const { databases, groups } = spec;
+  const lost = spec['cluster-clients'] === true ? whyRulesAreLost(backup) : null;
+  if (lost !== null) throw new Problem('refused', lost, { hints: ['--cluster-clients no'] });
   const division = groups === 1 ? null : divisionOf(backup, (database) => databases?.[database]);
   if (division !== null)
     throw new Problem('refused', division.reason, { hints: [`--database ${division.database}=whole`, '--groups 1'] });

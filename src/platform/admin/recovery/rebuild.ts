@@ -53,6 +53,7 @@ export function sketchOf(name: string, found: readonly FoundNode[], createdBy: s
     drills: found.some((each) => 'fault-file' in each.spec.settings),
     settings: chosenDirectivesOf('settings', server),
     ...(Object.keys(ofProxies).length > 0 && { 'proxy-settings': ofProxies }),
+    ...('cluster-clients' in config && { 'cluster-clients': true }),
     ...('databases' in server && { 'database-count': Number(server['databases']) }),
   };
   return {

@@ -35,6 +35,7 @@ const CHANGEABLE = [
 const FIXED = [
   ['--business <label>', 'use only hosts with this label (shared)'],
   ['--database-count <count>', 'number of databases (16)'],
+  ['--cluster-clients <yes|no>', 'let clients of Redis Cluster go straight to the data nodes (no)'],
   ['--configs <count>', 'config servers: 1, 3 or 5 (3)'],
   ['--balancer <engine>', 'builtin or haproxy (builtin)'],
 ] as const;

@@ -5,7 +5,7 @@
  * clients race it with the first keys. It may be refused. The rule `misplaced`: no master has a key of another group.
  */
 import { demand } from '../../../../src/sim/violation';
-import { NO_HOME, slotOf, type DatabaseMode } from '../../../../src/slots';
+import { NO_HOME, type DatabaseMode } from '../../../../src/slots';
 import { anyOf, GROUPS, type Cluster } from '../cluster';
 import { valueAt, type Process } from '../process';
 import { runScript, select, type Script } from '../script';
@@ -43,10 +43,10 @@ export async function setModes(cluster: Cluster): Promise<void> {
 }
 
 /** Its tag has the slot that is the home, so moves and checks treat it like any other ledger. */
-export function wholeLedger({ view }: Cluster): Ledger | null {
-  const home = view.databases.homeOf(WHOLE);
+export function wholeLedger(cluster: Cluster): Ledger | null {
+  const home = cluster.view.databases.homeOf(WHOLE);
   if (home === NO_HOME) return null;
-  for (let i = 0; ; i++) if (slotOf(`home${i}`) === home) return new Ledger(`home${i}`, WHOLE);
+  for (let i = 0; ; i++) if (cluster.slotOf(`home${i}`) === home) return new Ledger(`home${i}`, WHOLE);
 }
 
 export function checkPlaces({ changedDatabases, cluster, ledgers, mayHaveStrays }: System): void {
@@ -54,7 +54,7 @@ export function checkPlaces({ changedDatabases, cluster, ledgers, mayHaveStrays 
   if (mayHaveStrays) return;
   for (const database of CHANGING.slice(0, changedDatabases)) {
     for (const { tag } of ledgers) {
-      const owner = view.ownerOf(view.databases.slotOf(database, slotOf(tag)))!.id;
+      const owner = view.ownerOf(view.databases.slotOf(database, cluster.slotOf(tag)))!.id;
       const other = GROUPS.find(
         (each) => each !== owner && valueAt(cluster.masterOf(each).node, database, tag) !== null,
       );

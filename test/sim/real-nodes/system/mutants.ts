@@ -34,6 +34,10 @@ const OUTAGE = aimed([{ action: 'kill configs', forMs: 2500 }]);
 const SILENCE: Step = { action: 'power loss', forMs: SILENT_MS };
 
 export const MUTANTS: Readonly<Record<string, Mutant>> = {
+  'direct-reads-without-lease': {
+    breaks: /stale/,
+    plan: { ...aimed([{ action: 'isolate', forMs: 2 * SILENT_MS }]), hasClusterClients: true },
+  },
   'no-group-lease': { breaks: /available/, plan: OUTAGE },
   'proxy-stops-without-lease': { breaks: /available/, plan: OUTAGE },
   // A command that cannot be sent again must be under way when a pause begins, which is rare.

@@ -2,7 +2,7 @@
  * What an operator does. A request may be refused or get no answer, because faults happen at the same time.
  */
 import { MIB } from '../../../../src/base';
-import { routesOutside, slotOf, slotsText } from '../../../../src/slots';
+import { routesOutside, slotsText } from '../../../../src/slots';
 import { anyOf, GROUPS } from '../cluster';
 import { HOST, Server } from '../process';
 import { send } from '../script';
@@ -25,7 +25,7 @@ export const OPERATIONS = {
       const owned = movable.filter((tag) => cluster.ownerOf(tag) === group);
       const [tags, target] = owned.length > 0 ? [owned, other] : [[anyOf(cluster.random, movable)], group];
       for (const tag of tags) availability.move(tag, target);
-      cluster.request(['SLOTS', 'MOVE', slotsText(tags.map((tag) => slotOf(tag))), target]);
+      cluster.request(['SLOTS', 'MOVE', slotsText(tags.map((tag) => cluster.slotOf(tag))), target]);
     },
   },
   switch: {

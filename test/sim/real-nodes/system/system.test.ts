@@ -7,7 +7,7 @@ import { expectFound } from '../expect-found';
 import { FAULTS } from './faults';
 import { aimed, LASTING_MS, MUTANTS, SEAMS } from './mutants';
 import type { Action } from './scene';
-import { simulateSystem } from './system';
+import { simulateDirect, simulateSystem } from './system';
 
 test('a failover in a move, and a dual write, break no promise', async () => {
   const episodes = [
@@ -21,6 +21,12 @@ test('a failover in a move, and a dual write, break no promise', async () => {
 
 test.each(rounds([], seedsUpTo(8)))('seed %i breaks no promise', async (seed) => {
   expect((await simulateSystem(seed)).fault).toBeNull();
+});
+
+test.each(rounds([], seedsUpTo(8)))('seed %i breaks no promise to cluster clients', async (seed) => {
+  const { fault, probes } = await simulateDirect(seed);
+  expect(fault).toBeNull();
+  expect(probes.get('direct writes')).toBeGreaterThan(0);
 });
 
 test.each(rounds([], inTurn(Object.entries(SEAMS))))('no promise is broken by %s', async (_, plan) => {

@@ -16,12 +16,13 @@ import type { ConfigState } from '../../../../src/nodes/config';
 import type { Reply } from '../../../../src/resp';
 import type { DataNode } from '../../../../src/nodes/server';
 import { demand } from '../../../../src/sim/violation';
-import { routesOutside, slotOf } from '../../../../src/slots';
+import { routesOutside } from '../../../../src/slots';
 import type { VirtualConnection } from '../../virtual-network';
 import { Cluster, GROUPS, type Print, type RealVerdict } from '../cluster';
 import { listAt, valueAt, type Process } from '../process';
 import { send, type Words } from '../script';
 import { Availability } from './availability';
+import { startClusterClients } from './cluster-clients';
 import { Common } from './common';
 import { Honesty } from './honesty';
 import { Ledger } from './ledger';
@@ -75,6 +76,12 @@ export function simulateSystem(
   });
 }
 
+/** The stage `direct`. A run ends after its first episode with faults, because it has many more clients. */
+export function simulateDirect(seed: number, print: Print | null = null): Promise<RealVerdict> {
+  const { episodes, hasMirror } = drawPlan(new Random(seed));
+  return simulateSystem(seed, { hasClusterClients: true, episodes: episodes.slice(0, hasMirror ? 2 : 1) }, print);
+}
+
 export class System {
   /** The first three stay in groups 1 to 3. The others begin in groups 1 and 2, and move. */
   readonly ledgers: Ledger[];
@@ -96,7 +103,7 @@ export class System {
   private readonly archive: { readonly ledger: Ledger; readonly key: string };
 
   constructor(readonly cluster: Cluster) {
-    const free = TAGS.filter((tag) => cluster.view.databases.entries.every(({ home }) => home !== slotOf(tag)));
+    const free = TAGS.filter((tag) => cluster.view.databases.entries.every(({ home }) => home !== cluster.slotOf(tag)));
     const tags = GROUPS.map((group) => free.filter((tag) => cluster.ownerOf(tag) === group));
     this.ledgers = [...tags.map(([tag]) => tag), tags[0][1]].map((tag) => new Ledger(tag));
     this.ledgers.push(wholeLedger(cluster) ?? new Ledger(tags[1][1]));
@@ -113,6 +120,7 @@ export class System {
     const { cluster } = this;
     await this.seed();
     this.workload.start();
+    if (cluster.layout.hasClusterClients) startClusterClients(this);
     this.honesty.start();
     cluster.outside.machine.timers.every(200, () => this.checkIdentities());
     await cluster.runFor(100);
@@ -138,7 +146,10 @@ export class System {
     const { probes, view } = this.cluster;
     for (const ledger of this.ledgers) {
       this.noteResent(ledger);
-      if (ledger.isWhole && before.view.ownerOf(slotOf(ledger.tag))!.id !== this.cluster.ownerOf(ledger.tag))
+      if (
+        ledger.isWhole &&
+        before.view.ownerOf(this.cluster.slotOf(ledger.tag))!.id !== this.cluster.ownerOf(ledger.tag)
+      )
         probes.saw('whole database moved');
     }
     if (before.view.databases.signature !== view.databases.signature) probes.saw('modes changed');

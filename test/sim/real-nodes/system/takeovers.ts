@@ -15,7 +15,7 @@
 import type { ConfigState } from '../../../../src/nodes/config';
 import type { DataNode } from '../../../../src/nodes/server';
 import { demand, Violation } from '../../../../src/sim/violation';
-import { routesOutside, slotOf } from '../../../../src/slots';
+import { routesOutside } from '../../../../src/slots';
 import { GROUPS, type Cluster } from '../cluster';
 import type { Server } from '../process';
 import type { Availability } from './availability';
@@ -56,7 +56,7 @@ export class Takeovers {
     const hasReturned = routesOutside(before.view.dualWrite) && !routesOutside(cluster.view.dualWrite);
     for (const server of cluster.servers) this.servers.add(server);
     for (const ledger of this.ledgers) {
-      if (!hasReturned && before.view.ownerOf(slotOf(ledger.tag))!.id === cluster.ownerOf(ledger.tag)) continue;
+      if (!hasReturned && before.view.ownerOf(cluster.slotOf(ledger.tag))!.id === cluster.ownerOf(ledger.tag)) continue;
       for (const write of ledger.writesAt(this.primaryOf(ledger))) {
         write.arrival = hasReturned ? 'mirror' : 'move';
         if (hasReturned) write.settledMs = Infinity;

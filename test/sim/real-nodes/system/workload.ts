@@ -141,7 +141,7 @@ export class Workload {
     }
   }
 
-  private *pause(): Script {
+  *pause(): Script {
     const { random, time } = this.system.cluster;
     const untilMs = time.nowMs + random.below(PAUSE_MS_MAX);
     do yield random.below(EAGER_PAUSE_MS_MAX);
@@ -287,7 +287,7 @@ export class Workload {
     return replies;
   }
 
-  private answered(ledger: Ledger, write: Write, reply: Reply): void {
+  answered(ledger: Ledger, write: Write, reply: Reply): void {
     const { configs, probes, time } = this.system.cluster;
     if (write.loss !== null) this.system.noteResent(ledger);
     write.outcome = outcomeOf(reply);

@@ -3,15 +3,17 @@
  * while the admin is down.
  */
 import { isRefusal, Problem } from '../../../../operations';
-import { parseSlots, slotsText } from '../../../../slots';
+import { CLUSTER_CLIENTS_RULE, parseSlots, slotsText } from '../../../../slots';
 import type { SlotTransfer } from '../../plans/plan';
 import type { StepContext, StepHandlers } from './context';
 
 export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'allow-eviction' | 'move-slots'> = {
   spread: {
     async run({ groups, rules }, context) {
-      if ((await context.control.view()).ranges().length > 0) return;
-      if (context.plan.steps.some(({ does }) => does === 'restore')) {
+      const view = await context.control.view();
+      if (view.ranges().length > 0) return;
+      const hasRules = !view.rules.hasClusterClients && !rules.includes(CLUSTER_CLIENTS_RULE);
+      if (hasRules && context.plan.steps.some(({ does }) => does === 'restore')) {
         // Older config servers have no level, and take all rules exactly.
         const exact = 'level' in (await context.control.read('STATUS')) ? ['EXACT'] : [];
         await context.change('SLOTS SET-RULES', ...rules, ...exact);

@@ -1,0 +1,234 @@
+/**
+ * CLUSTER, as a node of Redis Cluster answers it. All of it comes from the view, so there is no bus and no gossip.
+ *
+ * The slots are those of the client's database, because a whole database has all its keys in one group.
+ */
+import { createHash } from 'node:crypto';
+import { Bytes } from '../../../base';
+import {
+  argumentString,
+  commonClusterHandlers,
+  containerHelp,
+  replyValue,
+  type CommandArguments,
+  type ReplyValue,
+} from '../../../commands';
+import {
+  CLUSTER_SLOT_COUNT,
+  CLUSTER_SLOTS_PER_SLOT,
+  clusterSlotOf,
+  slotContaining,
+  type Group,
+  type Member,
+} from '../../../slots';
+import type { Address } from '../../../storage';
+import type { NodeCall, NodeHandler } from '../node-call';
+import type { DirectClients } from './direct-clients';
+
+interface Range {
+  readonly from: number;
+  to: number;
+  readonly owner: Group;
+}
+
+const HASH_LIMIT = 2 ** 32;
+const KEYS_AT_ONCE = 1024;
+const SUBCOMMAND_BYTES_MAX = 32;
+const VERBS: readonly (readonly [RegExp, string])[] = [
+  [/^(?:MEET|REPLICATE)$/i, 'groups add'],
+  [/^(?:FORGET|RESET)$/i, 'groups remove'],
+  [/^(?:FAILOVER|BUMPEPOCH|SET-CONFIG-EPOCH)$/i, 'groups switch'],
+  [/^(?:(?:ADD|DEL)SLOTS(?:RANGE)?|FLUSHSLOTS)$/i, 'slots assign'],
+  [/^(?:SETSLOT|MIGRATESLOTS|MIGRATION)$/i, 'slots move'],
+];
+
+const HANDLERS: Readonly<Record<string, (call: NodeCall, direct: DirectClients) => void>> = {
+  ASKING: ({ reply }) => reply.ok(),
+  READONLY: (call) => acceptReplica(call, true),
+  READWRITE: (call) => acceptReplica(call, false),
+  'CLUSTER HELP': (call) => containerHelp(call),
+  'CLUSTER KEYSLOT': ({ args, reply }) => reply.integer(clusterSlotOf(args.buffer, args.starts[2], args.ends[2])),
+  'CLUSTER MYID': ({ node, reply }) => reply.text(node.controlPlane!.identity.node),
+  'CLUSTER MYSHARDID': ({ reply }, { group, view }) => reply.text(digestOf(`${view.cluster} ${group?.id}`)),
+  'CLUSTER REPLICAS': listReplicas,
+  'CLUSTER SLAVES': listReplicas,
+
+  'CLUSTER COUNTKEYSINSLOT'(call, direct) {
+    const slot = call.integer(2);
+    if (Number.isNaN(slot)) return;
+    if (slot < 0 || slot >= CLUSTER_SLOT_COUNT) call.reply.error('ERR Invalid slot');
+    else call.reply.integer(visitKeys(call, direct, slot, Infinity));
+  },
+
+  'CLUSTER GETKEYSINSLOT'(call, direct) {
+    const slot = call.integer(2);
+    if (Number.isNaN(slot)) return;
+    const most = call.integer(3);
+    if (Number.isNaN(most)) return;
+    if (slot < 0 || slot >= CLUSTER_SLOT_COUNT || most < 0)
+      return call.reply.error('ERR Invalid slot or number of keys');
+    call.reply.array(visitKeys(call, direct, slot, most));
+    visitKeys(call, direct, slot, most, (key) => call.reply.bulk(key));
+  },
+
+  'CLUSTER INFO'(call, direct) {
+    const { group, view } = direct;
+    const ranges = rangesOf(call, direct);
+    const countOf = (some: readonly Range[]): number => some.reduce((count, { from, to }) => count + to - from + 1, 0);
+    const assigned = countOf(ranges);
+    const failed = countOf(ranges.filter(({ owner }) => owner.state === 'failing-over'));
+    const fields = {
+      // Clients do not connect while this is `fail`, and the other groups serve when one has no master.
+      state: assigned === CLUSTER_SLOT_COUNT ? 'ok' : 'fail',
+      slots_assigned: assigned,
+      slots_ok: assigned - failed,
+      slots_pfail: 0,
+      slots_fail: failed,
+      known_nodes: view.groups.flatMap(({ members }) => members).length,
+      size: new Set(ranges.map(({ owner }) => owner)).size,
+      current_epoch: view.version,
+      my_epoch: group?.epoch ?? 0,
+    };
+    const lines = Object.entries(fields).map(([name, value]) => `cluster_${name}:${value}\r\n`);
+    call.reply.verbatim(lines.join(''));
+  },
+
+  'CLUSTER NODES'(call, direct) {
+    const ranges = rangesOf(call, direct);
+    const lines = direct.view.groups.flatMap((group) =>
+      masterFirst(group).map((member) => lineOf(direct, group, member, ranges)),
+    );
+    const { node, session } = call;
+    if (direct.self === null)
+      lines.push(
+        `${node.controlPlane!.identity.node} ${session.connection.localAddress}@0 myself,master - 0 0 0 connected`,
+      );
+    call.reply.verbatim(`${lines.join('\n')}\n`);
+  },
+
+  'CLUSTER SHARDS'(call, direct) {
+    const ranges = rangesOf(call, direct);
+    const shards = direct.view.groups
+      .filter(({ master }) => master !== null)
+      .map((group) => ({
+        slots: ranges.flatMap(({ from, owner, to }) => (owner === group ? [from, to] : [])),
+        nodes: masterFirst(group).map((member) => shardNodeOf(call, group, member)),
+      }));
+    replyValue(call.reply, shards);
+  },
+
+  'CLUSTER SLOTS'(call, direct) {
+    const nodesOf = (group: Group): ReplyValue[] =>
+      masterFirst(group).map((member) => [member.host, member.port, idOf(member), {}]);
+    replyValue(
+      call.reply,
+      rangesOf(call, direct).map(({ from, owner, to }) => [from, to, ...nodesOf(owner)]),
+    );
+  },
+};
+
+export const clusterHandlers: Readonly<Record<string, NodeHandler>> = Object.fromEntries(
+  Object.entries(HANDLERS).map(([name, handler]) => [
+    name,
+    (call: NodeCall) =>
+      call.node.direct === null ? commonClusterHandlers.ASKING(call) : handler(call, call.node.direct),
+  ]),
+);
+
+/** The error for a subcommand of CLUSTER that would change the topology; null for any other. */
+export function topologyRefusalOf(args: CommandArguments): string | null {
+  const name = args.ends[1] - args.starts[1] > SUBCOMMAND_BYTES_MAX ? '' : argumentString(args, 1);
+  const verb = VERBS.find(([pattern]) => pattern.test(name))?.[1];
+  return verb === undefined ? null : `ERR the config servers manage this cluster; use 'cachectl ${verb}'`;
+}
+
+function acceptReplica({ reply, session }: NodeCall, isOn: boolean): void {
+  session.acceptsReplica = isOn;
+  reply.ok();
+}
+
+function listReplicas(call: NodeCall, direct: DirectClients): void {
+  const id = call.shortText(2);
+  const group = direct.view.groups.find(({ members }) => members.some((member) => idOf(member) === id));
+  if (group === undefined) return call.reply.error(`ERR Unknown node ${id}`);
+  const [master, ...replicas] = masterFirst(group);
+  if (idOf(master) !== id) return call.reply.error('ERR The specified node is not a master');
+  replyValue(
+    call.reply,
+    replicas.map((member) => lineOf(direct, group, member, [])),
+  );
+}
+
+function rangesOf({ database }: NodeCall, direct: DirectClients): Range[] {
+  const ranges: Range[] = [];
+  for (let from = 0; from < CLUSTER_SLOT_COUNT; from += CLUSTER_SLOTS_PER_SLOT) {
+    const owner = direct.ownerOf(database.index, from);
+    const to = from + CLUSTER_SLOTS_PER_SLOT - 1;
+    const last = ranges.at(-1);
+    if (last?.owner === owner && last.to === from - 1) last.to = to;
+    else if (owner !== null) ranges.push({ from, to, owner });
+  }
+  return ranges;
+}
+
+function lineOf({ self }: DirectClients, group: Group, member: Member, ranges: readonly Range[]): string {
+  const isMaster = member === group.master;
+  const role = isMaster ? `master${hasFailed(group, member) ? ',fail' : ''} -` : `slave ${idOf(group.master!)}`;
+  const slots = ranges.map(({ from, owner, to }) => (isMaster && owner === group ? ` ${from}-${to}` : '')).join('');
+  return `${idOf(member)} ${member.id}@0 ${member === self ? 'myself,' : ''}${role} 0 0 ${group.epoch} connected${slots}`;
+}
+
+function shardNodeOf({ node, session }: NodeCall, group: Group, member: Member): ReplyValue {
+  return {
+    id: idOf(member),
+    [session.connection.isTls === true ? 'tls-port' : 'port']: member.port,
+    ip: member.host,
+    endpoint: member.host,
+    role: member.role,
+    // The offsets of other nodes are not known here, and clients avoid a replica with 0.
+    'replication-offset': member === node.direct!.self ? node.replication.offset : 1,
+    health: hasFailed(group, member) ? 'fail' : 'online',
+  };
+}
+
+function hasFailed({ master, state }: Group, member: Member): boolean {
+  return member === master && state === 'failing-over';
+}
+
+function masterFirst({ master, members }: Group): Member[] {
+  return master === null ? [] : [master, ...members.filter((member) => member !== master)];
+}
+
+function idOf({ id, node }: Member): string {
+  return node ?? digestOf(id);
+}
+
+function digestOf(text: string): string {
+  return createHash('sha1').update(text).digest('hex');
+}
+
+/** Returns the number of keys. Those that are arriving or have left are left out. */
+function visitKeys(
+  call: NodeCall,
+  direct: DirectClients,
+  slot: number,
+  most: number,
+  visit?: (key: Bytes) => void,
+): number {
+  const { database, keyspace } = call;
+  const table = slotContaining(slot);
+  const found: Address[] = [];
+  const key = new Bytes();
+  let count = 0;
+  if (direct.ownerOf(database.index, slot) !== direct.group || database.keys.count(table) === 0) return 0;
+  for (let from = 0; from < HASH_LIMIT && count < most;) {
+    from = database.keys.collect(table, from, KEYS_AT_ONCE, found);
+    for (const record of found) {
+      const { buffer, start, end } = keyspace.records.key(record, key);
+      if (count === most || clusterSlotOf(buffer, start, end) !== slot) continue;
+      count++;
+      visit?.(key);
+    }
+  }
+  return count;
+}

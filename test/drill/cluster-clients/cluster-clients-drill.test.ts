@@ -1,0 +1,122 @@
+/**
+ * Real clients of Redis Cluster, with their defaults, at real processes.
+ *
+ * A counter is a program that gets a port and a path. It increments 50 keys until that file exists, and fails at the first
+ * error or wrong count. SLOTCACHE_COUNTERS names further ones, separated by blanks, for clients that must be compiled.
+ */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { clusterSlotOf } from '../../../src/slots';
+import { Child } from '../../harness/child';
+import { Cluster, upTo, type Shape } from '../../harness/cluster';
+import { build, endAll, ROOT } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
+import { askOf } from '../../harness/node';
+import { insist } from '../../harness/until';
+import { connect } from '../../nodes/server/direct/cluster';
+
+const DIRECT = { configFlags: ['--cluster-clients', 'yes'] };
+const script = (ending: string) => join(import.meta.dirname, `counter.${ending}`);
+
+beforeAll(build);
+afterEach(endAll);
+
+function start(shape: Partial<Shape>): Promise<Cluster> {
+  const cluster = new Cluster(join(ROOT, 'dist/bin'), makeFolder(), {
+    configs: 1,
+    groups: [1, 1],
+    proxies: 1,
+    ...shape,
+  });
+  onTestFinished(() => cluster.stop());
+  return cluster.start();
+}
+
+async function outputOf(child: Child): Promise<string> {
+  expect((await child.ended).code, child.log).toBe(0);
+  return child.log;
+}
+
+test('clients notice nothing of a rebalance and 20 switches', async () => {
+  const cluster = await start({ ...DIRECT, groups: [2, 2] });
+  const [seed] = cluster.servers;
+  const stopFile = join(makeFolder(), 'stop');
+  const programs = [
+    ...['proxy', 'ioredis', 'node-redis', 'bullmq'].map((name) => [process.execPath, script('mjs'), name]),
+    [process.env['SLOTCACHE_PYTHON'] ?? 'python3', script('py')],
+    ['php', script('php')],
+    ...(process.env['SLOTCACHE_COUNTERS']?.split(' ') ?? []).map((path) => [path]),
+  ];
+  const counters = programs.map(
+    (words, i) => new Child([...words, String((i === 0 ? cluster.proxies[0] : seed).port), stopFile]),
+  );
+  for (const counter of counters) await counter.says(/counting/);
+  for (const _ of upTo(2)) await cluster.addMember(3);
+  await cluster.untilHealthy();
+  await cluster.cachectl('rebalance', '--yes');
+  expect((await cluster.view()).slotsOf(3).length).toBeGreaterThan(300);
+  for (const round of upTo(20)) {
+    await insist('the switch is accepted', () => cluster.ask('GROUP', 'SWITCH', 1 + (round % 3)));
+    await cluster.untilHealthy();
+  }
+  writeFileSync(stopFile, '');
+  for (const counter of counters) expect.soft((await counter.ended).code, counter.log).toBe(0);
+
+  const tool = (line: string) => outputOf(new Child(line.split(' ')));
+  for (const key of ['foo', 'bar']) expect(await tool(`redis-cli -c -p ${seed.port} INCR ${key}`)).toBe('1\n');
+  expect(await tool(`redis-cli --cluster check ${seed.address}`)).toMatch(/All nodes agree.*All 16384 slots covered/s);
+  expect(await tool(`redis-benchmark -p ${seed.port} --cluster -q -n 500`)).toMatch(/MSET.*requests per second/);
+});
+
+test('a restore and an import convert between the two kinds', async () => {
+  const [plain, direct] = await Promise.all([start({}), start(DIRECT)]);
+  const keys = upTo(200).map((i) => `key:${i}`);
+  const file = join(makeFolder(), 'dump');
+  const expectKeys = async ({ proxies }: Cluster) => expect(await askOf(proxies[0], ['MGET', ...keys])).toEqual(keys);
+  const readDirectly = () => askOf(direct.servers[clusterSlotOf(Buffer.from(keys[0])) >> 13], ['GET', keys[0]]);
+  await askOf(plain.proxies[0], ['MSET', ...keys.flatMap((key) => [key, key])]);
+  for (const [i, [from, to]] of [
+    [plain, direct],
+    [direct, plain],
+  ].entries()) {
+    await from.cachectl('dump', file + i);
+    await askOf(from.proxies[0], ['FLUSHALL']);
+    await to.cachectl('restore', file + i);
+    await expectKeys(to);
+  }
+  for (const [from, to] of [
+    [plain, direct],
+    [direct, plain],
+  ]) {
+    await to.cachectl('import', `redis://${from.proxies[0].address}`, '--switch');
+    await expectKeys(to);
+    expect(await readDirectly()).toBe(keys[0]);
+    await askOf(from.proxies[0], ['FLUSHALL']);
+  }
+
+  const stock = direct.newNode('server', 'stock', [], true);
+  await stock.start();
+  await direct.ask('GROUP', 'CREATE', 3);
+  await expect(direct.ask('GROUP', 'ADD', 3, '127.0.0.1', stock.port)).rejects.toThrow('cannot serve cluster clients');
+});
+
+test('applications and daemons log in as `default` with different passwords, also after a restart', async () => {
+  const cluster = await start({
+    ...DIRECT,
+    groups: [1],
+    serverFlags: ['--appendonly', 'yes', '--client-password', 'first'],
+  });
+  const [server] = cluster.servers;
+  const as = (password: string) => connect({ host: '127.0.0.1', port: server.port }, 'default', password);
+  await askOf(server, ['CONFIG', 'SET', 'requirepass', 'internal']);
+  expect(await (await as('first')).ask('SET foo 1')).toBe('OK');
+  expect(await (await as('first')).ask('SAVE')).toMatch(/^-NOPERM/);
+  await cluster.ask('USER', 'SET', 'default', 'nopass');
+  await expect(as('first')).rejects.toThrow('WRONGPASS');
+  await cluster.ask('USER', 'SET', 'default', '>second');
+  expect(await (await as('internal')).ask('SAVE')).toBe('OK');
+  await server.kill();
+  await server.start();
+  await expect.poll(async () => (await as('second')).ask('GET foo')).toBe('1');
+});
