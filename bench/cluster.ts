@@ -3,10 +3,11 @@
  * masters and replicas.
  *
  * The idle cluster is that of `npx slotcache`, because a newcomer sees that one first. Under load, Valkey's clients go
- * straight to its masters, and ours go through the proxy.
+ * straight to its masters, and ours go through the proxy unless a row says otherwise.
  */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { Cluster as ClusterClient } from 'ioredis';
 import { sum } from '../src/base';
 import { cpuSecondsOf } from '../src/platform/agent/metrics/system';
 import { Child } from '../test/harness/child';
@@ -15,9 +16,9 @@ import { freePort } from '../test/harness/ports';
 import { insist, sleep, until } from '../test/harness/until';
 import { newCluster } from './managed-groups';
 import { newestPeers } from './peers';
-import { scratchDirectory, ServerProcess, type Program } from './processes';
+import { BenchError, scratchDirectory, ServerProcess, type Program } from './processes';
 import { CACHE_SERVER, inDirectory } from './programs';
-import { CLIENTS, redisBenchmark } from './redis-benchmark';
+import { CLIENTS, medianLatencyMicros, redisBenchmark } from './redis-benchmark';
 import { circumstances, figure, judge, median, type Options, type Report, type Target } from './table';
 
 const VALUE_BYTES = 300;
@@ -32,6 +33,12 @@ const DIRECT_CASES = [
   { command: 'SET', pipeline: 1, target: { must: 1.1, aim: 1 } },
   { command: 'SET', pipeline: 16, target: { must: 1, aim: 0.7 } },
 ];
+const CLIENT_CASES = CASES.map((each) => ({ ...each, target: { must: 1.2, aim: 0.9 } }));
+const CLUSTER_CLIENTS = { configs: 3, configFlags: ['--cluster-clients', 'yes'] };
+/** The first of two or three masters has this key. */
+const FIRST_KEY = 'bar';
+/** Valkey promotes no replica that the other masters have not heard of. */
+const GOSSIP_MS = 3000;
 
 /** A cluster under load. `flags` tell redis-benchmark how to use it. */
 interface Side {
@@ -48,7 +55,10 @@ export async function benchCluster(options: Options): Promise<Report> {
     proxy: () => loadedRows(valkey, 'no', rounds, requests),
     file: () => loadedRows(valkey, 'yes', rounds, requests),
     direct: () => directRows(valkey, rounds, requests),
+    clients: () => clusterClientRows(valkey, rounds, requests),
+    failover: () => failoverRows(valkey, Math.min(rounds, 3)),
   };
+  if (options.only?.some((name) => !(name in parts))) throw new BenchError(`--only takes ${Object.keys(parts).join(', ')}`);
   const rows: string[][] = [];
   for (const [name, measure] of Object.entries(parts))
     if (options.only?.includes(name) !== false) rows.push(...(await measure()));
@@ -59,6 +69,8 @@ export async function benchCluster(options: Options): Promise<Report> {
       'Both have two masters with one replica each. Ours also has three config servers and a proxy. The figures are sums over all processes.',
       `The idle cluster is that of \`npx slotcache\`, which also has a spare server. It is measured for ${idleSeconds} s, ${settleSeconds} s after its start.`,
       `Under load, ${CLIENTS} clients of redis-benchmark use ${figure(KEY_COUNT)} keys with values of ${VALUE_BYTES} bytes. Ours go through the proxy. Valkey's use \`--cluster\`, which sends a whole pipeline to one master.`,
+      'The rows with one master count only its two data nodes. In those with cluster clients, ours has `cluster-clients yes` and gets `--cluster` too, and its proxy is idle.',
+      'For the failover, both have three masters and their default timeouts. A cluster client of ioredis repeats a write until it succeeds, in at most three rounds.',
       `The clusters take turns. A figure is the median of ${rounds} rounds, and a ratio is the median of the ratios of the rounds.`,
       ...(await circumstances([CACHE_SERVER, valkey], options)),
     ],
@@ -119,6 +131,54 @@ async function directRows(valkey: Program, rounds: number, requests: number): Pr
   } finally {
     await Promise.all([cluster.stop(), ...peers.map((peer) => peer.kill())]);
   }
+}
+
+async function clusterClientRows(valkey: Program, rounds: number, requests: number): Promise<string[][]> {
+  const peers = await startValkeyCluster(valkey, 'no');
+  const cluster = newCluster({ ...CLUSTER_CLIENTS, groups: [2, 2] });
+  try {
+    await cluster.start();
+    const sides: Side[] = [
+      { port: cluster.servers[0].port, flags: ['--cluster'], pids: cluster.all.map((node) => node.process.pid) },
+      { port: peers[0].port, flags: ['--cluster'], pids: peers.map(({ pid }) => pid) },
+    ];
+    const rows = await compare(sides, CLIENT_CASES, ', direct cluster clients', rounds, requests);
+    for (const words of [['SET', FIRST_KEY, 'x'.repeat(VALUE_BYTES)], ['GET', FIRST_KEY]]) {
+      const load = { words, requests: requests / 20, pipeline: 1, range: 1, clients: 1 };
+      const micros: number[][] = [[], []];
+      for (let round = 0; round < 2 * rounds; round++) micros[round % 2].push(await medianLatencyMicros(sides[round % 2].port, load));
+      rows.push(rowOf(`${words[0]} of one cluster client: median latency, µs`, micros[0], micros[1], { must: 1.2, aim: 1 }));
+    }
+    return rows;
+  } finally {
+    await Promise.all([cluster.stop(), ...peers.map((peer) => peer.kill())]);
+  }
+}
+
+async function failoverRows(valkey: Program, rounds: number): Promise<string[][]> {
+  const times: number[][] = [[], []];
+  for (let round = 0; round < rounds; round++) {
+    const peers = await startValkeyCluster(valkey, 'no', 3);
+    const cluster = newCluster({ ...CLUSTER_CLIENTS, groups: [2, 2, 2] });
+    try {
+      await cluster.start();
+      await sleep(GOSSIP_MS);
+      times[0].push(await msToNextWrite(cluster.servers[0].port, cluster.servers[0].process.pid));
+      times[1].push(await msToNextWrite(peers[0].port, peers[0].pid));
+    } finally {
+      await Promise.all([cluster.stop(), ...peers.map((peer) => peer.kill())]);
+    }
+  }
+  return [rowOf('from `kill -9` of a master to the next write of a cluster client, ms', times[0], times[1], { must: 0.2, aim: 0.2 })];
+}
+
+async function msToNextWrite(port: number, pid: number): Promise<number> {
+  const client = new ClusterClient([{ host: '127.0.0.1', port }]).on('error', () => undefined);
+  await client.set(FIRST_KEY, 0);
+  process.kill(pid, 'SIGKILL');
+  const startMs = performance.now();
+  await insist('a write succeeds', () => client.set(FIRST_KEY, 1)).finally(() => client.disconnect());
+  return performance.now() - startMs;
 }
 
 async function compare(sides: Side[], cases: typeof CASES, suffix: string, rounds: number, requests: number) {

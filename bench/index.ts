@@ -97,7 +97,7 @@ Otherwise the default leaves out the benches from failover on, which run drills.
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
   --only TEXT  for basket and unusual: the workloads whose name contains TEXT; may be repeated
-               for cluster: idle, proxy, file or direct
+               for cluster: idle, proxy, file, direct, clients or failover
   --against D  for builds: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
   --write      put the tables into ${TABLES_PAGE}, and renew the summary, the charts and README

@@ -32,7 +32,13 @@ export async function redisBenchmark(port: number, load: Load): Promise<number> 
   return match[1] === 'inf' ? requests * 1000 : Number(match[1]);
 }
 
-/** The same in turns with other loads (see slices.ts). Resolves with the operations per second of its own slices. */
+export async function medianLatencyMicros(port: number, load: Load): Promise<number> {
+  const lines = (await run('redis-benchmark', argumentsOf(port, load), REMEDY)).trimEnd().split('\n');
+  const [names, values] = lines.slice(-2).map((line) => JSON.parse(`[${line}]`) as string[]);
+  return 1000 * Number(values[names.indexOf('p50_latency_ms')]);
+}
+
+/** Runs a load in turns with other loads (see slices.ts). Resolves with the operations per second of its own slices. */
 export async function redisBenchmarkInSlices(
   port: number,
   load: Load,
