@@ -58,7 +58,8 @@ export async function benchCluster(options: Options): Promise<Report> {
     clients: () => clusterClientRows(valkey, rounds, requests),
     failover: () => failoverRows(valkey, Math.min(rounds, 3)),
   };
-  if (options.only?.some((name) => !(name in parts))) throw new BenchError(`--only takes ${Object.keys(parts).join(', ')}`);
+  if (options.only?.some((name) => !(name in parts)))
+    throw new BenchError(`--only takes ${Object.keys(parts).join(', ')}`);
   const rows: string[][] = [];
   for (const [name, measure] of Object.entries(parts))
     if (options.only?.includes(name) !== false) rows.push(...(await measure()));
@@ -143,11 +144,17 @@ async function clusterClientRows(valkey: Program, rounds: number, requests: numb
       { port: peers[0].port, flags: ['--cluster'], pids: peers.map(({ pid }) => pid) },
     ];
     const rows = await compare(sides, CLIENT_CASES, ', direct cluster clients', rounds, requests);
-    for (const words of [['SET', FIRST_KEY, 'x'.repeat(VALUE_BYTES)], ['GET', FIRST_KEY]]) {
+    for (const words of [
+      ['SET', FIRST_KEY, 'x'.repeat(VALUE_BYTES)],
+      ['GET', FIRST_KEY],
+    ]) {
       const load = { words, requests: requests / 20, pipeline: 1, range: 1, clients: 1 };
       const micros: number[][] = [[], []];
-      for (let round = 0; round < 2 * rounds; round++) micros[round % 2].push(await medianLatencyMicros(sides[round % 2].port, load));
-      rows.push(rowOf(`${words[0]} of one cluster client: median latency, µs`, micros[0], micros[1], { must: 1.2, aim: 1 }));
+      for (let round = 0; round < 2 * rounds; round++)
+        micros[round % 2].push(await medianLatencyMicros(sides[round % 2].port, load));
+      rows.push(
+        rowOf(`${words[0]} of one cluster client: median latency, µs`, micros[0], micros[1], { must: 1.2, aim: 1 }),
+      );
     }
     return rows;
   } finally {
@@ -169,7 +176,12 @@ async function failoverRows(valkey: Program, rounds: number): Promise<string[][]
       await Promise.all([cluster.stop(), ...peers.map((peer) => peer.kill())]);
     }
   }
-  return [rowOf('from `kill -9` of a master to the next write of a cluster client, ms', times[0], times[1], { must: 0.2, aim: 0.2 })];
+  return [
+    rowOf('from `kill -9` of a master to the next write of a cluster client, ms', times[0], times[1], {
+      must: 0.2,
+      aim: 0.2,
+    }),
+  ];
 }
 
 async function msToNextWrite(port: number, pid: number): Promise<number> {

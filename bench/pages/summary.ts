@@ -29,7 +29,11 @@ export function headlines(measured: Measurements): string {
       spanOf(of('cluster', /pipeline(?!.*direct)/, /^ratio$/), 2),
       '1 (Valkey Cluster)',
     ],
-    ['the same with cluster clients', spanOf(of('cluster', /direct cluster clients/, /^ratio$/), 2), '1 (Valkey Cluster)'],
+    [
+      'the same with cluster clients',
+      spanOf(of('cluster', /direct cluster clients/, /^ratio$/), 2),
+      '1 (Valkey Cluster)',
+    ],
     ['all processes of an idle cluster', idle(/^slotcache/), idle(/^Valkey/)],
     [
       `server CPU in ${measured.section('basket').tables[1].rows.length} application workloads`,

@@ -28,6 +28,14 @@ const OPTIONS = {
 const VARIANTS: Record<string, [object, object]> = {
   default: [{}, { group: 1, appendonly: true, 'memory-limit': 2 ** 30, 'announce-host': 'cache-slotcache-group-1-0' }],
   'all options': [OPTIONS, { port: 0, 'tls-replication': true, masterauth: 'ours/internal-secret' }],
+  'cluster clients': [
+    { ...OPTIONS, clusterClients: true },
+    {
+      'cluster-clients': true,
+      'client-password': 'mine/word',
+      'announce-host': expect.stringMatching(/-1-0\.\w+\.svc$/),
+    },
+  ],
   standalone: [{ standalone: true }, { group: 0, 'config-servers': [], appendonly: true }],
   'standalone with all options': [
     { ...OPTIONS, standalone: true },

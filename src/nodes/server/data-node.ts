@@ -211,8 +211,9 @@ export class DataNode extends DeprecatedDataNode {
    */
   async start(): Promise<void> {
     try {
-      if (this.settings.values['group'] > 0 && this.controlPlane === null)
-        throw new CacheError('BAD_SETTING', "'group' needs the setting 'config-servers'");
+      for (const name of ['group', 'cluster-clients'] as const)
+        if (this.settings.values[name] && this.controlPlane === null)
+          throw new CacheError('BAD_SETTING', `'${name}' needs the setting 'config-servers'`);
       this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
       this.memory.account.open(this.settings.values['memory-limit']);
       this.settings.onChange('memory-limit', (bytes) => this.memory.account.open(bytes));

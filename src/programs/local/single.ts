@@ -29,6 +29,7 @@ const FIRST_EPHEMERAL_PORT = 32_768;
 const SERVER_ARGS = ['--save', '', '--appendonly', 'yes', '--repl-diskless-sync-delay', '0'];
 
 const options = readOptions();
+const clientArgs = options['cluster-clients'] ? ['--cluster-clients', 'yes'] : [];
 
 const directory = mkdtempSync(join(tmpdir(), 'slotcache-'));
 const processes = new Processes(directory, report);
@@ -54,12 +55,20 @@ async function planConfigs(): Promise<Plan[]> {
     peerPorts.push(await processes.freePort(above < FIRST_EPHEMERAL_PORT ? above : ports[i] - PEER_PORT_DISTANCE));
   }
   const peers = howMany === 1 ? [] : ['--peers', ...peerPorts.map((port, i) => `${i + 1}@${HOST}:${port}`)];
-  const common = [...peers, '--cluster-clients', options['cluster-clients'] ? 'yes' : 'no'];
   return ports.map((port, i) => ({
     name: `config ${i + 1}`,
     program: 'cache-config',
     port,
-    args: ['--id', String(i + 1), '--peer-port', String(peerPorts[i]), '--zone', ZONES[i % ZONES.length], ...common],
+    args: [
+      '--id',
+      String(i + 1),
+      '--peer-port',
+      String(peerPorts[i]),
+      '--zone',
+      ZONES[i % ZONES.length],
+      ...peers,
+      ...clientArgs,
+    ],
   }));
 }
 
@@ -68,7 +77,7 @@ async function planServer(group: number, index: number, configServers: readonly 
     name: `server ${group}.${index + 1}`,
     program: 'cache-server',
     port: await processes.freePort(options['server-port']),
-    args: [...SERVER_ARGS, '--config-servers', ...configServers],
+    args: [...SERVER_ARGS, ...clientArgs, '--config-servers', ...configServers],
     group,
     zone: ZONES[(group - 1 + index) % ZONES.length],
   };

@@ -53,7 +53,7 @@ const REPLY_MS_MAX = 10_000;
 
 /** The machine sets these, and the cluster would not work with other values. */
 const OWN_SETTINGS =
-  /^(port|bind|dir|daemonize|logfile|supervised|metrics-(port|bind)|groups?|id|join|peers|peer-port|replicas|zone|admin-user|config-servers|(replica|slave)of|(primary|master)user|server-username|announce(-host)?|(replica|slave)-announce-.*|tls-(config|servers|peers|replication|ca-cert-.*)|(requirepass|(primary|master)auth|cluster-secret|config-password|server-password).*)$/;
+  /^(port|bind|dir|daemonize|logfile|supervised|metrics-(port|bind)|groups?|id|join|peers|peer-port|replicas|zone|admin-user|cluster-clients|config-servers|(replica|slave)of|(primary|master)user|server-username|announce(-host)?|(replica|slave)-announce-.*|tls-(config|servers|peers|replication|ca-cert-.*)|(requirepass|(primary|master)auth|cluster-secret|config-password|server-password).*)$/;
 /** Only the proxy may have a TLS port and a certificate of the user. */
 const OWN_TLS_SETTINGS = /^tls-(port|cert-file|key-file.*|auth-clients|auto-reload-interval)$/;
 
@@ -260,6 +260,7 @@ export class Daemons {
   private defaultsOf(kind: DaemonKind, { configs }: Common): Directives {
     const { host, options, ports, proxyBytes } = this.site;
     const follower = { 'config-servers': configs.map((seat) => `${seat.host}:${ports.config}`).join(' ') };
+    const clients = options['cluster-clients'] && { 'cluster-clients': 'yes' };
     switch (kind) {
       case 'config':
         return {
@@ -268,12 +269,13 @@ export class Daemons {
           'announce-host': host,
           groups: options.groups,
           replicas: options.replicas,
-          ...(options['cluster-clients'] && { 'cluster-clients': 'yes' }),
+          ...clients,
         };
       case 'server':
         return {
           ...follower,
           ...SERVER_DEFAULTS,
+          ...clients,
           'announce-host': host,
           'replica-announce-ip': host,
           maxmemory: 'auto',

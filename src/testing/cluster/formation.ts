@@ -189,6 +189,7 @@ export class Formation {
         save: [],
         appendonly: true,
         'repl-diskless-sync-delay': 0,
+        'cluster-clients': this.view.rules.hasClusterClients,
         ...given,
       });
       const node = new DataNode(world, settings);

@@ -6,6 +6,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Cluster as ClusterClient } from 'ioredis';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { clusterSlotOf } from '../../../src/slots';
 import { Child } from '../../harness/child';
@@ -15,8 +16,11 @@ import { makeFolder } from '../../harness/folder';
 import { askOf } from '../../harness/node';
 import { insist } from '../../harness/until';
 import { connect } from '../../nodes/server/direct/cluster';
+import { clientOf, trust } from '../../platform/daemons/application';
+import { Testbed } from '../../platform/daemons/testbed';
 
-const DIRECT = { configFlags: ['--cluster-clients', 'yes'] };
+const FLAGS = ['--cluster-clients', 'yes'];
+const DIRECT = { configFlags: FLAGS, serverFlags: FLAGS };
 const script = (ending: string) => join(import.meta.dirname, `counter.${ending}`);
 
 beforeAll(build);
@@ -119,4 +123,37 @@ test('applications and daemons log in as `default` with different passwords, als
   await server.kill();
   await server.start();
   await expect.poll(async () => (await as('second')).ask('GET foo')).toBe('1');
+});
+
+test('the platform serves them under TLS, counts their requests, and converts a backup', async () => {
+  const testbed = await Testbed.start({ hostsPerZone: 2 });
+  onTestFinished(() => testbed.stop());
+  const shape = '--groups 1 --replicas 0 --configs 1 --proxies 1 --balancers 0 --maxmemory 32mb';
+  await testbed.cachectl(`clusters create hot ${shape} --tls yes --cluster-clients yes --yes`);
+  await expect(testbed.call('POST /plans/set', { name: 'hot', 'cluster-clients': 'no' })).rejects.toThrow(
+    'cannot be changed',
+  );
+  const { password } = new URL(await testbed.cachectl('clusters url hot'));
+  const { address, port } = (await testbed.cluster('hot')).nodes.find(({ kind }) => kind === 'server')!;
+  const redisOptions = { password, tls: { ca: await trust(testbed, 'hot') } };
+  const client = new ClusterClient([{ host: address, port }], { redisOptions });
+  onTestFinished(() => client.disconnect());
+  const keys = upTo(200).map((i) => `key:${i}`);
+  await Promise.all(keys.map((key) => client.set(key, key)));
+  await testbed.cachectl('clusters set hot --groups 2 --yes');
+  await insist('the console shows the requests', async () => {
+    expect(await Promise.all(keys.map((key) => client.get(key)))).toEqual(keys);
+    const { lines } = await testbed.call('GET /clusters/{cluster}/series', {
+      cluster: 'hot',
+      metrics: 'requests',
+      rangeMs: 60_000,
+    });
+    return lines[0].values.some((value) => Number(value) > 100);
+  });
+  await testbed.cachectl('backups create hot');
+  const [{ id }] = JSON.parse(await testbed.cachectl('--json backups list')) as { id: string }[];
+  await testbed.cachectl(`backups restore ${id} cold --cluster-clients no --tls no --yes`);
+  expect(await testbed.cachectl('--cluster cold slots rules')).toContain('bull:*:');
+  const proxied = clientOf(await testbed.cachectl('clusters url cold'));
+  expect(await proxied.mget(keys).finally(() => proxied.disconnect())).toEqual(keys);
 });

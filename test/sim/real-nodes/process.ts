@@ -199,6 +199,7 @@ export class Server extends Process<DataNode> {
       ...FILES[layout.files],
       bind: [HOST],
       'config-servers': group === EXTERNAL ? [] : cluster.configs.map(({ address }) => address),
+      'cluster-clients': group !== EXTERNAL && cluster.layout.hasClusterClients === true,
       'repl-diskless-sync-delay': 0,
       'replica-priority': this.priority,
       'write-quorum': Number(layout.hasQuorum),

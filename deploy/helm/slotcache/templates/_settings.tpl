@@ -87,6 +87,7 @@
 - --announce-host={{ $host }}
 - --replica-announce-ip={{ $host }}
 {{- if $values.clusterClients }}
+- --cluster-clients=yes
 - --client-password-file=/secrets/password/secret
 {{- end }}
 - --masterauth-file=/secrets/internal/secret

@@ -194,6 +194,11 @@ export class DirectClients {
     if (holdsCommands(dualWrite)) this.importRefusal = CHANGING_SIDES;
     else this.importRefusal = dualWrite !== null && isExternalPrimary(dualWrite) ? IMPORTING : null;
     if (group?.epoch !== groupBefore?.epoch) this.waitsSinceMs = null;
+    if (before === ClusterView.empty && !node.settings.values['cluster-clients'])
+      node.world.log(
+        'warning',
+        "Set 'cluster-clients yes': else this node answers with misses when it starts without files",
+      );
     if (before === ClusterView.empty || String(view.users) !== String(before.users)) this.shareUsers();
     const hasLostKeys =
       (this.importRefusal === IMPORTING && !wasImporting) ||
@@ -206,7 +211,9 @@ export class DirectClients {
   }
 
   shareUsers(): void {
-    this.node.users.share(this.view.users, this.node.settings.values['client-password']);
+    // Only the view can say that `client-password` has not been replaced.
+    const { node, view } = this;
+    node.users.share(view.users, view === ClusterView.empty ? '' : node.settings.values['client-password']);
   }
 
   /** As in Redis, a client learns from a SUNSUBSCRIBE that it has not sent that it must subscribe at another node. */

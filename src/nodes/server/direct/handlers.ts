@@ -17,6 +17,7 @@ import {
   CLUSTER_SLOT_COUNT,
   CLUSTER_SLOTS_PER_SLOT,
   clusterSlotOf,
+  ClusterView,
   slotContaining,
   type Group,
   type Member,
@@ -34,6 +35,7 @@ interface Range {
 const HASH_LIMIT = 2 ** 32;
 const KEYS_AT_ONCE = 1024;
 const SUBCOMMAND_BYTES_MAX = 32;
+const NO_VIEW = 'CLUSTERDOWN This node has not reached the config servers yet';
 const VERBS: readonly (readonly [RegExp, string])[] = [
   [/^(?:MEET|REPLICATE)$/i, 'groups add'],
   [/^(?:FORGET|RESET)$/i, 'groups remove'],
@@ -130,8 +132,13 @@ const HANDLERS: Readonly<Record<string, (call: NodeCall, direct: DirectClients) 
 export const clusterHandlers: Readonly<Record<string, NodeHandler>> = Object.fromEntries(
   Object.entries(HANDLERS).map(([name, handler]) => [
     name,
-    (call: NodeCall) =>
-      call.node.direct === null ? commonClusterHandlers.ASKING(call) : handler(call, call.node.direct),
+    (call: NodeCall) => {
+      const { direct } = call.node;
+      if (direct === null) commonClusterHandlers.ASKING(call);
+      // A client would drop all the nodes that it knows.
+      else if (direct.view === ClusterView.empty && name.startsWith('CLUSTER')) call.reply.error(NO_VIEW);
+      else handler(call, direct);
+    },
   ]),
 );
 

@@ -20,7 +20,7 @@ import type { DirectClients } from './direct-clients';
 
 type Kind = 'channel' | 'shard';
 
-/** The limit for all members together. */
+/** For each member. A subscriber has the same limit by default. */
 const UNSENT_BYTES_MAX = 32 * MIB;
 const RETRY_MS = 100;
 const PING_EVERY_MS = 2000;
@@ -79,7 +79,7 @@ export class MessageRelay {
     for (const peer of peers) {
       const isInStream = peer.group.id === group?.id && !node.isReplica;
       if (isInStream || (kind === 'shard' && peer.group.id !== audience?.id)) continue;
-      peer.send(kind, channel, message, peer.member.id === deputy, UNSENT_BYTES_MAX / peers.length);
+      peer.send(kind, channel, message, peer.member.id === deputy);
     }
     return isHeard;
   }
@@ -108,9 +108,10 @@ class Peer implements Flushable {
     readonly member: Member,
   ) {}
 
-  send(kind: Kind, channel: Bytes, message: Bytes, isForProxies: boolean, bytesMax: number): void {
+  send(kind: Kind, channel: Bytes, message: Bytes, isForProxies: boolean): void {
     const { writer } = this;
-    if (writer.out.length + (this.link?.unsentBytes ?? 0) > bytesMax) return this.noteGap('it reads too slowly');
+    if (writer.out.length + (this.link?.unsentBytes ?? 0) > UNSENT_BYTES_MAX)
+      return this.noteGap('it reads too slowly');
     writer.array(6);
     replyBulk(writer, 'SLOTCACHE');
     replyBulk(writer, 'MESSAGE');

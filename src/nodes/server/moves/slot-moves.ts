@@ -77,9 +77,8 @@ export class SlotMoves implements StockTargetHost {
 
   /** Must be called before data are loaded, so that they go into the tables of the rules in the stored view. */
   expectRulesOf(view: ClusterView | null): void {
-    if (view === null) return;
-    this.node.keyspace.slots.adopt(view.rules, () => false);
-    this.reviewDirectClients(view, this.node.controlPlane!.identity.group);
+    if (view !== null) this.node.keyspace.slots.adopt(view.rules, () => false);
+    this.reviewDirectClients(view ?? ClusterView.empty, this.node.controlPlane!.identity.group);
   }
 
   start(): void {
@@ -197,7 +196,7 @@ export class SlotMoves implements StockTargetHost {
 
   private reviewDirectClients(view: ClusterView, group: number): void {
     const { node } = this;
-    if (view.rules.hasClusterClients) {
+    if (view === ClusterView.empty ? node.settings.values['cluster-clients'] : view.rules.hasClusterClients) {
       node.direct ??= new DirectClients(node);
       node.direct.review(view, group);
     } else if (node.direct !== null) {

@@ -120,7 +120,9 @@ export const IGNORED_SETTINGS = {
 
   'cluster-enabled': yesNo(
     false,
-    warns('Redis Cluster; here the proxy and the control plane do that.', { immutable: true }),
+    warns('Redis Cluster; here config servers form a cluster, and `cluster-clients` serves its clients.', {
+      immutable: true,
+    }),
   ),
   'cluster-config-file': text('nodes.conf', warns('State of a cluster node.', { immutable: true })),
   'cluster-port': integer(0, warns('Port of the cluster bus.', { max: PORT_MAX, immutable: true })),

@@ -1,7 +1,7 @@
 /**
  * Settings of a node as a member of a cluster. Redis has none of them.
  */
-import { integer, secret, text } from '../../../base';
+import { integer, secret, text, yesNo } from '../../../base';
 import { GROUP_ID_MAX, isHost, isZone } from '../../../slots';
 
 export const MEMBERSHIP_SETTINGS = {
@@ -17,6 +17,10 @@ export const MEMBERSHIP_SETTINGS = {
         ? null
         : 'argument must be a host name or an IP address, without a port',
     does: 'Host under which this node joins its group. Empty: `replica-announce-ip`, or the address that it has towards the config servers.',
+  }),
+  'cluster-clients': yesNo(false, {
+    immutable: true,
+    does: 'Its config servers have this setting. Without it, a node without files answers reads with misses until it has reached them.',
   }),
   'client-password': secret({
     does: 'With `cluster-clients`: the password of applications, which is the `requirepass` of the proxies. A user `default` of the cluster replaces it.',

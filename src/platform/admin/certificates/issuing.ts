@@ -87,6 +87,7 @@ function newAuthority({ spec }: ClusterRecord, nowMs: number): KeyedCertificate 
 }
 
 function namesOf({ nodes, spec }: ClusterRecord): string[] {
-  const addresses = nodes.filter(({ kind }) => kind === 'balancer' || kind === 'proxy').map(({ address }) => address);
+  const fronts = ['balancer', 'proxy', ...(spec['cluster-clients'] === true ? ['server'] : [])];
+  const addresses = nodes.filter(({ kind }) => fronts.includes(kind)).map(({ address }) => address);
   return [...new Set([...givenNamesOf(spec), ...addresses.sort()])];
 }

@@ -72,13 +72,14 @@ const DIRECTIVES = {
       'announce-host': node.address,
       zone: node.zone,
       'cluster-name': spec.name,
-      ...(spec['cluster-clients'] === true && { 'cluster-clients': 'yes' }),
+      ...clientsOf(cluster),
     };
   },
   server: (cluster: ClusterRecord, node: NodeRecord): Directives => ({
     ...SERVER_DEFAULTS,
     ...cluster.spec.settings,
     ...databasesOf(cluster),
+    ...clientsOf(cluster),
     maxmemory: cluster.spec.maxmemory,
     ...followerOf(cluster),
     'replica-announce-ip': node.address,
@@ -95,6 +96,10 @@ const DIRECTIVES = {
   }),
   mirror: followerOf,
 };
+
+function clientsOf({ spec }: ClusterRecord): Directives {
+  return spec['cluster-clients'] === true ? { 'cluster-clients': 'yes' } : {};
+}
 
 function databasesOf({ spec: { 'database-count': databases } }: ClusterRecord): Directives {
   return databases === undefined ? {} : { databases };

@@ -4,7 +4,7 @@ import { lostApiServer, lostDns, lostMemory, lostPods, lostVolumes } from './los
 import { evict, failover, restart } from './restarts';
 import { lifecycle, scale, tooFull } from './scaling';
 import { staleNames } from './stale-names';
-import { backup, databases, standalone, tls } from './variants';
+import { backup, clusterClients, databases, standalone, tls } from './variants';
 import { zones } from './zones';
 
 export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readonly does: string }>> = {
@@ -18,6 +18,7 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
   tls: { run: tls, does: 'scaling, a renewed certificate and a restart under TLS' },
   standalone: { run: standalone, does: 'a single node, its restart and a new password' },
   databases: { run: databases, does: 'modes of databases at the installation, at an upgrade and in a scale-in' },
+  'cluster-clients': { run: clusterClients, does: 'a client of Redis Cluster, while groups are added and removed' },
   backup: { run: backup, does: 'a dump of a cluster is restored into a single node, and back' },
   restart: { run: restart, does: 'a rollout restart of everything, and a new image' },
   evict: { run: evict, does: 'each pod is evicted as soon as the budgets allow it, without volumes' },

@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import type { PeerCertificate } from 'node:tls';
+import { Cluster } from 'ioredis';
 import { makeFolder } from '../../../harness/folder';
 import { insist } from '../../../harness/until';
 import { Authority, pemOf } from '../../../net/authority';
@@ -83,6 +84,24 @@ export const databases: Scenario = async (kubernetes) => {
     await writer.step('2 groups to 1', () => reshape(release, 1, 0));
     for (const db of [1, 2, 3]) assert.equal(await takeJob(db), 'job');
   });
+};
+
+export const clusterClients: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  const notes = await release.install({ clusterClients: true, groups: 1, proxies: 1 });
+  const host = /\S+-group-1-0\.\S+\.svc/.exec(notes)![0];
+  const client = new Cluster([{ host, port: 6379 }], { redisOptions: { password: await release.secret('password') } });
+  const count = async (expected: number): Promise<void> => {
+    for (const number of upTo(100)) assert.equal(await client.incr(`direct:${number}`), expected);
+  };
+  return underWrites(release, async (writer) => {
+    await count(1);
+    await assert.rejects(release.upgrade({ clusterClients: false }), /clusterClients cannot change/);
+    await writer.step('1 group to 2', () => reshape(release, 2, 1));
+    await count(2);
+    await writer.step('2 groups to 1', () => reshape(release, 1, 1));
+    await count(3);
+  }).finally(() => client.disconnect());
 };
 
 export const backup: Scenario = async (kubernetes) => {

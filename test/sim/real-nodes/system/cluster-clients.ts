@@ -29,8 +29,6 @@ function connect(system: System, ledger: Ledger, attempt: Attempt, movedTo: numb
   const port = movedTo ?? anyOf(cluster.random, cluster.servers).port;
   let next: number | null = null;
   function* script(): Script {
-    // A process without files knows nothing of its cluster before its first view, and such clients do not use it.
-    if ((yield [['CLUSTER', 'MYID']])[0] instanceof Error) return;
     yield* select(ledger.database);
     for (let isFirst = true; ; isFirst = false) {
       if (attempt !== consume && (!isFirst || movedTo === null || !system.workload.isWriting))
