@@ -18,18 +18,33 @@ function declare(usage: string, reply: string, does: string, flags = ''): Declar
   };
 }
 
+function forDataNodes(usage: string, reply: string, does: string): Declaration {
+  return {
+    ...declare(usage, reply, does),
+    proxy: { refused: 'only the data nodes of a cluster with cluster-clients answer it' },
+  };
+}
+
 export const PROXY_COMMANDS = {
-  'CLUSTER COUNTKEYSINSLOT': declare('slot', 'integer', 'Counts the keys of a data node in a slot of Redis Cluster.'),
-  'CLUSTER GETKEYSINSLOT': declare('slot count', 'bulk[]', 'Lists keys of a data node in a slot of Redis Cluster.'),
+  'CLUSTER COUNTKEYSINSLOT': forDataNodes(
+    'slot',
+    'integer',
+    'Counts the keys of a data node in a slot of Redis Cluster.',
+  ),
+  'CLUSTER GETKEYSINSLOT': forDataNodes(
+    'slot count',
+    'bulk[]',
+    'Lists keys of a data node in a slot of Redis Cluster.',
+  ),
   'CLUSTER HELP': declare('', 'status[]', 'Explains the subcommands of CLUSTER.'),
   'CLUSTER INFO': declare('', 'verbatim', 'Returns the state of the cluster as a node of Redis Cluster does.'),
   'CLUSTER KEYSLOT': declare('name', 'integer', 'Returns the slot that Redis Cluster gives to a key.'),
   'CLUSTER MYID': declare('', 'bulk', 'Returns the id of this node.'),
-  'CLUSTER MYSHARDID': declare('', 'bulk', 'Returns an id for the group of a data node.'),
+  'CLUSTER MYSHARDID': forDataNodes('', 'bulk', 'Returns an id for the group of a data node.'),
   'CLUSTER NODES': declare('', 'verbatim', 'Lists the data nodes; at a proxy, the proxies.'),
-  'CLUSTER REPLICAS': declare('id', 'bulk[]', 'Lists the replicas of a master, at a data node.'),
+  'CLUSTER REPLICAS': forDataNodes('id', 'bulk[]', 'Lists the replicas of a master, at a data node.'),
   'CLUSTER SHARDS': declare('', 'map[]', 'Lists the groups; at a proxy, the proxies as one shard.'),
-  'CLUSTER SLAVES': declare('id', 'bulk[]', 'Lists the replicas of a master, at a data node.'),
+  'CLUSTER SLAVES': forDataNodes('id', 'bulk[]', 'Lists the replicas of a master, at a data node.'),
   'CLUSTER SLOTS': declare('', 'any[]', 'Lists the servers of each range of slots; at a proxy, the proxies.'),
   'PROXY CARD': declare(
     'proof id',

@@ -196,9 +196,11 @@ export class SlotMoves implements StockTargetHost {
 
   private reviewDirectClients(view: ClusterView, group: number): void {
     const { node } = this;
-    if (view === ClusterView.empty ? node.settings.values['cluster-clients'] : view.rules.hasClusterClients) {
+    const { hasClusterClients } = view.rules;
+    // New config servers send a view without groups before they have recovered the cluster.
+    if (hasClusterClients || (node.settings.values['cluster-clients'] && view.group(group) === null)) {
       node.direct ??= new DirectClients(node);
-      node.direct.review(view, group);
+      node.direct.review(hasClusterClients ? view : ClusterView.empty, group);
     } else if (node.direct !== null) {
       node.direct.messages.stop();
       node.users.share([], '');

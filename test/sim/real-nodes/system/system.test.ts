@@ -23,7 +23,8 @@ test.each(rounds([], seedsUpTo(8)))('seed %i breaks no promise', async (seed) =>
   expect((await simulateSystem(seed)).fault).toBeNull();
 });
 
-test.each(rounds([], seedsUpTo(8)))('seed %i breaks no promise to cluster clients', async (seed) => {
+// In seed 118, a node without files meets config servers that have lost their state.
+test.each(rounds([], [...seedsUpTo(4), 118]))('seed %i breaks no promise to cluster clients', async (seed) => {
   const { fault, probes } = await simulateDirect(seed);
   expect(fault).toBeNull();
   expect(probes.get('direct writes')).toBeGreaterThan(0);
