@@ -58,7 +58,10 @@ export const VALUES: Readonly<Record<string, Value>> = {
   ...each('username password clientname connection-name libname libver module-name library-name', (i) => `e${i}`),
   ...each('proof replicationid address cluster node run-id stream', 'e0'),
   ...each('count limit len num-matches stop end', whole),
-  ...each('start offset cursor index index1 db ttl bit numreplicas numlocal min-idle-time min-match-len slots', '0'),
+  ...each(
+    'start offset cursor index index1 db ttl bit numreplicas numlocal min-idle-time min-match-len slot slots',
+    '0',
+  ),
   ...each('increment decrement rank weight ms frequency index2 destination-db entries-read version size', '1'),
   ...each('longitude latitude epoch attempt hold number bits timeout', '1'),
   ...each('seconds milliseconds radius width height maxage entries-added', '10000000'),

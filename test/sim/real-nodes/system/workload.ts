@@ -12,7 +12,7 @@ import type { Reply } from '../../../../src/resp';
 import { demand } from '../../../../src/sim/violation';
 import type { Host } from '../../virtual-network';
 import { anyOf, GROUPS } from '../cluster';
-import type { Process, Server } from '../process';
+import { valueAt, type Process, type Server } from '../process';
 import { runScript, select, type Script, type Words } from '../script';
 import { outcomeOf, type Deliveries, type Ledger, type Write } from './ledger';
 import type { System } from './system';
@@ -69,8 +69,21 @@ export class Workload {
       if (peer.host !== this.directHost || bytes[0] !== INTEGER_REPLY) return;
       const server = cluster.servers.find((each) => each.host === host);
       const isMaster = server !== undefined && takeovers.masters.get(server.group)!.node === server.node;
-      demand(isMaster, 'F1', () => `${server?.name} acknowledges a write, but is not the master`);
+      demand(
+        isMaster || (server !== undefined && this.wasHandedOver(server, bytes)),
+        'F1',
+        () => `${server?.name} acknowledges a write, but is not the master`,
+      );
     };
+  }
+
+  /** After a planned switch, a cluster client gets the replies that were held back, if the successor has those writes. */
+  private wasHandedOver({ group, node }: Server, reply: Uint8Array): boolean {
+    const { cluster, ledgers, takeovers } = this.system;
+    if (!cluster.layout.hasClusterClients || node.controlPlane!.writeFreeze.last?.epoch !== node.controlPlane!.epoch)
+      return false;
+    const count = valueAt(takeovers.masters.get(group)!.node, 0, `{${ledgers[group - 1].tag}}direct`);
+    return Number(count) >= Number(Buffer.from(reply).toString('latin1', 1));
   }
 
   addServer(server: Server): void {
