@@ -228,8 +228,8 @@ async function startValkeyCluster(valkey: Program, appendonly: string, masters =
   }
   for (const node of nodes.slice(1)) await askOf(node, ['CLUSTER', 'MEET', '127.0.0.1', nodes[0].port, busPorts[0]]);
   for (const [i, master] of nodes.slice(0, masters).entries()) {
-    const share = VALKEY_SLOTS / masters;
-    await askOf(master, ['CLUSTER', 'ADDSLOTSRANGE', i * share, (i + 1) * share - 1]);
+    const [from, end] = [i, i + 1].map((each) => Math.floor((each * VALKEY_SLOTS) / masters));
+    await askOf(master, ['CLUSTER', 'ADDSLOTSRANGE', from, end - 1]);
     const id = String(await askOf(master, ['CLUSTER', 'MYID']));
     await insist('the replica knows its master', () => askOf(nodes[i + masters], ['CLUSTER', 'REPLICATE', id]));
   }
