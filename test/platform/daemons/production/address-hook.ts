@@ -9,13 +9,18 @@ import type { AddressMessage } from '../../../../src/platform/admin/addresses/re
 
 export class AddressHook {
   readonly accepted = new Map<string, AddressMessage>();
+  /** The nodes that any accepted message has removed. A message that is sent again names none. */
+  readonly removed = new Set<string>();
   isDown = false;
 
   /** Resolves with the URL. */
   async listen(): Promise<string> {
     const server = createServer((request, response) => {
       const answer = (message: AddressMessage): void => {
-        if (!this.isDown) this.accepted.set(message.cluster, message);
+        if (!this.isDown) {
+          this.accepted.set(message.cluster, message);
+          for (const { node } of message.removed) this.removed.add(node);
+        }
         response.writeHead(this.isDown ? 503 : 204).end();
       };
       (json(request) as Promise<AddressMessage>).then(answer, () => response.destroy());

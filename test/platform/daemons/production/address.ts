@@ -20,6 +20,7 @@ export function addressChapter(stage: Stage): void {
     await stage.redeploy();
     const [old] = await entrances();
     hook.isDown = true;
+    hook.removed.clear();
     await visitor.go(`hosts/${old.host}`);
     await visitor.press('Drain host');
     await visitor.fill({ Type: old.host });
@@ -39,8 +40,8 @@ export function addressChapter(stage: Stage): void {
     await visitor.sees('cachectl clusters announce shop');
     await visitor.press('Call hook again');
     await visitor.sees('it still has clients');
-    const { addresses, removed } = hook.accepted.get('shop')!;
-    expect([addresses.length, removed.map(({ node }) => node)]).toEqual([2, [old.node]]);
+    const { addresses } = hook.accepted.get('shop')!;
+    expect([addresses.length, [...hook.removed].filter((node) => node.startsWith('shop-'))]).toEqual([2, [old.node]]);
     await stage.expectNothingLost();
 
     await stage.redeploy();
