@@ -4,7 +4,7 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
@@ -34,9 +34,17 @@ async function configServer(create: (accept: (socket: Socket) => void) => Server
   return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, text: () => [...reports.values()].join() };
 }
 
+/** The directory of a node that has been in a group. */
+function memberDirectory(): string {
+  const dir = makeFolder();
+  writeFileSync(`${dir}/slotcache-node.json`, JSON.stringify({ v: 1, cluster: '', group: 1, node: 'a'.repeat(40) }));
+  return dir;
+}
+
 async function managedServer(...addresses: string[]) {
   const port = freePort();
-  const daemon = await startServer(port, '--enable-debug-command', 'yes', '--config-servers', ...addresses);
+  const files = ['--dir', memberDirectory(), '--appendonly', 'yes'];
+  const daemon = await startServer(port, ...files, '--enable-debug-command', 'yes', '--config-servers', ...addresses);
   return { daemon, client: await connectTo(port) };
 }
 
@@ -79,10 +87,19 @@ test('nothing is reported after a pause of the process, or with report-busy no',
   expect(config.text()).toBe('');
 });
 
+test('a node in no group reports nothing', async () => {
+  const config = await configServer();
+  const port = freePort();
+  await startServer(port, '--enable-debug-command', 'yes', '--config-servers', config.address);
+  await (await connectTo(port)).command('DEBUG', 'SLEEP', 2);
+  expect(config.text()).toBe('');
+});
+
 test.each(['import', 'require'])('a node in a program has a watchdog, and the program ends (%s)', async (load) => {
   const config = await configServer();
+  const settings = { 'config-servers': [config.address], dir: memberDirectory(), appendonly: true };
   const program = `(async () => {
-    const server = await (await ${load}('slotcache')).startServer({ 'config-servers': ['${config.address}'] });
+    const server = await (await ${load}('slotcache')).startServer(${JSON.stringify(settings)});
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000);
     await server.stop();
   })()`;
