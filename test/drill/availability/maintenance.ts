@@ -7,7 +7,6 @@ import { askOf, infoOf, type Node } from '../../harness/node';
 import { insist, sleep } from '../../harness/until';
 import { shuffled } from '../load';
 import { type Cluster, type Fields, killAll, startAll, upTo } from '../../harness/cluster';
-import { inTurn } from '../../rounds';
 import type { Scenario, Trial } from './trial';
 
 const KEY_COUNT = 5000;
@@ -100,8 +99,7 @@ const ORDERS: Readonly<Record<string, Case>> = {
   },
   'all crash, and the stale replica of a quorum starts first': {
     members: 3,
-    // This case judges lost keys. On a busy machine, a replica may not get the CPU within the default of a second.
-    flags: [...ALWAYS, '--write-quorum', '1', '--write-quorum-timeout', `${BUSY_MS_MAX}`],
+    flags: [...ALWAYS, '--write-quorum', '1'],
     async play(store, _master, replica) {
       const { all, configs, proxies } = store.cluster;
       await replica.kill('SIGTERM');
@@ -137,7 +135,7 @@ const ORDERS: Readonly<Record<string, Case>> = {
 };
 
 export const oldCopies: Scenario = async (trial, { seconds = 39 }) => {
-  for (const [name, order] of inTurn(Object.entries(ORDERS))) {
+  for (const [name, order] of Object.entries(ORDERS)) {
     const store = await Store.start(trial, order.members ?? 2, order.flags ?? []);
     const [master, replica] = store.cluster.servers;
     await order.play(store, master, replica, seconds);
@@ -231,7 +229,7 @@ async function lose(...nodes: Node[]): Promise<void> {
 /** The first round has files, and the second has none. */
 export const deadGroups: Scenario = async (trial, { rounds = 2 }) => {
   for (const flags of [[], NO_FILES].slice(0, rounds)) {
-    for (const [name, strike] of inTurn(Object.entries(DEAD_GROUPS))) {
+    for (const [name, strike] of Object.entries(DEAD_GROUPS)) {
       const store = await Store.start(trial, 2, flags);
       const { cluster } = store;
       const left = await strike(store, cluster.servers[0], cluster.servers[1]);

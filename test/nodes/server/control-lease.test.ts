@@ -326,7 +326,7 @@ describe('late answers to renewals', () => {
     const write = node.client()('SET key value');
     await node.pass(200);
     node.node.replication.feeds.countGood = () => count;
-    await node.pass(1000);
+    await node.pass(3000);
     expect(textOf(write)).toMatch(outcome);
   });
 

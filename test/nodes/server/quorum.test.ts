@@ -137,6 +137,15 @@ describe('the timeout', () => {
     expect(valuesOf(next)).toEqual(['OK']);
   });
 
+  test('by default, a replica may be silent for as long as it counts as in sync', async () => {
+    const stage = new ReplicatedNode({ 'write-quorum': '1' }, 1);
+    const replies = stage.speaker()('SET a 1');
+    await stage.pass(2900);
+    stage.acknowledge();
+    await settle();
+    expect(valuesOf(replies)).toEqual(['OK']);
+  });
+
   test('a shorter timeout also applies to replies that wait', async () => {
     const stage = quorumOfOne({ 'write-quorum-timeout': '60000' });
     const replies = stage.speaker()('SET a 1');

@@ -101,7 +101,8 @@ export const REPLICATION_SETTINGS = {
   'write-quorum': integer(0, {
     does: 'Replicas that must have acknowledged a write before its reply leaves; 0 for none.',
   }),
-  'write-quorum-timeout': integer(1000, {
+  // On a loaded machine, a healthy replica can be silent for over a second. The config servers allow it as long as this.
+  'write-quorum-timeout': integer(3000, {
     min: 1,
     does: 'Milliseconds that the reply to a write waits for `write-quorum`; then it is an error.',
   }),

@@ -1,6 +1,6 @@
 /** Maintenance loses nothing and always ends, and the judge finds each deliberate bug in the case that shows it. */
 import { expect, test } from 'vitest';
-import { inTurn, rounds, seedsUpTo } from '../../../rounds';
+import { rounds, seedsUpTo } from '../../../rounds';
 import { expectFound } from '../expect-found';
 import { simulateMaintenance } from './maintenance';
 import type { Action, Plan, Step, Target } from './plan';
@@ -102,7 +102,7 @@ const CASES: Record<string, Case> = {
   'a write is repeated while no replica confirms': {
     members: 3,
     hasQuorum: true,
-    steps: 'cut links 0 3000, kill 0 2000',
+    steps: 'cut links 0 5000, kill 0 2000',
     bug: 'unchanged-write-not-held',
     breaks: /lost/,
   },
@@ -123,7 +123,7 @@ function planOf({ steps, files = 'rdb', hasQuorum = false, members = 2 }: Omit<C
   return { files, hasQuorum, members, syncDelaySeconds: 5, steps: steps.split(', ').map(stepOf) };
 }
 
-test.each(inTurn(Object.keys(CASES)).slice(0, rounds(1, Infinity)))('%s', (name) => {
+test.each(Object.keys(CASES).slice(0, rounds(1, Infinity)))('%s', (name) => {
   const { bug, breaks } = CASES[name];
   return expectFound(bug, breaks, (seed) => simulateMaintenance(seed, planOf(CASES[name])), [1, 2, 3]);
 });
