@@ -20,6 +20,7 @@ const SIGNS = {
   'database-in-use': /^REFUSED (database \d+ has keys|this would divide)/,
   'dual-write-running': /is running already/,
   'no-mirror': /no cache-mirror is running/,
+  'proxy-not-ready': /^REFUSED proxy \S+ cannot use /,
   'server-inaccessible': /^ABANDONED (?:cannot connect to )?(\S+): [^;]*$/,
 } as const;
 

@@ -8,10 +8,10 @@ import type { Verification } from '../../parts/views';
 import type { DualWriteMode } from '../../slots';
 import { poll, rest, type OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
-import { isRefusal } from '../control/refusal';
 import { Problem } from '../problem';
 import { refuseOtherWriters } from './other-writers';
 import { isInSync, Progress, type Running } from './progress';
+import { isPreventedSwitch, retrySwitch } from './retry-switch';
 
 export interface ImportContext extends OperationContext {
   readonly control: ConfigClient;
@@ -22,9 +22,6 @@ export interface ImportContext extends OperationContext {
 }
 
 export type Verified = Running & { readonly verification: Omit<Verification, 'number' | 'isComplete'> };
-
-const SWITCH_ATTEMPTS_MAX = 3;
-const SWITCH_PAUSE_MS = 2000;
 
 export class ImportSteps {
   constructor(private readonly context: ImportContext) {}
@@ -59,21 +56,17 @@ export class ImportSteps {
     return (await this.watch(({ verification }) => verification?.state === 'complete')) as Verified;
   }
 
-  /** A burst of writes or a failover can prevent one attempt. Resolves with null, or with what has prevented all of them. */
+  /** Resolves with null, or with what has prevented all attempts. */
   async switchTo(mode: DualWriteMode, ignoresWriters = false): Promise<string | null> {
     const { context } = this;
     await this.watch((shown) => shown.mode === mode || isInSync(shown));
     if (mode === 'target-first' && !ignoresWriters) await refuseOtherWriters(context);
-    for (let attempt = 1; ; attempt++) {
-      try {
-        await context.control.change('DUALWRITE SET-MODE', mode);
-        return null;
-      } catch (error) {
-        if (!isRefusal(error, 'abandoned', 'unsafe')) throw error;
-        if (attempt === SWITCH_ATTEMPTS_MAX) return error.obstacle;
-        context.world.log('warning', `not switched yet: ${error.obstacle}`);
-        await rest(context, SWITCH_PAUSE_MS);
-      }
+    try {
+      await retrySwitch(context, () => context.control.change('DUALWRITE SET-MODE', mode));
+      return null;
+    } catch (error) {
+      if (isPreventedSwitch(error)) return error.obstacle;
+      throw error;
     }
   }
 

@@ -60,12 +60,8 @@ export async function startControl(given: { proxy?: Settings; isPatient?: boolea
   return { config, configPort, ctl, follows, must, startProxy };
 }
 
-export async function startStage(
-  given: { mirror?: Settings; proxy?: Settings; isPatient?: boolean; leaseMs?: number } = {},
-) {
+export async function startStage(given: { mirror?: Settings; proxy?: Settings; isPatient?: boolean } = {}) {
   const { config, configPort, ctl, follows, must, startProxy } = await startControl(given);
-  // On a loaded machine this process can pause for longer than the default lease, and a switch is then refused.
-  await must(`settings set lease-ms ${given.leaseMs ?? 2400}`);
   const show = async () => JSON.parse((await ctl('dualwrite show --json')).slice(2));
   const shows = (fields: object) => expect.poll(show).toMatchObject(fields);
 

@@ -6,7 +6,6 @@ import { Transfer } from '../../../src/nodes/mirror/pieces/transfer';
 import { NEWEST_REDIS, RedisCluster, startRedis, without } from '../../parts/external/servers';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
 import { installedPeers } from '../../compatibility/peers/installed';
-import { inTurn } from '../../rounds';
 import { startPeers } from '../proxy/over-tcp';
 import { infoOf, stopAll, type Peer } from '../server/replicas';
 import { digestsOf, fill, keepChanging, LARGE_VALUES } from './large-values';
@@ -40,30 +39,27 @@ function beforeEachPiece(before: (transfer: Transfer) => Promise<unknown>): void
 }
 
 describe.skipIf(oracleVersion === null)('large values that are written all the time', () => {
-  test.each(inTurn(['from', 'to'] as const))(
-    'are copied once %s a Redis, and not again after a switch',
-    async (direction) => {
-      const external = await startRedis();
-      const { begin, ctl, proxies, servers, shows } = await startStage({ isPatient: true });
-      const masters = servers.slice(0, 2);
-      await fill(direction === 'from' ? external : proxies[0], KEYS);
-      let stop = await keepChanging(direction === 'from' ? external : proxies[0], KEYS, IS_REDIS_8);
-      await begin(direction, external);
-      await stop();
-      await shows({ queued: 0 });
-      const built = await callsOf('rename', external, ...masters);
-      stop = await keepChanging(proxies[0], KEYS, IS_REDIS_8);
-      for (const mode of ['target-first', 'source-first', ...(direction === 'from' ? ['target-first'] : [])])
-        await expect.poll(() => ctl(`dualwrite set-mode ${mode}`), PATIENTLY).toMatch(/^0 /);
-      await stop();
-      await shows({ queued: 0, failed: 0 });
-      expect(await ctl('dualwrite verify')).toMatch(/^0 (?:.*\n)*0 differing keys of \d+$/);
-      expect(await digestsOf(external, KEYS, IS_REDIS_8)).toEqual(await digestsOf(proxies[0], KEYS, IS_REDIS_8));
-      expect(built).toBeGreaterThanOrEqual(KEYS.length);
-      expect(await callsOf('rename', external, ...masters)).toBe(built);
-      expect([await external.say('KEYS', '*draft*'), await proxies[0].say('KEYS', '*draft*')]).toEqual([[], []]);
-    },
-  );
+  test.each(['from', 'to'] as const)('are copied once %s a Redis, and not again after a switch', async (direction) => {
+    const external = await startRedis();
+    const { begin, ctl, proxies, servers, shows } = await startStage({ isPatient: true });
+    const masters = servers.slice(0, 2);
+    await fill(direction === 'from' ? external : proxies[0], KEYS);
+    let stop = await keepChanging(direction === 'from' ? external : proxies[0], KEYS, IS_REDIS_8);
+    await begin(direction, external);
+    await stop();
+    await shows({ queued: 0 });
+    const built = await callsOf('rename', external, ...masters);
+    stop = await keepChanging(proxies[0], KEYS, IS_REDIS_8);
+    for (const mode of ['target-first', 'source-first', ...(direction === 'from' ? ['target-first'] : [])])
+      await expect.poll(() => ctl(`dualwrite set-mode ${mode}`), PATIENTLY).toMatch(/^0 /);
+    await stop();
+    await shows({ queued: 0, failed: 0 });
+    expect(await ctl('dualwrite verify')).toMatch(/^0 (?:.*\n)*0 differing keys of \d+$/);
+    expect(await digestsOf(external, KEYS, IS_REDIS_8)).toEqual(await digestsOf(proxies[0], KEYS, IS_REDIS_8));
+    expect(built).toBeGreaterThanOrEqual(KEYS.length);
+    expect(await callsOf('rename', external, ...masters)).toBe(built);
+    expect([await external.say('KEYS', '*draft*'), await proxies[0].say('KEYS', '*draft*')]).toEqual([[], []]);
+  });
 
   test('allow a switch if the feed has only names, and the server no MEMORY', async () => {
     const external = await startRedis({ settings: without('PSYNC', 'SYNC', 'MEMORY') });
@@ -165,7 +161,7 @@ test('a switch is refused with the name of a key whose changes are unknown and w
     await new Promise((resolve) => setTimeout(resolve, 300));
   });
   await stage.begin('from', external);
-  expect(await stage.ctl('dualwrite set-mode target-first')).toMatch(/^1 .*"scores" keeps changing/);
+  expect(await stage.ctl('dualwrite set-mode target-first')).toMatch(/^1 .*"scores" keeps changing/s);
   isRestless = false;
   await expect.poll(() => stage.ctl('dualwrite set-mode target-first'), PATIENTLY).toMatch(/^0 /);
   expect(await digestsOf(stage.proxies[0], ['scores'])).toEqual(await digestsOf(external, ['scores']));

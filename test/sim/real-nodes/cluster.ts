@@ -36,7 +36,7 @@ const CONFIGS = [1, 2, 3];
 const CONFIG_PORT = 6390;
 const PROXY_PORT = 6380;
 /** The mirror does not listen, but the network knows each machine by a port. */
-const MIRROR_PORT = 6400;
+const MIRROR_PORT = 6399;
 const POLL_MS = 20;
 
 export class Cluster<Swarm extends Layout = Layout> {
@@ -57,6 +57,8 @@ export class Cluster<Swarm extends Layout = Layout> {
   state = ConfigState.empty;
   /** Further settings for the next run of each config server. */
   configSettings: Parameters<ConfigNode['settings']['assign']>[0] = {};
+  /** The same for each mirror. */
+  mirrorSettings: Parameters<MirrorNode['settings']['assign']>[0] = {};
   /** The second proxy does not know held slots, as one of an older version. */
   isProxyOld = false;
   failure: Error | null = null;
@@ -106,9 +108,14 @@ export class Cluster<Swarm extends Layout = Layout> {
         }),
     );
     this.external = new Server(this, EXTERNAL, 1, { priorities: [], files: 'none', hasQuorum: false });
-    this.mirror = new Process(this, 'mirror', MIRROR_PORT, (world) => {
+    this.mirror = this.newMirror(1);
+  }
+
+  newMirror(number: number): Process<MirrorNode> {
+    return new Process(this, `mirror ${number}`, MIRROR_PORT + number, (world) => {
       const settings = mirrorSettings();
-      settings.assign({ ...follower, 'mirror-watch-writers': false });
+      const servers = this.configs.map(({ address }) => address);
+      settings.assign({ ...this.mirrorSettings, 'config-servers': servers, 'mirror-watch-writers': false });
       return new MirrorNode(world, settings);
     });
   }

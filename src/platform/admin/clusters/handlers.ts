@@ -1,7 +1,7 @@
 /**
  * The handlers that show clusters, and those that pass commands on to their config servers.
  */
-import { notFound, Problem, refuseOtherWriters } from '../../../operations';
+import { notFound, Problem, refuseOtherWriters, retrySwitch } from '../../../operations';
 import { endText } from '../../agent';
 import { CLUSTER_SETTINGS, treatmentOf } from '../../../nodes/config';
 import { parseExternalUrl } from '../../../parts/external';
@@ -69,18 +69,17 @@ export function clusterHandlers(
         if (treatmentOf(words).isRead) return { reply: await control.send(words, 'always') };
         if (name === 'USER SET' && words.length > 2)
           return { reply: await setUser(platform, cluster, words[2], words.slice(3)) };
+        const operation = { world, control, signal: platform.stopping, patienceMs: 0, report: () => undefined };
         if (/^DUALWRITE SET-MODE target-first$/i.test(words.join(' ')))
-          await refuseOtherWriters(
-            { world, control, signal: platform.stopping, patienceMs: 0, report: () => undefined },
-            WRITERS_WAIT_MS_MAX,
-          );
+          await refuseOtherWriters(operation, WRITERS_WAIT_MS_MAX);
         if (name === 'USER DELETE') requireDeletable(cluster, words[2]);
         const [task, drill] = [taskOf(params.cluster), drillOf(params.cluster)];
         if ((task ?? drill) !== null && !DURING_TASKS.test(name))
           throw new Problem('conflict', `${task === null ? `drill ${drill}` : `task ${task}`} has not ended`);
         const current = call.cluster(params.cluster);
         store.commit(CLUSTERS.put(params.cluster, { ...current, generation: current.generation + 1 }));
-        return { reply: await control.send(words, 'with-id') };
+        const send = () => control.send(words, 'with-id');
+        return { reply: await (name === 'DUALWRITE SET-MODE' ? retrySwitch(operation, send) : send()) };
       },
     },
   } satisfies Partial<Handlers>;

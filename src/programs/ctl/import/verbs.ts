@@ -3,6 +3,7 @@
  * of commands and the feeds of the mirror.
  */
 import { refuseOtherWriters } from '../../../operations/import/other-writers';
+import { retrySwitch } from '../../../operations/import/retry-switch';
 import { change, long, operationOf, type Verb } from '../verb';
 
 const ACCESS_OPTIONS: NonNullable<Verb['options']> = [
@@ -72,10 +73,12 @@ export const VERIFY_VERB = change(
 );
 
 export const setMode: NonNullable<Verb['steps']> = async (context, words, { force }) => {
-  // An admin makes this check itself.
-  if (force !== true && context.managed === undefined && /^target-first$/i.test(words[2]))
-    await refuseOtherWriters(operationOf(context));
-  const version = await context.control.send(words, 'with-id');
+  const operation = operationOf(context);
+  const attempt = () => context.control.send(words, 'with-id');
+  // An admin looks for other writers and repeats the attempt itself, because its console needs both too.
+  const isManaged = context.managed !== undefined;
+  if (force !== true && !isManaged && /^target-first$/i.test(words[2])) await refuseOtherWriters(operation);
+  const version = await (isManaged ? attempt() : retrySwitch(operation, attempt));
   context.show(version, `done: version ${Number(version)}`);
 };
 
