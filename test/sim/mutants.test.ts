@@ -1,16 +1,17 @@
 /**
  * The simulator finds every deliberate bug (failpoint) because of a promise that the bug breaks. It finds the bug
- * with the seed that is recorded for it, or else within its budget of seeds.
+ * with the seed that is recorded for it, or else within its budget of seeds. Such a seed reaches a rare situation, so it
+ * is also played without the bug.
  */
 import { expect, test } from 'vitest';
-import { inTurn, rounds } from '../rounds';
+import { rounds } from '../rounds';
 import { EVENTS, findMutant, isFound, MUTANTS } from './mutants';
 import { simulate } from '../../src/public/sim';
 
 const QUICK = ['vote-twice', 'ack-before-fsync', 'minority-is-enough', 'promote-before-lease-expiry'];
 const mutants = rounds(
   MUTANTS.filter(({ name }) => QUICK.includes(name)),
-  inTurn(MUTANTS),
+  MUTANTS,
 );
 
 test('there are at least 25 mutants with unique names', () => {
@@ -19,11 +20,9 @@ test('there are at least 25 mutants with unique names', () => {
 });
 
 test.each(mutants)('$name breaks $expects ($stage, seed $seed)', (mutant) => {
-  if (!isFound(mutant, mutant.seed)) expect(findMutant(mutant)).not.toBeNull();
-});
-
-test('without the mutants, the same Raft seeds break no promise', () => {
-  const seeds = new Set(mutants.filter(({ stage }) => stage === 'raft').map(({ seed }) => seed));
-  const broken = [...seeds].filter((seed) => simulate('raft', seed, EVENTS.raft).fault !== null);
-  expect(broken).toEqual([]);
+  const { events, seed, stage } = mutant;
+  const found = isFound(mutant, seed) ? seed : findMutant(mutant);
+  expect(found).not.toBeNull();
+  for (const each of new Set([seed, found!]))
+    expect(simulate(stage, each, events ?? EVENTS[stage]).fault, `seed ${each} without the bug`).toBeNull();
 });

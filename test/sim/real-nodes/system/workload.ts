@@ -111,10 +111,14 @@ export class Workload {
     return oldest === undefined ? null : `${oldest.commands.join(' ')} gets no reply`;
   }
 
-  /** A proxy knows only the groups that a client has written to. After a move it assumes that they include the target. */
+  /**
+   * A proxy knows the groups that a client has written to, but not its keys. So after a move it assumes that the groups
+   * include the target. After the return from an external server, the mirror may have put the writes into any group.
+   */
   private mayHaveLostWrites({ ledger, mayHaveLostWrites, proxy }: Writer): boolean {
     const { availability, cluster, ledgers } = this.system;
-    const written = cluster.probes.counts.has('move') ? ledgers : [ledger];
+    const haveKeysMoved = ['move', 'changes of sides done'].some((name) => cluster.probes.counts.has(name));
+    const written = haveKeysMoved ? ledgers : [ledger];
     return mayHaveLostWrites || written.some(({ tag }) => availability.excuses(proxy, tag));
   }
 

@@ -1,0 +1,10 @@
+/** The stage `system` finds each deliberate bug by a promise that it breaks. */
+import { test } from 'vitest';
+import { rounds } from '../../../rounds';
+import { expectFound } from '../expect-found';
+import { MUTANTS } from './mutants';
+import { simulateSystem } from './system';
+
+test.each(Object.entries(MUTANTS).slice(0, rounds(1, Infinity)))('%s is found', (name, { breaks, plan }) =>
+  expectFound(name, breaks, (seed) => simulateSystem(seed, plan)),
+);
