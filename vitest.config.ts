@@ -1,26 +1,16 @@
 /**
- * Which test files run when, and beside what.
+ * How test files run, and beside what. test/suites.ts says which of them a `--mode` has.
  *
- * - The quick run (`npm test`) has all files except those that are slow by nature. Its random tests play few rounds.
- * - The slow run (`--mode slow`) has the rest, and repeats with all rounds each file that imports test/rounds.ts.
- *   If it is given names, it runs those files, whatever their kind. `--mode all` has all files.
- *
- * All files run side by side, the longest first.
+ * Without a mode, a file or folder that is named runs with few rounds, unless it is slow by nature. `--mode all` runs any
+ * file with all rounds. Files run side by side, the longest first.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, parseCLI, type TestSpecification } from 'vitest/node';
+import { isSlow, SUITES, testNames, type Suite } from './test/suites.ts';
 
 const ROOT = import.meta.dirname;
-
-/** These need minutes, a compiler, the network or new daemons for each case, so fewer rounds would not make them quick. */
-const SLOW_BY_NATURE = [
-  /-drill\.test\.ts$/,
-  /\/(installed|peers|platform\/daemons)\//,
-  /^test\/programs\/(access|background|batch-threads|cache-config|cache-server|memory-return|metrics|npm-start|open-files|users)\./,
-  /^test\/net\/sanitizer-fuzz\./,
-];
 
 /**
  * These run whole clusters, whose daemons need half a core even while they wait. With three such files on two cores,
@@ -54,7 +44,7 @@ const QUICK_FLAGS = ['--no-turbo-inlining', '--no-flush-bytecode', '--min-semi-s
 if (process.version.startsWith('v20.')) QUICK_FLAGS.push('--interrupt-budget=600000');
 
 const matches = (file: string, patterns: readonly RegExp[]) => patterns.some((pattern) => pattern.test(file));
-const hasRounds = (file: string) => /from '(\.\.\/)+rounds'/.test(readFileSync(join(ROOT, file), 'utf8'));
+const isSlowFile = (file: string) => isSlow(file.slice('test/'.length, -'.test.ts'.length));
 
 function filesIn(folder: string, ending: string): string[] {
   return readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
@@ -62,12 +52,20 @@ function filesIn(folder: string, ending: string): string[] {
     .map((path) => `${folder}/${path.replaceAll('\\', '/')}`);
 }
 
-function testFiles(mode: string): string[] {
-  const all = filesIn('test', '.test.ts');
-  if (mode === 'all') return all;
-  if (mode !== 'slow') return all.filter((file) => !matches(file, SLOW_BY_NATURE));
-  const hasNames = parseCLI(['vitest', ...process.argv.slice(2)]).filter.length > 0;
-  return all.filter((file) => hasNames || matches(file, SLOW_BY_NATURE) || hasRounds(file));
+function suiteOf(mode: string): Suite {
+  if (mode === 'all') return { has: () => true, isFull: true };
+  if (Object.hasOwn(SUITES, mode)) return SUITES[mode];
+  if (mode !== 'test') throw new Error(`The modes are: all, ${Object.keys(SUITES).join(', ')}`);
+  const { filter } = parseCLI(['vitest', ...process.argv.slice(2)]);
+  // Vitest would leave such a file out without a word.
+  for (const word of filter) {
+    const named = testNames().filter((name) =>
+      `${ROOT}/test/${name}.test.ts`.includes(word.replace(/^\.\/|:\d+$/g, '')),
+    );
+    if (named.length > 0 && named.every(isSlow))
+      throw new Error(`${word} is slow, so run: npm run test:all -- ${word}`);
+  }
+  return filter.length > 0 ? { has: (name) => !isSlow(name) } : SUITES.quick;
 }
 
 const PROJECTS = [
@@ -77,14 +75,16 @@ const PROJECTS = [
 ];
 
 function projectOf(file: string): string {
-  if (matches(file, WITH_CLUSTERS) && matches(file, SLOW_BY_NATURE)) return 'clusters';
+  if (matches(file, WITH_CLUSTERS) && isSlowFile(file)) return 'clusters';
   return matches(file, ISOLATED) ? 'isolated' : 'shared';
 }
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rankOf = ({ moduleId }: TestSpecification): number =>
-      [ISOLATED, LONGEST, SLOW_BY_NATURE, [/./]].findIndex((patterns) => matches(relative(ROOT, moduleId), patterns));
+    const rankOf = ({ moduleId }: TestSpecification): number => {
+      const file = relative(ROOT, moduleId);
+      return [matches(file, ISOLATED), matches(file, LONGEST), isSlowFile(file), true].indexOf(true);
+    };
     return (await super.sort(files)).sort((a, b) => rankOf(a) - rankOf(b));
   }
 }
@@ -118,11 +118,14 @@ const fastModules: Plugin = {
 };
 
 export default defineConfig(({ mode }) => {
-  const isSlow = ['slow', 'all'].includes(mode);
-  if (isSlow) process.env.SLOTCACHE_ROUNDS ??= 'full';
+  const { has, isFull = false, isSerial = false } = suiteOf(mode);
+  const isLong = isFull || isSerial;
+  if (isFull) process.env.SLOTCACHE_ROUNDS ??= 'full';
   // The limit only ends a test that hangs. Listing the public names alone takes over a minute on a busy machine.
-  const timeoutMs = isSlow || process.env.SLOTCACHE_ROUNDS === 'full' ? 600_000 : 180_000;
-  const files = testFiles(mode);
+  const timeoutMs = isLong || process.env.SLOTCACHE_ROUNDS === 'full' ? 600_000 : 180_000;
+  const files = testNames()
+    .filter(has)
+    .map((name) => `test/${name}.test.ts`);
   return {
     plugins: [fastModules],
     resolve: {
@@ -145,13 +148,17 @@ export default defineConfig(({ mode }) => {
       expect: { poll: { timeout: 20_000 } },
       // Many tests wait for timers or processes, so two workers would leave two cores idle for a quarter of the time.
       maxWorkers: 3,
-      execArgv: isSlow ? [] : QUICK_FLAGS,
+      execArgv: isLong ? [] : QUICK_FLAGS,
       sequence: { sequencer: LongestFirst },
       experimental: { fsModuleCache: true },
       projects: PROJECTS.map((project) => ({
         extends: true,
         mode,
-        test: { ...project, include: files.filter((file) => projectOf(file) === project.name) },
+        test: {
+          ...project,
+          ...(isSerial && { maxWorkers: 1 }),
+          include: files.filter((file) => projectOf(file) === project.name),
+        },
       })),
     },
   };

@@ -1,12 +1,13 @@
 /**
  * What `npm test` prints about the tests: their progress, each failure as it happens, and a short summary.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
 const PROGRESS_INTERVAL_MS = 15_000;
 const SLOWEST_FILES = 10;
 const NAMED_FILES_MAX = 4;
+const NO_DATA = 'no data of other projects in SLOTCACHE_TEST_DATA';
 
 /** With SLOTCACHE_SKIPS=listed, as in CI, a skip in any other file fails the run. */
 const ALLOWED_SKIPS = {
@@ -16,8 +17,6 @@ const ALLOWED_SKIPS = {
   'test/compatibility/transcripts/transcripts.test.ts': 'the same two modules, as oracles',
   'test/compatibility/peers/newer-commands-drill.test.ts': 'each case is for some of the versions',
   'test/compatibility/peers/newer-features.test.ts': 'likewise',
-  'test/platform/daemons/backup-s3.test.ts': 'a file of 5 GiB is left to test:all',
-  'test/platform/daemons/managed-tls.test.ts': 'the browser test has its shorter cases',
 };
 
 export const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
@@ -67,6 +66,8 @@ export class SummaryReporter {
     this.noteSkips(module);
     const { duration } = module.diagnostic();
     this.files.push({ name, duration });
+    // The scripts in .ci collect the times of several runs in this file.
+    if (process.env.SLOTCACHE_TIMES) appendFileSync(process.env.SLOTCACHE_TIMES, `${timeLine({ name, duration })}\n`);
     const progress = `${this.files.length} of ${this.fileCount} files`;
     if (this.printsEachFile) {
       console.log(`${timeLine({ name, duration })} (${progress})`);
@@ -98,10 +99,12 @@ export class SummaryReporter {
     }
   }
 
-  /** A file that has rounds is judged in the slow run. */
-  unlistedSkips(isQuick) {
-    const isRepeated = (file) => isQuick && /\/rounds';/.test(readFileSync(file, 'utf8'));
-    return [...new Set([...this.skips.values()].flat())].filter((file) => !(file in ALLOWED_SKIPS || isRepeated(file)));
+  /** A test may wait for the run with all rounds, and the data of other projects are not in the repository. */
+  unlistedSkips() {
+    const isFull = process.env.SLOTCACHE_ROUNDS === 'full';
+    const isExcused = (reason) => reason === NO_DATA || (!isFull && /rounds\(|IS_FULL_RUN/.test(reason));
+    const files = [...this.skips].flatMap(([reason, skipped]) => (isExcused(reason) ? [] : skipped));
+    return [...new Set(files)].filter((file) => !(file in ALLOWED_SKIPS));
   }
 
   printSummary() {
@@ -144,7 +147,7 @@ function skipReason(source) {
   for (const [program, words] of Object.entries(PROGRAMS)) if (words.test(source)) programs.add(program);
   const missing = [...programs].filter((program) => !isOnPath(program));
   if (missing.length > 0) return `not installed: ${missing.join(', ')}`;
-  if (source.includes('testData(')) return 'no data of other projects in SLOTCACHE_TEST_DATA';
+  if (source.includes('testData(') && !existsSync(process.env.SLOTCACHE_TEST_DATA ?? '../shared/data')) return NO_DATA;
   const conditions = new Set(source.match(/\b(skipIf|runIf|skip)\(([^()]|\([^()]*\))*\)/g));
   return [...conditions].join(' or ') || 'no reason given';
 }

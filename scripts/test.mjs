@@ -1,12 +1,11 @@
 /**
  * `npm test` builds the programs and runs the tests. If a file was edited, types, lint and format are checked beside them.
- * With a `--mode`, such as `slow`, it builds the whole package and runs only tests. Any failure fails the run.
+ * With a `--mode`, which names a suite of test/suites.ts, it builds the whole package and runs only tests. Any failure fails the run.
  * Arguments go to vitest. The last line counts the tests.
  */
 import { spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { lstatSync, readdirSync, readFileSync } from 'node:fs';
+import { lstatSync, readdirSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { parseCLI, startVitest } from 'vitest/node';
 import { seconds, SummaryReporter } from './test-reporter.mjs';
@@ -23,13 +22,9 @@ const isQuick = options.mode === undefined;
 const reporter = new SummaryReporter({ printsEachFile: !isQuick });
 const failedSteps = [];
 
-if (options.mode === 'slow') {
-  process.env.SLOTCACHE_QUARTER ??= String(sourceHash() % 4);
-  console.log(`A quarter of the expensive cases is played: SLOTCACHE_QUARTER=${process.env.SLOTCACHE_QUARTER}`);
-}
 await Promise.all([buildAndTest(), isQuick && check()]);
 if (process.env.SLOTCACHE_SKIPS === 'listed')
-  failedSteps.push(...reporter.unlistedSkips(isQuick).map((file) => `skipped tests in ${file}`));
+  failedSteps.push(...reporter.unlistedSkips().map((file) => `skipped tests in ${file}`));
 reporter.printSummary();
 if (failedSteps.length > 0) console.log(`FAILED: ${failedSteps.join(', ')}`);
 // A process that a failed test has left behind must not keep the run from ending.
@@ -62,14 +57,6 @@ function editedFiles() {
     const stat = lstatSync(path);
     return stat.isFile() && stat.mtimeMs > installedMs && !path.includes(' ');
   });
-}
-
-/** The same source always plays the same cases, so a run before a commit shows what CI will do. */
-function sourceHash() {
-  const hash = createHash('sha256');
-  for (const name of readdirSync('src', { recursive: true, encoding: 'utf8' }).sort())
-    if (name.endsWith('.ts')) hash.update(readFileSync(`src/${name}`));
-  return hash.digest()[0];
 }
 
 async function test() {

@@ -1,9 +1,9 @@
 /**
- * A few rounds of each drill that has no test of its own. The variants take turns. Only the soak is left out.
+ * A few rounds of each drill that has no test of its own. The gate plays only some of them.
  */
 import { expect, test } from 'vitest';
 import { runDrill } from '../harness/report';
-import { inTurn, QUARTER } from '../rounds';
+import { rounds } from '../rounds';
 import { RECOVERIES } from './admin';
 import { FILE_KINDS } from './flips';
 import { MISTAKES } from './health/mistakes';
@@ -11,45 +11,41 @@ import { MEMORY_SCENARIOS } from './limits/memory';
 import { POLICIES } from './server-process';
 import { SYNC_FAULTS } from './sync';
 
-const DRILLS: readonly (readonly [name: string, variants: readonly string[], rounds: number])[] = [
+type Row = readonly [name: string, variants: readonly string[], count: number];
+
+const IN_GATE: readonly Row[] = [
   ['kill', ['always', 'no', 'rdb'], 1],
   ['kill', ['everysec'], 2],
   ['quorum', ['1'], 2],
+];
+const ALL: readonly Row[] = [
+  ...IN_GATE,
   // With `everysec`, the drill judges the age of what is lost, which a loaded machine does not keep.
-  ['power', inTurn(['always', 'no']), 1],
-  ['flips', inTurn(Object.keys(FILE_KINDS)), 3],
-  ['full', inTurn(POLICIES), 1],
-  ['sync', inTurn(SYNC_FAULTS), 1],
-  ['control', inTurn(['kill', 'freeze', 'cut', 'kill-redis']), 1],
-  ['moves', inTurn(['move-kill', 'move-freeze', 'move-cut', 'move-kill-redis']), 1],
-  ['admin', inTurn(Object.keys(RECOVERIES)), 1],
-  ['health', ['mistakes'], Math.ceil(Object.keys(MISTAKES).length / (QUARTER === null ? 1 : 4))],
+  ['power', ['always', 'no'], 1],
+  ['flips', Object.keys(FILE_KINDS), 3],
+  ['full', POLICIES, 1],
+  ['sync', SYNC_FAULTS, 1],
+  ['control', ['kill', 'freeze', 'cut', 'kill-redis'], 1],
+  ['moves', ['move-kill', 'move-freeze', 'move-cut', 'move-kill-redis'], 1],
+  ['admin', Object.keys(RECOVERIES), 1],
+  ['health', ['mistakes'], Object.keys(MISTAKES).length],
 ];
 
-test.for(DRILLS.flatMap(([name, variants, rounds]) => variants.map((variant) => [name, variant, rounds] as const)))(
+const DRILLS = rounds(IN_GATE, ALL);
+const LIMITS = rounds([], ['late-readers', 'burst', 'deaf-subscribers', 'mixed', ...Object.keys(MEMORY_SCENARIOS)]);
+
+test.for(DRILLS.flatMap(([name, variants, count]) => variants.map((variant) => [name, variant, count] as const)))(
   '%s %s keeps its promises',
-  async ([name, variant, rounds], { skip }) => {
-    const reports = await runDrill(
-      name,
-      '--policy',
-      variant,
-      '--rounds',
-      `${rounds}`,
-      '--seed',
-      `${1 + (QUARTER ?? 0)}`,
-    );
+  async ([name, variant, count], { skip }) => {
+    const reports = await runDrill(name, '--policy', variant, '--rounds', `${count}`);
     const { failures, figures, skipped, values } = reports[variant];
     if (skipped !== undefined) skip(skipped);
     expect(failures, figures).toEqual([]);
-    if (['kill', 'quorum', 'power', 'full'].includes(name)) expect(values).toMatchObject({ rounds });
+    if (['kill', 'quorum', 'power', 'full'].includes(name)) expect(values).toMatchObject({ rounds: count });
   },
 );
 
-// The scenarios for memory take longer, so they take turns.
-test.for(['late-readers', 'burst', 'deaf-subscribers', 'mixed', ...inTurn(Object.keys(MEMORY_SCENARIOS))])(
-  'limits %s',
-  async (name) => {
-    const reports = await runDrill('limits', name, '--mib', '320', '--seconds', name === 'mixed' ? '10' : '1');
-    expect(reports[name].failures, reports[name].figures).toEqual([]);
-  },
-);
+test.for(LIMITS)('limits %s', async (name) => {
+  const reports = await runDrill('limits', name, '--mib', '320', '--seconds', name === 'mixed' ? '10' : '1');
+  expect(reports[name].failures, reports[name].figures).toEqual([]);
+});

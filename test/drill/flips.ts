@@ -13,7 +13,6 @@ import { Random } from '../../src/base';
 import { until } from '../harness/until';
 import { datasetCommands, signatureOf, writeAll } from './dataset';
 import { Folder } from '../harness/folder';
-import { inTurn } from '../rounds';
 import type { RoundOptions } from './kill';
 import { openerInProcess, openerOf, type Opened, type Opener } from './opening';
 import { lastLine, type Report } from '../harness/report';
@@ -56,7 +55,7 @@ export async function drillFlips(target: Target, kind: string, { rounds, seed }:
     const random = new Random(seed);
     const bits = readFileSync(sample.path).length * 8;
     const trials = positions(bits, rounds, random).map((bit) => flipOf(bit));
-    const cuts = kind === 'increment' ? inTurn(Array.from({ length: CUT_BYTES_MAX }, (_, i) => i + 1)) : [];
+    const cuts = kind === 'increment' ? Array.from({ length: CUT_BYTES_MAX }, (_, i) => i + 1) : [];
     const opener = target.isOurs ? openerInProcess() : openerOf(target);
     const flipped = await sample.tryAll(opener, trials);
     const cut = await sample.tryAll(
@@ -194,9 +193,7 @@ class Results {
 function positions(bits: number, count: number, random: Random): number[] {
   if (bits > BITS_OF_SHORT_FILE) return Array.from({ length: count }, () => random.below(bits));
   const all = Array.from({ length: bits }, (_, i) => ({ bit: i, order: random.uint32() }));
-  return inTurn(all)
-    .sort((a, b) => a.order - b.order)
-    .map(({ bit }) => bit);
+  return all.sort((a, b) => a.order - b.order).map(({ bit }) => bit);
 }
 
 function flipOf(bit: number): Trial {

@@ -5,7 +5,6 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { hasProgram, ROOT } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
-import { QUARTER } from '../rounds';
 
 const node = (args: string[], env = {}): string =>
   execFileSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env } });
@@ -22,10 +21,7 @@ describe.skipIf(!hasProgram('clang-14'))('each addon (needs clang-14)', () => {
     const runtime = execFileSync('clang-14', ['-print-file-name=libclang_rt.asan-x86_64.so'], { encoding: 'utf8' });
     // Node does not free its own memory at its end. The soak drill looks for leaks.
     const env = { LD_PRELOAD: runtime.trim(), ASAN_OPTIONS: 'detect_leaks=0' };
-    const seeds =
-      QUARTER === null || process.env.ROUNDS
-        ? ['--rounds', process.env.ROUNDS ?? '40']
-        : ['--rounds', '10', '--seed', `${1 + 10 * QUARTER}`];
+    const seeds = ['--rounds', process.env.ROUNDS ?? '40'];
     expect(node(['build/fuzz.js', 'sockets', '--addons', folder, ...seeds], env)).toMatch(/ 0 faults\n$/);
   });
 });

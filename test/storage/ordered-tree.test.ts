@@ -12,7 +12,7 @@ import { OrderedTree } from '../../src/storage/structures/ordered-tree';
 import { TreeCursor } from '../../src/storage/structures/tree-cursor';
 import { capacityMax } from '../../src/storage/structures/tree-nodes';
 import { TREE_WORDS } from '../../src/storage/structures/tree-path';
-import { inTurn, rounds } from '../rounds';
+import { rounds } from '../rounds';
 import { bytes } from './store';
 
 /** The position of the tree's header in its words. */
@@ -319,7 +319,7 @@ const ORDERS: [string, (n: number) => number][] = [
   ['scattered', (n) => (n * 7919) % SIZE],
 ];
 
-describe.each(rounds(ORDERS.slice(2), inTurn(ORDERS)))('grown in %s order', (_, scoreOf) => {
+describe.each(rounds(ORDERS.slice(2), ORDERS))('grown in %s order', (_, scoreOf) => {
   const fresh = (): Tree => {
     const tree = new Tree();
     const elements: Element[] = [];
@@ -455,7 +455,7 @@ const ENDS: [string, (size: number) => number][] = [
   ['the end', (size) => size - 1],
 ];
 
-describe.each(rounds([ENDS[1]], inTurn(ENDS)))('without memory, from %s', (_, rankOf) => {
+describe.each(rounds([ENDS[1]], ENDS))('without memory, from %s', (_, rankOf) => {
   const empty = (tree: Tree): void => {
     tree.isCompact = false;
     tree.check();

@@ -26,7 +26,7 @@ import { replayed } from '../nodes/server/journaled';
 import { endAll, StoredNode } from '../nodes/server/persistence/stored-node';
 import { emptyKeyspace, loadFed } from '../storage/rdb/rdb-files';
 import { load, Walked } from '../storage/snapshot/walked';
-import { inTurn, rounds } from '../rounds';
+import { rounds } from '../rounds';
 
 vi.mock('../../src/values/types', async (original) => {
   const { VALUE_TYPES } = await original<typeof import('../../src/values/types')>();
@@ -94,10 +94,7 @@ test('the types under test are those of the list, and the toy', () => {
 
 describe.each(VALUE_TYPES)('$name', ({ name, events, parts, tag }) => {
   // The quick run has the most expensive cases only for the newest type and for the toy.
-  const isInDepth = rounds(
-    tag >= VALUE_TYPES.length - 2,
-    inTurn(VALUE_TYPES).some((type) => type.tag === tag),
-  );
+  const isInDepth = rounds(tag >= VALUE_TYPES.length - 2, true);
   const add = ADD_ELEMENT[name];
   let node: Walked;
   let digest: string;

@@ -10,7 +10,6 @@ import { oracleVersion, SEED } from '../../compatibility/oracle/oracle-stage';
 import { installedPeers } from '../../compatibility/peers/installed';
 import { contentsOf, write } from '../../compatibility/peers/workload';
 import { RedisPeer, stopAll, stopLater, type Peer } from '../../nodes/server/replicas';
-import { inTurn } from '../../rounds';
 import { fill, startMoveStage } from './stage';
 
 const SLOT = slotOf('t');
@@ -19,7 +18,7 @@ const redis = async (...settings: string[]): Promise<Peer> =>
   stopLater(await RedisPeer.start([...AT_ONCE, ...settings]));
 const KINDS = [
   { name: 'redis-server', level: 7, start: () => redis() },
-  ...inTurn(installedPeers(), 2).map((peer) => ({
+  ...installedPeers().map((peer) => ({
     name: peer.name,
     level: Math.min(7, peer.level),
     start: (): Promise<Peer> => peer.start(AT_ONCE),

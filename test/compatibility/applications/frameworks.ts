@@ -1,6 +1,6 @@
 /**
  * The frameworks of the test, and the commands that run their programs. A program gets nothing but REDIS_URL.
- * SLOTCACHE_PYTHON names a Python with the packages from conda-forge. .ci/run installs those and Debian's.
+ * SLOTCACHE_PYTHON names a Python with the packages from conda-forge. .ci/release installs those and Debian's.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -78,5 +78,7 @@ export function missingFrameworks(): string | null {
     ['php', '--ri', 'redis'],
     ...['Illuminate', ...symfony].map((folder) => ['php', '-r', `require "${folder}/autoload.php";`]),
   ].find(([program, ...args]) => spawnSync(program, args).status !== 0);
-  return failed === undefined ? null : `frameworks are missing (see .ci/run), because this fails: ${failed.join(' ')}`;
+  return failed === undefined
+    ? null
+    : `frameworks are missing (see .ci/release), because this fails: ${failed.join(' ')}`;
 }

@@ -11,7 +11,6 @@ import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { until } from '../../harness/until';
 import { Authority } from '../../net/authority';
-import { inTurn } from '../../rounds';
 import { SEED } from '../oracle/oracle-stage';
 import {
   follow,
@@ -38,7 +37,7 @@ test.skipIf(process.env['SLOTCACHE_PEERS'] === undefined)('SLOTCACHE_PEERS has v
   expect(PEERS).not.toEqual([]);
 });
 
-describe.each(inTurn(PEERS))('$name', (installed) => {
+describe.each(PEERS)('$name', (installed) => {
   const { level } = installed;
 
   /** Compares again if a key has expired between the two readings. */

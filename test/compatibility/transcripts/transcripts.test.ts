@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
 import { OracleStage } from '../oracle/oracle-stage';
-import { inTurn, rounds } from '../../rounds';
+import { rounds } from '../../rounds';
 import { NamedOracleStage } from './named-oracle';
 import { adoptReplies, compareCase, isPlayedOn, playCase } from './play';
 import { allStages } from './stages';
@@ -78,7 +78,7 @@ function oraclesOf(text: string): Stage[] {
 
 function playedOn(stage: Stage): typeof transcripts {
   if (stage.oracleName !== undefined) return transcripts.filter(({ oracles }) => oracles.includes(stage));
-  return rounds(shareOf(stage), inTurn(transcripts, stages.indexOf(stage)));
+  return rounds(shareOf(stage), transcripts);
 }
 
 /** The transcripts that a stage plays in the quick run. */

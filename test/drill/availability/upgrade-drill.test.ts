@@ -1,15 +1,15 @@
-/** A running cluster of the last release is upgraded. SLOTCACHE_LAST_RELEASE names a built checkout of it, as in .ci/run. */
+/** A running cluster of the last release is upgraded. SLOTCACHE_LAST_RELEASE names a built checkout of it. */
 import { join } from 'node:path';
 import { beforeAll, test } from 'vitest';
 import { build, ROOT } from '../../harness/daemon';
-import { inTurn } from '../../rounds';
+import { rounds } from '../../rounds';
 import { drillUpgrade } from './upgrade';
 
 const RELEASE = process.env['SLOTCACHE_LAST_RELEASE'];
 
 beforeAll(build);
 
-test.skipIf(RELEASE === undefined).for(inTurn(['configs-first', 'servers-first']))(
+test.skipIf(RELEASE === undefined).for(rounds(['configs-first'], ['configs-first', 'servers-first']))(
   'no client notices an upgrade: %s',
   async (order, { expect }) => {
     const [older, newer] = [RELEASE!, ROOT].map((checkout) => join(checkout, 'dist/bin'));

@@ -8,7 +8,6 @@ import { startCluster } from '../../../src/public/testing';
 import { build, connectTo, Daemon, endAll } from '../../harness/daemon';
 import { CLOUDS, NEWEST_REDIS, RedisCluster, startRedis, startSentinels } from '../../parts/external/servers';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
-import { inTurn } from '../../rounds';
 import { RedisPeer, stopAll, stopLater, type Peer } from '../server/replicas';
 import { addressOf, ctlOf } from './stage';
 
@@ -132,7 +131,7 @@ beforeAll(build);
 afterEach(() => endAll().then(stopAll));
 
 describe.skipIf(oracleVersion === null)('no acknowledged write is lost or repeated', () => {
-  test.each(inTurn(Object.keys(SOURCES)))('with %s', async (name) => {
+  test.each(Object.keys(SOURCES))('with %s', async (name) => {
     const source = await SOURCES[name]();
     // Half of the keys share the slots of the logs, so that these take several steps to move.
     const oldKeys = Array.from({ length: OLD_KEYS }, (_, i) =>

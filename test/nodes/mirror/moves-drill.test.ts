@@ -6,7 +6,6 @@ import { connectTo } from '../../harness/daemon';
 import { oracleVersion, SEED } from '../../compatibility/oracle/oracle-stage';
 import { installedPeers } from '../../compatibility/peers/installed';
 import { contentsOf, write } from '../../compatibility/peers/workload';
-import { inTurn } from '../../rounds';
 import { startPeers } from '../proxy/over-tcp';
 import { infoOf, RedisPeer, stopAll, stopLater, type Peer } from '../server/replicas';
 import { addressOf, startControl, startMirror, startStage, startWriters } from './stage';
@@ -28,7 +27,7 @@ const KINDS: { name: string; level: number; feed: string; start: () => Promise<P
     feed: 'tracking',
     start: async () => stopLater(await RedisPeer.start(MANAGED)),
   },
-  ...inTurn(installedPeers(), 1)
+  ...installedPeers()
     .filter(({ level }) => level >= 6.2)
     .flatMap((peer) => [
       { name: peer.name, level: peer.level, feed: 'replication', start: () => peer.start() },

@@ -1,6 +1,6 @@
 /**
  * Tagged requests through a proxy whose connections break and whose servers stall or change their epoch; and readers of
- * the local caches of two proxies. `REQUESTS=10000000 npm run test:slow -- tagged` is the long run.
+ * the local caches of two proxies. `REQUESTS=10000000 npm run test:all -- tagged` is the long run.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -5,10 +5,9 @@
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { realTimers, realWorld } from '../../../src/base';
+import { Random, realTimers, realWorld } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { encodeCommand } from '../../../src/resp';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
@@ -132,7 +131,8 @@ function externalBytes(): number {
 describe('invalid RESP', () => {
   test('random bytes', async () => {
     const clients = await crowd(100);
-    for (const client of clients) client.send(randomBytes(2000));
+    const random = new Random(1);
+    for (const client of clients) client.send(Buffer.from(Array.from({ length: 2000 }, () => random.below(256))));
     for (const client of clients) client.socket.end();
     await Promise.all(clients.map(({ closed }) => closed));
     for (const { received } of clients) expect(received).toMatch(/^(-ERR [^\r]*\r\n)*$/);

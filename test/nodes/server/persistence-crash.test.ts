@@ -11,7 +11,7 @@ import { crashAtEveryOperation, workloads } from '../../fuzz/disk-crash-points';
 import type { DiskLife } from '../../fuzz/disk-life';
 import type { Kill, Source } from '../../fuzz/durability-model';
 import { RestartSequence } from '../../fuzz/restart-sequence';
-import { inTurn, rounds, seedsUpTo } from '../../rounds';
+import { rounds, seedsUpTo } from '../../rounds';
 
 const ROUNDS = rounds(10, 250);
 const ROUNDS_OF_LIES = 100;
@@ -34,7 +34,7 @@ test('a disk that wrongly reports a sync is detected', async () => {
 });
 
 test('the shortest workloads: a crash at every disk operation', async () => {
-  for (const workload of rounds([['write']], inTurn([...workloads(0), ...workloads(1)]))) {
+  for (const workload of rounds([['write']], [...workloads(0), ...workloads(1)])) {
     const { fault } = await crashAtEveryOperation(workload, 1);
     expect(fault).toBeNull();
   }

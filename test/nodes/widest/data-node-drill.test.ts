@@ -5,7 +5,6 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { commands } from '../../../src/commands';
 import { build, endAll, startServer } from '../../harness/daemon';
 import { freePort } from '../../harness/ports';
-import { inTurn } from '../../rounds';
 import { widestCalls, type WidestCall } from './calls';
 import { exchange, SIZE, Trial } from './trial';
 
@@ -41,7 +40,7 @@ beforeAll(async () => {
 afterAll(endAll);
 
 test.each([...new Set(commands.all.map(({ family }) => family))])('the family %s', async (family) => {
-  const specs = inTurn(commands.all.filter((spec) => spec.family === family));
+  const specs = commands.all.filter((spec) => spec.family === family);
   expect(await trial.faultsOf(specs.flatMap((spec) => widestCalls(spec, { peerPort, keyPrefix: 'k' })))).toEqual([]);
 });
 

@@ -4,7 +4,6 @@ import { commands, type CommandSpec } from '../../../src/commands';
 import { HANDLING_BY_NAME } from '../../../src/nodes/proxy/commands/handlers';
 import { build, Daemon, endAll, startServer } from '../../harness/daemon';
 import { freePort } from '../../harness/ports';
-import { inTurn } from '../../rounds';
 import { widestCalls, type WidestCall } from './calls';
 import type { Words } from './fixtures';
 import { encodeAll, exchange, SIZE, Trial } from './trial';
@@ -72,7 +71,7 @@ function callsOf(spec: CommandSpec, keyPrefix: string): WidestCall[] {
 }
 
 test.each([...new Set(commands.all.map(({ family }) => family))])('the family %s', async (family) => {
-  const specs = inTurn(commands.all.filter((spec) => spec.family === family && !LEFT_OUT.test(spec.name)));
+  const specs = commands.all.filter((spec) => spec.family === family && !LEFT_OUT.test(spec.name));
   const together = specs.filter((spec) => spec.fanout === null && (spec.movableKeys || spec.firstKey !== spec.lastKey));
   const calls = [
     ...specs.flatMap((spec) => callsOf(spec, together.includes(spec) ? '{t}k' : 'k')),

@@ -85,7 +85,7 @@ const RUN_ELSEWHERE = [
   'docs/guides/separate-daemons.md',
   'docs/guides/backups.md',
   'docs/guides/upgrades.md',
-  // .ci/run installs Kubernetes and starts its drill, which plays the operations of the guide.
+  // .ci/release installs Kubernetes and starts its drill, which plays the operations of the guide.
   'CONTRIBUTING.md',
   'docs/guides/kubernetes.md',
 ];

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import manifest from '../../../package.json';
 import { ROOT } from '../../harness/daemon';
-import { inTurn } from '../../rounds';
 import { PAGES } from './pages';
 import { emptyProject, install, pack, run } from './project';
 
@@ -59,13 +58,11 @@ describe('packed in a fresh clone', () => {
     expect(packed).toEqual(PAGES.filter((page) => !/^(CONTRIBUTING|docs\/internals)/.test(page)));
   });
 
-  test.each(
-    inTurn([
-      ['node', 'commonjs'],
-      ['node16', 'node16'],
-      ['bundler', 'esnext'],
-    ]),
-  )('its types compile with moduleResolution %s and without skipLibCheck', async (resolution, module) => {
+  test.each([
+    ['node', 'commonjs'],
+    ['node16', 'node16'],
+    ['bundler', 'esnext'],
+  ])('its types compile with moduleResolution %s and without skipLibCheck', async (resolution, module) => {
     writeFileSync(
       join(fromTarball, 'all.ts'),
       MODULES.map((name, i) => `import * as m${i} from '${name}'; export { m${i} };`).join('\n'),

@@ -1,5 +1,5 @@
 /**
- * Backups in a real S3 server. The long cases run only in `npm run test:crashes`.
+ * Backups in a real S3 server.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -15,12 +15,10 @@ import { textsOf, type S3Client } from '../../../src/platform/admin/backups/dest
 import { destinationOf } from '../../../src/platform/admin/backups/destinations/settings';
 import { MIB, realWorld } from '../../../src/base';
 import { until } from '../../harness/until';
-import { QUARTER } from '../../rounds';
 import { clientOf } from './application';
 import { hasMinio, startMinio, type Minio } from './minio';
 import { Testbed } from './testbed';
 
-const isLong = QUARTER === null;
 const { signal } = new AbortController();
 const SMALL = '--replicas 0 --configs 1 --proxies 1 --balancers 0 --yes';
 let minio: Minio;
@@ -104,7 +102,7 @@ describe.skipIf(!hasMinio)('the destination (needs minio)', () => {
     expect((await buffer(place.read('flaky/file', signal))).equals(bytes)).toBe(true);
   });
 
-  test.runIf(isLong)('a file of more than 5 GiB', async () => {
+  test('a file of more than 5 GiB', async () => {
     const saved = await open().write('huge/file', Array<Buffer>(5200).fill(randomBytes(MIB + 1)), signal);
     const hash = createHash('sha256');
     for await (const piece of open().read('huge/file', signal)) hash.update(piece);
@@ -137,7 +135,7 @@ describe.skipIf(!hasMinio)('the platform (needs minio)', () => {
     expect(testbed.logOf('admin')).not.toContain(minio.settings['backup-s3-secret-key']);
   });
 
-  test.runIf(isLong)('an imported backup is restored although a proxy, a master and the admin are killed', async () => {
+  test('an imported backup is restored although a proxy, a master and the admin are killed', async () => {
     const testbed = await startPlatform();
     await testbed.cachectl(`clusters create lists --groups 1 ${SMALL}`);
     const writer = await connect(testbed, 'lists');

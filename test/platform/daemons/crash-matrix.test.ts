@@ -4,29 +4,21 @@
  * An application writes all the time. It must get no error and lose no key, no process may start more often than planned,
  * and nothing may be left over.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Plan } from '../../../src/platform/admin';
 import { adminClient } from '../../../src/programs/ctl/platform/admin-caller';
 import { until } from '../../harness/until';
-import { QUARTER } from '../../rounds';
 import { copyState, untilAllPoll } from './admin-loss';
 import { Application, expectKeys, expectNothingLeftOver, installRelease } from './application';
 import { importCase } from './import-case';
 import { expectSecretRotated, loginAt } from './rotation-case';
 import { Testbed } from './testbed';
 
-const IS_FULL = QUARTER === null;
-const VICTIMS = ['admin', 'agents', 'state'];
-/** Other runs kill only the agents of one zone in each step of these tasks, and that of the mirror. */
-const BRIEF_KINDS = /import|rotate/;
-
-// A run with a quarter of the cases has one life, in which the victim changes with each test.
-describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s', (title) => {
-  let victim = '';
-  let turn = QUARTER ?? 0;
+describe.each(['admin', 'agents', 'state'])('with crashes of the %s', (victim) => {
+  let isOver = false;
   let testbed: Testbed;
   let application: Application | null = null;
   let url = '';
@@ -39,13 +31,7 @@ describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s',
     testbed = await Testbed.start({ hostsPerZone: 3, adminArgs: ['--balancer-idle-seconds', '86400'] });
     await installRelease(testbed, 'next');
     forgetClusters = copyState(testbed);
-  });
-
-  beforeEach(async () => {
-    const next = IS_FULL ? title : (VICTIMS[turn++ % 4] ?? 'nobody');
-    const needsRestart = (victim === 'admin') !== (next === 'admin');
-    victim = next;
-    if (!needsRestart) return;
+    if (victim !== 'admin') return;
     await testbed.kill('admin');
     const env = {
       CRASH_LOG: join(testbed.directory, 'crashes'),
@@ -53,25 +39,20 @@ describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s',
     };
     writeFileSync(env.CRASH_LOG, '');
     const launch = (): void =>
-      void testbed.launch('admin', undefined, env).once('exit', () => victim === 'admin' && (crashes++, launch()));
-    if (victim === 'admin') launch();
-    else testbed.launch('admin');
+      void testbed.launch('admin', undefined, env).once('exit', () => !isOver && (crashes++, launch()));
+    launch();
     await untilAllPoll(testbed);
   });
 
   afterAll(async () => {
-    victim = '';
+    isOver = true;
     await application?.stop();
     await testbed.stop();
   });
 
-  async function killAgents({ kind }: Plan): Promise<void> {
+  async function killAgents(): Promise<void> {
     await setTimeout(crashes++ % 3 === 0 ? 0 : 150 * (crashes % 3));
-    const hasMirror = (host: string): boolean =>
-      readdirSync(join(testbed.directory, host, 'nodes')).some((id) => id.includes('mirror'));
-    const hosts = [...testbed.children.keys()]
-      .filter((name) => name !== 'admin')
-      .filter((host) => IS_FULL || !BRIEF_KINDS.test(kind) || host.startsWith('abc'[crashes % 3]) || hasMirror(host));
+    const hosts = [...testbed.children.keys()].filter((name) => name !== 'admin');
     await Promise.all(hosts.map((host) => testbed.kill(host)));
     for (const host of hosts) testbed.launch(host);
   }
@@ -113,7 +94,7 @@ describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s',
       const isCancelled = task.state === 'running' && cancelAt !== '';
       if (isCancelled && plan.steps[step]?.does === cancelAt && task.progress.includes('%'))
         await testbed.attempt(`tasks cancel ${plan.id} --no-wait`);
-      else if (victim === 'agents' && isNew) await killAgents(plan);
+      else if (victim === 'agents' && isNew) await killAgents();
       else if (victim === 'state' && isNew && hasEffect && !isCancelled) await loseState();
       await setTimeout(20);
       // So can the record of a task that has just ended. The checks that follow show what it has done.
@@ -213,7 +194,7 @@ describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s',
     expect(await control<{ kind: string }[]>('failover reports')).toMatchObject([{ kind: 'planned' }]);
   });
 
-  if (IS_FULL) test('move a load balancer', () => run('clusters move shop shop-balancer-2'));
+  test('move a load balancer', () => run('clusters move shop shop-balancer-2'));
 
   test('import, and cancel a move out', () =>
     importCase(testbed, run, {
@@ -242,6 +223,6 @@ describe.each(IS_FULL ? VICTIMS : ['victims in turn'])('with crashes of the %s',
     await run(`backups restore ${id} copy --groups 2 --replicas 0 --configs 1 --proxies 1 --balancers 0`);
     await expectKeys(await testbed.cachectl('clusters url copy'), written);
     expect(written).toBeGreaterThan(100);
-    console.log(`${crashes} crashes of the ${title}; ${written} keys`);
+    console.log(`${crashes} crashes of the ${victim}; ${written} keys`);
   });
 });

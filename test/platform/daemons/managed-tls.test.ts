@@ -7,12 +7,11 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { DrillRecord } from '../../../src/platform/admin';
 import { peerPortOf } from '../../../src/platform/admin/clusters/ports';
 import { until } from '../../harness/until';
-import { QUARTER } from '../../rounds';
 import { handshake } from '../admin/handshake';
 import { Application, expectKeys, installRelease, trust } from './application';
 import { Testbed } from './testbed';
 
-const runs = QUARTER === null && spawnSync('haproxy', ['-v']).status === 0;
+const runs = spawnSync('haproxy', ['-v']).status === 0;
 const cluster = 'vault';
 let testbed: Testbed;
 let application: Application;
@@ -35,7 +34,7 @@ async function start(): Promise<void> {
   await until('a write', () => application.written > 0);
 }
 
-describe.skipIf(!runs)('under TLS (needs haproxy and npm run test:crashes)', () => {
+describe.skipIf(!runs)('under TLS (needs haproxy)', () => {
   beforeAll(start);
   afterEach(async () => {
     expect(application.errors.splice(0)).toEqual([]);

@@ -14,6 +14,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
 import { hasOpenssl } from '../../net/authority';
+import { rounds } from '../../rounds';
 
 function start(program: string, ...args: string[]) {
   const child = spawn(process.execPath, [`dist/bin/${program}.js`, ...args]);
@@ -31,26 +32,29 @@ function cachectl(env: object, line: string, input = ''): Promise<string> {
   return running.then(({ stdout }) => stdout.trim());
 }
 
-test.each(['SIGINT', 'SIGKILL'] as const)('what it prints works, and %s leaves nothing', async (signal) => {
-  const { child, says } = start('slotcache', '--platform');
-  const [output, directory] = await says(/^.*Logs: (\S+)\. Ctrl-C/s);
-  const client = new Redis(/redis:\S+/.exec(output)![0]);
-  expect(await client.set('greeting', 'hello').finally(() => client.disconnect())).toBe('OK');
-  const env = Object.fromEntries(output.match(/CACHECTL_\S+/g)!.map((pair) => pair.split('='))) as object;
-  const [, url, name, password] = /The console: (\S+) \(name: (\S+), password: (\S+)\)/.exec(output)!;
-  expect(await (await fetch(url)).text()).toContain('main.js');
-  expect(
-    (await fetch(`${url}/api/v1/login`, { method: 'POST', body: JSON.stringify({ name, password }) })).status,
-  ).toBe(200);
-  const lines = output.match(/(?<=npx cachectl ).*/g)!;
-  expect(lines).toHaveLength(3);
-  if (signal === 'SIGINT') for (const line of lines) await cachectl(env, `${line} --yes`);
-  const { nodes } = JSON.parse(await cachectl(env, 'clusters show demo --json')) as { nodes: { pid: number }[] };
-  child.kill(signal);
-  expect((await once(child, 'exit'))[0]).toBe(signal === 'SIGINT' ? 0 : null);
-  await until('the directory is removed', () => !existsSync(directory));
-  await until('the nodes have ended', () => nodes.every(({ pid }) => !existsSync(`/proc/${pid}/cwd`)));
-});
+test.each(rounds<NodeJS.Signals[]>(['SIGINT'], ['SIGINT', 'SIGKILL']))(
+  'what it prints works, and %s leaves nothing',
+  async (signal) => {
+    const { child, says } = start('slotcache', '--platform');
+    const [output, directory] = await says(/^.*Logs: (\S+)\. Ctrl-C/s);
+    const client = new Redis(/redis:\S+/.exec(output)![0]);
+    expect(await client.set('greeting', 'hello').finally(() => client.disconnect())).toBe('OK');
+    const env = Object.fromEntries(output.match(/CACHECTL_\S+/g)!.map((pair) => pair.split('='))) as object;
+    const [, url, name, password] = /The console: (\S+) \(name: (\S+), password: (\S+)\)/.exec(output)!;
+    expect(await (await fetch(url)).text()).toContain('main.js');
+    expect(
+      (await fetch(`${url}/api/v1/login`, { method: 'POST', body: JSON.stringify({ name, password }) })).status,
+    ).toBe(200);
+    const lines = output.match(/(?<=npx cachectl ).*/g)!;
+    expect(lines).toHaveLength(3);
+    if (signal === 'SIGINT') for (const line of lines) await cachectl(env, `${line} --yes`);
+    const { nodes } = JSON.parse(await cachectl(env, 'clusters show demo --json')) as { nodes: { pid: number }[] };
+    child.kill(signal);
+    expect((await once(child, 'exit'))[0]).toBe(signal === 'SIGINT' ? 0 : null);
+    await until('the directory is removed', () => !existsSync(directory));
+    await until('the nodes have ended', () => nodes.every(({ pid }) => !existsSync(`/proc/${pid}/cwd`)));
+  },
+);
 
 test.skipIf(!hasOpenssl)('agents and cachectl speak HTTPS with an admin that they trust', async () => {
   const folder = makeFolder();

@@ -12,7 +12,6 @@ import { freePort } from '../../../harness/ports';
 import { until } from '../../../harness/until';
 import { startRedis, without } from '../../../parts/external/servers';
 import { oracleVersion } from '../../../compatibility/oracle/oracle-stage';
-import { inTurn } from '../../../rounds';
 import { infoOf, stopAll, type Peer } from '../../server/replicas';
 import { compareCase, isPlayedOn, playCase } from '../../../compatibility/transcripts/play';
 import type { StageSession } from '../../../compatibility/transcripts/session';
@@ -76,7 +75,7 @@ describe.skipIf(oracleVersion === null)('replies of a server without RESP3', () 
     }
   }
 
-  test.each(inTurn(readdirSync(FOLDER).filter((file) => file.endsWith('.txt') && !LEFT_OUT.includes(file))))(
+  test.each(readdirSync(FOLDER).filter((file) => file.endsWith('.txt') && !LEFT_OUT.includes(file)))(
     '%s',
     async (file) => {
       for (const block of parseTranscript(readFileSync(`${FOLDER}/${file}`, 'utf8'), file))

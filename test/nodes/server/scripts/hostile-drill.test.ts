@@ -6,7 +6,6 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { Client } from '../../../../src/net';
 import { build, connectTo, endAll, startServer } from '../../../harness/daemon';
 import { freePort } from '../../../harness/ports';
-import { inTurn } from '../../../rounds';
 
 const LOOP = 'function() while true do end end';
 const SLOW_MATCH = "('a'):rep(60), ('a*'):rep(20) .. 'b'";
@@ -113,7 +112,7 @@ afterAll(async () => {
   await endAll();
 });
 
-test.each(inTurn(Object.entries(ENDLESS)))('can be killed: %s', async (name, script) => {
+test.each(Object.entries(ENDLESS))('can be killed: %s', async (name, script) => {
   const reply = say(caller, 'EVAL', script, '0');
   await expect.poll(() => probe(name, 'PING')).toMatch(/^BUSY/);
   for (let i = 0; i < 5; i++) expect(await probe(name, 'PING')).toMatch(/^BUSY/);
@@ -121,7 +120,7 @@ test.each(inTurn(Object.entries(ENDLESS)))('can be killed: %s', async (name, scr
   expect(await reply).toMatch(/^ERR Script killed/);
 });
 
-test.each(inTurn(Object.entries(GREEDY)))('runs out of memory: %s', async (name, script) => {
+test.each(Object.entries(GREEDY))('runs out of memory: %s', async (name, script) => {
   const outcome = { reply: '' };
   void say(caller, 'EVAL', script, '0').then((reply) => (outcome.reply = reply));
   while (outcome.reply === '') await probe(name, 'PING');

@@ -1,0 +1,117 @@
+/**
+ * Which test files run when. `node scripts/test.mjs --mode <name>` runs a suite, and `npm test` the suite `quick`.
+ *
+ * .ci/run is the gate for every change, and must stay under 30 minutes on two cores. So a slow test belongs to a suite of
+ * .ci/release, whose parts may take 35 minutes each. test/package/tidy/suites.test.ts finds a file that no suite has.
+ */
+import { readdirSync } from 'node:fs';
+
+const FOLDER = import.meta.dirname;
+
+export interface Suite {
+  /** Gets a path below test/ without its ending, such as `slots/view`. */
+  readonly has: (name: string) => boolean;
+  /** Whether the tests play all their rounds; see rounds.ts. */
+  readonly isFull?: boolean;
+  /** Whether the files run one at a time. */
+  readonly isSerial?: boolean;
+}
+
+const matching =
+  (...patterns: RegExp[]) =>
+  (name: string): boolean =>
+    patterns.some((pattern) => pattern.test(name));
+
+/** These need minutes, a compiler, the network or new daemons for each case, so fewer rounds would not make them quick. */
+export const isSlow = matching(
+  /-drill$/,
+  /^(package\/installed|compatibility\/peers|platform\/daemons)\//,
+  /^programs\/(access|background|batch-threads|cache-config|cache-server|memory-return|metrics|npm-start|open-files|users)$/,
+  /^net\/sanitizer-fuzz$/,
+);
+
+/** By folder, the files that take about four seconds or more even with few rounds (measured). `npm test` leaves them out. */
+const MEDIUM: Readonly<Record<string, string>> = {
+  base: 'glob real-files wide-bytes',
+  'cluster/forming': 'forming new-address reshaping',
+  'cluster/moves': 'full-cache script-keys',
+  compatibility: 'redis-8-setups',
+  'compatibility/clients': 'node-redis script-packages',
+  'compatibility/oracle': 'dump rdb-files',
+  deploy: 'chart',
+  failover: 'outages',
+  fuzz: 'differential-fuzzer',
+  net: 'memory-addon tls transport',
+  'nodes/config': 'peers-sockets state',
+  'nodes/config/admission': 'admission',
+  'nodes/proxy': 'features neighbours resend tagged-fuzz',
+  'nodes/proxy/gateway': 'cluster key-prefix middleware',
+  'nodes/raft-service': 'service',
+  'nodes/server':
+    'command-limits compaction downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
+  'nodes/server/direct': 'changes protocol',
+  'nodes/server/embedded': 'cache',
+  'nodes/server/persistence': 'append-only failures redis',
+  'nodes/server/scripts': 'managed',
+  'package/built': 'kill platform',
+  'package/examples': 'examples',
+  'parts/replication': 'matrix redis-cli',
+  'platform/admin': 'keys',
+  'platform/analysis': 'servers',
+  'platform/console': 'actions',
+  programs: 'cache-proxy cachectl redis-tools',
+  raft: 'disk-log node-chaos',
+  storage: 'chain database eviction hash hash-expiries key-index ordered-tree strings',
+  'storage/compression': 'policy',
+  'storage/rdb': 'feed loader loader-fuzz',
+  'storage/snapshot': 'command-format file frozen-stream long-values walk',
+  testing: 'examples',
+  values: 'conformance stream-state',
+};
+
+export const MEDIUM_NAMES = Object.entries(MEDIUM).flatMap(([folder, files]) =>
+  files.split(' ').map((file) => `${folder}/${file}`),
+);
+const isMedium = (name: string): boolean => MEDIUM_NAMES.includes(name);
+const simulatesRealNodes = matching(/^sim\/real-nodes\//);
+const usesSockets = matching(/^(net|compatibility\/(clients|transcripts))\//);
+const isSimulation = matching(/^sim\//);
+/** The search for each deliberate bug takes several seeds. It tests the simulation, not the nodes. */
+const searchesBugs = matching(/^sim\/real-nodes\/.*\/mutants$/);
+const isCrashTest = matching(/^platform\/daemons\/(crash-matrix|backup-s3|managed-tls)$/);
+
+/** A suite of the slow files that match. */
+function slow(...patterns: RegExp[]): Suite {
+  return { has: (name) => isSlow(name) && matching(...patterns)(name) && !isCrashTest(name), isFull: true };
+}
+
+export const SUITES: Readonly<Record<string, Suite>> = {
+  // The gate runs these.
+  quick: { has: (name) => !isSlow(name) && !isMedium(name) && !simulatesRealNodes(name) },
+  medium: { has: (name) => !isSlow(name) && (isMedium(name) || usesSockets(name)) },
+  simulations: { has: (name) => isSimulation(name) && !isSlow(name) && !searchesBugs(name), isFull: true },
+  clusters: {
+    has: matching(
+      /^(package\/installed\/production|drill\/(each|availability\/upgrade)-drill|platform\/daemons\/start)$/,
+    ),
+    isSerial: true,
+  },
+
+  // Each of these is in the part of .ci/release that has its name.
+  rounds: { has: (name) => !isSlow(name) && !isSimulation(name), isFull: true },
+  search: { has: searchesBugs, isFull: true },
+  daemons: slow(/^(cluster|net|programs|storage|testing|nodes\/(server|widest))\//, /^nodes\/proxy\/cut-off/),
+  drills: slow(/^drill\/(each-drill|availability\/|cluster-clients\/)/),
+  peers: slow(/^(compatibility|operations|values|parts\/external|nodes\/(mirror|proxy\/external))\//),
+  platform: slow(/^platform\//),
+  crashes: { has: isCrashTest, isFull: true },
+  package: slow(/^(package|deploy|drill\/kubernetes)\//),
+  soak: slow(/^drill\/soak-drill$/),
+};
+
+/** The names of all test files, in the form that `Suite.has` takes. */
+export function testNames(): string[] {
+  return readdirSync(FOLDER, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.test.ts'))
+    .map((path) => path.slice(0, -'.test.ts'.length).replaceAll('\\', '/'));
+}
