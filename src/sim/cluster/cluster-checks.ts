@@ -257,7 +257,9 @@ export class ClusterChecks {
     for (const change of state.failovers.values()) {
       if (before.failovers.get(change.group)?.epoch === change.epoch) continue;
       this.probes.saw(`${change.kind} change`);
-      if (change.kind === 'automatic') this.checkCause(change.group, change.formerMaster, state, bootedAtMs, configs);
+      // A config server that is being added has no say yet.
+      const voters = configs.filter(({ id }) => plane!.voters.includes(id));
+      if (change.kind === 'automatic') this.checkCause(change.group, change.formerMaster, state, bootedAtMs, voters);
     }
   }
 

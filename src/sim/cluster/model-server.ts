@@ -141,6 +141,8 @@ export class ModelServer implements SocketHost, LinkFollower {
     this.clients.clear();
     // A stock master that has written nothing in its stream still has the file of the stream before.
     if (!this.isManaged && this.isMaster && data.offset <= data.formerOffset) data.stream = data.formerStream;
+    // A file names its stream and its offset together, so one from before a fork is still in the former stream.
+    if (data.offset < data.formerOffset) data.stream = data.formerStream;
     if (!isFirst) data.fork(this.newStream());
     this.replication = this.newReplication();
     this.isLoading = !isFirst;

@@ -130,6 +130,8 @@ export class RaftChecks {
     this.add(node.id, log, entries);
     if (!node.isLeader) return;
     this.checkChanged(node, log);
+    // The leader may apply no command before its membership changes, and `checkDecided` needs the former one.
+    this.membershipsOf(node);
     for (const { index, kind } of entries) {
       if (kind !== 'membership') continue;
       const earlier = log.changes.find((at) => at < index && at > node.applied);
