@@ -5,6 +5,7 @@
  * is one connection to it. `WireSession` contains everything that all stages share, so a new stage only has to
  * transport bytes. Replies come strictly in order, so several commands may be sent before the first reply.
  */
+import { PATIENCE_MS } from '../../harness/until';
 import { readReply, type ReadReply } from './reply';
 
 export interface Stage {
@@ -36,9 +37,6 @@ export interface StageSession {
   /** Closes the connection. Resolves when the server has closed it too. */
   close(): Promise<void>;
 }
-
-/** How long a reply may take before the server counts as stuck. It is a guard, not an assertion about speed. */
-const REPLY_TIMEOUT_MS = 5000;
 
 export const CLOSED = '(closed)';
 
@@ -104,7 +102,7 @@ export abstract class WireSession implements StageSession {
     const reply = this.arrived.shift();
     if (reply !== undefined || this.isEnded) return Promise.resolve(reply ?? null);
     return new Promise((resolve, reject) => {
-      const guard = setTimeout(() => reject(new Error(`no reply within ${REPLY_TIMEOUT_MS} ms`)), REPLY_TIMEOUT_MS);
+      const guard = setTimeout(() => reject(new Error(`no reply within ${PATIENCE_MS} ms`)), PATIENCE_MS);
       this.waiters.push((arrived) => {
         clearTimeout(guard);
         resolve(arrived);
