@@ -136,10 +136,12 @@ export function defineExamples(
         try {
           await using server = await start({ followFakeTimers });
           const redis = new Redis(server.url);
-          await redis.set('code', '1234', 'EX', 60);
+          // On a loaded machine, a cluster under Jest can take a real minute for these steps.
+          const seconds = followFakeTimers ? 60 : 3600;
+          await redis.set('code', '1234', 'EX', seconds);
           const popped = redis.blpop('jobs', followFakeTimers ? 60 : 0.02);
           await server.advance(0);
-          timers.tick(61_000);
+          timers.tick(1000 * (seconds + 1));
           same([await popped, await redis.get('code')], [null, followFakeTimers ? null : '1234']);
           await redis.quit();
         } finally {
