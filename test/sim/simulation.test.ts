@@ -47,10 +47,10 @@ describe.each(Object.entries(PLAN))('%s', (name, { seeds, events }) => {
   });
 });
 
-test.each([
+test.for([
   ['raft', 820659635, 'a leader commits its first command together with a change of membership'],
   ['cluster', 820659690, 'most voters were cut off, while other config servers are being added'],
   ['cluster', 900000002, 'a master that was just promoted restarts with an older file'],
-] as const)('%s seed %i breaks no promise: %s', (stage, seed, _) => {
+] as const)('%s seed %i breaks no promise: %s', ([stage, seed]) => {
   expect(simulate(stage, seed, 5000).fault).toBeNull();
 });

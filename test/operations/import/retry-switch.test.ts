@@ -20,9 +20,9 @@ async function passOn(line: string, refusal: string, refusals: number): Promise<
     stopping: new AbortController().signal,
   };
   const nothing = () => null;
-  const { run } = clusterHandlers(platform as never, nothing, nothing)['POST /clusters/{cluster}/control'];
+  const handler = clusterHandlers(platform as never, nothing, nothing)['POST /clusters/{cluster}/control'];
   const call = { input: { words: line.split(' ') }, params: { cluster: 'shop' }, cluster: () => ({ nodes: [] }) };
-  return [await run(call as never).catch(({ message }: Error) => message), send.mock.calls.length];
+  return [await handler.run(call as never).catch(({ message }: Error) => message), send.mock.calls.length];
 }
 
 test.each([
