@@ -51,6 +51,7 @@ test.for([
   ['raft', 820659635, 'a leader commits its first command together with a change of membership'],
   ['cluster', 820659690, 'most voters were cut off, while other config servers are being added'],
   ['cluster', 900000002, 'a master that was just promoted restarts with an older file'],
+  ['cluster', 900000032, 'a stock master takes writes before its restart is noticed'],
 ] as const)('%s seed %i breaks no promise: %s', ([stage, seed]) => {
   expect(simulate(stage, seed, 5000).fault).toBeNull();
 });

@@ -152,7 +152,12 @@ export class ClusterChecks {
       'F2',
       () => `a proxy forwards the acknowledgement of ${token} after the end of its lease`,
     );
-    if (this.serverOf(memberId).plan.engine === 'redis') return this.noteAcknowledged(group, token, memberId, epoch);
+    const { plan, runId } = this.serverOf(memberId);
+    if (plan.engine === 'redis') {
+      // A stock master serves as soon as it has restarted. The config servers may then prefer a replica's older data.
+      if (runId !== '' && runId !== this.newest!.members.get(memberId)!.runId) this.allowedLosses.add(token);
+      return this.noteAcknowledged(group, token, memberId, epoch);
+    }
     const known = state!.view.group(group)!;
     const isFit = known.epoch <= epoch || known.state === 'switching';
     demand(
