@@ -61,6 +61,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'platform/console': 'actions',
   programs: 'cache-proxy cachectl redis-tools',
   raft: 'disk-log node-chaos',
+  'sim/real-nodes/moves': 'simulation',
   storage: 'chain database eviction hash hash-expiries key-index ordered-tree strings',
   'storage/compression': 'policy',
   'storage/rdb': 'feed loader loader-fuzz',
@@ -75,7 +76,8 @@ export const MEDIUM_NAMES = Object.entries(MEDIUM).flatMap(([folder, files]) =>
 const isMedium = (name: string): boolean => MEDIUM_NAMES.includes(name);
 const simulatesRealNodes = matching(/^sim\/real-nodes\//);
 const usesSockets = matching(/^(net|compatibility\/(clients|transcripts))\//);
-const isSimulation = matching(/^sim\//);
+/** All rounds of the moves take two minutes, so the gate plays few of them, like those of any other medium file. */
+const isSimulation = matching(/^sim\/(?!real-nodes\/moves\/simulation$)/);
 /** The search for each deliberate bug takes several seeds. It tests the simulation, not the nodes. */
 const searchesBugs = matching(/^sim\/real-nodes\/.*\/mutants$/);
 const isCrashTest = matching(/^platform\/daemons\/(crash-matrix|backup-s3|managed-tls)$/);
