@@ -52,6 +52,7 @@ test.for([
   ['cluster', 820659690, 'most voters were cut off, while other config servers are being added'],
   ['cluster', 900000002, 'a master that was just promoted restarts with an older file'],
   ['cluster', 900000032, 'a stock master takes writes before its restart is noticed'],
+  ['cluster', 900000919, 'a restarted stock replica is promoted after its restarted master has refilled it'],
 ] as const)('%s seed %i breaks no promise: %s', ([stage, seed]) => {
   expect(simulate(stage, seed, 5000).fault).toBeNull();
 });

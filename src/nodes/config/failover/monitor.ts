@@ -395,7 +395,8 @@ export class Monitor implements MonitorPart {
     if (twin !== null) this.connections.get(twin)?.doubtAddress();
     const last = connection.info?.report ?? null;
     const predecessor = last?.runId === info.report.runId ? connection.formerReport : last;
-    return whyWrong(state, member, { info, twin, predecessor });
+    const masterStream = this.info(member.group.master?.id ?? '')?.report.stream;
+    return whyWrong(state, member, { info, twin, predecessor, masterStream });
   }
 
   /** The other member that this process is: by the state, or else because it has answered there first. */

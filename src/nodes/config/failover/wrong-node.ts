@@ -21,6 +21,8 @@ export interface FoundNode {
   readonly twin: string | null;
   /** The last report of the process that was at this address before; null if none was seen. */
   readonly predecessor: MemberReport | null;
+  /** The replication stream of the process at the address of the group's master, if one has answered. */
+  readonly masterStream?: string | undefined;
 }
 
 /** Returns a sentence that says why the node is not that member; null if it may be. */
@@ -62,5 +64,7 @@ function foreignDataOf(state: ConfigState, { id, group }: IndexedMember, found: 
   if (id === group.master?.id || !isComplete(state.lineages.get(group.id) ?? [])) return null;
   const { stream, offset } = positionOf(report);
   if (offset <= OFFSET_OF_NOTHING || stream === found.predecessor?.stream) return null;
+  // A restarted master feeds its replicas before its stream is recorded, and one of them may have been promoted since.
+  if (stream === found.masterStream) return null;
   return `has data of the replication stream ${stream}, which group ${group.id} is not known to have had`;
 }
