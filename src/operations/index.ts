@@ -20,7 +20,7 @@ export { hasKeys, restore, type RestoreContext } from './backup/restore';
 export type { OperationContext } from './context';
 export { Caller, patientClient, type CallerOptions } from './control/caller';
 export { ConfigClient, plainOf, type Plain } from './control/client';
-export { isRefusal, Refusal, unlessUnknown } from './control/refusal';
+export { isRefusal, Refusal, refusalOf, unlessUnknown } from './control/refusal';
 export type { ChangeRequest } from './control/requests';
 export { accessFinding, isObstacle, leftToMirror, LOGIN_REFUSED, survey, tryAccess } from './import/check';
 export {

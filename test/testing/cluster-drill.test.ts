@@ -3,9 +3,14 @@
  */
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base';
-import { expiring, startCluster, type NodeName } from '../../src/public/testing';
+import { expiring, startCluster, type NodeName, type TestCluster } from '../../src/public/testing';
 import { connectTo } from '../harness/daemon';
 import { SEED } from '../compatibility/oracle/oracle-stage';
+
+async function outcomesOf(cluster: TestCluster): Promise<string[]> {
+  const reports = (await cluster.control('FAILOVER', 'REPORTS')) as { outcome: string }[];
+  return reports.map(({ outcome }) => outcome);
+}
 
 test('a master that is cut off refuses writes, is replaced, and returns as a replica', async () => {
   await using cluster = await startCluster({ groups: 1, data: { a: 1 } });
@@ -51,10 +56,22 @@ test('time, faults, delays and planned switches work through the proxy', async (
   cluster.fail({ key: 'd' });
   cluster.delay(1500);
   await expect(client.command('GET', 'd')).rejects.toThrow('injected');
-  expect(await cluster.control('FAILOVER', 'REPORTS')).toHaveLength(1);
+  expect((await outcomesOf(cluster)).filter((outcome) => outcome !== 'abandoned')).toEqual(['promoted']);
   await cluster.kill(2);
   await cluster.flush();
   expect(await client.command('GET', 'd')).toBeNull();
+});
+
+test('a planned switch is tried again if the whole process was stopped meanwhile', async () => {
+  let hasStopped = false;
+  const log = (_: string, text: string): void => {
+    if (hasStopped || !text.includes('FAILOVER BEGIN')) return;
+    hasStopped = true;
+    setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3500));
+  };
+  await using cluster = await startCluster({ groups: 1, log });
+  await cluster.control('GROUP', 'SWITCH', 1);
+  expect(new Set(await outcomesOf(cluster))).toEqual(new Set(['abandoned', 'promoted']));
 });
 
 test('databases have modes, and the helpers find the keys of a whole one', async () => {

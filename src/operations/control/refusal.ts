@@ -10,6 +10,7 @@ import { CacheError } from '../../base';
 const SIGNS = {
   refused: /^REFUSED\b/,
   abandoned: /^ABANDONED\b/,
+  'switch-timed-out': /^ABANDONED .*\bnot finished within /,
   unsafe: /^UNSAFE\b/,
   'try-again': /^TRYAGAIN\b/,
   'no-quorum': /^NOQUORUM\b/,

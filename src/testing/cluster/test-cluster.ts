@@ -3,6 +3,7 @@
  */
 import { CacheError, checkOptions, demand, realTimers, silentLog, sleep } from '../../base';
 import type { DataNode } from '../../nodes/server';
+import { isRefusal, refusalOf } from '../../operations';
 import type { DatabaseMode } from '../../slots';
 import type { TestProcess } from '../runtime/test-process';
 import { databaseOf, TestBed, type KeyOptions } from '../test-bed';
@@ -11,6 +12,7 @@ import { Formation, waitFor, type ClusterOptions } from './formation';
 import { Settling } from './settling';
 
 const INFO_AGE_MS_MAX = 400;
+const SWITCH_ATTEMPTS_MAX = 3;
 const OPTIONS =
   'clusterClients configs data databases followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
     ' ',
@@ -189,15 +191,23 @@ export class TestCluster extends TestBed {
   }
 
   /**
-   * Sends a command to the config servers, as `cachectl raw` does.
+   * Sends a command to the config servers, as `cachectl raw` does. A planned switch that runs out of time is tried three
+   * times, because a loaded machine can stop all nodes for that long.
    * @example
    * await cluster.control('GROUP', 'SWITCH', 1);
    */
   async control(...words: readonly (string | number)[]): Promise<unknown> {
     this.checkRunning();
-    // The leader judges a switch by its last INFO of the replicas, which `settled` does not wait for.
-    await sleep(realTimers, INFO_AGE_MS_MAX);
-    return this.formation.request(...words);
+    for (let attempt = 1; ; attempt++) {
+      // The leader judges a switch by its last INFO of the replicas, which `settled` does not wait for.
+      await sleep(realTimers, INFO_AGE_MS_MAX);
+      try {
+        return await this.formation.request(...words);
+      } catch (error) {
+        if (!isRefusal(refusalOf(error), 'switch-timed-out') || attempt === SWITCH_ATTEMPTS_MAX) throw error;
+      }
+      await this.settled();
+    }
   }
 
   /**
