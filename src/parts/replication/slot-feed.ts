@@ -122,7 +122,7 @@ export class SlotFeed implements KeyspaceObserver {
 
   /** Bytes of memory that wait for `run`: earlier values of changed keys, and entries of the journal. */
   get pendingBytes(): number {
-    return (this.walk?.earlyBytes ?? 0) + this.tail.pendingBytes;
+    return (this.walk?.waitingBytes ?? 0) + this.tail.pendingBytes;
   }
 
   /**

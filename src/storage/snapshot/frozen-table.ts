@@ -8,7 +8,7 @@ import { Members } from '../structures/members';
 import { TableRoots } from '../structures/table-roots';
 import { HASH_LIMIT, Tables } from '../tables/tables';
 import { Frozen, type FrozenSource } from './frozen';
-import { MARK_PART_SHIFT, Marks } from './marks';
+import { Marks } from './marks';
 
 /** The time is checked after each member of this size. */
 const LONG_MEMBER_BYTES = 16 * 1024;
@@ -51,7 +51,7 @@ export class FrozenTable extends Frozen {
 
   /** Writes and marks the members with this hash. Returns false if they are written already. */
   private writeEarly(out: Output, hash: number): boolean {
-    if (hash < this.position || !this.marks.add(hash >>> MARK_PART_SHIFT, hash)) return false;
+    if (hash < this.position || !this.marks.add(hash)) return false;
     const count = this.tables.collectHash(this.roots.words(this.root), this.roots.at(this.root), hash, this.early);
     for (let i = 0; i < count; i++) this.write(out, this.early[i]);
     return true;
@@ -73,7 +73,7 @@ export class FrozenTable extends Frozen {
       for (let i = 0; i < count; i++) {
         const hash = hashes[i];
         if (hash < this.position) continue;
-        if (marks.count > 0 && marks.has(hash >>> MARK_PART_SHIFT, hash)) continue;
+        if (marks.count > 0 && marks.has(hash)) continue;
         this.write(out, found[i]);
       }
       this.position = tables.pageEnd(page, this.position);

@@ -1,87 +1,95 @@
 /**
- * Marks: a set of 32-bit numbers in 1,024 parts, which grows without long pauses.
+ * Marks: a set of 32-bit hashes, which is small while it has few of them, and grows without long pauses.
  *
- * Each part is a separate small hash table with open addressing. Enlarging one takes microseconds, even if the
- * whole set contains millions of marks. All marks of a part (a slot that a walk has passed) can be deleted at
- * once. A mark takes 5 to 10 bytes.
+ * It is an extendible hash table, like those of the arena (tables.ts): the upper bits of a hash choose a part, and a
+ * part that is full is split. That takes microseconds, even among millions of marks. A mark takes 5 to 11 bytes. Marks
+ * are not in the arena, where they would count as data and cause evictions.
  */
 
-/** Number of parts: 2^10, as there are slots. */
-const MARK_PARTS = 1024;
-/** Shifting a 32-bit number right by this gives a part number. */
-export const MARK_PART_SHIFT = 22;
-
 const CAPACITY_MIN = 8;
+/** A full part of this capacity is split instead of enlarged. */
+const CAPACITY_MAX = 4096;
 /** Distributes similar numbers over a table: 2^32 divided by the golden ratio. */
 const SPREAD = 0x9e3779b1;
 
 interface Part {
-  /** The numbers; 0 marks an empty entry. The length is a power of two. */
-  table: Uint32Array;
+  /** The hashes, with open addressing; 0 marks an empty entry. The length is a power of two. */
+  readonly table: Uint32Array;
+  /** The number of upper bits that all its hashes share. */
+  readonly depth: number;
   count: number;
-  /** Whether 0 is marked. It cannot be stored in the table. */
-  hasZero: boolean;
 }
 
 export class Marks {
-  private readonly parts: (Part | null)[] = Array<Part | null>(MARK_PARTS).fill(null);
-  /** Number of marks in all parts. */
   count = 0;
+  /** By the upper `depth` bits of a hash. A part with a lower depth has several places. */
+  private parts = [emptyPart(CAPACITY_MIN, 0)];
+  private depth = 0;
+  /** Whether 0 is marked. It cannot be stored in a table. */
+  private hasZero = false;
 
-  /** Marks a number. Returns whether it was not marked before. */
-  add(part: number, value: number): boolean {
-    const marks = (this.parts[part] ??= { table: new Uint32Array(CAPACITY_MIN), count: 0, hasZero: false });
-    if (value === 0) {
-      if (marks.hasZero) return false;
-      marks.hasZero = true;
-    } else {
-      if ((marks.count + 1) * 4 > marks.table.length * 3) grow(marks);
-      if (!insert(marks.table, value)) return false;
-      marks.count++;
-    }
+  /** Marks a hash. Returns whether it was not marked before. */
+  add(hash: number): boolean {
+    if (this.has(hash)) return false;
     this.count++;
+    if (hash === 0) {
+      this.hasZero = true;
+      return true;
+    }
+    while (isFull(this.parts[this.placeOf(hash)])) this.makeRoom(hash);
+    insert(this.parts[this.placeOf(hash)], hash);
     return true;
   }
 
-  has(part: number, value: number): boolean {
-    const marks = this.parts[part];
-    if (marks === null) return false;
-    if (value === 0) return marks.hasZero;
-    const { table } = marks;
-    const mask = table.length - 1;
-    for (let at = homeOf(value, mask); table[at] !== 0; at = (at + 1) & mask) if (table[at] === value) return true;
-    return false;
+  has(hash: number): boolean {
+    if (hash === 0) return this.hasZero;
+    const { table } = this.parts[this.placeOf(hash)];
+    return table[entryOf(table, hash)] !== 0;
   }
 
-  /** Whether a part has no marks. */
-  isEmpty(part: number): boolean {
-    return this.parts[part] === null;
+  private placeOf(hash: number): number {
+    // A shift by 32 would be one by 0.
+    return (hash >>> 1) >>> (31 - this.depth);
   }
 
-  /** Deletes the marks of a part. */
-  clear(part: number): void {
-    const marks = this.parts[part];
-    if (marks === null) return;
-    this.count -= marks.count + (marks.hasZero ? 1 : 0);
-    this.parts[part] = null;
+  /** Replaces the part of a hash by a larger one, or by two. */
+  private makeRoom(hash: number): void {
+    const { depth, table } = this.parts[this.placeOf(hash)];
+    const isSplit = table.length === CAPACITY_MAX;
+    if (isSplit && depth === this.depth) {
+      this.parts = this.parts.flatMap((part) => [part, part]);
+      this.depth++;
+    }
+    const places = 1 << (this.depth - depth);
+    const first = this.placeOf(hash) & -places;
+    if (isSplit) {
+      this.parts.fill(emptyPart(CAPACITY_MAX, depth + 1), first, first + places / 2);
+      this.parts.fill(emptyPart(CAPACITY_MAX, depth + 1), first + places / 2, first + places);
+    } else {
+      this.parts.fill(emptyPart(table.length * 2, depth), first, first + places);
+    }
+    for (let i = 0; i < table.length; i++) if (table[i] !== 0) insert(this.parts[this.placeOf(table[i])], table[i]);
   }
 }
 
-/** Adds a number to a table that is not full. Returns false if the table already contains it. */
-function insert(table: Uint32Array, value: number): boolean {
+function emptyPart(capacity: number, depth: number): Part {
+  return { table: new Uint32Array(capacity), depth, count: 0 };
+}
+
+function isFull({ count, table }: Part): boolean {
+  return count * 4 >= table.length * 3;
+}
+
+/** Adds a hash that the part does not have. */
+function insert(part: Part, hash: number): void {
+  part.table[entryOf(part.table, hash)] = hash;
+  part.count++;
+}
+
+/** The entry that has the hash, or else the empty one where it belongs. */
+function entryOf(table: Uint32Array, hash: number): number {
   const mask = table.length - 1;
-  let at = homeOf(value, mask);
-  for (; table[at] !== 0; at = (at + 1) & mask) if (table[at] === value) return false;
-  table[at] = value;
-  return true;
-}
-
-function grow(marks: Part): void {
-  const old = marks.table;
-  marks.table = new Uint32Array(old.length * 2);
-  for (const value of old) if (value !== 0) insert(marks.table, value);
-}
-
-function homeOf(value: number, mask: number): number {
-  return (Math.imul(value, SPREAD) >>> 16) & mask;
+  let at = Math.imul(hash, SPREAD) >>> Math.clz32(mask);
+  while (table[at] !== 0 && table[at] !== hash) at = (at + 1) & mask;
+  return at;
 }

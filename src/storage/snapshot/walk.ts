@@ -48,7 +48,7 @@ interface WalkedDatabase {
   /** Null if only some slots are walked, because the sizes are then unknown. */
   readonly sizes: { readonly keys: number; readonly expiring: number } | null;
   /** By slot: hashes of keys ahead of the walk that are already written or did not exist at the beginning. */
-  readonly marks: Marks;
+  readonly marks: (Marks | null)[];
   isPassed: boolean;
 }
 
@@ -83,6 +83,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   /** Large values that are still to be written, in this order. */
   private readonly waiting: Frozen[] = [];
   private readonly frozen = new Map<Address, Frozen>();
+  private markCount = 0;
   private failure: Error | null = null;
   private readonly hashes: number[] = [];
   private readonly records: Address[] = [];
@@ -103,7 +104,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
         index: database.index,
         keys: database.keys,
         sizes: chosen === null ? { keys: database.size, expiring: database.expiring } : null,
-        marks: new Marks(),
+        marks: Array<Marks | null>(SLOT_COUNT).fill(null),
         isPassed: false,
       }));
     this.keysTotal = this.databases.reduce((sum, walked) => sum + this.countKeys(walked), 0);
@@ -121,8 +122,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
 
   /** Memory of the output that was not taken yet, of all other pre-images, and of the marks. */
   get earlyBytes(): number {
-    const marks = this.databases.reduce((sum, walked) => sum + walked.marks.count, 0);
-    return this.waitingBytes + marks * MARK_BYTES;
+    return this.waitingBytes + this.markCount * MARK_BYTES;
   }
 
   /** @internal The same without the marks. */
@@ -198,7 +198,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
 
   /** Writes a page of keys. The page is then passed, unless its output was too large. */
   private walkPage(walked: WalkedDatabase): void {
-    const { keys, marks } = walked;
+    const { keys } = walked;
     while (keys.count(this.slot) === 0 || !this.isChosen(walked, this.slot)) {
       this.passSlot(walked);
       if (walked.isPassed) return;
@@ -210,10 +210,10 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     // The records are prefetched together, so that the waits for main memory overlap. One after the other,
     // these waits take a quarter of the time of a walk (measured).
     loadBlocks(this.keyspace.arena, records, 0, count);
-    const hasMarks = !marks.isEmpty(slot);
+    const marks = walked.marks[slot];
     const bytesBefore = out.length;
     for (let i = 0; i < count; i++) {
-      if (hashes[i] < this.hash || (hasMarks && marks.has(slot, hashes[i]))) continue;
+      if (hashes[i] < this.hash || (marks !== null && marks.has(hashes[i]))) continue;
       this.write(out, walked.database, walked.index, records[i]);
       if (out.length - bytesBefore > PAGE_BYTES_MAX && this.stopInPage(walked, i + 1, count)) return;
     }
@@ -232,14 +232,21 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
       // Keys with the same hash share a mark, so they must be written together.
       if (hashes.indexOf(hashes[i]) < done) this.writeUnlessMarked(walked, i);
     }
-    for (let i = 0; i < done; i++) if (hashes[i] >= hash) walked.marks.add(slot, hashes[i]);
+    for (let i = 0; i < done; i++) if (hashes[i] >= hash) this.mark(walked, slot, hashes[i]);
     return true;
   }
 
   private writeUnlessMarked(walked: WalkedDatabase, i: number): void {
-    if (this.hashes[i] >= this.hash && !walked.marks.has(this.slot, this.hashes[i])) {
+    if (this.hashes[i] >= this.hash && walked.marks[this.slot]?.has(this.hashes[i]) !== true) {
       this.write(this.out, walked.database, walked.index, this.records[i]);
     }
+  }
+
+  /** Returns whether the hash was not marked before. */
+  private mark({ marks }: WalkedDatabase, slot: number, hash: number): boolean {
+    const isNew = (marks[slot] ??= new Marks()).add(hash);
+    if (isNew) this.markCount++;
+    return isNew;
   }
 
   private isChosen({ index }: WalkedDatabase, table: number): boolean {
@@ -255,7 +262,8 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   }
 
   private passSlot(walked: WalkedDatabase): void {
-    walked.marks.clear(this.slot);
+    this.markCount -= walked.marks[this.slot]?.count ?? 0;
+    walked.marks[this.slot] = null;
     this.hash = 0;
     if (++this.slot < SLOT_COUNT) return;
     this.slot = 0;
@@ -340,7 +348,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     if (isCurrentDatabase && slot < this.slot) return;
     const hash = this.keyspace.hash.of(key.buffer, key.start, key.end);
     if (isCurrentDatabase && slot === this.slot && hash < this.hash) return;
-    if (!walked.marks.add(slot, hash)) return;
+    if (!this.mark(walked, slot, hash)) return;
     const count = walked.keys.collectHash(slot, hash, this.found);
     if (count === 0) return;
     try {

@@ -8,7 +8,7 @@
 import { Bytes, copyBytes, widen, type Output } from '../../base';
 import type { Address } from '../../storage/memory/arena';
 import { Frozen, type FrozenSource } from '../../storage/snapshot/frozen';
-import { MARK_PART_SHIFT, Marks } from '../../storage/snapshot/marks';
+import { Marks } from '../../storage/snapshot/marks';
 import { compareBytes } from '../../storage/structures/members';
 import type { TreeCursor } from '../../storage/structures/tree-cursor';
 import { SortedRoots } from './sorted-roots';
@@ -38,7 +38,7 @@ export class FrozenTree extends Frozen {
   }
 
   override memberChanging(hash: number): void {
-    if (!this.marks.add(hash >>> MARK_PART_SHIFT, hash)) return;
+    if (!this.marks.add(hash)) return;
     const count = this.roots.collectHash(this.root, hash, this.found);
     for (let i = 0; i < count; i++) if (this.isAhead(this.found[i])) this.write(this.aside, this.found[i]);
   }
@@ -52,7 +52,7 @@ export class FrozenTree extends Frozen {
     while (cursor.previous()) {
       const { member } = cursor;
       const name = roots.name(member, view);
-      const isMarked = marks.count > 0 && this.isMarked(keyspace.hash.of(name.buffer, name.start, name.end));
+      const isMarked = marks.count > 0 && marks.has(keyspace.hash.of(name.buffer, name.start, name.end));
       if (!isMarked) this.write(out, member);
       if (--left > 0) continue;
       left = MEMBERS_AT_ONCE;
@@ -60,10 +60,6 @@ export class FrozenTree extends Frozen {
       if (isTimeUp()) return false;
     }
     return true;
-  }
-
-  private isMarked(hash: number): boolean {
-    return this.marks.has(hash >>> MARK_PART_SHIFT, hash);
   }
 
   private write(out: Output, member: Address): void {

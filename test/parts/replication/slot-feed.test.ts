@@ -266,3 +266,16 @@ describe('the feed of changes', () => {
     expect(forwarded(before, say, sayThen).join('; ')).toBe(handed);
   });
 });
+
+test('nothing counts as pending once it is sent, however many keys have changed ahead of the copy', () => {
+  const owner = new JournaledNode();
+  const client = owner.client();
+  for (let i = 0; i < 2000; i++) client.say('SET', `{q}${i}`, 'old');
+  const feed = new SlotFeed(owner.node, [slotOf('{q}')], { begin() {}, write: () => true });
+  for (let i = 0; i < 4000; i += 2) client.say('SET', `{q}${i}`, 'new');
+  owner.node.journal.commit();
+  expect(feed.pendingBytes).toBeGreaterThan(0);
+  for (let slices = 0; slices < 10; slices++) feed.run(ALWAYS);
+  expect([feed.phase, feed.pendingBytes]).toEqual(['copying', 0]);
+  feed.close();
+});
