@@ -49,8 +49,16 @@ export class Output {
   private full: FullChunk[] | null = null;
   /** Bytes in `full` minus `sentBytes`. The unsent bytes are these and the `position` bytes of the current chunk. */
   private fullBytes = 0;
+  private isSmall = false;
   /** Bytes of the first chunk that have been sent. */
   private sentBytes = 0;
+
+  /** @internal Creates an output that begins with a few bytes instead of a chunk, for owners of which thousands exist. */
+  static small(): Output {
+    const out = new Output();
+    out.isSmall = true;
+    return out;
+  }
 
   get length(): number {
     return this.fullBytes + this.position;
@@ -86,19 +94,24 @@ export class Output {
   }
 
   private nextChunk(count: number): void {
+    if (this.isSmall && this.length + count <= CHUNK_BYTES) return this.enlarge(2 * (this.position + count));
     if (this.position > 0 || count > CHUNK_BYTES) Output.onGrowth?.(this, Math.max(count, LATER_CHUNK_BYTES));
-    const { buffer, position } = this;
+    const { position } = this;
     const laterBytes = Math.min(Math.max(4 * this.length, LATER_CHUNK_BYTES), GROWN_CHUNK_BYTES_MAX);
-    if (this.full === null && position > 0 && position <= COPIED_BYTES_MAX && position + count <= laterBytes) {
-      this.buffer = buffers.take(laterBytes);
-      copyBytes(buffer, 0, position, this.buffer, 0);
-      buffers.release(buffer);
-      return;
-    }
+    if (this.full === null && position > 0 && position <= COPIED_BYTES_MAX && position + count <= laterBytes)
+      return this.enlarge(laterBytes);
     const next = buffers.take(Math.max(count, this.full === null && position === 0 ? CHUNK_BYTES : laterBytes));
     this.closeChunk();
     this.buffer = next;
     this.position = 0;
+  }
+
+  /** Copies the current chunk into a larger one. */
+  private enlarge(bytes: number): void {
+    const { buffer } = this;
+    this.buffer = buffers.take(bytes);
+    copyBytes(buffer, 0, this.position, this.buffer, 0);
+    buffers.release(buffer);
   }
 
   /** Moves the current chunk to the complete ones. */

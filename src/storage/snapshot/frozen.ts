@@ -49,7 +49,7 @@ export abstract class Frozen implements LargeValue {
   /** The number of parts that must be written. */
   abstract readonly length: number;
   /** Parts that were written early because they were about to change. */
-  protected readonly aside = new Output();
+  protected readonly aside = Output.small();
   /** Number of parts written so far, including those in `aside`. */
   protected written = 0;
   protected readonly keyspace: Keyspace;
@@ -89,6 +89,11 @@ export abstract class Frozen implements LargeValue {
       `a snapshot has written ${this.written} of the ${this.length} parts of a value`,
     );
     return true;
+  }
+
+  /** @internal Returns its buffers. It is not used afterwards. */
+  release(): void {
+    this.aside.clear();
   }
 
   protected abstract writeRest(out: Output, isTimeUp: () => boolean): boolean;

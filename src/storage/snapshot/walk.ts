@@ -25,6 +25,7 @@
  * Invariant: when `run` has returned true, the output is the keyspace, or the chosen slots of it, at the
  * moment when the walk was created.
  */
+import Denque from 'denque';
 import { Bytes, Output } from '../../base';
 import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
@@ -56,6 +57,8 @@ interface WalkedDatabase {
 const PAGE_BYTES_MAX = 128 * 1024;
 /** Approximate memory of a mark. */
 const MARK_BYTES = 8;
+/** Approximate memory of the objects of a frozen value (measured). */
+const FROZEN_BYTES = 3 * 1024;
 /** The size of a value with few elements is estimated from so many of them. */
 const SAMPLES = 4;
 const ALL_ARE_LARGE: LargeLimits = { elements: 1, nodes: 1 };
@@ -81,8 +84,10 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   /** The large value that is being written. */
   private current: Frozen | null = null;
   /** Large values that are still to be written, in this order. */
-  private readonly waiting: Frozen[] = [];
+  private readonly waiting = new Denque<Frozen>();
   private readonly frozen = new Map<Address, Frozen>();
+  /** The sum of their `asideBytes`. The throttle asks for it often, and thousands of values may wait. */
+  private frozenAsideBytes = 0;
   private markCount = 0;
   private failure: Error | null = null;
   private readonly hashes: number[] = [];
@@ -115,9 +120,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
 
   /** Size of the pre-images that are not in `out` yet. */
   get asideBytes(): number {
-    let bytes = this.aside.length;
-    for (const frozen of this.frozen.values()) bytes += frozen.asideBytes;
-    return bytes;
+    return this.aside.length + this.frozenAsideBytes;
   }
 
   /** Memory of the output that was not taken yet, of all other pre-images, and of the marks. */
@@ -127,7 +130,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
 
   /** @internal The same without the marks. */
   get waitingBytes(): number {
-    return this.out.length + this.asideBytes;
+    return this.out.length + this.asideBytes + this.frozen.size * FROZEN_BYTES;
   }
 
   /** Whether all pre-images so far are complete and in `out`, so that the changes since then may follow them. */
@@ -149,7 +152,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     for (;;) {
       if (this.current === null && this.waiting.length > 0) this.openLarge(this.waiting.shift()!);
       if (this.current !== null) {
-        if (!this.current.step(this.out, isTimeUp)) return false;
+        if (!this.stepLarge(this.current, isTimeUp)) return false;
         this.closeLarge(this.current);
       } else if (this.at === this.databases.length) {
         break;
@@ -159,6 +162,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
       if (isTimeUp()) return false;
     }
     this.format.end(this.out);
+    this.aside.clear();
     this.leave();
     return true;
   }
@@ -166,11 +170,13 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   /** Cancels the walk. Its output is unusable. */
   abandon(): void {
     this.current = null;
-    this.waiting.length = 0;
+    this.waiting.clear();
     this.out.clear();
     this.aside.clear();
     const roots = [...this.frozen.keys()];
+    for (const value of this.frozen.values()) value.release();
     this.frozen.clear();
+    this.frozenAsideBytes = 0;
     for (const root of roots) this.keyspace.walks.released(root);
     this.leave();
   }
@@ -283,6 +289,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     } else {
       this.frozen.set(frozen.root, frozen);
       this.waiting.push(frozen);
+      this.frozenAsideBytes += frozen.asideBytes;
     }
   }
 
@@ -317,6 +324,11 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     return this.frozen.get(root);
   }
 
+  /** @internal */
+  frozenGrew(bytes: number): void {
+    this.frozenAsideBytes += bytes;
+  }
+
   private openLarge(value: Frozen): void {
     this.current = value;
     if (this.outDatabase !== value.databaseIndex) {
@@ -326,9 +338,19 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     this.format.open(this.out, value);
   }
 
+  /** Returns whether the value is complete. */
+  private stepLarge(value: Frozen, isTimeUp: () => boolean): boolean {
+    const bytesBefore = value.asideBytes;
+    const isComplete = value.step(this.out, isTimeUp);
+    this.frozenAsideBytes += value.asideBytes - bytesBefore;
+    return isComplete;
+  }
+
   private closeLarge(value: Frozen): void {
     this.format.close(this.out, value);
     this.current = null;
+    this.frozenAsideBytes -= value.asideBytes;
+    value.release();
     this.frozen.delete(value.root);
     this.keyspace.walks.released(value.root);
     if (this.aside.length === 0) return;
@@ -367,9 +389,9 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     const isFree = this.current === null;
     const out = isFree ? this.out : this.aside;
     if ((isFree ? this.outDatabase : this.asideDatabase) !== walked.index) this.selectIn(out, walked);
-    const bytesBefore = out.length;
+    const bytesBefore = this.waitingBytes;
     for (let i = 0; i < count; i++) this.write(out, walked.database, walked.index, this.found[i]);
-    this.keyspace.walks.preImageBytes += out.length - bytesBefore;
+    this.keyspace.walks.preImageBytes += this.waitingBytes - bytesBefore;
   }
 
   /** Nothing to do: the keyspace keeps the content until the walk has ended. */

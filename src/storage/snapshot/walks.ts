@@ -18,6 +18,8 @@ export interface Walk {
   keyChanging(database: Database, key: Bytes): void;
   /** The frozen value with this root, if the walk has one that is not completely written. */
   frozenOf(root: Address): Frozen | undefined;
+  /** @internal A frozen value has saved so many more bytes. */
+  frozenGrew?(bytes: number): void;
   /** Ends the walk because it could not save the old state. The change itself continues. */
   failed(error: Error): void;
 }
@@ -126,7 +128,9 @@ export class Walks {
       try {
         const bytesBefore = frozen.asideBytes;
         action(frozen);
-        this.preImageBytes += frozen.asideBytes - bytesBefore;
+        const bytes = frozen.asideBytes - bytesBefore;
+        this.preImageBytes += bytes;
+        walk.frozenGrew?.(bytes);
       } catch (error) {
         walk.failed(error as Error);
       }

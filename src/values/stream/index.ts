@@ -182,7 +182,7 @@ function redisRestBytes({ consumers, groups, length, parts, pending, pendingTime
  */
 class FrozenStream extends FrozenNodes {
   private readonly streamNodes: StreamNodes;
-  private readonly rest = new Output();
+  private readonly rest = Output.small();
   private readonly id = new StreamId();
   private readonly listpack = new Bytes();
 
@@ -196,6 +196,11 @@ class FrozenStream extends FrozenNodes {
 
   override get asideBytes(): number {
     return super.asideBytes + this.aside.length + this.rest.length;
+  }
+
+  override release(): void {
+    super.release();
+    this.rest.clear();
   }
 
   protected override writeRest(out: Output, isTimeUp: () => boolean): boolean {

@@ -1,11 +1,13 @@
 /**
  * SnapshotWalk: the output is the keyspace as it was at the beginning, however it changes in the meantime.
  */
-import { describe, expect, test } from 'vitest';
-import { Bytes, Random } from '../../../src/base';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { buffers, Bytes, Random, sum } from '../../../src/base';
 import { SLOT_COUNT, slotOf } from '../../../src/slots';
 import { NO_EXPIRY, Strings, type Keyspace } from '../../../src/storage';
+import { RDB_VERSION_PACKED_SETS } from '../../../src/storage/rdb/format';
 import { LARGE_LIMITS } from '../../../src/storage/snapshot/frozen';
+import { RdbFormat } from '../../../src/storage/snapshot/rdb-format';
 import { SnapshotWalk } from '../../../src/storage/snapshot/walk';
 import { Hash } from '../../../src/values/hash/hash';
 import { SortedSet } from '../../../src/values/sorted-set/sorted-set';
@@ -113,7 +115,8 @@ describe('a walk', () => {
     open(sorted, 'sorted');
     sorted.add(-5, Bytes.of('member:19999'));
     sorted.add(1e6, Bytes.of('member:0'));
-    expect(walk.earlyBytes).toBeLessThan(1000);
+    expect(walk.asideBytes).toBeLessThan(1000);
+    expect(walk.earlyBytes).toBeLessThan(10_000);
     database.delete(Bytes.of('hash'));
     for (let i = 0; !walk.run(ALWAYS); i++) {
       open(sorted, 'sorted');
@@ -130,6 +133,31 @@ describe('a walk', () => {
     database.delete(Bytes.of('sorted'));
     keyspace.reclaim(NEVER);
     expect(keyspace.arena.usedBytes).toBe(0);
+  });
+
+  test('counts what each of many changed values takes, and takes no chunk for it', () => {
+    const { keyspace } = keyspaceOf(0);
+    const database = keyspace.database(0);
+    const hash = new Hash(keyspace);
+    const set = (key: number, field: number, text: string): void => {
+      hash.open(database, Bytes.of(`hash:${key}`), database.find(Bytes.of(`hash:${key}`)));
+      hash.set(Bytes.of(`field:${field}`), Bytes.of(text));
+    };
+    const keys = 50;
+    for (let key = 0; key < keys; key++) for (let field = 0; field < 520; field++) set(key, field, 'old');
+    const options = { compresses: false, version: RDB_VERSION_PACKED_SETS, aux: [], functions: [] };
+    const walk = new SnapshotWalk(keyspace, new RdbFormat(keyspace, options));
+    const take = vi.spyOn(buffers, 'take');
+    onTestFinished(() => take.mockRestore());
+    for (let key = 0; key < keys; key++) for (let field = 0; field < 20; field++) set(key, field, 'new');
+    const takenBytes = sum(take.mock.calls.map(([bytes]) => bytes));
+    expect(takenBytes).toBeLessThan(keys * 2000);
+    expect(walk.waitingBytes).toBeGreaterThan(takenBytes);
+    // The throttle charges this to the clients that have caused it.
+    expect(keyspace.walks.preImageBytes).toBeGreaterThan(takenBytes);
+    while (!walk.run(ALWAYS));
+    walk.out.clear();
+    expect(walk.earlyBytes).toBe(0);
   });
 
   test('that is abandoned leaves no memory allocated', () => {
