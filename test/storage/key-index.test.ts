@@ -3,10 +3,11 @@
  */
 import { strictEqual } from 'node:assert';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
 import { Arena, type Address } from '../../src/storage/memory/arena';
 import { KeyIndex } from '../../src/storage/tables/key-index';
+import { homeOf, PAGE_CAPACITY_MAX } from '../../src/storage/tables/pages';
 import { NO_EXPIRY, Records } from '../../src/storage/memory/records';
 import { rounds } from '../rounds';
 import { bytes } from './store';
@@ -69,7 +70,7 @@ describe.each([
   ['any hashes', fc.integer({ min: 0, max: 2 ** 32 - 1 })],
   ['hashes of one home', hashesOf(2 ** 16, 2 ** 16)],
   ['hashes of neighbouring homes', hashesOf(1, 40)],
-  ['homes that wrap around the end of the page', hashesOf(1, 0x200).map((n) => n + 0xff00)],
+  ['homes that wrap around the end of the page', hashesOf(1, 0x20).map((n) => n + 0x3f0)],
   ['few hashes', hashesOf(0x20000001, 8)],
 ])('%s', (_, hashes) => {
   test('finds exactly the existing keys, whatever is inserted and removed', () => {
@@ -137,4 +138,43 @@ test('no single insert moves more than a page and the directory', () => {
   table.check();
   // 20,000 keys need a directory of about 2^9 words. A table that rehashes would allocate 160 KB here.
   expect(most).toBeLessThan(8 * 1024);
+});
+
+test('the entries of the deepest page have all home positions', () => {
+  const homes = Array.from({ length: 2 ** 10 }, (_, low) => homeOf(0xabcdec00 + low, PAGE_CAPACITY_MAX));
+  expect(new Set(homes).size).toBe(PAGE_CAPACITY_MAX);
+});
+
+describe.each([
+  ['in order of hash', (a: number, b: number) => a - b],
+  ['in the opposite order', (a: number, b: number) => b - a],
+  ['in no order', () => 0],
+])('a table that has shrunk %s', (_, order) => {
+  function shrunk(from: number, to: number): Table {
+    const table = new Table();
+    const random = new Random(3);
+    const hashes = Array.from({ length: from }, () => random.uint32()).sort(order);
+    for (const [number, hash] of hashes.entries()) table.insert(`key:${number}`, hash);
+    for (let number = 0; number < from - to; number++) table.remove(`key:${number}`);
+    table.check();
+    return table;
+  }
+
+  test('takes as little memory as one that never was large', () => {
+    expect(shrunk(20_000, 10).arena.usedBytes).toBeLessThan(2 * shrunk(10, 10).arena.usedBytes);
+  });
+
+  test.each([10, 200])('finds each of %i keys equally often, with few draws', (left) => {
+    const { keys } = shrunk(20_000, left);
+    const random = new Random(4);
+    const below = vi.spyOn(random, 'below');
+    const hits = new Map<Address, number>();
+    for (let i = 0; i < 100 * left; i++) {
+      const record = keys.random(SLOT, random);
+      hits.set(record, (hits.get(record) ?? 0) + 1);
+    }
+    expect(hits.size).toBe(left);
+    expect([...hits.values()].filter((count) => count < 55 || count > 145)).toEqual([]);
+    expect(below.mock.calls.length / (100 * left)).toBeLessThan(40);
+  });
 });

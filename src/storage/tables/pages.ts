@@ -195,9 +195,12 @@ function put(words: Uint32Array, base: number, hash: number, record: Address): v
   words[base]++;
 }
 
-/** The home position of a hash, where the search begins: its lower 16 bits, scaled to the page. */
+/**
+ * The home position of a hash, where the search begins: its lower 10 bits, scaled to the page. The entries of a page may
+ * share all the other 22.
+ */
 export function homeOf(hash: number, capacity: number): number {
-  return ((hash & 0xffff) * capacity) >>> 16;
+  return ((hash & 0x3ff) * capacity) >>> 10;
 }
 
 /** The next larger capacity. Only for capacities below the largest one. */

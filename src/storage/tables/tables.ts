@@ -13,7 +13,7 @@
  * A table consists of TABLE_WORDS words at `words[at]`, in memory that its owner chooses:
  *
  *   word 0   depth 0: the address of the only page, or 0; else of the directory: 2^depth pairs of page and its capacity
- *   word 1   depth, and from bit 8 on the capacity of the only page
+ *   word 1   depth; from bit 8 on the capacity of the only page, or else how many pairs of pages have the full depth
  *   word 2   number of entries
  *
  * An empty table is all zeros. Every pointer to a page is stored with the capacity of the page. So a search reads
@@ -49,6 +49,10 @@ const DIRECTORY_ENTRY_BYTES = 8;
 const DEPTH_MAX = 22;
 /** Two neighbours that have at most this many entries together are merged. */
 const MERGE_MAX = 40;
+/** Halving a directory takes a step for each entry, so it waits until the table has at most so many names for each. */
+const HALVED_AT_NAMES_PER_ENTRY = 8;
+/** What one more pair of pages with the full depth adds to word 1. */
+const DEEPEST_PAIR = 1 << 8;
 /** `reserve` plans at most so many entries for a page, so that few pages overflow by chance. */
 const RESERVED_MAX = 100;
 
@@ -129,8 +133,8 @@ export class Tables {
       return;
     }
     if (this.pages.count(page) <= MERGE_MAX / 2) this.mergeOrShrink(words, at, page, hash);
-    const depth = words[at + 1] & 0xff;
-    if (depth > 0 && count === 1 << depth) this.halveDirectory(words, at);
+    while (words[at + 1] < DEEPEST_PAIR && count <= HALVED_AT_NAMES_PER_ENTRY << words[at + 1])
+      this.halveDirectory(words, at);
   }
 
   /** Adds an entry for a name that is not in the table. */
@@ -179,9 +183,16 @@ export class Tables {
    * Returns the address of a random entry of a table that is not empty. All entries are equally likely: the method
    * draws a directory entry, and a position up to the size of the largest page. It draws again if the position is
    * empty, or if an earlier directory entry points at the same page.
+   *
+   * Deletions in order of hash leave a deep directory for a few crowded pages. Nearly all draws would then miss, so
+   * the method counts through the pages instead.
    */
   random(words: Uint32Array, at: number, random: Random): Address {
     const depth = words[at + 1] & 0xff;
+    const count = this.count(words, at);
+    // The draws take about 2^depth × PAGE_CAPACITY_MAX ÷ count steps, and the counting about count ÷ PAGE_CAPACITY_MAX.
+    if (depth > 0 && (count / PAGE_CAPACITY_MAX) ** 2 < 1 << depth && count < HALVED_AT_NAMES_PER_ENTRY << depth)
+      return this.entryOfRank(words, at, random.below(count));
     const places = depth === 0 ? words[at + 1] >>> 8 : PAGE_CAPACITY_MAX;
     const root = words[at];
     const directory = this.arena.u32s[root >>> SEGMENT_SHIFT];
@@ -195,6 +206,22 @@ export class Tables {
       if ((index & ((1 << (depth - this.pages.localDepth(page))) - 1)) !== 0) continue;
       const address = this.pages.at(page, capacity <= PAGE_CAPACITY_MAX ? place : random.below(capacity));
       if (address !== 0) return address;
+    }
+  }
+
+  /** The address of entry number `rank`, if all are numbered page by page. */
+  private entryOfRank(words: Uint32Array, at: number, rank: number): Address {
+    const { pages } = this;
+    let hash = 0;
+    let page = this.pageOf(words, at, hash);
+    while (rank >= pages.count(page)) {
+      rank -= pages.count(page);
+      hash = this.pageEnd(page, hash);
+      page = this.pageOf(words, at, hash);
+    }
+    for (let place = 0; ; place++) {
+      const address = pages.at(page, place);
+      if (address !== 0 && rank-- === 0) return address;
     }
   }
 
@@ -337,6 +364,7 @@ export class Tables {
     const lowerHash = (hash & ~bit) >>> 0;
     this.pointDirectory(words, at, lowerHash, localDepth + 1, lower);
     this.pointDirectory(words, at, (lowerHash | bit) >>> 0, localDepth + 1, upper);
+    if (localDepth + 1 === (words[at + 1] & 0xff)) words[at + 1] += DEEPEST_PAIR;
     this.pages.free(page);
   }
 
@@ -363,57 +391,59 @@ export class Tables {
     words[at + 1] = depth + 1;
   }
 
-  /** Halves the directory as long as at least two of its entries point at every page. */
+  /** Halves a directory of which at least two entries point at every page. */
   private halveDirectory(words: Uint32Array, at: number): void {
-    for (;;) {
-      const depth = words[at + 1] & 0xff;
-      if (depth === 0) return;
-      const old = words[at];
-      const from = this.arena.u32s[old >>> SEGMENT_SHIFT];
-      const start = (old & SEGMENT_MASK) << 1;
-      const end = start + (2 << depth);
-      for (let entry = start; entry < end; entry += 4) if (from[entry] !== from[entry + 2]) return;
-      if (depth === 1) {
-        words[at] = from[start];
-        words[at + 1] = from[start + 1] << 8;
-      } else {
-        const directory = this.arena.allocateForIndex(DIRECTORY_ENTRY_BYTES << (depth - 1));
-        const to = this.arena.u32s[directory >>> SEGMENT_SHIFT];
-        let entry = (directory & SEGMENT_MASK) << 1;
-        for (let source = start; source < end; source += 4, entry += 2) {
-          to[entry] = from[source];
-          to[entry + 1] = from[source + 1];
-        }
-        words[at] = directory;
-        words[at + 1] = depth - 1;
+    const depth = words[at + 1];
+    const old = words[at];
+    const from = this.arena.u32s[old >>> SEGMENT_SHIFT];
+    const start = (old & SEGMENT_MASK) << 1;
+    const end = start + (2 << depth);
+    if (depth === 1) {
+      words[at] = from[start];
+      words[at + 1] = from[start + 1] << 8;
+    } else {
+      const directory = this.arena.allocateForIndex(DIRECTORY_ENTRY_BYTES << (depth - 1));
+      const to = this.arena.u32s[directory >>> SEGMENT_SHIFT];
+      let entry = (directory & SEGMENT_MASK) << 1;
+      for (let source = start; source < end; source += 4, entry += 2) {
+        to[entry] = from[source];
+        to[entry + 1] = from[source + 1];
       }
-      this.arena.free(old, DIRECTORY_ENTRY_BYTES << depth);
+      words[at] = directory;
+      words[at + 1] = depth - 1;
+      for (let source = start; source < end; source += 8)
+        if (from[source] !== from[source + 4]) words[at + 1] += DEEPEST_PAIR;
     }
+    this.arena.free(old, DIRECTORY_ENTRY_BYTES << depth);
   }
 
-  /** After a removal: merges a nearly empty page with its neighbour, or makes it smaller. */
+  /** After a removal: merges a nearly empty page with its neighbours, or makes it smaller. */
   private mergeOrShrink(words: Uint32Array, at: number, page: Address, hash: number): void {
-    const { pages } = this;
-    const localDepth = pages.localDepth(page);
-    const count = pages.count(page);
-    if (localDepth > 0) {
-      const bit = 2 ** (32 - localDepth);
-      const buddy = this.pageOf(words, at, (hash ^ bit) >>> 0);
-      const total = count + pages.count(buddy);
-      if (pages.localDepth(buddy) === localDepth && total <= MERGE_MAX) {
-        const soonest = Math.min(pages.soonest(page), pages.soonest(buddy));
-        const joined = pages.create(capacityFor(total), localDepth - 1, soonest);
-        pages.copyEntries(page, joined, joined, 0);
-        pages.copyEntries(buddy, joined, joined, 0);
-        this.pointDirectory(words, at, hash, localDepth - 1, joined);
-        pages.free(page);
-        pages.free(buddy);
-        return;
-      }
-    }
-    const capacity = pages.capacity(page);
+    // A neighbour may have become empty long ago, and then no removal from it will come.
+    while (this.merge(words, at, page, hash)) page = this.pageOf(words, at, hash);
+    const count = this.pages.count(page);
+    const capacity = this.pages.capacity(page);
     const smaller = capacityFor(count * 2);
     if (smaller < capacity && count * 4 <= capacity) this.resizePage(words, at, page, hash, smaller);
+  }
+
+  /** Merges a page with its neighbour, if that has the same depth and both have few entries. Returns whether it did. */
+  private merge(words: Uint32Array, at: number, page: Address, hash: number): boolean {
+    const { pages } = this;
+    const localDepth = pages.localDepth(page);
+    if (localDepth === 0) return false;
+    const buddy = this.pageOf(words, at, (hash ^ (2 ** (32 - localDepth))) >>> 0);
+    const total = pages.count(page) + pages.count(buddy);
+    if (pages.localDepth(buddy) !== localDepth || total > MERGE_MAX) return false;
+    const soonest = Math.min(pages.soonest(page), pages.soonest(buddy));
+    const joined = pages.create(capacityFor(total), localDepth - 1, soonest);
+    pages.copyEntries(page, joined, joined, 0);
+    pages.copyEntries(buddy, joined, joined, 0);
+    this.pointDirectory(words, at, hash, localDepth - 1, joined);
+    if (localDepth === (words[at + 1] & 0xff)) words[at + 1] -= DEEPEST_PAIR;
+    pages.free(page);
+    pages.free(buddy);
+    return true;
   }
 
   /** Makes all directory entries for hashes with the same upper `localDepth` bits as `hash` point at `page`. */
