@@ -106,7 +106,7 @@ export class Dispatch {
     const { hotKeys, route } = this.node;
     session.forward(backend, command);
     if (backend === null || session.parkedCommand !== null) return;
-    if ((route.spec.flags & FLAG_READONLY) === 0) session.writtenGroups |= backend.groupBit;
+    if ((route.spec.flags & FLAG_READONLY) === 0) session.writtenGroups.add(backend.group.id);
     if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, backend, command);
   }
 

@@ -5,7 +5,7 @@ import { SLOT_COUNT, type ClusterView, type DualWrite, type SlotId } from '../..
 import { copyFunctions } from './commands/functions';
 import { noteLostWrites } from './commands/wait';
 import type { ProxyNode } from './proxy-node';
-import { groupBitOf, mayHaveFailedOver } from './servers/backend';
+import { mayHaveFailedOver } from './servers/backend';
 
 /**
  * The router must already have the new view.
@@ -72,14 +72,15 @@ function reviewCommands(node: ProxyNode, before: ClusterView, dualWrite: DualWri
 
 /** Notes for WAIT that a client's writes have moved with their slots. */
 function noteMoves({ sessions }: ProxyNode, before: ClusterView, view: ClusterView): void {
-  const targets = new Map<number, number>();
+  const targets = new Map<number, Set<number>>();
   for (let slot = 0 as SlotId; slot < SLOT_COUNT; slot++) {
     const from = before.ownerOf(slot)?.id;
     const to = view.ownerOf(slot)?.id;
     if (from !== undefined && to !== undefined && from !== to)
-      targets.set(from, (targets.get(from) ?? 0) | groupBitOf(to));
+      targets.set(from, (targets.get(from) ?? new Set<number>()).add(to));
   }
-  for (const [from, mask] of targets)
-    for (const session of sessions.values())
-      if ((session.writtenGroups & groupBitOf(from)) !== 0) session.writtenGroups |= mask;
+  const sources = [...targets.keys()];
+  for (const { writtenGroups } of sessions.values())
+    for (const from of sources.filter((each) => writtenGroups.has(each)))
+      for (const to of targets.get(from)!) writtenGroups.add(to);
 }

@@ -54,9 +54,8 @@ export class LeaseFence {
     const { backends, pinned, sessions, tracing } = this.node;
     this.isLapsed = true;
     const masters = [...backends.all].filter(({ isWithheld }) => isWithheld);
-    const groups = masters.reduce((mask, { groupBit }) => mask | groupBit, 0);
     for (const session of sessions.values()) {
-      if ((session.writtenGroups & groups) === 0 || !session.hasReplies) continue;
+      if (!session.hasReplies || !masters.some(({ group }) => session.writtenGroups.has(group.id))) continue;
       session.isWithheld = true;
       this.sessions.add(session);
     }
@@ -71,7 +70,7 @@ export class LeaseFence {
 
   /** The replies of this server that wait for a lease are not valid any more. */
   discard(backend: Backend): void {
-    for (const session of this.sessions) if ((session.writtenGroups & backend.groupBit) !== 0) session.kill();
+    for (const session of this.sessions) if (session.writtenGroups.has(backend.group.id)) session.kill();
     backend.sever(lapsedBeforeAnswer(backend.id), NO_LEASE);
   }
 

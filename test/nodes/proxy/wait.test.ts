@@ -2,6 +2,7 @@
  * Tests that WAIT through the proxy covers the client's writes, and leaves no trace at the server.
  */
 import { expect, onTestFinished, test } from 'vitest';
+import { ClusterView, slotOf, spread } from '../../../src/public/slots';
 import { TextClient } from '../../net/text-client';
 import { hasProgram } from '../../harness/daemon';
 import { follow, infoOf, OwnPeer, RedisPeer, type Peer } from '../server/replicas';
@@ -41,3 +42,23 @@ async function checkWait(master: Peer): Promise<void> {
 test('at a full cache-server', async () => checkWait(await OwnPeer.start()));
 
 test.skipIf(!hasProgram('redis-server'))('at a full Redis', async () => checkWait(await RedisPeer.start()));
+
+test.each([
+  [1, 31],
+  [31, 1],
+  [32, 9992],
+])('a write to group %i does not wait for group %i', async (written, other) => {
+  const [master, replica, alone] = await startPeers(3);
+  await follow(replica, master);
+  const groupOf = (id: number, { port }: Peer) => ({
+    id,
+    epoch: 1,
+    members: [{ host: '127.0.0.1', port, zone: '', role: 'master' as const }],
+  });
+  const groups = [groupOf(written, master), groupOf(other, alone)];
+  const view = new ClusterView({ version: 1, slots: spread([written, other]), groups });
+  const keyIn = (id: number) => 'a b c d e f'.split(' ').find((key) => view.ownerOf(slotOf(key))!.id === id);
+  const { say } = await startProxy(view);
+  expect([await say(`SET ${keyIn(written)} 1`), await say('WAIT 1 20000')]).toEqual(['OK', 1]);
+  expect([await say(`SET ${keyIn(other)} 1`), await say('WAIT 1 30')]).toEqual(['OK', 0]);
+});

@@ -8,6 +8,7 @@ import type { Transaction, Watch } from '../commands/transaction';
 import type { CacheReader } from '../reads/local-cache';
 import type { ReplicaReader } from '../reads/replica-reader';
 import { SHARED_PAIR, type Lane } from '../servers/lanes';
+import { GroupSet } from './group-set';
 import { ReplyQueue } from './reply-queue';
 import type { Session } from './session';
 
@@ -32,12 +33,9 @@ export abstract class ClientState extends ReplyQueue {
   reader: ReplicaReader | null = null;
   /** It is null unless the local cache is on. */
   cacheReader: CacheReader | null = null;
-  /**
-   * For WAIT, as masks of `Backend.groupBit`: the groups that it has written to, and those of them whose master
-   * was lost since.
-   */
-  writtenGroups = 0;
-  lostGroups = 0;
+  /** For WAIT: the groups that it has written to, and whether the master of one of them was lost since. */
+  readonly writtenGroups = new GroupSet();
+  mayHaveLostWrites = false;
   /** Commands in flight may have to be repeated, so the next one must wait for their replies. */
   needsBarrier = false;
   /** Lines of ACL LIST by which middleware limits the present script. Each begins with a line feed. */

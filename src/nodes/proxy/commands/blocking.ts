@@ -17,7 +17,7 @@ import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import { blockTimeoutAt } from '../routing/argument-checks';
 import { placesOf, type Place } from '../routing/places';
-import { groupBitOf, mayHaveFailedOver } from '../servers/backend';
+import { mayHaveFailedOver } from '../servers/backend';
 import { afterAwake } from '../servers/patience';
 import type { Locator, PinnedLink } from '../servers/pinned-pool';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
@@ -186,8 +186,8 @@ class BlockedCommand implements BlockingTask {
 
   private noteWrite({ group }: PinnedLink): void {
     const { node, session } = this;
-    session.writtenGroups |= groupBitOf(group.id);
-    if (mayHaveFailedOver(group, node.router.view.group(group.id))) session.lostGroups |= groupBitOf(group.id);
+    session.writtenGroups.add(group.id);
+    if (mayHaveFailedOver(group, node.router.view.group(group.id))) session.mayHaveLostWrites = true;
   }
 
   private endWithoutData(): void {

@@ -85,7 +85,7 @@ export function admitsAll(
   if (servers.length === 0) return session.admits(null);
   for (const server of servers) {
     if (!session.admits(server)) return false;
-    if (spec.isWrite) session.writtenGroups |= server.groupBit;
+    if (spec.isWrite) session.writtenGroups.add(server.group.id);
   }
   return true;
 }

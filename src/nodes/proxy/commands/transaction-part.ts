@@ -124,7 +124,7 @@ export class TransactionPart {
       if (buffer[start] === replyTypes.ERROR) this.noteCause(buffer.subarray(start, end));
     };
     const messages = this.prepare(master);
-    session.writtenGroups |= master.groupBit;
+    session.writtenGroups.add(master.group.id);
     master.begin(database);
     if (session.tracker !== null) node.tracing.tracking.prepare(session, master);
     master.expectFor({ session, take, isBeforeExec: true }, 0, 0, 1 + steps.length);

@@ -180,7 +180,7 @@ export class Transaction {
     if (master !== null && !node.fence.allows(master.id)) return void session.admits(master);
     const link = watch.takeLink(locate);
     if (link === null) return reply.nullArray();
-    session.writtenGroups |= master!.groupBit;
+    session.writtenGroups.add(master!.group.id);
     session.beginTask();
     link.begin(database);
     for (const message of [MULTI, ...part.prepare(link)]) link.request(message, (answer) => part.noteCause(answer));

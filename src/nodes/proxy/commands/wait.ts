@@ -25,19 +25,19 @@ const NO_REPLICAS = Buffer.from(':0\r\n');
 /** The mark that the server has accepted over a connection. */
 const marks = new WeakMap<PinnedLink, Mark>();
 
-export function noteLostWrites({ sessions }: ProxyNode, { groupBit }: Backend): void {
-  for (const session of sessions.values()) session.lostGroups |= session.writtenGroups & groupBit;
+export function noteLostWrites({ sessions }: ProxyNode, { group }: Backend): void {
+  for (const session of sessions.values()) session.mayHaveLostWrites ||= session.writtenGroups.has(group.id);
 }
 
-function mustEnd({ lostGroups }: Session): boolean {
-  return lostGroups !== 0 && !isFailpointOn('wait-confirms-lost-write');
+function mustEnd({ mayHaveLostWrites }: Session): boolean {
+  return mayHaveLostWrites && !isFailpointOn('wait-confirms-lost-write');
 }
 
 export function wait(call: LocalCall): void {
   const { node, reply, session } = call;
   if (!session.passesBarrier()) return;
   const owners = node.backends.owners(reply.protocol);
-  const written = owners.filter(({ groupBit }) => (session.writtenGroups & groupBit) !== 0);
+  const written = owners.filter(({ group }) => session.writtenGroups.has(group.id));
   if (owners.length === 0) return session.refuse(node.noOwner);
   new Wait(node, session, call.argc - 2, written.length > 0 ? written : owners).begin(reencode(call.args));
 }
@@ -88,7 +88,7 @@ class Wait implements BlockingTask {
   }
 
   private send(link: PinnedLink, message: Uint8Array): void {
-    const hasWritten = this.session.writtenGroups !== 0;
+    const hasWritten = !this.session.writtenGroups.isEmpty;
     if (hasWritten && !marks.has(link)) return this.findMark(link, FIRST_MARK, message);
     let error: Buffer | undefined;
     const noteError = (reply: Buffer): unknown => isError(reply) && (error ??= reply);

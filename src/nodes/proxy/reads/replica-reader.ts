@@ -24,7 +24,7 @@ export class ReplicaReader {
   private readonly writtenMs = new Float64Array(BUCKETS).fill(-Infinity);
 
   constructor(private readonly session: Session) {
-    if (session.writtenGroups !== 0) this.beginWrite(null);
+    if (!session.writtenGroups.isEmpty) this.beginWrite(null);
   }
 
   /** Returns false if the write was parked. @param slot null for any */

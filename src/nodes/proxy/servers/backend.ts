@@ -58,12 +58,6 @@ const DRAIN_MS = 1000;
 /** After these replies a server runs no further command of the connection. */
 const TURNED_AWAY = /^(?:WRONGNODE|STALEEPOCH) /;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
-/** Masks of groups must be small integers. Groups may share a bit. */
-const GROUP_BITS = 30;
-
-export function groupBitOf(group: number): number {
-  return 1 << (group % GROUP_BITS);
-}
 
 /** A planned change is no failover. It raises the epoch by one when it begins, and lets commands in flight finish. */
 export function mayHaveFailedOver(before: Group, now: Group | null): boolean {
@@ -93,7 +87,6 @@ export class Backend extends Pipeline implements LinkOwner {
   failure = '';
   /** This backend's number in the `Division` that is being made. */
   part = 0;
-  readonly groupBit: number;
   readonly protocol: 2 | 3;
   link: Link | null = null;
   /** The number of the last script that was sent, or of its EXEC. */
@@ -132,7 +125,6 @@ export class Backend extends Pipeline implements LinkOwner {
   ) {
     super(node, member.id);
     this.protocol = protocolOf(lane);
-    this.groupBit = groupBitOf(group.id);
     this.silence = new Silence(node, member.id);
   }
 

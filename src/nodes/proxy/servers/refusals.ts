@@ -225,7 +225,7 @@ class Repetition {
     if (attempt.isFinal) return;
     this.owed++;
     this.node.statistics.retries.refused++;
-    if (!isPlainRead(spec)) for (const { groupBit } of servers) this.session.writtenGroups |= groupBit;
+    if (!isPlainRead(spec)) for (const { group } of servers) this.session.writtenGroups.add(group.id);
     if (transaction !== undefined) {
       attempt.isDivided = servers.length > 1;
       return transaction.send(servers, ticket.database, attempt);
