@@ -67,3 +67,13 @@ export class MemoryLimitReached extends CacheError {
     super('OUT_OF_MEMORY', `'memory-limit' leaves no room for ${bytes} more bytes`);
   }
 }
+
+/** The arena of a keyspace has all the segments that its addresses can reach. */
+export class AddressesExhausted extends CacheError {
+  constructor() {
+    super(
+      'OUT_OF_MEMORY',
+      "one node holds 32 GiB at most, and less with values of 1 to 4 MiB: add a group, or set a 'maxmemory-policy' that evicts",
+    );
+  }
+}

@@ -7,7 +7,14 @@ export { Cgroup, memoryLimitBytes, numberAfter, systemFile } from './system/cgro
 export { daemonSettings } from './settings/daemon-settings';
 export { discardBy, discardCollected, type DropPages, discardPart, moveBytes } from './discard';
 export { parseDouble, POWERS_OF_TEN, readDouble, storeAsDoubles } from './doubles';
-export { assert, CacheError, MemoryLimitReached, systemReason, type CacheErrorCode } from './errors';
+export {
+  AddressesExhausted,
+  assert,
+  CacheError,
+  MemoryLimitReached,
+  systemReason,
+  type CacheErrorCode,
+} from './errors';
 export { fileFailed, readWhole, type Files, type ReadableFile, type WritableFile } from './files';
 export {
   cutToInt64,

@@ -4,7 +4,7 @@
  * They are in Redis' own words, because client libraries and people search for these texts. Errors about data are
  * defined in the data node, errors about routing in the proxy.
  */
-import { asBuffer, MemoryLimitReached } from '../base';
+import { AddressesExhausted, asBuffer, MemoryLimitReached } from '../base';
 import type { CommandArguments } from './keys';
 import { absentFamilyOf } from './modules';
 
@@ -24,7 +24,7 @@ export class LimitReached extends Error {}
 export function errorReplyFor(error: unknown): string | null {
   if (error instanceof LimitReached) return error.message;
   const { code, message, name } = error as NodeJS.ErrnoException;
-  if (error instanceof MemoryLimitReached) return `OOM ${message}`;
+  if (error instanceof MemoryLimitReached || error instanceof AddressesExhausted) return `OOM ${message}`;
   const isRangeError = name === 'RangeError';
   if (
     code === 'OUT_OF_MEMORY' ||

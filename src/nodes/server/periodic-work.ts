@@ -138,6 +138,7 @@ export class PeriodicWork {
     keyspace.compression.tick();
     this.node.blocking.trim();
     this.node.watches.trim();
+    this.node.memory.reviewSegments();
     if (settings.values['activedefrag']) keyspace.compactor.check(this.node.memory.movedBytesMax);
   }
 

@@ -24,7 +24,7 @@
  * Invariants: a block is in at most one free list; the first word of a freed block is the next free address;
  * `usedBytes` is the sum of the class sizes of all allocated blocks.
  */
-import { BufferPool, CacheError, copyBytes, MemoryLimitReached, widen } from '../../base';
+import { AddressesExhausted, BufferPool, CacheError, copyBytes, MemoryLimitReached, widen } from '../../base';
 import type { ReclaimJob } from './reclaimer';
 
 /** Low bits of an address that count units inside a segment: 2^19 units of 8 bytes = 4 MiB. */
@@ -78,6 +78,9 @@ export class Arena {
   committedBytes = 0;
   /** Is asked before the arena takes more memory. If it returns false, the allocation throws OUT_OF_MEMORY. */
   mayGrow: (bytes: number) => boolean = () => true;
+
+  /** @internal Tests lower this, because they cannot fill 32 GiB. */
+  segmentsMax = SEGMENTS_MAX;
 
   /** Where segments come from. Data live long, so they have slabs of their own. */
   readonly pool = new BufferPool();
@@ -176,6 +179,11 @@ export class Arena {
   /** Throws OUT_OF_MEMORY if the process may not take so many more bytes. */
   requireRoom(bytes: number): void {
     if (!this.mayGrow(bytes)) throw new MemoryLimitReached(bytes);
+  }
+
+  /** @internal How many more segments can be added. A block of over 2 MiB takes one, so they may run out at half of 32 GiB. */
+  get segmentsLeft(): number {
+    return this.segmentsMax - this.u8s.length + this.vacantSegments.length;
   }
 
   /** Frees everything at once. All addresses become invalid. */
@@ -440,15 +448,13 @@ export class Arena {
 
   private addSegment(bytes: number): number {
     this.requireRoom(bytes);
+    if (this.segmentsLeft <= 0) throw new AddressesExhausted();
     const segment = this.vacantSegments.pop() ?? this.u8s.length;
-    if (segment >= SEGMENTS_MAX) {
-      throw new CacheError('OUT_OF_MEMORY', 'the keyspace has reached its address space of 32 GiB');
-    }
     let memory: Buffer;
     try {
       memory = this.pool.take(bytes);
     } catch (cause) {
-      this.vacantSegments.push(segment);
+      if (segment < this.u8s.length) this.vacantSegments.push(segment);
       throw new CacheError('OUT_OF_MEMORY', `the machine has no ${bytes} bytes left for the keyspace`, { cause });
     }
     this.setViews(segment, memory, bytes);

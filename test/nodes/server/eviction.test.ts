@@ -1,7 +1,8 @@
 /**
  * maxmemory over a connection: the data stay within the limit, or writes are refused with Redis' error.
  */
-import { expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { blockBytes, SEGMENT_BYTES } from '../../../src/storage/memory/arena';
 import { TestNode } from './nodes';
 
 const LIMIT = 1_000_000;
@@ -56,4 +57,36 @@ test('S3-FIFO takes the credit of a key from a file or a move', async () => {
   keyspace.eviction.setUse(keyspace.database(0).randomRecord(), -1, 100);
   expect(await cache.client()('OBJECT FREQ key:0')).toBe(100);
   await cache.node.stop();
+});
+
+describe('an arena that runs out of segments', () => {
+  const SEGMENTS = 64;
+  const write = (say: (line: string) => Promise<unknown>, key: number, bytes: number) =>
+    say(`SETRANGE key:${key} ${bytes} x`);
+
+  function nodeWith(policy: string): TestNode {
+    const cache = new TestNode({ maxmemory: '24gb', 'maxmemory-policy': policy });
+    cache.node.keyspace.arena.segmentsMax = SEGMENTS;
+    onTestFinished(() => cache.node.stop());
+    return cache;
+  }
+
+  test.each([2_200_000, 1_500_000, 300_000])('evicts values of %i bytes, and stays nearly full', async (bytes) => {
+    const cache = nodeWith('allkeys-lru');
+    const say = cache.client();
+    const perSegment = Math.floor(SEGMENT_BYTES / blockBytes(bytes));
+    for (let key = 0; key < 1.5 * SEGMENTS * perSegment; key++) await write(say, key, bytes);
+    expect(await say('DBSIZE')).toBeGreaterThan(0.9 * SEGMENTS * perSegment);
+    await say('FLUSHALL');
+    await say('CONFIG RESETSTAT');
+    for (let key = 0; key < 50; key++) await write(say, key, 4_000_000);
+    expect(await say('INFO stats')).toContain('evicted_keys:0\r\n');
+  });
+
+  test('without eviction, says what to do and keeps its data', async () => {
+    const say = nodeWith('noeviction').client();
+    for (let key = 1; key < SEGMENTS; key++) await write(say, key, 2_200_000);
+    await expect(write(say, 0, 2_200_000)).rejects.toThrow(/^OOM one node holds 32 GiB at most.*add a group/);
+    expect(await say('DBSIZE')).toBe(SEGMENTS - 1);
+  });
 });

@@ -10,6 +10,8 @@
  *   4. It refuses writes, and any command whose result or reply would not fit.
  *   5. It closes the clients that hold most.
  *
+ * It also evicts and compacts when the arena is about to run out of segments, whatever the two limits say.
+ *
  * A command from a file or from the master is never refused, because the data would differ from then on.
  */
 import { MemoryAccount, MIB, sum, tightBytesOf, type AccountOwner, type BufferPool, type Output } from '../../../base';
@@ -28,6 +30,8 @@ const KEY_BYTES_MIN = 16;
 const UNCHECKED_BYTES_MAX = MIB;
 /** What an argument may take as an element of a collection, besides its bytes. */
 const ELEMENT_BYTES = 24;
+/** Eviction begins when only this share of the arena's segments is left. */
+const SPARE_SEGMENTS_SHARE = 1 / 32;
 
 export class NodeMemory implements AccountOwner {
   /** The used part of V8's heap before any data were loaded. */
@@ -44,7 +48,9 @@ export class NodeMemory implements AccountOwner {
   private peak = 0;
   /** How much data the limit of the process leaves room for. */
   private fittingBytes = Infinity;
-  /** The lower one of that and `maxmemory`. Every write reads it, and a field is faster than a setting. */
+  /** How much data the segments of the arena have room for; ∞ while enough of them are left. */
+  private addressableBytes = Infinity;
+  /** The lowest of these two and `maxmemory`. Every write reads it, and a field is faster than a setting. */
   private bytesMax = Infinity;
   /** This is 0 until a write needs a second victim. Most need one, and do not read the clock. */
   private evictionEndMs = 0;
@@ -156,6 +162,12 @@ export class NodeMemory implements AccountOwner {
     if (account.isFull) node.throttle.review();
   }
 
+  /** Must be called about once a second. */
+  reviewSegments(): void {
+    if (this.spareSegmentsTaken < 0) this.setAddressable(Infinity);
+    else this.node.keyspace.compactor.hurry(this.movedBytesMax);
+  }
+
   outputGrows(out: Output, bytes: number): void {
     const call = this.node.dispatch.runningCall;
     if (call?.reply.out !== out || out.length + bytes <= UNCHECKED_BYTES_MAX) return;
@@ -187,10 +199,33 @@ export class NodeMemory implements AccountOwner {
 
   private setFitting(bytes: number): void {
     this.fittingBytes = bytes;
-    this.bytesMax = Math.min(bytes, this.node.settings.values['maxmemory'] || Infinity);
+    this.bytesMax = Math.min(bytes, this.addressableBytes, this.node.settings.values['maxmemory'] || Infinity);
+  }
+
+  /** It is negative while more segments than the spare ones are left. */
+  private get spareSegmentsTaken(): number {
+    const { segmentsLeft, segmentsMax } = this.node.keyspace.arena;
+    return segmentsMax * SPARE_SEGMENTS_SHARE - segmentsLeft;
+  }
+
+  /**
+   * The data may not grow into the spare segments. Evicting small keys frees no segment until they are compacted, so
+   * each further spare one that is taken lowers the limit by more than the one before.
+   */
+  private limitBySegments(): void {
+    const taken = this.spareSegmentsTaken;
+    if (taken < 0) return this.setAddressable(Infinity);
+    const bytes = Math.max(SEGMENT_BYTES, this.usedBytes() - (taken * SEGMENT_BYTES) / 2);
+    this.setAddressable(Math.min(this.addressableBytes, bytes));
+  }
+
+  private setAddressable(bytes: number): void {
+    this.addressableBytes = bytes;
+    this.setFitting(this.fittingBytes);
   }
 
   private mayGrow(bytes: number): boolean {
+    this.limitBySegments();
     const { fullBytes, marginBytes, startBytes } = this.account;
     // The source of a long value is resident now, but it is freed while the value is stored.
     if (this.isSynchronising && bytes > SEGMENT_BYTES)
