@@ -42,6 +42,7 @@ import type { FailoverKind, RunningFailover, Takeover } from '../state/records';
 import { candidatesOf } from './failover-candidates';
 import { FailoverRequests } from './failover-requests';
 import type { GroupWatch } from './group-watch';
+import { MemberIndex } from '../leases/member-index';
 import type { Monitor } from './monitor';
 import { outageOf } from './outage';
 import { pauseMaster } from './pause-master';
@@ -92,6 +93,7 @@ interface Running {
 export class FailoverDriver implements FailoverDriverPart {
   private readonly running = new Map<number, Running>();
   private readonly requests: FailoverRequests;
+  private readonly memberIndex = new MemberIndex();
   /** The failovers that operators wait for, by group. */
   private readonly orders = new Map<number, Order>();
   /** Since when each master should be replaced because it cannot write, and the last attempt to do so. */
@@ -181,7 +183,7 @@ export class FailoverDriver implements FailoverDriverPart {
   /** A member reported something new: continues the change that may wait for it. */
   private memberChanged(memberId: string): void {
     if (!this.host.isLeader) return;
-    const group = this.host.state.view.groups.find(({ members }) => members.some(({ id }) => id === memberId));
+    const group = this.memberIndex.at(this.host.state, memberId)?.group;
     if (group === undefined) return;
     const running = this.running.get(group.id);
     if (running !== undefined) this.step(group.id, running);

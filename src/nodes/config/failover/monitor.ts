@@ -413,11 +413,11 @@ export class Monitor implements MonitorPart {
   private alive(connection: MemberConnection): void {
     const { memberId } = connection;
     const nowMs = this.observe();
-    const wasGone = this.detector.opinion(memberId, nowMs)?.why === 'refused';
-    if (!wasGone && this.silentMs(memberId) >= this.longSilenceMs) connection.returnedMs = nowMs;
+    const opinion = this.detector.opinion(memberId, nowMs);
+    if (opinion?.why !== 'refused' && this.silentMs(memberId) >= this.longSilenceMs) connection.returnedMs = nowMs;
     this.detector.answered(memberId, nowMs);
-    // A reply can only end the opinion that a node is down. The start of such an opinion is noticed by `tick`.
-    if (this.sentDown !== '') this.sendIfChanged();
+    // A reply can only end the opinion that this node is down. The start of such an opinion is noticed by `tick`.
+    if (opinion !== null) this.sendIfChanged();
   }
 
   private connect(memberId: string, address: { readonly host: string; readonly port: number }): void {
@@ -425,7 +425,9 @@ export class Monitor implements MonitorPart {
       alive: () => this.alive(connection),
       whyWrong: (info) => this.whyWrong(connection, info),
       refused: () => {
-        this.detector.refused(memberId, this.observe());
+        const nowMs = this.observe();
+        if (this.detector.opinion(memberId, nowMs)?.why === 'refused') return;
+        this.detector.refused(memberId, nowMs);
         this.sendIfChanged();
       },
       informed: () => this.notifyListeners(memberId),

@@ -34,6 +34,7 @@ import {
 } from '../../../failover';
 import { clusterCan, type Group, type Member } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
+import { MemberIndex } from '../leases/member-index';
 import type { Monitor } from './monitor';
 import { STREAM_CHARS_MAX } from '../state/records';
 import type { GroupWatch } from './group-watch';
@@ -48,6 +49,7 @@ export class Reconciler implements ControlPart {
   /** Groups with a proposed, undecided `note-stream`. */
   private readonly noting = new Set<number>();
   private readonly seen = new Map<number, string>();
+  private readonly memberIndex = new MemberIndex();
   private cancelCheck: (() => void) | null = null;
 
   constructor(
@@ -238,11 +240,8 @@ export class Reconciler implements ControlPart {
   }
 
   private find(memberId: string): { readonly group: Group; readonly member: Member } | null {
-    for (const group of this.host.state.view.groups) {
-      const member = group.members.find(({ id }) => id === memberId);
-      if (member !== undefined) return { group, member };
-    }
-    return null;
+    const group = this.memberIndex.at(this.host.state, memberId)?.group;
+    return group === undefined ? null : { group, member: group.members.find(({ id }) => id === memberId)! };
   }
 
   private get nowMs(): number {
