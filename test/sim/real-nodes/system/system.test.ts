@@ -19,7 +19,8 @@ test('a failover in a move, and a dual write, break no promise', async () => {
 });
 
 // The gate plays 50 more with `npm run sim`. In seed 2118, a WAIT concerns writes that the mirror has brought back.
-test.each(rounds([], [2118]))('seed %i breaks no promise', async (seed) => {
+// In the other, all machines lose power while only a proxy and the masters know of a new library.
+test.each(rounds([], [2118, 830896442]))('seed %i breaks no promise', async (seed) => {
   expect((await simulateSystem(seed)).fault).toBeNull();
 });
 
