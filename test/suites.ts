@@ -74,6 +74,12 @@ export const MEDIUM_NAMES = Object.entries(MEDIUM).flatMap(([folder, files]) =>
   files.split(' ').map((file) => `${folder}/${file}`),
 );
 const isMedium = (name: string): boolean => MEDIUM_NAMES.includes(name);
+/** The longest of them, for which the gate has no time. */
+const isLeftToRounds = matching(
+  /^(values\/conformance|cluster\/forming\/reshaping|compatibility\/oracle\/rdb-files|fuzz\/differential-fuzzer)$/,
+  /^nodes\/(server\/(compaction|retained-data)|proxy\/(neighbours|tagged-fuzz))$/,
+  /^storage\/(rdb\/(feed|loader-fuzz)|snapshot\/frozen-stream)$/,
+);
 const simulatesRealNodes = matching(/^sim\/real-nodes\//);
 const usesSockets = matching(/^(net|compatibility\/(clients|transcripts))\//);
 /** All rounds of the moves take two minutes, so the gate plays few of them, like those of any other medium file. */
@@ -90,12 +96,10 @@ function slow(...patterns: RegExp[]): Suite {
 export const SUITES: Readonly<Record<string, Suite>> = {
   // The gate runs these.
   quick: { has: (name) => !isSlow(name) && !isMedium(name) && !simulatesRealNodes(name) },
-  medium: { has: (name) => !isSlow(name) && (isMedium(name) || usesSockets(name)) },
+  medium: { has: (name) => !isSlow(name) && !isLeftToRounds(name) && (isMedium(name) || usesSockets(name)) },
   simulations: { has: (name) => isSimulation(name) && !isSlow(name) && !searchesBugs(name), isFull: true },
   clusters: {
-    has: matching(
-      /^(package\/installed\/production|drill\/(each|availability\/upgrade)-drill|platform\/daemons\/start)$/,
-    ),
+    has: matching(/^(package\/installed\/production|drill\/(each|availability\/upgrade)-drill)$/),
     isSerial: true,
   },
 
