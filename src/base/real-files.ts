@@ -47,6 +47,8 @@ const CAN_OPEN_DIRECTORIES = sep === '/';
 /** Errors of fsync on file systems that cannot sync directories. */
 const CANNOT_SYNC_DIRECTORY: readonly unknown[] = ['EBADF', 'EINVAL'];
 const DIRECTORY_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY;
+/** The numbers of tmpfs and ramfs in statfs(2). */
+const IN_MEMORY_TYPES = [0x01021994, 0x858458f6];
 
 export class RealFiles implements Files {
   constructor(private readonly processes: Processes) {}
@@ -74,6 +76,11 @@ export class RealFiles implements Files {
     const { bavail, blocks, bsize } = attempt('look at', directory, () => statfsSync(directory));
     // Some network and memory file systems report no size.
     return blocks === 0 ? Infinity : bavail * bsize;
+  }
+
+  /** @internal */
+  isInMemory(directory: string): boolean {
+    return IN_MEMORY_TYPES.includes(attempt('look at', directory, () => statfsSync(directory)).type);
   }
 
   list(directory: string): string[] {

@@ -64,6 +64,11 @@ export interface SyncObservation {
 /** Reports give the age of a lost link in whole seconds. */
 const LINK_AGE_ERROR_MS = 1000;
 const UNLINKED_FACTOR_MAX = 10;
+/**
+ * A replica that catches up from its master's disk can reach its goal and still lack gigabytes. So the goal moves on while
+ * the lag exceeds this, which is the default output limit of a replica.
+ */
+const RETURN_LAG_BYTES_MAX = 256 * 1024 * 1024;
 
 /** Must be called for each new report of the replica or its master. */
 export function nextTrack(track: SyncTrack, observation: SyncObservation): SyncTrack {
@@ -84,6 +89,7 @@ export function nextTrack(track: SyncTrack, observation: SyncObservation): SyncT
   if (master.askedMs > apartSinceMs && !mayHaveLinked) return { ...next, goal, wasUnaware };
   if (master.isStopping || (recorded?.goal && track.goal === null)) return { ...next, goal };
   if (isApart) return next;
+  if (track.goal !== null && master.offset - offset > RETURN_LAG_BYTES_MAX) return { ...next, goal };
   return { ...next, wasUnaware: false, goal: recorded === null && reaches(replica, track.goal) ? null : track.goal };
 }
 

@@ -51,6 +51,7 @@ const RENAMED: { readonly [Name in ShortName<'redis_'>]?: string } = {
   rdb_last_cow_size_bytes: 'rdb_last_cow_size',
   rdb_last_save_timestamp_seconds: 'rdb_last_save_time',
   rejected_connections_total: 'rejected_connections',
+  repl_backlog_disk_bytes: 'slotcache_backlog_disk_bytes',
   repl_backlog_history_bytes: 'repl_backlog_histlen',
   repl_backlog_is_active: 'repl_backlog_active',
   replica_partial_resync_accepted: 'sync_partial_ok',

@@ -8,7 +8,7 @@
  * far behind.
  */
 import Denque from 'denque';
-import { copyBytes, discardPart, widen, type ByteSink } from '../../base';
+import { assert, copyBytes, discardPart, widen, type ByteSink } from '../../base';
 
 /** The block size is this part of `bytesMax`. Up to one block more than `bytesMax` may be kept. */
 const BLOCKS_PER_SIZE = 16;
@@ -92,6 +92,18 @@ export class Backlog {
       offset = to;
     }
     return offset;
+  }
+
+  /** @internal Copies as many bytes from `offset` on as fit into `buffer`. Returns the part of it that has them. */
+  copy(offset: number, buffer: Uint8Array): Uint8Array {
+    assert(this.reaches(offset), 'the backlog has kept what is read from it');
+    let length = 0;
+    const write = (bytes: Uint8Array): boolean => {
+      length = copyBytes(bytes, 0, bytes.length, buffer, length);
+      return true;
+    };
+    this.send(offset, buffer.length, { write });
+    return buffer.subarray(0, length);
   }
 
   /** Returns the index of the block with this offset: nearly always the last one. */

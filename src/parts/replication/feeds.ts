@@ -27,6 +27,17 @@ export interface FeedSettings {
   readonly 'repl-timeout': number;
 }
 
+/** @internal Has older bytes of the stream than the backlog, for replicas that have not caught up since they connected. */
+export interface BacklogExtension {
+  /** The lowest offset that the backlog must keep for the extension; Infinity for none. */
+  readonly neededFrom: number;
+  has(offset: number): boolean;
+  /** Does what `sendFrom` of the feed does, but lends the connection no memory of the backlog. */
+  serve(feed: ReplicaFeed, backlog: Backlog): number;
+  /** The backlog has been replaced or freed. */
+  clear(): void;
+}
+
 const PING: Uint8Array = encodeCommand(['PING']);
 const GET_ACK: Uint8Array = encodeCommand(['REPLCONF', 'GETACK', '*']);
 /** Tells a waiting replica that the master is alive. */
@@ -42,6 +53,7 @@ export class Feeds implements JournalSink {
   readonly all: ReplicaFeed[] = [];
   /** Null until the first replica connects, and again some time after the last one has gone. */
   backlog: Backlog | null = null;
+  /** @internal */ extension: BacklogExtension | null = null;
   /** Bytes of the stream that were passed to connections. */
   sentBytes = 0;
   /** The offset after the last change in a master's stream. Only messages follow it. @internal */
@@ -139,14 +151,18 @@ export class Feeds implements JournalSink {
 
   private makeBacklog(offset: number): void {
     this.backlog = new Backlog(offset, this.settings['repl-backlog-size'], this.neededFrom);
+    this.extension?.clear();
     this.sentEnd = offset;
     this.changedOffset = offset;
     this.aloneSinceMs = this.world.clock.monotonicMs();
   }
 
   private leastNeeded(): number {
-    let least = Infinity;
-    for (const feed of this.all) least = Math.min(least, feed.neededFrom);
+    const { extension } = this;
+    let least = extension?.neededFrom ?? Infinity;
+    for (const feed of this.all) {
+      if (!feed.isJoining || !extension!.has(feed.position)) least = Math.min(least, feed.neededFrom);
+    }
     return least;
   }
 
@@ -176,7 +192,7 @@ export class Feeds implements JournalSink {
   }
 
   private sendTo(feed: ReplicaFeed, backlog: Backlog): void {
-    this.sentBytes += feed.sendFrom(backlog);
+    this.sentBytes += feed.isJoining ? this.extension!.serve(feed, backlog) : feed.sendFrom(backlog);
     if (feed.mayGoOn(backlog)) this.continueLater();
   }
 
@@ -194,7 +210,8 @@ export class Feeds implements JournalSink {
 
   /** Whether a replica that has the stream `id` up to `offset` can continue from there. */
   canContinue(id: string, offset: number): boolean {
-    return this.backlog !== null && this.history.covers(id, offset) && this.backlog.reaches(offset);
+    const isKept = this.backlog?.reaches(offset) === true || this.extension?.has(offset) === true;
+    return isKept && this.history.covers(id, offset);
   }
 
   /**
@@ -205,6 +222,7 @@ export class Feeds implements JournalSink {
     if (isMaster && this.backlog === null) this.history.begin();
     if (isMaster) this.startReading();
     feed.state = 'waiting';
+    feed.isJoining = this.extension !== null;
     feed.waitsSinceMs = feed.movedAtMs = this.world.clock.monotonicMs();
     this.all.push(feed);
     this.onChange();
@@ -213,6 +231,7 @@ export class Feeds implements JournalSink {
   /** Adds a replica that continues from an offset, see `canContinue`. */
   attachAt(feed: ReplicaFeed, offset: number): void {
     feed.position = offset;
+    feed.isJoining = this.extension !== null;
     feed.waitsSinceMs = this.world.clock.monotonicMs();
     this.all.push(feed);
     this.putOnline(feed);
@@ -247,10 +266,10 @@ export class Feeds implements JournalSink {
     this.remove(feed);
   }
 
-  /** Sends a replica the rest of the stream, however much already waits, and then the end of the connection. */
+  /** Sends a replica the rest of the stream if all of that is in memory, and then the end of the connection. */
   finish(feed: ReplicaFeed): void {
     const { backlog } = this;
-    if (backlog !== null) this.sentBytes += feed.sendRest(backlog);
+    if (backlog?.reaches(feed.position) === true) this.sentBytes += feed.sendRest(backlog);
     feed.connection.finish();
     this.remove(feed);
   }
@@ -316,6 +335,7 @@ export class Feeds implements JournalSink {
     this.history.begin();
     this.stopReading();
     this.backlog = null;
+    this.extension?.clear();
     this.world.log(
       'notice',
       `Replication backlog freed after ${freedAfterSeconds} seconds without connected replicas.`,

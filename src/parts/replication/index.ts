@@ -2,10 +2,12 @@
  * replication: the stream between master and replicas. `Feeds` and `Backlog` are the side of the master, `MasterLink` is
  * that of the replica. `SlotFeed` copies single slots to another server.
  */
+export type { Backlog } from './backlog';
+export { BACKLOG_FILE_BYTES, BacklogFiles, FRAME_BYTES } from './backlog-files';
 export { Broadcast } from './broadcast';
 export { ExpiryWatch } from './slot-feed';
 export { commandsToUndoFlush } from './slot-flush';
-export { Feeds } from './feeds';
+export { Feeds, type BacklogExtension } from './feeds';
 export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET } from './history';
 export { OBSERVER, type Introduction } from './handshake';

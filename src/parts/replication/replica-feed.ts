@@ -85,6 +85,11 @@ export class ReplicaFeed {
   isCatchingUp = false;
   /** @internal While it is catching up, so many bytes may wait for it even if its output limit is lower. */
   graceBytes = 0;
+  /** @internal It has not caught up since it connected, and is served by the extension of the backlog (feeds.ts). */
+  isJoining = false;
+  /** @internal The lag that it may have while it joins, and the part of that which waits on disk and so needs no memory. */
+  lagBytesMax = 0;
+  excusedBytes = 0;
 
   /** The connection's unsent bytes at the last check. */
   private unsentSeen = 0;
@@ -140,9 +145,9 @@ export class ReplicaFeed {
     return this.state === 'online' ? 0 : this.connection.unsentBytes;
   }
 
-  /** Bytes that wait for the replica, in its connection and in the backlog. */
+  /** Bytes that wait for the replica, in its connection and in the backlog, as far as its output limit counts them. */
   bytesBehind(backlog: Backlog | null): number {
-    const inBacklog = backlog === null || !this.needsStream ? 0 : backlog.end - this.position;
+    const inBacklog = backlog === null || !this.needsStream ? 0 : backlog.end - this.position - this.excusedBytes;
     return inBacklog + this.connection.unsentBytes;
   }
 
@@ -150,7 +155,7 @@ export class ReplicaFeed {
    * Passes the new part of the stream to the connection, unless that has enough to send. Returns the number of bytes.
    * If `mayGoOn` is true afterwards, more should be sent in the next event-loop iteration.
    */
-  sendFrom(backlog: Backlog): number {
+  sendFrom(backlog: Pick<Backlog, 'end' | 'send'>): number {
     const { connection, position } = this;
     const burstEnd = Math.min(backlog.end, position + BURST_BYTES_MAX);
     while (this.position < burstEnd && connection.unsentBytes <= FEED_UNSENT_BYTES_MAX) {

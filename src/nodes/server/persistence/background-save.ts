@@ -9,7 +9,7 @@
 import { CacheError } from '../../../base';
 import { SnapshotFile } from '../../../storage';
 import type { DataNode } from '../data-node';
-import { pathIn, reasonOf } from './paths';
+import { namesIn, pathIn, reasonOf, UNFINISHED_SNAPSHOT } from './paths';
 import { rdbOptions } from './snapshot-options';
 import { SnapshotRun } from './snapshot-run';
 
@@ -229,12 +229,12 @@ export class BackgroundSave {
     }
   }
 
-  /** Removes temporary files of saves and full syncs that an earlier process left. The directory must be locked. */
-  removeLeftovers(): void {
+  /** Removes temporary files that nothing uses any more. The directory must be locked. */
+  removeLeftovers(names = UNFINISHED_SNAPSHOT): void {
     const { settings, world } = this.node;
     const { dir } = settings.values;
-    for (const name of world.files.list(dir)) {
-      if (/^temp-(repl-)?\d+(-\d+)?\.rdb$/.test(name)) this.removeQuietly(pathIn(dir, name));
+    for (const name of namesIn(world.files, dir)) {
+      if (names.test(name)) this.removeQuietly(pathIn(dir, name));
     }
   }
 

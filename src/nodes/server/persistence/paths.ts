@@ -19,6 +19,10 @@ export function fileNameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
+/** The names of the files in which changes wait for replicas (disk-backlog.ts), and those of unfinished snapshots. */
+export const BACKLOG_FILE = /^temp-backlog-\d+$/;
+export const UNFINISHED_SNAPSHOT = /^temp-(repl-)?\d+(-\d+)?\.rdb$/;
+
 /** The field in which an RDB file names its tail; see save-tail.ts. */
 export const TAIL_FIELD = 'slotcache:tail';
 
@@ -26,13 +30,18 @@ export function tailPath(savePath: string, id: string): string {
   return `${savePath}.${id}.tail`;
 }
 
-/** The ids of the tails beside the RDB file. There are none in a directory that cannot be listed. */
+/** The ids of the tails beside the RDB file. */
 export function tailIdsOf(files: World['files'], names: Readonly<Record<'dir' | 'dbfilename', string>>): string[] {
+  return namesIn(files, names.dir).flatMap((name) => {
+    const [, saveName, id] = /^(.*)\.([0-9a-f]{40})\.tail$/.exec(name) ?? [];
+    return saveName === names.dbfilename ? [id] : [];
+  });
+}
+
+/** A directory that cannot be listed counts as empty. */
+export function namesIn(files: World['files'], directory: string): string[] {
   try {
-    return files.list(names.dir).flatMap((name) => {
-      const [, saveName, id] = /^(.*)\.([0-9a-f]{40})\.tail$/.exec(name) ?? [];
-      return saveName === names.dbfilename ? [id] : [];
-    });
+    return files.list(directory);
   } catch {
     return [];
   }

@@ -49,6 +49,7 @@ export function replicationFields(node: DataNode): Fields {
     repl_backlog_size: values['repl-backlog-size'],
     repl_backlog_first_byte_offset: backlog === null ? 0 : backlog.start + 1,
     repl_backlog_histlen: backlog === null ? 0 : backlog.end - backlog.start,
+    slotcache_backlog_disk_bytes: replication.diskBacklog.bytes,
   });
 }
 

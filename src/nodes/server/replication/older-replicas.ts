@@ -243,7 +243,7 @@ export class OlderReplicas {
       `Disconnecting replica ${feed.name}: ${feed.release.name} cannot apply a command ${JSON.stringify(optionAt(args, 0))}, which ${reason}`,
     );
     this.rejected.add(feed);
-    if (feed.state !== 'online') return feeds.drop(feed);
+    if (feed.state !== 'online' || !feeds.backlog!.reaches(feed.position)) return feeds.drop(feed);
     if (feed.release === EARLIER_SLOTCACHE) {
       feeds.sentBytes += feed.sendRest(feeds.backlog!);
       feed.connection.write(REFUSAL);

@@ -23,6 +23,7 @@ import type { StreamPosition } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { ROLE_CHANGED } from '../error-replies';
 import { ReplicaRole } from './replica-role';
+import { DiskBacklog } from './disk-backlog';
 import { ManualFailover } from './manual-failover';
 import { Marks } from './marks';
 import { WriteQuorum } from './write-quorum';
@@ -44,6 +45,7 @@ export class Replication {
   readonly history: History;
   /** The replicas of this node, and the backlog. */
   readonly feeds: Feeds;
+  /** @internal */ readonly diskBacklog: DiskBacklog;
   /** Synchronizes replicas that connect. */
   readonly syncs: ReplicaSyncs;
   /** Serves replicas that cannot read everything. */
@@ -74,6 +76,7 @@ export class Replication {
     const { settings, world } = node;
     this.history = new History(world.random);
     this.feeds = new Feeds(node.journal, this.history, world, settings.values, () => this.commitPending());
+    this.diskBacklog = this.feeds.extension = new DiskBacklog(node, this.feeds);
     this.marks = new Marks(node, this.feeds);
     this.syncs = new ReplicaSyncs(node, this);
     this.older = new OlderReplicas(node, this);
@@ -84,6 +87,7 @@ export class Replication {
     const update = (): void => this.updateStates();
     this.feeds.onChange = () => {
       this.marks.isAnnouncementDue = true;
+      this.diskBacklog.review();
       update();
     };
     this.feeds.onAcknowledged = () => this.acknowledged();
@@ -116,6 +120,7 @@ export class Replication {
     this.feeds.stopReading();
     this.quorum.stop();
     this.older.stop();
+    this.diskBacklog.stop();
     return this.syncs.disconnectAll();
   }
 
@@ -134,6 +139,7 @@ export class Replication {
       if (this.lastChange.offset !== this.feeds.changedOffset)
         this.lastChange = { offset: this.feeds.changedOffset, seenMs: node.world.clock.monotonicMs() };
       node.tasks.outsideScripts(this.checkFailover);
+      this.diskBacklog.review();
       this.feeds.tick();
       node.tasks.outsideScripts(this.checkSyncs);
       this.replicaRole.tick();
@@ -190,6 +196,7 @@ export class Replication {
       feeds.requestAcknowledgements();
     }
     feeds.send();
+    if (feeds.backlog !== null && feeds.backlog.end >= this.diskBacklog.reviewOffset) this.diskBacklog.review();
   }
 
   /** Sends a PUBLISH to the replicas, after the writes of this turn. It bypasses the journal, and so the file. */
@@ -282,6 +289,7 @@ export class Replication {
       feeds.startOver(journal.offset - journal.pendingBytes);
     }
     feeds.startReading();
+    this.diskBacklog.review();
     persistence.resume();
     this.updateStates();
     node.controlPlane?.roleChanged();

@@ -1,5 +1,5 @@
 /**
- * The changes that wait for a replica, as the throttle sees them.
+ * The changes that wait in memory for a replica, as the throttle sees them. While the disk takes them (disk-backlog.ts), they are few.
  *
  * During a full synchronisation, none of them can be sent before the snapshot is loaded. So the writers may fill half of the
  * replica's output limit at once, and get the rest bit by bit: for the keys that are sent, and for the time that passes while

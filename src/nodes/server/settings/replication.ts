@@ -5,7 +5,7 @@
  * Names, defaults and bounds are Redis'. `write-quorum` and `write-quorum-timeout` are our own: the reply to a write
  * waits until so many replicas have acknowledged it.
  */
-import { integer, LONG_MAX, memory, MIB, oneOf, secret, text, words, yesNo } from '../../../base';
+import { GIB, integer, LONG_MAX, memory, MIB, oneOf, secret, text, words, yesNo } from '../../../base';
 import { hostAndPort, isNoOne } from './checks';
 
 const PORT_MAX = 65535;
@@ -75,9 +75,12 @@ export const REPLICATION_SETTINGS = {
     adjust: (bytes: number) => Math.max(BACKLOG_BYTES_MIN, bytes),
     does: 'Bytes of recent changes that are kept, so that a replica can reconnect without a full sync.',
   }),
+  'repl-backlog-disk-size': memory(32 * GIB, {
+    does: 'The most bytes of changes that wait in `dir` for a replica that is away or synchronises; 0 for none. They take at most half of the free space.',
+  }),
   'repl-backlog-ttl': integer(3600, {
     max: LONG_MAX,
-    does: 'Seconds without replicas after which the backlog is freed; 0 for never.',
+    does: 'Seconds without replicas after which the backlog is freed, and for which changes wait on disk for an absent one; 0 for never.',
   }),
   'repl-diskless-sync': yesNo(true, { does: 'Sends a full sync to replicas without writing a file first.' }),
   'repl-diskless-sync-delay': integer(5, { does: 'Seconds to wait for more replicas before a sync.' }),
