@@ -7,8 +7,9 @@
 
 /** Up to which view the leftovers of moves are removed from the data; see server/moves/leftovers.ts. */
 export const SWEEP_MARK = 'slotcache:swept';
-/** When a consumer of a stream was last active: key, group and consumer in hexadecimal, and the time. */
+/** When a consumer of a stream was last active, and last seen: key, group and consumer in hexadecimal, and the time. */
 export const CONSUMER_ACTIVE = 'slotcache:active';
+export const CONSUMER_SEEN = 'slotcache:seen';
 /**
  * While an older replica is connected, XCFGSET and XIDMPRECORD travel as `XACK key <this group> <command> <arguments>`.
  * In the same way, DUPLICATE says that XADD IDMP has recognised a message.

@@ -88,10 +88,10 @@ export interface PartCodec<Cursor extends Collection> {
   writeCommands(out: Output, key: Bytes, name: Bytes, text: Bytes, number: number, keyspace: Keyspace): void;
   /** Writes what follows the parts. It is null if a value has nothing but its parts. */
   readonly rest: {
-    encode(value: Cursor, writer: RdbWriter): void;
+    encode(value: Cursor, writer: RdbWriter, frozen?: LargeValue): void;
     writeCommands(value: Cursor, out: Output, key: Bytes, keyspace: Keyspace): void;
     /** Writes the commands that must come before those of the parts. */
-    writeHead?(value: Cursor, out: Output, key: Bytes, keyspace: Keyspace): void;
+    writeHead?(value: Cursor, out: Output, key: Bytes, keyspace: Keyspace, frozen?: LargeValue): void;
   } | null;
 }
 

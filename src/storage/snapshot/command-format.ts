@@ -67,7 +67,7 @@ export class CommandFormat extends PartFormat implements SnapshotFormat {
   }
 
   streamHead(out: Output, value: LargeValue, stream: Collection): void {
-    this.keyspace.types.all[value.type].parts!.rest!.writeHead?.(stream, out, value.key, this.keyspace);
+    this.keyspace.types.all[value.type].parts!.rest!.writeHead?.(stream, out, value.key, this.keyspace, value);
   }
 
   streamRest(out: Output, value: LargeValue, stream: Collection): void {

@@ -14,6 +14,7 @@
 import { Bytes, widen, type Output } from '../../base';
 import type { Address } from '../memory/arena';
 import { Frozen, type FrozenSource } from './frozen';
+import { SPREAD } from './marks';
 
 export abstract class FrozenNodes extends Frozen {
   override readonly length: number;
@@ -73,8 +74,6 @@ export abstract class FrozenNodes extends Frozen {
   }
 }
 
-/** Distributes numbers that are close together over the table: 2^32 divided by the golden ratio. */
-const SPREAD = 0x9e3779b1;
 const NOWHERE = -1;
 
 /**

@@ -69,7 +69,10 @@ export abstract class Frozen implements LargeValue {
     this.access = records.access(record);
   }
 
-  /** Called before members with this hash (of a hash, set or sorted set) are added, changed or removed. */
+  /**
+   * Called before members with this hash (of a hash, set or sorted set) are added, changed or removed. A stream passes
+   * the address of a pending entry instead.
+   */
   memberChanging(_hash: number): void {}
 
   /** Called before a node (of a list or stream) is changed or freed. */

@@ -10,7 +10,7 @@ const CAPACITY_MIN = 8;
 /** A full part of this capacity is split instead of enlarged. */
 const CAPACITY_MAX = 4096;
 /** Distributes similar numbers over a table: 2^32 divided by the golden ratio. */
-const SPREAD = 0x9e3779b1;
+export const SPREAD = 0x9e3779b1;
 
 interface Part {
   /** The hashes, with open addressing; 0 marks an empty entry. The length is a power of two. */

@@ -115,7 +115,7 @@ export class RdbFormat extends PartFormat implements SnapshotFormat {
   }
 
   streamRest(out: Output, value: LargeValue, stream: Collection): void {
-    this.keyspace.types.all[value.type].parts!.rest!.encode(stream, this.over(out));
+    this.keyspace.types.all[value.type].parts!.rest!.encode(stream, this.over(out), value);
   }
 
   close(out: Output, value: LargeValue): void {

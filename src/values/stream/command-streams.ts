@@ -7,20 +7,27 @@
  * consumers were seen. So a stream with groups begins as the RESTORE of a stream that has these groups and no entries.
  * Redis 7.0 refuses a payload with the times at which consumers were last active, so these follow as notes.
  * Idempotent producers and released entries are in that payload too, which then has the version that they need.
+ *
+ * One RESTORE of millions of pending entries would block the receiver for seconds. So if there are many, they follow the
+ * payload one by one, while the stream is still empty: each is added as an entry, claimed, and trimmed away. On a server
+ * that ignores notes, their consumers then count as seen just now.
  */
 import { Bytes, isFailpointOn, Output } from '../../base';
 import { writeCommand } from '../../resp';
-import { CONSUMER_ACTIVE, noteOf } from '../../storage/notes';
+import { CONSUMER_ACTIVE, CONSUMER_SEEN, noteOf } from '../../storage/notes';
 import { RDB_VERSION } from '../../storage/rdb/format';
 import { sealPayload } from '../../storage/rdb/payload';
 import { RdbWriter } from '../../storage/rdb/writer';
-import type { Arena } from '../../storage/memory/arena';
+import type { Address, Arena } from '../../storage/memory/arena';
 import { fixedWord } from '../../storage/journal';
 import type { Stream } from './stream';
 import { StreamEncoder, streamForm, streamVersion } from './encode-stream';
+import { PLAIN_DELIVERIES_MAX, widenDeliveries } from './deliveries';
+import { listOfGroup, writePendingList, type FrozenPending } from './frozen-pending';
+import type { StreamGroups } from './stream-groups';
 import { StreamId } from './stream-id';
 import { StreamNode } from './stream-node';
-import { beginCommand, writeText, writeNumber } from '../../storage/snapshot/command-words';
+import { beginCommand, beginPart, writeText, writeNumber } from '../../storage/snapshot/command-words';
 
 const XADD = fixedWord('XADD');
 const XSETID = fixedWord('XSETID');
@@ -28,6 +35,16 @@ const ENTRIESADDED = fixedWord('ENTRIESADDED');
 const MAXDELETEDID = fixedWord('MAXDELETEDID');
 /** Arguments of an XADD that creates the stream but keeps no entry. */
 const DISCARDED_ENTRY = ['MAXLEN', '0', '0-1', 'x', 'y'].map(fixedWord);
+const XCLAIM = fixedWord('XCLAIM');
+const XTRIM = fixedWord('XTRIM');
+const MAXLEN = fixedWord('MAXLEN');
+const TIME = fixedWord('TIME');
+const RETRYCOUNT = fixedWord('RETRYCOUNT');
+const FORCE = fixedWord('FORCE');
+const JUSTID = fixedWord('JUSTID');
+const ZERO = fixedWord('0');
+/** The RESTORE of so many pending entries takes a few milliseconds. */
+export const RESTORED_PENDING_MAX = 4096;
 /** A note is a string on the V8 heap, here and where it is read. Longer names get none. */
 const NOTED_NAMES_BYTES_MAX = 1024 * 1024;
 
@@ -55,30 +72,36 @@ export class StreamCommands {
   }
 
   /** Writes the groups and producers, which come before the entries. */
-  head(out: Output, key: Bytes, stream: Stream): void {
+  head(out: Output, key: Bytes, stream: Stream, frozen: FrozenPending | null = null): void {
     const { writer } = this;
     if (!hasHead(stream)) return;
     writer.version = streamVersion(stream, RDB_VERSION);
     const form = streamForm(writer.version);
     writer.byte(form);
-    this.encoder.encodeWithoutEntries(stream, writer);
+    const areClaimed = stream.pendingCount > RESTORED_PENDING_MAX;
+    this.encoder.encodeWithoutEntries(stream, writer, areClaimed ? 'released' : 'all');
     writeCommand(out, ['RESTORE', key.copy(), 0, sealPayload(writer.out, form, writer.version)]);
-    this.notes(out, key, stream);
+    for (const group of areClaimed ? stream.groupAddresses() : []) {
+      const list = listOfGroup(stream.groups, group, (to, entry, id) => this.claim(to, key, stream.groups, entry, id));
+      writePendingList(out, list, frozen);
+    }
+    this.notes(out, key, stream, areClaimed);
     if (isFailpointOn('stream-pending-dropped')) this.dropDeleted(out, key, stream);
   }
 
-  /** Writes when consumers were last active. Without a note, that is when they were last seen. */
-  notes(out: Output, key: Bytes, stream: Stream): void {
+  /** Writes when consumers were last active. Without a note, that is when they were last seen. A claim changes both times. */
+  notes(out: Output, key: Bytes, stream: Stream, areClaimed = false): void {
     const { groups } = stream;
     const hex = (bytes: Bytes): string => Buffer.from(bytes.copy()).toString('hex');
     for (const group of stream.groupAddresses()) {
       for (const consumer of groups.consumerAddresses(group)) {
-        if (groups.active(consumer) === groups.seen(consumer)) continue;
+        if (!areClaimed && groups.active(consumer) === groups.seen(consumer)) continue;
         const namesBytes =
           key.length + groups.name(group, this.text).length + groups.consumerName(consumer, this.text).length;
         if (namesBytes > NOTED_NAMES_BYTES_MAX) continue;
         const names = [hex(key), hex(groups.name(group, this.text)), hex(groups.consumerName(consumer, this.text))];
         writeCommand(out, noteOf(CONSUMER_ACTIVE, `${names.join(' ')} ${groups.active(consumer)}`));
+        if (areClaimed) writeCommand(out, noteOf(CONSUMER_SEEN, `${names.join(' ')} ${groups.seen(consumer)}`));
       }
     }
   }
@@ -110,6 +133,36 @@ export class StreamCommands {
     writeNumber(out, stream.entriesAdded);
     out.constant(MAXDELETEDID);
     this.writeId(out, stream.maxDeletedId(id));
+  }
+
+  /** Makes an entry pending in a stream that is empty before and afterwards. */
+  private claim(out: Output, key: Bytes, groups: StreamGroups, entry: Address, id: StreamId): void {
+    const { pending } = groups;
+    if (pending.consumer(entry) === 0) return;
+    beginPart(out, XADD, key, 3);
+    this.writeId(out, id);
+    out.constant(ZERO);
+    out.constant(ZERO);
+
+    beginPart(out, XCLAIM, key, 10);
+    writeText(out, groups.name(pending.group(entry), this.text));
+    writeText(out, groups.consumerName(pending.consumer(entry), this.text));
+    out.constant(ZERO);
+    this.writeId(out, id);
+    out.constant(TIME);
+    writeNumber(out, pending.delivered(entry));
+    out.constant(RETRYCOUNT);
+    const deliveries = pending.deliveries(entry);
+    if (deliveries <= PLAIN_DELIVERIES_MAX) writeNumber(out, deliveries);
+    else writeText(out, Bytes.of(String(widenDeliveries(deliveries))));
+    out.constant(FORCE);
+    out.constant(JUSTID);
+
+    beginPart(out, XTRIM, key, 2);
+    out.constant(MAXLEN);
+    out.constant(ZERO);
+    beginPart(out, XSETID, key, 1);
+    out.constant(ZERO);
   }
 
   private dropDeleted(out: Output, key: Bytes, stream: Stream): void {

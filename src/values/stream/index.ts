@@ -1,5 +1,5 @@
 /** The type of streams. The parts of a large stream are its nodes, each with the id of its first entry as its name. */
-import { ascii, Bytes, Output } from '../../base';
+import { ascii, Bytes, type Output } from '../../base';
 import type { Keyspace } from '../../storage/keyspace';
 import { DEFAULT_LIMITS } from '../../storage/limits';
 import { TREE_ENTRY_BYTES, type ValueSizes } from '../../storage/memory-usage';
@@ -18,9 +18,10 @@ import type { FrozenSource } from '../../storage/snapshot/frozen';
 import { FrozenNodes } from '../../storage/snapshot/frozen-nodes';
 import { valueType, type RdbForm } from '../../storage/value-type';
 import { allocated } from '../redis-memory';
-import { StreamCommands } from './command-streams';
+import { RESTORED_PENDING_MAX, StreamCommands } from './command-streams';
 import { StreamDecoder } from './decode-stream';
 import { StreamEncoder, streamForm, streamVersion } from './encode-stream';
+import { FrozenPending } from './frozen-pending';
 import { Stream } from './stream';
 import { STREAM_ID_BYTES, StreamId } from './stream-id';
 import { StreamNodes } from './stream-nodes';
@@ -78,14 +79,14 @@ export const streamType = valueType({
   writeNotes: (stream, out, keyspace) => commandsOf(keyspace).notes(out, stream.keyView, stream),
   parts: {
     freeze: (stream, { nodes, streamNodes = nodes }, source) =>
-      stream.nodeCount > streamNodes ? new FrozenStream(source, stream) : null,
+      stream.nodeCount > streamNodes || stream.pendingCount > RESTORED_PENDING_MAX ? new FrozenStream(source, stream) : null,
     encodeHead: (writer, { length }) => writer.length(length),
     encode: (writer, _value, id, listpack) => encoder.writeNode(id, listpack, writer),
     writeCommands: (out, key, id, listpack, _number, keyspace) =>
       commandsOf(keyspace).entries(out, key, nodeId.readName(id.buffer, id.start), listpack),
     rest: {
-      writeHead: (stream, out, key, keyspace) => commandsOf(keyspace).head(out, key, stream),
-      encode: (stream, writer) => encoder.writeRest(stream, writer),
+      writeHead: (stream, out, key, keyspace, value) => commandsOf(keyspace).head(out, key, stream, value instanceof FrozenStream ? value.head : null),
+      encode: (stream, writer, value) => encoder.writeRest(stream, writer, value instanceof FrozenStream ? value.rest : null),
       writeCommands: (stream, out, key, keyspace) => commandsOf(keyspace).rest(out, key, stream),
     },
   },
@@ -175,14 +176,12 @@ function redisRestBytes({ consumers, groups, length, parts, pending, pendingTime
  * first entry and a listpack. After the nodes comes the rest: the ids and counts of the stream, and its
  * groups.
  *
- * The rest is encoded completely at freezing and kept until the nodes are written, so later changes of groups
- * need not be observed. For most streams this is little data. But it grows with the number of pending
- * entries, by about 0.25 µs and 41 bytes for each: with 100,000 pending entries, freezing takes 25 ms
- * (measured, Node 20).
+ * What precedes and follows the nodes is encoded at freezing, except for the pending entries (frozen-pending.ts).
  */
 class FrozenStream extends FrozenNodes {
+  readonly head: FrozenPending;
+  readonly rest: FrozenPending;
   private readonly streamNodes: StreamNodes;
-  private readonly rest = Output.small();
   private readonly id = new StreamId();
   private readonly listpack = new Bytes();
 
@@ -190,23 +189,29 @@ class FrozenStream extends FrozenNodes {
   constructor(source: FrozenSource, stream: Stream) {
     super(source, stream.nodeAddresses());
     this.streamNodes = new StreamNodes(this.keyspace.arena);
-    this.format.streamHead?.(this.aside, this, stream);
-    this.format.streamRest(this.rest, this, stream);
+    this.head = new FrozenPending(stream.groups.pending);
+    this.rest = new FrozenPending(stream.groups.pending);
+    this.format.streamHead?.(this.head.text, this, stream);
+    this.format.streamRest(this.rest.text, this, stream);
   }
 
   override get asideBytes(): number {
-    return super.asideBytes + this.aside.length + this.rest.length;
+    return super.asideBytes + this.head.bytes + this.rest.bytes;
+  }
+
+  override memberChanging(entry: Address): void {
+    this.head.entryChanging(entry);
+    this.rest.entryChanging(entry);
   }
 
   override release(): void {
     super.release();
-    this.rest.clear();
+    this.head.release();
+    this.rest.release();
   }
 
   protected override writeRest(out: Output, isTimeUp: () => boolean): boolean {
-    if (!super.writeRest(out, isTimeUp)) return false;
-    out.append(this.rest);
-    return true;
+    return this.head.writeTo(out, isTimeUp) && super.writeRest(out, isTimeUp) && this.rest.writeTo(out, isTimeUp);
   }
 
   /** Returns the listpack together with the id, which is stored directly before it. */

@@ -54,7 +54,7 @@ export class StreamGroups {
 
   constructor(
     private readonly arena: Arena,
-    private readonly changing: () => void,
+    private readonly changing: (entry?: Address) => void,
     totals?: StreamTotals,
   ) {
     this.pending = new PendingEntries(arena, changing, totals);
@@ -95,6 +95,7 @@ export class StreamGroups {
   /** Removes a group with its consumers and pending entries. */
   destroy(words: Uint32Array, at: number, group: Address): void {
     this.changing();
+    for (const walk = this.pendingFrom(group, this.id.setZero()); walk.next();) this.changing(walk.entry);
     this.groupTree.remove(words, at, 0, this.groups.key(group, this.scratch));
     this.freeGroup(group);
   }
@@ -187,6 +188,7 @@ export class StreamGroups {
     const words = this.wordsOf(group);
     const at = wordOf(group);
     pending.tree.free(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, (entry) => {
+      this.changing(entry);
       pending.remove(words, at + GROUP_PENDING, pending.id(entry, id));
       pending.order.remove(group, entry, false);
       pending.free(entry);
@@ -275,7 +277,6 @@ export class StreamGroups {
 
   /** Adds a pending entry, which must be new. */
   addPending(group: Address, consumer: Address, id: StreamId, deliveredMs: number, deliveries: number): Address {
-    this.changing();
     const entry = this.pending.create(id, consumer, deliveredMs, deliveries, group);
     this.pending.insert(this.wordsOf(group), wordOf(group) + GROUP_PENDING, id, entry);
     this.pending.insert(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id, entry);
@@ -289,7 +290,6 @@ export class StreamGroups {
    */
   addUnassigned(group: Address, id: StreamId, deliveredMs: number, deliveries: number): boolean {
     if (this.findPending(group, id) !== 0) return false;
-    this.changing();
     const entry = this.pending.create(id, 0, deliveredMs, deliveries, group);
     this.pending.insert(this.wordsOf(group), wordOf(group) + GROUP_PENDING, id, entry);
     return true;
@@ -302,7 +302,7 @@ export class StreamGroups {
   assignPending(group: Address, consumer: Address, id: StreamId): boolean {
     const entry = this.findPending(group, id);
     if (entry === 0 || this.pending.consumer(entry) !== 0) return false;
-    this.changing();
+    this.changing(entry);
     this.pending.insert(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id, entry);
     this.pending.setConsumer(entry, consumer);
     return true;
@@ -312,7 +312,7 @@ export class StreamGroups {
   givePending(entry: Address, id: StreamId, consumer: Address): void {
     const before = this.pending.consumer(entry);
     if (before === consumer) return;
-    this.changing();
+    this.changing(entry);
     this.pending.insert(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id, entry);
     if (before === 0) return this.pending.adopt(entry, consumer);
     this.pending.remove(this.wordsOf(before), wordOf(before) + CONSUMER_PENDING, id);
@@ -321,7 +321,7 @@ export class StreamGroups {
 
   /** Removes a pending entry. */
   removePending(group: Address, entry: Address, id: StreamId): void {
-    this.changing();
+    this.changing(entry);
     const consumer = this.pending.consumer(entry);
     this.pending.remove(this.wordsOf(group), wordOf(group) + GROUP_PENDING, id);
     if (consumer !== 0) this.pending.remove(this.wordsOf(consumer), wordOf(consumer) + CONSUMER_PENDING, id);
@@ -333,7 +333,7 @@ export class StreamGroups {
 
   /** @internal Takes a pending entry from its consumer, if it has one, and makes it the last released one. */
   release(group: Address, entry: Address, id: StreamId): void {
-    this.changing();
+    this.changing(entry);
     const { pending } = this;
     const consumer = pending.consumer(entry);
     pending.order.release(group, entry, consumer === 0 && pending.order.hasReleased(group, entry));

@@ -41,7 +41,7 @@ export class PendingEntries {
 
   constructor(
     private readonly arena: Arena,
-    private readonly changing: () => void,
+    private readonly changing: (entry?: Address) => void,
     totals = new StreamTotals(),
   ) {
     this.order = new ClaimOrder(arena, totals);
@@ -53,10 +53,12 @@ export class PendingEntries {
   /** Creates a block. The caller must insert it into the trees. */
   create(id: StreamId, consumer: Address, deliveredMs: number, deliveries: number, group: Address = 0): Address {
     const pending = this.members.create(id.name(), 0);
-    this.setConsumer(pending, consumer);
+    // A snapshot recognises a new entry by its lack of owners.
+    this.setOwners(pending, 0, 0);
+    this.changing(pending);
+    this.setOwners(pending, group, consumer);
     this.putDouble(pending, DELIVERED, deliveredMs);
     this.putDouble(pending, DELIVERIES, deliveries);
-    this.arena.u32s[pending >>> SEGMENT_SHIFT][((pending & SEGMENT_MASK) << 1) + GROUP] = group;
     if (group !== 0) this.order.stamp(group, pending);
     return pending;
   }
@@ -108,7 +110,7 @@ export class PendingEntries {
 
   /** The entry must have a consumer. */
   setDelivered(pending: Address, deliveredMs: number): void {
-    this.changing();
+    this.changing(pending);
     const group = this.group(pending);
     if (group === 0) return this.putDouble(pending, DELIVERED, deliveredMs);
     this.order.remove(group, pending, false);
@@ -123,7 +125,7 @@ export class PendingEntries {
   }
 
   setDeliveries(pending: Address, deliveries: number): void {
-    this.changing();
+    this.changing(pending);
     this.putDouble(pending, DELIVERIES, Math.min(deliveries, DELIVERIES_MAX));
   }
 
@@ -134,8 +136,14 @@ export class PendingEntries {
     this.setConsumer(pending, consumer);
   }
 
-  private group(pending: Address): Address {
+  /** @internal */
+  group(pending: Address): Address {
     return this.arena.u32s[pending >>> SEGMENT_SHIFT][((pending & SEGMENT_MASK) << 1) + GROUP];
+  }
+
+  private setOwners(pending: Address, group: Address, consumer: Address): void {
+    this.arena.u32s[pending >>> SEGMENT_SHIFT][((pending & SEGMENT_MASK) << 1) + GROUP] = group;
+    this.setConsumer(pending, consumer);
   }
 
   private putDouble(pending: Address, double: number, value: number): void {

@@ -85,7 +85,7 @@ export class Stream extends Collection {
     this.walk = new StreamWalk(keyspace.arena, this.nodes);
     this.probe = new StreamWalk(keyspace.arena, this.nodes);
     this.cursor = new TreeCursor(this.nodes.tree);
-    this.groups = new StreamGroups(keyspace.arena, () => this.touchSilently(), keyspace.streams);
+    this.groups = new StreamGroups(keyspace.arena, (entry) => this.touchGroups(entry), keyspace.streams);
     this.producers = new StreamProducers(keyspace);
   }
 
@@ -371,6 +371,13 @@ export class Stream extends Collection {
     return this.root === 0 ? [] : this.groups.all(this.words, this.at + GROUPS);
   }
 
+  /** @internal The pending entries of all groups. */
+  get pendingCount(): number {
+    let count = 0;
+    for (const group of this.groupAddresses()) count += this.groups.pendingOfGroup(group);
+    return count;
+  }
+
   // ── idempotent producers ─────────────────────────────────────────────────────────────────────────────────────
 
   /** @internal It is 0 unless the stream has had producers, or has limits of its own. */
@@ -526,6 +533,13 @@ export class Stream extends Collection {
     words[at + RECEIPT_LIMITS] = fromWords[fromAt + RECEIPT_LIMITS];
     if (fromWords[fromAt + LEDGER] !== 0) words[at + LEDGER] = this.producers.duplicate(fromWords[fromAt + LEDGER]);
     return copy;
+  }
+
+  /** @param entry the pending entry that is about to change, if any */
+  private touchGroups(entry?: Address): void {
+    const { walks } = this.keyspace;
+    this.touchSilently();
+    if (walks.isAny && entry !== undefined) walks.memberChanging(this.root, entry);
   }
 
   private createRoot(): Address {

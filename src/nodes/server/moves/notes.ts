@@ -2,7 +2,7 @@
  * Writes notes (storage/notes.ts) to the journal, and applies those of a file, a master or a move.
  */
 import { Bytes } from '../../../base';
-import { CONSUMER_ACTIVE, noteOf, SWEEP_MARK, TYPE_STREAM, type Journal } from '../../../storage';
+import { CONSUMER_ACTIVE, CONSUMER_SEEN, noteOf, SWEEP_MARK, TYPE_STREAM, type Journal } from '../../../storage';
 import type { NodeCall } from '../node-call';
 
 export function writeNote(journal: Journal, database: number, name: string, text: string): void {
@@ -18,18 +18,19 @@ export function takeNote(call: NodeCall): void {
   const [name, ...words] = call.arg(1).toLatin1().split(' ');
   call.reply.ok();
   if (name === SWEEP_MARK) node.persistence.sweepMark = words.join(' ');
-  else if (name === CONSUMER_ACTIVE && words.length === 4) setActive(call, words);
+  else if (name === CONSUMER_ACTIVE && words.length === 4) setTime(call, words, 'setActive');
+  else if (name === CONSUMER_SEEN && words.length === 4) setTime(call, words, 'setSeen');
   else return;
   writeNote(node.journal, database.index, name, words.join(' '));
 }
 
-function setActive({ database, keyspace, stream }: NodeCall, words: readonly string[]): void {
+function setTime({ database, keyspace, stream }: NodeCall, words: readonly string[], set: 'setActive' | 'setSeen'): void {
   const [key, groupName, consumerName] = words.map((word) => new Bytes(Buffer.from(word, 'hex')));
-  const activeMs = Number(words[3]);
+  const timeMs = Number(words[3]);
   const record = database.peek(key);
-  if (record === 0 || keyspace.records.type(record) !== TYPE_STREAM || !Number.isSafeInteger(activeMs)) return;
+  if (record === 0 || keyspace.records.type(record) !== TYPE_STREAM || !Number.isSafeInteger(timeMs)) return;
   stream.open(database, key, record);
   const group = stream.findGroup(groupName);
   const consumer = group === 0 ? 0 : stream.groups.findConsumer(group, consumerName);
-  if (consumer !== 0) stream.groups.setActive(consumer, activeMs);
+  if (consumer !== 0) stream.groups[set](consumer, timeMs);
 }
