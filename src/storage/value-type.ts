@@ -67,9 +67,12 @@ export interface RdbForm<Cursor extends Collection = Collection> {
   readonly encoding: number;
   /** It is set if each string of the value is a packed collection. */
   readonly packing?: Packing;
-  /** Reads untrusted bytes, and lets the reader fail if they are invalid. */
-  decode(into: ValueDecoder<Cursor>, reader: RdbReader, form: number): void;
+  /** Reads untrusted bytes, and lets the reader fail if they are invalid. A form of any length yields when `into.mustPause`. */
+  decode(into: ValueDecoder<Cursor>, reader: RdbReader, form: number): Steps | void;
 }
+
+/** Work that can be interrupted at each `yield`. */
+export type Steps<Result = void> = Generator<void, Result>;
 
 /** Where a packed string has the number of its entries, in how many bytes, and how many entries make one element. */
 export interface Packing {

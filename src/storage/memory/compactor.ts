@@ -18,6 +18,7 @@ import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import { HASH_LIMIT } from '../tables/tables';
+import type { Steps } from '../value-type';
 import { SEGMENT_BYTES, type Address } from './arena';
 import type { Reclaimer } from './reclaimer';
 
@@ -40,9 +41,6 @@ const RETRY_USED_FACTOR = 0.95;
 const STUCK_DECAY = 0.95;
 /** The time is checked after a page, or after so many bytes. */
 const STEP_BYTES = 64 * 1024;
-
-/** Work that can be interrupted at each `yield`. */
-type Steps = Generator<void, void>;
 
 export class Compactor {
   /** The number of records that were moved since the start. */

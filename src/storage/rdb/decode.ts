@@ -9,6 +9,9 @@
  * needs no such key: its draft is the bytes that were read. When a file is loaded, no client uses the keys yet,
  * so values are created directly under their keys (`decodeAt`).
  *
+ * A loader may let the decoder *pause* within a value. What exists of the value then becomes a draft, so that nothing
+ * expires, evicts or moves it before it is complete.
+ *
  * Every value is checked completely, whatever the setting `sanitize-dump-payload` of Redis says: no duplicate
  * names, no empty collections, no scores that are not numbers.
  *
@@ -25,7 +28,7 @@ import { ENCODING_LISTPACK, ENCODING_LISTPACK_EX, NO_EXPIRY, TYPE_STRING } from 
 import { Strings } from '../strings';
 import { Listpack } from '../structures/listpack';
 import { passesQuickCheck } from '../structures/listpack-kernel';
-import type { ValueType } from '../value-type';
+import type { Steps, ValueType } from '../value-type';
 import { countElements, hasDuplicateName, NO_LISTPACK, NOT_PACKED } from './checks';
 import { RDB_ARRAY, RDB_MODULE, RDB_MODULE_EARLY } from './format';
 import { typesByForm } from './layouts';
@@ -34,6 +37,7 @@ import type { RdbReader } from './reader';
 import { skipArray, skipModuleFields } from './skipping';
 
 const KEY = new Bytes();
+const BYTES_PER_CLOCK_CHECK = 8 * 1024;
 
 export const DUPLICATE_NAME = 'a name occurs twice';
 
@@ -52,6 +56,8 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   readonly limits: PackingLimits;
   /** Whether the value is an empty collection. No server should write one, and no key can hold one. */
   isEmpty = false;
+  /** @internal If it is set, `decode` and `decodeAt` may pause. `resume` or `discard` must follow then. */
+  isTimeUp: (() => boolean) | null = null;
 
   private readonly drafts: Database;
   private readonly cursors: readonly Collection[];
@@ -68,6 +74,9 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   private isDrafting = false;
   /** The draft, if it needs no key. */
   private readonly piece: Piece;
+  /** The rest of the work on a paused value. */
+  private steps: Steps | null = null;
+  private checkAt = 0;
 
   constructor(private readonly keyspace: Keyspace) {
     this.drafts = this.target = new Database(keyspace, INTERNAL_DATABASE);
@@ -99,10 +108,23 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     } finally {
       if (!isRight) database.delete(key);
     }
-    if (!isRight) return 0;
+    if (!isRight || this.isPaused) return 0;
     if (this.placedRecord !== 0) return this.placedRecord;
     const record = database.peek(key);
     return expiryAtMs === NO_EXPIRY ? record : database.setExpiry(record, expiryAtMs);
+  }
+
+  /** @internal */
+  get isPaused(): boolean {
+    return this.steps !== null;
+  }
+
+  /** @internal Continues a paused value. Returns whether it is a complete and valid draft now. */
+  resume(reader: RdbReader): boolean {
+    this.cursors[this.tag].open(this.drafts, KEY, this.drafts.peek(KEY));
+    if (this.steps!.next().done !== true) return false;
+    this.endPause();
+    return !reader.isFailed && !this.isEmpty;
   }
 
   /** Moves the draft to `key` of a database and replaces any existing value. */
@@ -117,6 +139,22 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     if (this.isDrafting) this.drafts.delete(KEY);
     this.isDrafting = false;
     this.piece.clear();
+    this.endPause();
+  }
+
+  private pause(steps: Steps): void {
+    const { drafts, key, target } = this;
+    const record = target === drafts ? 0 : target.peek(key);
+    if (record !== 0) drafts.putMoved(KEY, target, key, record);
+    this.isDrafting = true;
+    this.steps = steps;
+    // As with shadow databases, FLUSHALL must now leave the arena alone.
+    this.keyspace.shadows++;
+  }
+
+  private endPause(): void {
+    if (this.steps !== null) this.keyspace.shadows--;
+    this.steps = null;
   }
 
   private readAt(database: Database, key: Bytes, expiryAtMs: number, type: number, reader: RdbReader): boolean {
@@ -135,7 +173,9 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     const type = this.typesByForm[form];
     if (type === undefined) return this.readUnknown(form, reader);
     this.tag = type.tag;
-    type.rdb.forms[form].decode(this, reader, form);
+    this.checkAt = this.isTimeUp === null ? Infinity : reader.position + BYTES_PER_CLOCK_CHECK;
+    const steps = type.rdb.forms[form].decode(this, reader, form);
+    if (steps && steps.next().done !== true) this.pause(steps);
   }
 
   private readUnknown(form: number, reader: RdbReader): void {
@@ -175,6 +215,13 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     const cursor = this.cursors[this.tag];
     cursor.open(this.target, this.key, 0);
     return cursor as Cursor;
+  }
+
+  /** @internal A form asks this between two elements. No string of the reader is valid after a pause. */
+  mustPause({ position }: RdbReader): boolean {
+    if (position < this.checkAt) return false;
+    this.checkAt = position + BYTES_PER_CLOCK_CHECK;
+    return this.isTimeUp!();
   }
 
   /** Reads the number of elements or nodes of a collection. */

@@ -74,6 +74,8 @@ export interface RdbLoaderOptions {
    * cannot load a snapshot while it still has its old data.
    */
   readonly isTrial?: boolean;
+  /** @internal Whether a step may end within a large collection. A load that is given up must then be `abandon`ed. */
+  readonly dividesValues?: boolean;
   /** Whether existing keys are replaced. By default the file is refused if a key exists. */
   readonly replaces?: boolean;
   /** Whether arrays and the values of unknown modules are skipped. By default the file is refused. */
@@ -108,12 +110,16 @@ export class RdbLoader {
   private readonly keepsExpired: boolean;
   private readonly isTrial: boolean;
   private readonly replaces: boolean;
+  private readonly dividesValues: boolean;
   private readonly into: (index: number) => Database;
   private database: Database;
   private databaseIndex = 0;
   private isDone = false;
   /** Number of loaded keys that were not in a string batch. */
   private valuesLoaded = 0;
+
+  /** The RDB type of the value that is being read. */
+  private valueType = 0;
 
   /** Values of the opcodes for the next key. */
   private hasExpiry = false;
@@ -142,6 +148,7 @@ export class RdbLoader {
     this.keepsExpired = options.keepsExpired;
     this.isTrial = options.isTrial === true;
     this.replaces = options.replaces === true;
+    this.dividesValues = options.dividesValues === true;
     this.decoder = new ValueDecoder(keyspace);
     this.decoder.skipsUnknown = options.skipsUnknownKeys === true;
     this.batch = new StringBatch(keyspace);
@@ -183,6 +190,7 @@ export class RdbLoader {
     // expired in the meantime.
     const { expiredKeyPolicy } = keyspace;
     keyspace.expiredKeyPolicy = 'keep';
+    if (this.dividesValues) this.decoder.isTimeUp = isTimeUp;
     try {
       this.load(isTimeUp);
     } finally {
@@ -192,6 +200,11 @@ export class RdbLoader {
     }
     this.compress();
     return this.isDone;
+  }
+
+  /** @internal Frees the value within which the last step has ended or failed. */
+  abandon(): void {
+    this.decoder.discard();
   }
 
   private followCompression(): void {
@@ -206,7 +219,8 @@ export class RdbLoader {
   private load(isTimeUp: () => boolean): void {
     let keys = 0;
     let checkAt = this.position + BYTES_PER_CLOCK_CHECK;
-    while (!this.isDone) {
+    if (this.decoder.isPaused) this.resumeValue();
+    while (!this.isDone && !this.decoder.isPaused) {
       if (this.feed !== null && !this.hasCompleteItem(this.feed)) return;
       if (this.version === 0) this.readHeader();
       else this.readNext();
@@ -269,11 +283,12 @@ export class RdbLoader {
     const { reader, decoder, database } = this;
     const key = this.copyKey(reader.string(this.key));
     if (reader.isFailed) return;
+    this.valueType = type;
     if (this.isSkipped()) {
       try {
-        if (decoder.decode(type, reader)) this.keysExpired++;
+        if (decoder.decode(type, reader) && !decoder.isPaused) this.keysExpired++;
       } finally {
-        decoder.discard();
+        if (!decoder.isPaused) decoder.discard();
       }
     } else {
       if (this.replaces) database.delete(key);
@@ -284,6 +299,28 @@ export class RdbLoader {
         this.valuesLoaded++;
       }
     }
+    if (!decoder.isPaused) this.endValue();
+  }
+
+  private resumeValue(): void {
+    const { database, decoder, key } = this;
+    const isComplete = decoder.resume(this.reader);
+    if (decoder.isPaused) return;
+    if (isComplete && this.isSkipped()) {
+      this.keysExpired++;
+    } else if (isComplete) {
+      // A string of this name may have been waiting in the batch when the value began.
+      if (database.peek(key) !== 0) this.refuseDuplicate(key);
+      decoder.moveTo(database, key, this.expiry());
+      this.setUse(database.peek(key));
+      this.valuesLoaded++;
+    }
+    decoder.discard();
+    this.endValue();
+  }
+
+  private endValue(): void {
+    const { decoder, key, reader, valueType: type } = this;
     const unknown = type === rdb.RDB_ARRAY ? ARRAY_NAME : decoder.unknownModule;
     if (unknown !== null) this.skipOrRefuse(key, type, unknown);
     if (reader.isFailed) {

@@ -28,7 +28,7 @@ import { ListpackBuilder } from '../../storage/rdb/listpack-builder';
 import type { RdbReader } from '../../storage/rdb/reader';
 import type { RdbWriter } from '../../storage/rdb/writer';
 import { Listpack, NO_POSITION } from '../../storage/structures/listpack';
-import type { RdbCodec } from '../../storage/value-type';
+import type { RdbCodec, Steps } from '../../storage/value-type';
 import type { Hash } from './hash';
 
 /** Expiries are below this: a member of a hash has 48 bits for one. */
@@ -101,13 +101,14 @@ export function encodeField(writer: RdbWriter, field: Bytes, text: Bytes, expiry
   if (hasExpiries && isValkey) writer.int64(wide.setClamped(expiryAtMs === NO_EXPIRY ? VALKEY_NO_EXPIRY : expiryAtMs));
 }
 
-function readFields(into: ValueDecoder<Hash>, reader: RdbReader): void {
+function* readFields(into: ValueDecoder<Hash>, reader: RdbReader): Steps {
   const hash = into.open();
   for (let left = into.lengthOf(reader); left > 0; left--) {
     const field = reader.string(into.text);
     const text = reader.string(into.otherText);
     if (reader.isFailed) return;
     if (!hash.set(field, text)) return reader.fail(DUPLICATE_NAME);
+    if (into.mustPause(reader)) yield;
   }
 }
 
@@ -140,7 +141,7 @@ function readExpiringListpack(into: ValueDecoder<Hash>, reader: RdbReader, form:
   if (!addFields(into.open(), bytes, EXPIRING_STEP)) reader.fail(DUPLICATE_NAME);
 }
 
-function readExpiringFields(into: ValueDecoder<Hash>, reader: RdbReader, form: number): void {
+function* readExpiringFields(into: ValueDecoder<Hash>, reader: RdbReader, form: number): Steps {
   const hash = into.open();
   const isValkey = form === rdb.RDB_VALKEY_HASH_2;
   const soonest = form === rdb.RDB_HASH_METADATA ? readTime(reader) : 1;
@@ -155,6 +156,7 @@ function readExpiringFields(into: ValueDecoder<Hash>, reader: RdbReader, form: n
     if (!isExpiry(expiry)) reader.fail(BAD_EXPIRY);
     else if (!hash.set(field, text)) reader.fail(DUPLICATE_FIELD);
     else if (expiry !== NO_EXPIRY) hash.setExpiry(field, expiry);
+    if (into.mustPause(reader)) yield;
   }
 }
 

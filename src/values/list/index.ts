@@ -28,7 +28,7 @@ import { FrozenNodes } from '../../storage/snapshot/frozen-nodes';
 import { ChainNodes } from '../../storage/structures/chain-nodes';
 import { Listpack, LISTPACK_EMPTY_BYTES } from '../../storage/structures/listpack';
 import { writeBulks } from '../../storage/structures/listpack-bulks';
-import { valueType } from '../../storage/value-type';
+import { valueType, type Steps } from '../../storage/value-type';
 import { allocated } from '../redis-memory';
 import { List } from './list';
 
@@ -125,33 +125,22 @@ function writeElements(out: Output, key: Bytes, listpack: Listpack): void {
   }
 }
 
-function decode(into: ValueDecoder<List>, reader: RdbReader, form: number): void {
+function* decode(into: ValueDecoder<List>, reader: RdbReader, form: number): Steps {
   const list = into.open();
-  if (form === RDB_LIST) readElements(list, reader, into.text);
-  else if (form === RDB_LIST_ZIPLIST) appendNode(list, reader, listpackOfZiplist(reader.string(into.text)));
-  else readNodes(list, reader, into.text, form === RDB_LIST_QUICKLIST_2);
+  if (form === RDB_LIST) list.expect(Infinity, Infinity);
+  for (let left = form === RDB_LIST_ZIPLIST ? 1 : reader.length(); left > 0; left--) {
+    const kind = form === RDB_LIST_QUICKLIST_2 ? reader.length() : NODE_PACKED;
+    const bytes = reader.string(into.text);
+    if (reader.isFailed) break;
+    if (form === RDB_LIST) list.pushTail(bytes);
+    else if (form !== RDB_LIST_QUICKLIST_2) appendNode(list, reader, listpackOfZiplist(bytes));
+    else if (kind === NODE_PACKED) appendNode(list, reader, bytes);
+    else if (kind === NODE_PLAIN) appendNode(list, reader, listpackOf(bytes));
+    else reader.fail('a node of a list has an unknown kind');
+    if (into.mustPause(reader)) yield;
+  }
   if (reader.isFailed || list.length === 0) into.isEmpty = true;
   else list.repack(false);
-}
-
-function readElements(list: List, reader: RdbReader, text: Bytes): void {
-  list.expect(Infinity, Infinity);
-  for (let left = reader.length(); left > 0; left--) {
-    const element = reader.string(text);
-    if (reader.isFailed) return;
-    list.pushTail(element);
-  }
-}
-
-function readNodes(list: List, reader: RdbReader, text: Bytes, hasKinds: boolean): void {
-  for (let left = reader.length(); left > 0; left--) {
-    const kind = hasKinds ? reader.length() : NODE_PACKED;
-    const bytes = reader.string(text);
-    if (reader.isFailed) return;
-    if (kind === NODE_PACKED) appendNode(list, reader, hasKinds ? bytes : listpackOfZiplist(bytes));
-    else if (kind === NODE_PLAIN) appendNode(list, reader, listpackOf(bytes));
-    else return reader.fail('a node of a list has an unknown kind');
-  }
 }
 
 /** Appends a node, unless it has no elements. */

@@ -17,7 +17,7 @@ import { NO_TEXT } from '../../storage/snapshot/format';
 import { FrozenTable } from '../../storage/snapshot/frozen-table';
 import { Intset, isValidIntset } from '../../storage/structures/intset';
 import { NO_POSITION } from '../../storage/structures/listpack';
-import { valueType } from '../../storage/value-type';
+import { valueType, type Steps } from '../../storage/value-type';
 import { DICT_ENTRY_BYTES, dictBytes, sdsBytes } from '../redis-memory';
 import { MemberSet } from './set';
 
@@ -86,7 +86,7 @@ export const setType = valueType({
   },
 });
 
-function readMembers(into: ValueDecoder<MemberSet>, reader: RdbReader): void {
+function* readMembers(into: ValueDecoder<MemberSet>, reader: RdbReader): Steps {
   const count = into.lengthOf(reader);
   const isLarge = count > into.limits['set-max-intset-entries'];
   const set = isLarge ? openAsTable(into) : into.open();
@@ -95,6 +95,7 @@ function readMembers(into: ValueDecoder<MemberSet>, reader: RdbReader): void {
     const name = reader.string(into.text);
     if (reader.isFailed) return;
     if (!set.add(name)) return reader.fail(DUPLICATE_NAME);
+    if (into.mustPause(reader)) yield;
   }
 }
 

@@ -26,7 +26,7 @@ import { listpackOfZiplist } from '../../storage/rdb/legacy';
 import type { RdbReader } from '../../storage/rdb/reader';
 import { beginPart, ELEMENTS_MAX, writeNumber, writeText } from '../../storage/snapshot/command-words';
 import { NO_POSITION } from '../../storage/structures/listpack';
-import { valueType } from '../../storage/value-type';
+import { valueType, type Steps } from '../../storage/value-type';
 import { DICT_ENTRY_BYTES, dictBytes, sdsBytes } from '../redis-memory';
 import { FrozenTree } from './frozen-tree';
 import { preciseScoreText } from './score-text';
@@ -145,7 +145,7 @@ function writeScore(out: Output, score: number): void {
   writeBulk(out, text, 0, text.length);
 }
 
-function readMembers(into: ValueDecoder<SortedSet>, reader: RdbReader, form: number): void {
+function* readMembers(into: ValueDecoder<SortedSet>, reader: RdbReader, form: number): Steps {
   const count = into.lengthOf(reader);
   const set = into.open();
   if (count > 0) set.expect(count);
@@ -155,6 +155,7 @@ function readMembers(into: ValueDecoder<SortedSet>, reader: RdbReader, form: num
     if (reader.isFailed) return;
     if (Number.isNaN(score)) return reader.fail('a score is not a number');
     if (set.add(score, name) !== ADDED) return reader.fail(DUPLICATE_NAME);
+    if (into.mustPause(reader)) yield;
   }
 }
 

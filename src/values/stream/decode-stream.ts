@@ -11,9 +11,11 @@ import { Int64 } from '../../storage/int64';
 import type { Stream } from './stream';
 import { UNKNOWN } from './stream-groups';
 import { STREAM_ID_BYTES, StreamId } from './stream-id';
+import type { ValueDecoder } from '../../storage/rdb/decode';
 import * as rdb from '../../storage/rdb/format';
 import type { RdbReader } from '../../storage/rdb/reader';
 import { IDMP_DURATION_SECONDS, IDMP_MAXSIZE } from '../../storage/stream-totals';
+import type { Steps } from '../../storage/value-type';
 import { narrowDeliveries, PLAIN_DELIVERIES_MAX } from './deliveries';
 import { ADDED, DUPLICATES } from './stream-producers';
 import { StreamCheck } from './stream-check';
@@ -27,13 +29,15 @@ export class StreamDecoder {
   private readonly text = new Bytes();
   private readonly bytes = new Bytes();
 
+  constructor(private readonly into: ValueDecoder) {}
+
   /**
    * Reads a stream of the given RDB type into `stream`, which must point at a missing key. If the data is
    * invalid, the reader fails.
    */
-  decode(stream: Stream, type: number, reader: RdbReader): void {
+  *decode(stream: Stream, type: number, reader: RdbReader): Steps {
     stream.create();
-    this.readNodes(stream, reader);
+    yield* this.readNodes(stream, reader);
     if (reader.length() !== this.check.entries) return reader.fail();
     if (this.readId(reader).compare(this.check.lastId) < 0) return reader.fail();
     stream.setLastId(this.id);
@@ -45,12 +49,12 @@ export class StreamDecoder {
       stream.setMaxDeletedId(this.readId(reader));
       stream.entriesAdded = this.readNumber(reader);
     }
-    for (let left = reader.length(); left > 0 && !reader.isFailed; left--) this.readGroup(stream, type, reader);
-    if (type >= rdb.RDB_STREAM_LISTPACKS_4) this.readProducers(stream, reader);
+    for (let left = reader.length(); left > 0 && !reader.isFailed; left--) yield* this.readGroup(stream, type, reader);
+    if (type >= rdb.RDB_STREAM_LISTPACKS_4) yield* this.readProducers(stream, reader);
   }
 
   /** A stream that has never had producers, and has the limits of a new stream, gets no ledger. */
-  private readProducers(stream: Stream, reader: RdbReader): void {
+  private *readProducers(stream: Stream, reader: RdbReader): Steps {
     const seconds = this.readNumber(reader);
     const receiptsMax = this.readNumber(reader);
     if (seconds < 1 || seconds > IDMP_DURATION_SECONDS.max) return reader.fail();
@@ -64,6 +68,7 @@ export class StreamDecoder {
         if (reader.isFailed) return;
         stream.addReceipt(producer, name, this.id);
       }
+      if (this.into.mustPause(reader)) yield;
     }
     for (const counter of [ADDED, DUPLICATES] as const) {
       const count = this.readNumber(reader);
@@ -71,7 +76,7 @@ export class StreamDecoder {
     }
   }
 
-  private readNodes(stream: Stream, reader: RdbReader): void {
+  private *readNodes(stream: Stream, reader: RdbReader): Steps {
     const { check, id } = this;
     check.start();
     for (let left = reader.length(); left > 0; left--) {
@@ -82,10 +87,11 @@ export class StreamDecoder {
       const { entries } = check;
       if (!check.accepts(id, bytes)) return reader.fail();
       stream.appendNode(id, bytes, check.entries - entries);
+      if (this.into.mustPause(reader)) yield;
     }
   }
 
-  private readGroup(stream: Stream, type: number, reader: RdbReader): void {
+  private *readGroup(stream: Stream, type: number, reader: RdbReader): Steps {
     const { groups } = stream;
     const name = reader.string(this.text);
     this.readId(reader);
@@ -99,10 +105,12 @@ export class StreamDecoder {
       const deliveredMs = this.readTime(reader);
       const deliveries = this.readDeliveries(reader);
       if (reader.isFailed || !groups.addUnassigned(group, this.id, deliveredMs, deliveries)) return reader.fail();
+      if (this.into.mustPause(reader)) yield;
     }
     let assigned = 0;
     for (let left = reader.length(); left > 0 && !reader.isFailed; left--) {
-      assigned += this.readConsumer(stream, group, type, reader);
+      assigned += yield* this.readConsumer(stream, group, type, reader);
+      if (this.into.mustPause(reader)) yield;
     }
     const released = type >= rdb.RDB_STREAM_LISTPACKS_5 ? reader.length() : 0;
     if (assigned + released !== pending) return reader.fail();
@@ -111,12 +119,13 @@ export class StreamDecoder {
       const entry = reader.isFailed ? 0 : groups.findPending(group, this.id);
       if (entry === 0 || groups.pending.consumer(entry) !== 0) return reader.fail();
       groups.release(group, entry, this.id);
+      if (this.into.mustPause(reader)) yield;
     }
     if (groups.pending.order.releasedCount(group) !== released) reader.fail();
   }
 
   /** Reads a consumer. Returns the number of its pending entries. */
-  private readConsumer(stream: Stream, group: Address, type: number, reader: RdbReader): number {
+  private *readConsumer(stream: Stream, group: Address, type: number, reader: RdbReader): Steps<number> {
     const { groups } = stream;
     const name = reader.string(this.text);
     const seenMs = this.readTime(reader);
@@ -134,6 +143,7 @@ export class StreamDecoder {
         reader.fail();
         return 0;
       }
+      if (this.into.mustPause(reader)) yield;
     }
     return pending;
   }

@@ -16,7 +16,7 @@ import {
 import type { RdbReader } from '../../storage/rdb/reader';
 import type { FrozenSource } from '../../storage/snapshot/frozen';
 import { FrozenNodes } from '../../storage/snapshot/frozen-nodes';
-import { valueType, type RdbForm } from '../../storage/value-type';
+import { valueType, type RdbForm, type Steps } from '../../storage/value-type';
 import { allocated } from '../redis-memory';
 import { RESTORED_PENDING_MAX, StreamCommands } from './command-streams';
 import { StreamDecoder } from './decode-stream';
@@ -124,9 +124,9 @@ function formOf(layout: string): RdbForm<Stream> {
   return { layout, encoding: ENCODING_STREAM, decode };
 }
 
-function decode(into: ValueDecoder<Stream>, reader: RdbReader, form: number): void {
-  if (!decoders.has(into)) decoders.set(into, new StreamDecoder());
-  decoders.get(into)!.decode(into.open(), form, reader);
+function decode(into: ValueDecoder<Stream>, reader: RdbReader, form: number): Steps {
+  if (!decoders.has(into)) decoders.set(into, new StreamDecoder(into));
+  return decoders.get(into)!.decode(into.open(), form, reader);
 }
 
 function commandsOf(keyspace: Keyspace): StreamCommands {

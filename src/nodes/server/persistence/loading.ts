@@ -156,6 +156,7 @@ export class Loading implements LoadingProgress {
   close(): void {
     this.file?.close();
     this.file = null;
+    if (this.loader instanceof RdbLoader) this.loader.abandon();
     this.loader = null;
   }
 
@@ -167,6 +168,7 @@ export class Loading implements LoadingProgress {
     const keepsExpired = this.isAppendOnly || this.tailIds.length > 0;
     return new RdbLoader(this.node.keyspace, this.file, {
       keepsExpired,
+      dividesValues: true,
       replaces: this.replaces,
       skipsUnknownKeys: this.node.settings.values['skip-unknown-keys'],
       stringBytesMax: STREAM_LIMITS.bulkBytesMax,

@@ -43,7 +43,7 @@ const SLICE_MS = 10;
 const ASYNC_SLICE_MS = 2;
 /** How many bytes may wait to be loaded. More are accepted only if the loader cannot continue without them. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
-const LOADER_OPTIONS = { keepsExpired: true, stringBytesMax: 2 ** 32 - 1 };
+const LOADER_OPTIONS = { keepsExpired: true, dividesValues: true, stringBytesMax: 2 ** 32 - 1 };
 
 /** Part of the name of temporary files, so that each name is used once. */
 let filesMade = 0;
@@ -213,6 +213,7 @@ export class FullSyncLoader implements LoadingProgress {
       // A large value may fit only when the old data are gone.
       if (!(error instanceof MemoryLimitReached)) throw error;
     }
+    trial.abandon();
     this.trial = null;
     this.closeSource();
     this.loadFile();
@@ -319,6 +320,7 @@ export class FullSyncLoader implements LoadingProgress {
 
   private end(): void {
     this.isOver = true;
+    (this.trial ?? this.loader)?.abandon();
     this.file?.close();
     this.file = null;
     this.closeSource();
