@@ -39,7 +39,14 @@ describe.runIf(process.platform === 'linux')('the threads of cache-server', () =
   });
 
   test('keep a policy that the operator has chosen', async () => {
-    expect(await policiesOf('native', ['chrt', '--idle', '0'])).toEqual({ main: IDLE, others: [IDLE] });
+    // A whole process with this policy would not start on a busy machine. So only one thread gets it, before the server runs.
+    const script = `import { execFileSync } from 'node:child_process';
+      import { readdirSync } from 'node:fs';
+      const threads = readdirSync('/proc/self/task').map(Number).filter((thread) => thread !== process.pid);
+      execFileSync('chrt', ['--idle', '--pid', '0', String(Math.min(...threads))]);`;
+    const preload = `NODE_OPTIONS=--import=data:text/javascript;base64,${btoa(script)}`;
+    const { main, others } = await policiesOf('native', ['env', '-u', 'INVOCATION_ID', preload]);
+    expect([main, new Set(others)]).toEqual([OTHER, new Set([BATCH, IDLE])]);
   });
 
   test('the addon refuses other processes and other values', async () => {
