@@ -103,6 +103,8 @@ export interface Observation {
   readonly ageMs: number;
   /** Why the last attempt to get its INFO has failed. */
   readonly failure: string;
+  /** How far it is with a load or a synchronisation; empty if it does neither. */
+  readonly progress?: string;
 }
 
 /** Watches the data nodes. It works on every config server. */

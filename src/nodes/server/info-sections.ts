@@ -33,7 +33,7 @@ import { controlPlaneFields } from './control/info';
 import type { DataNode } from './data-node';
 import { compressionFields } from './memory/compression';
 import { moveFields } from './moves/info';
-import { fileStateFields, persistenceFields } from './persistence/info';
+import { fileStateFields, persistenceFields, progressFields } from './persistence/info';
 import { replicationFields, replicationMemoryFields } from './replication/info';
 
 export const SECTIONS: Sections<DataNode> = {
@@ -65,6 +65,7 @@ export const MEMBER_SECTION = sectionInParts('Member', (node: DataNode) => [
     number_of_libraries: node.scripting.functions.libraries.length,
   },
   fileStateFields(node),
+  progressFields(node),
   replicationFields(node),
   controlPlaneFields(node),
   keyspaceFields(node),

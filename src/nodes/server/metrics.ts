@@ -90,7 +90,8 @@ function isReady({ controlPlane, isReplica, isShuttingDown, replication, setting
   if (states.isLoading || isShuttingDown) return false;
   // A removed replica still follows its former master.
   if (settings.values['group'] > 0 && controlPlane?.duty === 'unassigned') return false;
-  return isReplica ? replication.replicaRole.isConnected : states.leaseRefusal === null;
+  if (!isReplica) return states.leaseRefusal === null;
+  return replication.replicaRole.isConnected && controlPlane?.isBehind !== true;
 }
 
 function* infoSamples(node: DataNode): Iterable<Sample> {

@@ -35,6 +35,8 @@ export interface ServerLeaseAnswer {
   readonly forkOffset: number;
   /** The id of the cluster, if its view has one. */
   readonly cluster?: string;
+  /** The replica is recorded as out of sync. It cannot tell that by itself while its stream arrives. */
+  readonly isBehind?: boolean;
 }
 
 export interface ProxyLeaseAnswer {
@@ -75,6 +77,7 @@ export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string |
     forkStream,
     forkOffset,
     ...(cluster ? [cluster] : []),
+    ...(cluster && answer.isBehind === true ? [1] : []),
   ];
 }
 
@@ -93,6 +96,7 @@ export function readServerAnswer(values: readonly Reply[]): ServerLeaseAnswer | 
     forkStream: textOf(values[7]),
     forkOffset: wholeOf(values[8]),
     ...(values.length > 9 && { cluster: textOf(values[9]) }),
+    ...(values.length > 10 && { isBehind: wholeOf(values[10]) === 1 }),
   };
   if (answer.leaseMs < 0 || answer.viewVersion < 0) return null;
   if (duty === 'follow' && (answer.host === '' || answer.port < 1 || answer.port > PORT_MAX)) return null;

@@ -5,15 +5,20 @@ export interface MemberRow {
   readonly role: string;
   readonly health: string;
   readonly link: string;
-  /** It is missing from older versions. */
+  /** These two are missing from older versions. */
   readonly problem?: string;
+  readonly 'in-sync'?: 'yes' | 'no';
+  /** While it loads, synchronises or catches up: how far it is, and for how long it has come no further. */
+  readonly progress?: string;
+  readonly 'stalled-ms'?: number;
   /** It is missing if the node takes writes without replicas. */
   readonly 'replicas-needed'?: number;
 }
 
 /** Why a member does not do its work, as the rest of a sentence about it; null if it does. */
-export function memberProblem({ health, link, problem, role }: MemberRow): string | null {
+export function memberProblem({ health, link, problem, progress, role, 'in-sync': inSync }: MemberRow): string | null {
   if (problem) return `is not fit (${health}): ${problem}`;
   if (health !== 'up') return `is ${health}`;
-  return role === 'master' || link === 'up' ? null : 'is not in sync with its master';
+  if (role === 'master' || (link === 'up' && inSync !== 'no')) return null;
+  return `is not in sync with its master${progress ? ` (${progress})` : ''}`;
 }

@@ -41,8 +41,7 @@ export async function readFacts(control: ConfigClient, initial: Pick<Layout, 'gr
       const isFit =
         row !== undefined &&
         group.state === 'serving' &&
-        memberProblem(row) === null &&
-        (role === 'master' || row['in-sync'] === 'yes');
+        memberProblem(row) === null;
       const state = isFit ? 'fit' : row?.health === 'down' ? 'down' : 'unfit';
       return { id, host, group: group.id, isMaster: role === 'master', state };
     }),

@@ -57,11 +57,10 @@ export type ConfigListRow = Texts<'address' | 'peer-address' | 'zone'> &
 export type GroupListRow = Numbers<'id' | 'epoch' | 'slots' | 'weight'> &
   Texts<'engine' | 'state' | 'automatic-failover'>;
 
-/** A row of NODE LIST. `in-sync` is missing from older versions. */
+/** A row of NODE LIST. */
 export type NodeListRow = MemberRow &
   Texts<'zone' | 'run-id' | 'reported-role' | 'stream'> &
-  Numbers<'offset' | 'priority'> &
-  Readonly<{ 'in-sync'?: 'yes' | 'no' }>;
+  Numbers<'offset' | 'priority'>;
 
 /** A row of STRAYS LIST and STRAYS MOVE. */
 export type StrayRow = Numbers<'group' | 'keys'> & Texts<'state' | 'problem'>;

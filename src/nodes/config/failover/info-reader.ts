@@ -60,6 +60,10 @@ export interface NodeInfo {
     readonly evicts: boolean;
     readonly hasVictims?: boolean;
   };
+  /** How far its load, its full synchronisation and its own snapshot are. A number is 0 if it is unknown. */
+  readonly work?: Readonly<
+    Record<'loadedBytes' | 'loadBytes' | 'receivedBytes' | 'snapshotBytes' | 'checkedBytes' | 'savedShare', number>
+  >;
   /** These are present only while they have a value. They say why it cannot connect to its master, and to a config server. */
   readonly linkError?: string;
   readonly configError?: string;
@@ -133,7 +137,20 @@ export function readInfo(text: string): NodeInfo | null {
     replicaLags: isReplica ? null : replicaLagsOf(text),
     evictsAnyKey,
     memory,
+    work: workOf((name) => number(name, 0)),
     ...faultsOf(word),
+  };
+}
+
+function workOf(number: (name: string) => number): NonNullable<NodeInfo['work']> {
+  const keys = number('current_save_keys_total');
+  return {
+    loadedBytes: number('loading_loaded_bytes'),
+    loadBytes: number('loading_total_bytes'),
+    receivedBytes: number('master_sync_read_bytes'),
+    snapshotBytes: number('master_sync_total_bytes'),
+    checkedBytes: number('slotcache_sync_checked_bytes'),
+    savedShare: keys === 0 ? 0 : number('current_save_keys_processed') / keys,
   };
 }
 

@@ -17,6 +17,7 @@ import { serverCan } from '../../../slots';
 import type { Attestation } from './attestation';
 import type { ControlHost, LinkReply, ServerLink } from '../control-host';
 import { printable, readInfo, type NodeInfo } from './info-reader';
+import { Progress } from './progress';
 
 export const INFO_INTERVAL_MS = 250;
 /** Ticks vary a little. What is due within this share of the time between pings does not wait for another tick. */
@@ -73,6 +74,7 @@ export class MemberConnection {
   calledMs = -Infinity;
   /** When the node last answered after a long silence, monotonic ms. */
   returnedMs = -Infinity;
+  readonly progress = new Progress();
   private link: ServerLink | null = null;
   private dialledMs = -Infinity;
   private pingedMs = -Infinity;

@@ -342,13 +342,14 @@ export class Monitor implements MonitorPart {
       info: ageMs <= INFO_AGE_MS_MAX ? info : null,
       ageMs,
       failure: refusal ?? (failure || 'no answer'),
+      progress: ageMs <= INFO_AGE_MS_MAX ? this.connections.get(memberId)!.progress.text : '',
     };
   }
 
   describe(memberId: string): Figures {
     const info = this.info(memberId);
     const report = info?.report;
-    const { health, problem, info: fresh } = this.observation(memberId);
+    const { health, problem, info: fresh, progress } = this.observation(memberId);
     const link = fresh === null && health !== 'busy' ? 'unknown' : report?.isLinkUp === true ? 'up' : 'down';
     return {
       health,
@@ -367,6 +368,7 @@ export class Monitor implements MonitorPart {
       duty: info?.duty ?? '',
       'replication-error': info?.replicationError ?? '',
       ...(info?.replicasNeeded ? { 'replicas-needed': info.replicasNeeded } : {}),
+      ...(progress && { progress, 'stalled-ms': Math.round(this.nowMs - this.connections.get(memberId)!.progress.advancedMs) }),
     };
   }
 
@@ -420,6 +422,13 @@ export class Monitor implements MonitorPart {
     if (opinion !== null) this.sendIfChanged();
   }
 
+  private informed({ info, memberId, progress }: MemberConnection): void {
+    const { state } = this.host;
+    const master = this.info(this.memberIndex.at(state, memberId)?.group.master?.id ?? '');
+    progress.update(info!, master, state.members.get(memberId)?.gap !== undefined, this.nowMs);
+    this.notifyListeners(memberId);
+  }
+
   private connect(memberId: string, address: { readonly host: string; readonly port: number }): void {
     const connection: MemberConnection = new MemberConnection(this.host, memberId, address, {
       alive: () => this.alive(connection),
@@ -430,7 +439,7 @@ export class Monitor implements MonitorPart {
         this.detector.refused(memberId, nowMs);
         this.sendIfChanged();
       },
-      informed: () => this.notifyListeners(memberId),
+      informed: () => this.informed(connection),
     });
     this.connections.set(memberId, connection);
     connection.tick(this.nowMs, this.pingIntervalMs, this.silenceMsMax);

@@ -29,7 +29,7 @@ export function* memberFindings(
   const { critical, warning } = about(subject);
   const isServing = role === 'master' && state.view.slotsOf(group.id).length > 0;
   const outage = isServing ? critical : warning;
-  const { failure, health, info, problem } = observation;
+  const { failure, health, info, problem, progress } = observation;
   if (health === 'wrong-node') return yield outage(health, problem, 'Correct its address or its directory.');
   if (info === null) {
     const { cause, remedy } = diagnoseAny(failure, WATCH_LOGIN);
@@ -47,17 +47,22 @@ export function* memberFindings(
     else yield outage(health, `It gets no lease, because it cannot use a config server: ${found.cause}.`, found.remedy);
   }
   if (info.certificateEnd !== undefined) yield certificateFinding(subject, info.certificateEnd);
-  // During a change of master, the roles are in flux.
-  if (group.state !== 'serving') return;
-  if (role === 'master') yield* masterFindings(subject, info, outage);
-  else yield* replicaFindings(subject, info, state.members.get(id)?.gap !== undefined);
+  const doing = progress ? `It is ${progress}.` : null;
+  // During a change of master, the roles are in flux. But it may wait for this load.
+  if (group.state !== 'serving') {
+    if (doing !== null && info.report.isLoading) yield warning('syncing', doing, 'Wait until it has them.');
+  } else if (role === 'master') {
+    yield* masterFindings(subject, info, outage, doing);
+  } else {
+    yield* replicaFindings(subject, info, state.members.get(id)?.gap !== undefined, doing);
+  }
 }
 
-function* masterFindings(subject: Subject, { memory, report }: NodeInfo, outage: MakeFinding): Iterable<Finding> {
+function* masterFindings(subject: Subject, { memory, report }: NodeInfo, outage: MakeFinding, doing: string | null): Iterable<Finding> {
   if (report.isLoading || report.isPending || report.role !== 'master')
     return yield outage(
       'no-master',
-      'It is loading its data, or has not taken its role yet.',
+      doing ?? 'It is loading its data, or has not taken its role yet.',
       'Wait, and read its log.',
     );
   const share = memory.maxBytes === 0 || memory.hasVictims === true ? 0 : memory.usedBytes / memory.maxBytes;
@@ -70,13 +75,13 @@ function* masterFindings(subject: Subject, { memory, report }: NodeInfo, outage:
     );
 }
 
-function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean): Iterable<Finding> {
+function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doing: string | null): Iterable<Finding> {
   const { warning } = about(subject);
   const { linkError, replicationError, report } = info;
   if (replicationError !== '') {
     yield warning('no-link', `It has stopped following its master: ${replicationError}`, 'Read its log.');
   } else if (report.isSyncing || report.isLoading) {
-    yield warning('syncing', 'It is loading the data of its group.', 'Wait until it has them.');
+    yield warning('syncing', doing ?? 'It is loading the data of its group.', 'Wait until it has them.');
   } else if (linkError !== undefined) {
     const { cause, remedy } = diagnoseAny(linkError, MASTER_LOGIN);
     yield warning('no-link', `It gets no writes from its master: ${cause}.`, remedy);
@@ -84,7 +89,7 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean): It
     const remedy = 'If that lasts, read its log, and check its masterauth and tls-replication.';
     yield warning('no-link', 'It is not connected to its master.', remedy);
   } else if (hasGap) {
-    yield warning('behind', 'It does not keep up with its master.', 'Check the network between them, and its CPU.');
+    yield warning('behind', doing ?? 'It does not keep up with its master.', 'If that lasts, check the network between them, and its CPU.');
   }
 }
 

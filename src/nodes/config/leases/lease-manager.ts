@@ -147,6 +147,7 @@ export class LeaseManager implements LeaseManagerPart {
       port,
       forkStream: fork?.stream ?? '',
       forkOffset: fork?.offset ?? -1,
+      isBehind: this.host.state.members.get(member.id)?.gap !== undefined,
     });
   }
 

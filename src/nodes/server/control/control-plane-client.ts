@@ -46,6 +46,8 @@ import { WriteFreeze } from './write-freeze';
 
 /** The lease that the node grants itself under the failpoint `pending-serves`. */
 const FAILPOINT_LEASE_MS = 3_600_000;
+/** The word that this replica is behind counts only for so long, because the config servers may be gone before it has caught up. */
+const BEHIND_MS = 10_000;
 /** How often the leases are checked if no client sends anything. */
 const TICK_MS = 50;
 const STORE_EVERY_MS = 500;
@@ -90,6 +92,7 @@ export class ControlPlaneClient implements ViewFollower {
   /** Why the last duty was refused; else ''. */
   private refusedDuty = '';
   private unassignedAnswers = 0;
+  private behindUntilMs = -Infinity;
   private storeInMs = STORE_EVERY_MS;
   /** How much longer a new master pauses writes for which it lacks replicas. */
   private replicasAwaitedMs = 0;
@@ -167,6 +170,11 @@ export class ControlPlaneClient implements ViewFollower {
   /** The writes that were last discarded since the start; null if there were none. */
   get lastDemotion(): Demotion | null {
     return this.rollback.last;
+  }
+
+  /** @internal Whether the config servers count this replica as out of sync. */
+  get isBehind(): boolean {
+    return this.node.world.clock.monotonicMs() < this.behindUntilMs;
   }
 
   /** How many replicas the group of this node has in the view. */
@@ -351,6 +359,7 @@ export class ControlPlaneClient implements ViewFollower {
       return;
     }
     this.answeredMs = arrivedMs;
+    this.behindUntilMs = answer.isBehind === true ? arrivedMs + BEHIND_MS : -Infinity;
     this.guard.answered(sentMs);
     this.consider(answer, sentMs, arrivedMs);
     if (answer.viewVersion <= this.node.moves!.view.version) this.node.moves!.viewConfirmed(sentMs);

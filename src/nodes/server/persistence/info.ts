@@ -23,7 +23,7 @@ export function fileStateFields({ persistence, states }: DataNode) {
 export function persistenceFields(node: DataNode): Fields {
   const { persistence } = node;
   const { appendOnly, saves, rewrites } = persistence;
-  const run = saves.running ?? rewrites.running;
+  const run = saves.running ?? rewrites.running ?? node.replication.syncs.run;
   const state = fileStateFields(node);
   const secondsOf = (beganMs: number): number => Math.floor((node.world.clock.monotonicMs() - beganMs) / 1000);
   return {
@@ -73,6 +73,13 @@ function appendOnlyFields({ persistence }: DataNode): Fields {
     aof_pending_bio_fsync: Number(appendOnly.isSyncUnderWay),
     aof_delayed_fsync: appendOnly.delayedSyncs,
   };
+}
+
+/** How far a snapshot for replicas is, and a load. Config servers derive the progress of a member from these. */
+export function progressFields(node: DataNode): Fields {
+  const { run } = node.replication.syncs;
+  const saved = run && { current_save_keys_processed: run.keysDone, current_save_keys_total: run.keysTotal };
+  return { ...saved, ...loadingFields(node) };
 }
 
 function loadingFields({ persistence }: DataNode): Fields {

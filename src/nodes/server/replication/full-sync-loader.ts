@@ -52,7 +52,7 @@ export class FullSyncLoader implements LoadingProgress {
   readonly startedAt: number;
   readonly rdbUsedBytes = 0;
 
-  private readonly beganMs: number;
+  private beganMs: number;
   /** The trial and the load have the same options, even if a setting changes between them. */
   private readonly loaderOptions: ConstructorParameters<typeof RdbLoader>[2];
   private path = '';
@@ -78,7 +78,7 @@ export class FullSyncLoader implements LoadingProgress {
     private readonly node: DataNode,
     mode: FullSyncMode,
     private readonly position: { readonly id: string; readonly offset: number },
-    private readonly expectedBytes: number | null,
+    private expectedBytes: number | null,
     private readonly isSameStream: boolean,
     private readonly listener: FullSyncListener,
   ) {
@@ -106,6 +106,10 @@ export class FullSyncLoader implements LoadingProgress {
 
   get loadedBytes(): number {
     return this.loader?.position ?? 0;
+  }
+
+  get checkedBytes(): number {
+    return this.trial?.position ?? 0;
   }
 
   get etaSeconds(): number {
@@ -155,7 +159,10 @@ export class FullSyncLoader implements LoadingProgress {
   }
 
   private loadFile(): void {
-    this.beginLoading(this.openFile());
+    const file = this.openFile();
+    this.expectedBytes = file.size;
+    this.beganMs = this.node.world.clock.monotonicMs();
+    this.beginLoading(file);
   }
 
   /** Gives up, and does not call `done`. */

@@ -96,6 +96,7 @@ function linkFields(node: DataNode): Fields {
       master_sync_left_bytes: totalBytes - syncedBytes,
       master_sync_perc: totalBytes === 0 ? '0.00' : ((syncedBytes * 100) / totalBytes).toFixed(2),
       master_sync_last_io_seconds_ago: Math.max(0, lastIoSeconds),
+      slotcache_sync_checked_bytes: replicaRole.checkedBytes,
     });
   }
   if (!isConnected)

@@ -171,6 +171,11 @@ export class ReplicaRole implements Flushable {
     return this.link.transfer?.totalBytes ?? 0;
   }
 
+  /** @internal How much of a received snapshot has been checked, while that goes on; else 0. */
+  get checkedBytes(): number {
+    return this.loader?.checkedBytes ?? 0;
+  }
+
   /** Bytes received from all masters. */
   get receivedBytes(): number {
     return this.link.receivedBytes;

@@ -34,8 +34,8 @@ const FINISH_MS_MAX = 1000;
 export class ReplicaSyncs {
   /** The sessions of the replicas. */
   readonly sessions = new Map<ReplicaFeed, Session>();
-  /** The snapshot that is being made; null if none is. */
-  private run: SnapshotRun | null = null;
+  /** @internal The snapshot that is being made; null if none is. */
+  run: SnapshotRun | null = null;
   /** The replicas that it is for. */
   private group: readonly ReplicaFeed[] = [];
   /** Called when the last replica has disconnected. */

@@ -31,7 +31,8 @@ export async function whyNotReady(
   const whyNot = async (node: NodeRecord): Promise<string | null> => {
     if (isRetiring(node)) return null;
     if (node.kind === 'balancer') return (await pageOf(control, node, '/metrics')) === null ? 'does not answer' : null;
-    if ((await pageOf(control, node, '/ready')) === null) return 'is not ready';
+    const member = members.find(({ id }) => id === endpointOf(node));
+    if ((await pageOf(control, node, '/ready')) === null) return `is ${member?.progress ?? 'not ready'}`;
     if (node.kind === 'mirror') return null;
     if (node.kind === 'config') {
       const role = configRowOf(configs, node)?.role;
@@ -45,12 +46,18 @@ export async function whyNotReady(
       const refusing = cluster.bound.includes(node.id) ? balancers.find(refuses) : undefined;
       return refusing === undefined ? null : `gets no clients from ${refusing.id}`;
     }
-    const member = members.find(({ id }) => id === endpointOf(node));
     return member === undefined ? 'is in no group' : memberProblem(member);
   };
   const reasons = await Promise.all(nodes.map(whyNot));
   const first = reasons.findIndex((reason) => reason !== null);
   return first < 0 ? null : `${nodes[first].id} ${reasons[first]}`;
+}
+
+/** For how long none of the nodes has come further with its data; Infinity if none loads or synchronises. */
+export async function stalledMsOf(control: Control, nodes: readonly NodeRecord[]): Promise<number> {
+  const ids = nodes.map(endpointOf);
+  const members = (await control.read('NODE LIST')).filter(({ id }) => ids.includes(id));
+  return Math.min(...members.map((member) => member['stalled-ms'] ?? Infinity));
 }
 
 /** Resolves with null unless the status is 200. */

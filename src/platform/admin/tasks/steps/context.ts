@@ -8,7 +8,7 @@
 import { MINUTE_MS, pause } from '../../../../base';
 import { Problem, type ChangeRequest, type OperationContext } from '../../../../operations';
 import { Control } from '../../clusters/control';
-import { whyNotReady } from '../../clusters/readiness';
+import { stalledMsOf, whyNotReady } from '../../clusters/readiness';
 import { CLUSTERS, nodesOf, type ClusterRecord, type NodeRecord } from '../../clusters/records';
 import type { Deployer } from '../../hosts/deployer';
 import type { Plan, Step, StepFields } from '../../plans/plan';
@@ -24,7 +24,7 @@ export interface StepHandler<Does extends keyof StepFields> {
 export type StepHandlers<Does extends keyof StepFields> = { readonly [Each in Does]: StepHandler<Each> };
 
 const POLL_MS = 100;
-/** A replica may have to copy gigabytes. */
+/** This time begins again whenever a node comes further with its data. */
 const READY_WITHIN_MS = 15 * MINUTE_MS;
 
 export class StepContext {
@@ -80,10 +80,14 @@ export class StepContext {
     if (failure !== undefined) throw failure.reason;
   }
 
-  /** Waits until `whyNot` returns null. Its errors count as reasons. */
-  async until(whyNot: () => Promise<string | null>, limitMs: number): Promise<void> {
+  /**
+   * Waits until `whyNot` returns null. Its errors count as reasons.
+   * @param stalledMs says how long ago the work has last advanced; the limit counts from then
+   */
+  async until(whyNot: () => Promise<string | null>, limitMs: number, stalledMs?: () => Promise<number>): Promise<void> {
     const { clock, timers } = this.platform.world;
     const sinceMs = clock.monotonicMs();
+    let advancedMs = sinceMs;
     for (;;) {
       const reason = await whyNot().catch((error: Error) => {
         if (error instanceof Problem) throw error;
@@ -92,7 +96,9 @@ export class StepContext {
       if (reason === null) return;
       this.report(reason);
       const waitedMs = clock.monotonicMs() - sinceMs;
-      if (waitedMs > limitMs) throw new Problem('unavailable', `${reason}, after ${Math.round(limitMs / 1000)} s`);
+      if (stalledMs !== undefined && waitedMs > limitMs / 2)
+        advancedMs = Math.max(advancedMs, clock.monotonicMs() - (await stalledMs().catch(() => Infinity)));
+      if (clock.monotonicMs() - advancedMs > limitMs) throw new Problem('unavailable', `${reason}, after ${Math.round(limitMs / 1000)} s`);
       await pause(timers, Math.min(10 * POLL_MS, POLL_MS + waitedMs / 20), this.signal);
     }
   }
@@ -100,7 +106,7 @@ export class StepContext {
   /** Gives up early on a node that cannot become ready by itself. */
   untilReady(nodes: readonly NodeRecord[]): Promise<void> {
     const { deployer, platform } = this;
-    return this.until(async () => {
+    const whyNot = async (): Promise<string | null> => {
       for (const node of nodes) {
         if (deployer.isLost(node)) throw new Problem('unavailable', `${node.host}, the host of ${node.id}, is lost`);
         if (platform.agents.stateOf(node) === 'crashloop')
@@ -108,6 +114,7 @@ export class StepContext {
       }
       const balancers = nodesOf(this.cluster, 'balancer').filter((node) => !deployer.isLost(node));
       return whyNotReady(this.control, this.cluster, nodes, balancers);
-    }, READY_WITHIN_MS);
+    };
+    return this.until(whyNot, READY_WITHIN_MS, () => stalledMsOf(this.control, nodes));
   }
 }
