@@ -12,7 +12,7 @@ export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET } from './history';
 export { OBSERVER, type Introduction } from './handshake';
 export { type Connect } from './link-attempt';
-export { LinkLine } from './link-attempt';
+export { LinkLine, STREAM_PIECE_BYTES } from './link-attempt';
 export { MasterLink, type LinkState, type LinkUser } from './master-link';
 export {
   commonModules,

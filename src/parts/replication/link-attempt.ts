@@ -15,6 +15,9 @@ import { encodeCommand } from '../../resp';
 import type { Handshake, HandshakeEnd } from './handshake';
 import { Transfer } from './transfer';
 
+/** The stream is passed on in pieces of at most this size, so that its user can hold it between them. */
+export const STREAM_PIECE_BYTES = 64 * 1024;
+
 /** Opens a connection: `connect` of net, or a replacement in simulations. */
 export type Connect = (address: Address, handler: ConnectionHandler, opened: (connection: Connection) => void) => void;
 
@@ -112,7 +115,7 @@ export class LinkAttempt implements ConnectionHandler {
     // The listener may hold the attempt again after any chunk. `take` then keeps the others.
     for (const chunk of waiting) this.take(chunk, 0, chunk.length);
     this.isReleasing = false;
-    if (this.isHeld || this.isOver) return;
+    if (this.isHeld || this.isOver || this.waiting.length > 0) return;
     if (this.isGone) this.listener.closed(this.goneBecause);
     else this.connection?.resumeReading();
   }
@@ -141,12 +144,15 @@ export class LinkAttempt implements ConnectionHandler {
         this.waiting.push(Buffer.from(buffer.subarray(start, end)));
         return;
       }
-      if (this.isStream) {
-        this.listener.stream(buffer, start, end);
-        return;
-      }
-      start = this.transfer === null ? this.takeLine(buffer, start, end) : this.takeSnapshot(buffer, start, end);
+      if (this.isStream) start = this.takeStream(buffer, start, end);
+      else start = this.transfer === null ? this.takeLine(buffer, start, end) : this.takeSnapshot(buffer, start, end);
     }
+  }
+
+  private takeStream(buffer: Uint8Array, start: number, end: number): number {
+    const next = Math.min(end, start + STREAM_PIECE_BYTES);
+    this.listener.stream(buffer, start, next);
+    return next;
   }
 
   /** Returns the position after the line. */

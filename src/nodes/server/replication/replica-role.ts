@@ -20,6 +20,7 @@ import { addressText, latestClientTls, networkOf, NO_CONNECTION, type Flushable 
 import {
   ANNOUNCED_VERSION,
   STREAM_LEVEL,
+  STREAM_PIECE_BYTES,
   MasterLink,
   ReadPacer,
   type Connect,
@@ -42,6 +43,8 @@ import type { MasterAddress, Replication } from './replication';
 const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 3_600_000;
 const STALLED_LOAD_MS = 1000;
+/** A replica that is behind gets megabytes in one turn. It lets clients and config servers in after so much work on them. */
+const CATCH_UP_MS_MAX = 4;
 
 export class ReplicaRole implements Flushable {
   inTurn = false;
@@ -64,6 +67,7 @@ export class ReplicaRole implements Flushable {
   private readonly applier: StreamApplier;
   private readonly pacer = new ReadPacer();
   private lookups = 0;
+  private catchUpMs = 0;
   private loader: FullSyncLoader | null = null;
   /** The position of the announced snapshot. */
   private snapshotPosition = { id: '', offset: 0 };
@@ -364,7 +368,9 @@ export class ReplicaRole implements Flushable {
     const lookups = statistics.keyspaceHits + statistics.keyspaceMisses;
     if (lookups !== this.lookups || broker.hasSubscribers) this.pacer.noteAwaited(this.link.lastIoMs);
     this.lookups = lookups;
+    const startMs = end - start === STREAM_PIECE_BYTES ? this.node.world.clock.monotonicMs() : null;
     if (applier.received(buffer, start, end)) {
+      if (startMs !== null) this.limitTurn(startMs);
       if (this.error !== '' && applier.offset > this.errorOffset) this.error = '';
     } else if (applier.failure === null) {
       this.hasPosition = false;
@@ -376,6 +382,17 @@ export class ReplicaRole implements Flushable {
       this.failWith(`it cannot apply the stream: ${applier.failure.reason}`);
     }
     this.checkDisk();
+  }
+
+  private limitTurn(startMs: number): void {
+    const { clock, timers } = this.node.world;
+    this.catchUpMs += clock.monotonicMs() - startMs;
+    if (this.catchUpMs < CATCH_UP_MS_MAX) return;
+    this.catchUpMs = 0;
+    this.link.hold();
+    timers.endOfTurn(() => {
+      if (this.isConnected && !this.waitsForDisk) this.link.release();
+    });
   }
 
   /** Disconnects because of an error that the next attempt will probably meet again. */
