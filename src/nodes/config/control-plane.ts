@@ -226,7 +226,9 @@ export class ControlPlane implements ControlHost {
   }
 
   get voters(): readonly NodeId[] {
-    return votersOf(this.raft.membership);
+    const { membership } = this.raft;
+    // Each judgement of a member asks for them.
+    return membership.votersOutgoing.length === 0 ? membership.voters : votersOf(membership);
   }
 
   get peers(): PeerNetwork {

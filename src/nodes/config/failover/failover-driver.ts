@@ -42,7 +42,6 @@ import type { FailoverKind, RunningFailover, Takeover } from '../state/records';
 import { candidatesOf } from './failover-candidates';
 import { FailoverRequests } from './failover-requests';
 import type { GroupWatch } from './group-watch';
-import { MemberIndex } from '../leases/member-index';
 import type { Monitor } from './monitor';
 import { outageOf } from './outage';
 import { pauseMaster } from './pause-master';
@@ -93,7 +92,6 @@ interface Running {
 export class FailoverDriver implements FailoverDriverPart {
   private readonly running = new Map<number, Running>();
   private readonly requests: FailoverRequests;
-  private readonly memberIndex = new MemberIndex();
   /** The failovers that operators wait for, by group. */
   private readonly orders = new Map<number, Order>();
   /** Since when each master should be replaced because it cannot write, and the last attempt to do so. */
@@ -183,7 +181,7 @@ export class FailoverDriver implements FailoverDriverPart {
   /** A member reported something new: continues the change that may wait for it. */
   private memberChanged(memberId: string): void {
     if (!this.host.isLeader) return;
-    const group = this.memberIndex.at(this.host.state, memberId)?.group;
+    const group = this.monitor.memberIndex.at(this.host.state, memberId)?.group;
     if (group === undefined) return;
     const running = this.running.get(group.id);
     if (running !== undefined) this.step(group.id, running);

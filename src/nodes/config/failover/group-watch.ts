@@ -20,7 +20,6 @@ import {
 } from '../../../failover';
 import { clusterCan, serverCan, type Group } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
-import { MemberIndex } from '../leases/member-index';
 import { floorOf } from '../moves/records';
 import { statusInGroup } from './added-replica';
 import type { Monitor } from './monitor';
@@ -44,7 +43,6 @@ interface Watched {
 
 export class GroupWatch implements ControlPart {
   private readonly watched = new Map<string, Watched>();
-  private readonly memberIndex = new MemberIndex();
 
   constructor(
     private readonly host: ControlHost,
@@ -159,7 +157,7 @@ export class GroupWatch implements ControlPart {
 
   private memberChanged(memberId: string): void {
     const { state } = this.host;
-    const group = this.memberIndex.at(state, memberId)?.group;
+    const group = this.monitor.memberIndex.at(state, memberId)?.group;
     if (group?.state !== 'serving') return;
     const masterId = group.master!.id;
     const stallMsMax = Math.max(STALL_MS_MIN, state.settings['down-after-ms']);

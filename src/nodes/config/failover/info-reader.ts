@@ -2,15 +2,17 @@
  * Reads from a data node's INFO the fields that a change of master depends on.
  *
  * Stock Redis 5 to 7, Valkey and our servers use the same names. A missing field gets the value that promises least.
- * Only the few needed fields are searched for among some two hundred lines, because INFO comes four times a second from
- * every data node.
+ * INFO comes four times a second from every data node, so one pass picks the needed fields from some two hundred lines.
  */
 import type { MemberReport } from '../../../failover';
-import { infoField } from '../../../parts/metrics';
 import { serverCan } from '../../../slots';
 
 /** Replication ids and run ids have 40 characters; hosts may have more. */
 const PRINTABLE = /^[ -~]{0,255}$/;
+/** The name of each field that is read here must begin with one of these patterns. */
+const NEEDED_NAMES = `slotcache_ master_ slave_ role run_id second_repl_ repl_backlog_[fh] connected_slaves loading async_loading
+  aof_enabled aof_last_[bw] rdb_last_bgsave_status current_save_ maxmemory used_memory(?:_dataset)?\\b number_of_libraries`;
+const NEEDED = new RegExp(`\n((?:${NEEDED_NAMES.split(/\s+/).join('|')})\\w*):([^\r]*)`, 'g');
 const SAVES = {
   aof_last_write_status: 'write to the append-only file',
   aof_last_bgrewrite_status: 'rewrite of the append-only file',
@@ -74,13 +76,14 @@ export interface NodeInfo {
 
 /** Parses the text of an INFO reply. Returns null if it has no role, because then it is not an INFO reply. */
 export function readInfo(text: string): NodeInfo | null {
-  const word = (name: string): string => printable(infoField(text, name) ?? '');
+  const fields = neededFields(text);
+  const word = (name: string): string => printable(fields.get(name) ?? '');
   const role = word('role');
   if (role !== 'master' && role !== 'slave') return null;
   const number = (name: string, otherwise: number): number => wholeNumber(word(name), otherwise);
   const isReplica = role === 'slave';
   const formerEnd = number('second_repl_offset', -1);
-  const capabilities = infoField(text, 'slotcache_capabilities')?.split(' ');
+  const capabilities = fields.get('slotcache_capabilities')?.split(' ');
   const hasSyncReport = serverCan({ capabilities }, 'sync-report');
   // Writes that an older cache-server could not store count in its offset, but are not in its backlog.
   const backlogEnd = number('repl_backlog_first_byte_offset', 0) + number('repl_backlog_histlen', 0) - 1;
@@ -123,7 +126,7 @@ export function readInfo(text: string): NodeInfo | null {
     cluster: word('slotcache_cluster'),
     dataGroup: number('slotcache_data_group', -1),
     identityError: word('slotcache_identity_error'),
-    fencedEpoch: infoField(text, 'slotcache_fenced_epoch') === null ? Infinity : number('slotcache_fenced_epoch', -1),
+    fencedEpoch: fields.has('slotcache_fenced_epoch') ? number('slotcache_fenced_epoch', -1) : Infinity,
     leaseSource: word('slotcache_lease_source') || (word('slotcache_lease_ms') === '0' ? 'none' : ''),
     renewedMsAgo: renewedMsAgo < 0 ? Infinity : renewedMsAgo,
     duty: word('slotcache_duty'),
@@ -134,12 +137,19 @@ export function readInfo(text: string): NodeInfo | null {
     writeQuorum: number('slotcache_write_quorum', 0),
     lacksQuorum: word('slotcache_lacks_quorum') === '1',
     isStopping: word('slotcache_stopping') === '1',
-    replicaLags: isReplica ? null : replicaLagsOf(text),
+    replicaLags: isReplica || !fields.has('connected_slaves') ? null : replicaLagsOf(text),
     evictsAnyKey,
     memory,
     work: workOf((name) => number(name, 0)),
     ...faultsOf(word),
   };
+}
+
+function neededFields(text: string): Map<string, string> {
+  const fields = new Map<string, string>();
+  const lines = text.startsWith('#') ? text : `\n${text}`;
+  for (let match; (match = NEEDED.exec(lines)) !== null;) fields.set(match[1], match[2]);
+  return fields;
 }
 
 function workOf(number: (name: string) => number): NonNullable<NodeInfo['work']> {
@@ -164,16 +174,15 @@ function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
   return Object.fromEntries(Object.entries(faults).filter(([, text]) => text !== ''));
 }
 
-function replicaLagsOf(text: string): number[] | null {
-  if (infoField(text, 'connected_slaves') === null) return null;
+function replicaLagsOf(text: string): number[] {
   return Array.from(text.matchAll(/\nslave\d+:.*?,state=online,.*?lag=(\d+)/g), ([, seconds]) => Number(seconds));
 }
 
 /** The values are stored, shown and logged, so only short printable text is accepted. */
 export function printable(text: string): string {
-  return PRINTABLE.test(text) ? text : '';
+  return text !== '' && PRINTABLE.test(text) ? text : '';
 }
 
 function wholeNumber(text: string, otherwise: number): number {
-  return /^-?\d{1,16}$/.test(text) ? Number(text) : otherwise;
+  return text !== '' && /^-?\d{1,16}$/.test(text) ? Number(text) : otherwise;
 }

@@ -103,11 +103,13 @@ export class MemberConnection {
    * Does what is due: dials, pings, asks for INFO, or closes a silent connection. Must be called often.
    * @param pingIntervalMs time between pings
    * @param silenceMsMax how long a silent connection is kept
+   * @param stretch the factor by which questions are rarer than usual. A dial costs far more, so it gets the square
    */
-  tick(nowMs: number, pingIntervalMs: number, silenceMsMax: number): void {
+  tick(nowMs: number, pingIntervalMs: number, silenceMsMax: number, stretch = 1): void {
     const soonMs = nowMs + pingIntervalMs * EARLY_SHARE;
     if (this.link === null) {
-      if (soonMs - this.dialledMs >= (this.wrongNode === null ? pingIntervalMs : INFO_INTERVAL_MS)) this.dial();
+      const dialIntervalMs = this.wrongNode === null ? pingIntervalMs : INFO_INTERVAL_MS;
+      if (soonMs - this.dialledMs >= dialIntervalMs * stretch ** 2) this.dial();
       return;
     }
     const silentSinceMs = this.isOpen ? this.waitingSinceMs : this.dialledMs;
@@ -119,9 +121,9 @@ export class MemberConnection {
       return;
     }
     if (!this.isOpen) return;
-    if (soonMs - this.infoAskedMs >= INFO_INTERVAL_MS) this.ask();
+    if (soonMs - this.infoAskedMs >= INFO_INTERVAL_MS * stretch) this.ask();
     // A node that does not answer gets no more pings.
-    if (soonMs - this.pingedMs >= pingIntervalMs && this.unanswered < 2) {
+    if (soonMs - this.pingedMs >= pingIntervalMs * stretch && this.unanswered < 2) {
       this.pingedMs = nowMs;
       this.send(['PING'], (reply) => {
         const isRefused = reply instanceof Error && reply.message.startsWith('MISCONF ');

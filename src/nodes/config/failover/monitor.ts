@@ -12,6 +12,9 @@
  * lease stands for a ping. The others agree with its opinion at once (failover/detector.ts). By themselves they need up to
  * 200 ms longer, which matters only if the leader falls silent together with the master.
  *
+ * In a *large* cluster, only the groups whose master is in doubt get that much attention. The members of the others are
+ * asked up to three times less often, and changed opinions leave with the next tick instead of one by one.
+ *
  * A member at whose address a wrong node answers (wrong-node.ts) is gone. The opinion on it is `refused`, which all
  * versions can read. A member whose watchdog reports a long command is alive until `busy-limit-ms`.
  *
@@ -76,10 +79,14 @@ const CALM_SEND_MS = 1000;
 const SILENCE_FACTOR = 1.5;
 /** An older INFO is not shown as the present state. */
 const INFO_AGE_MS_MAX = 3000;
+/** A cluster with more members is large. With the longest intervals, an INFO is still younger than a second. */
+const MEMBERS_AT_FULL_PACE = 48;
+const STRETCH_MAX = 3;
 
 export class Monitor implements MonitorPart {
   /** Called in order when a member's report or health has changed. */
   readonly listeners: ((memberId: string) => void)[] = [];
+  /** @internal */ readonly memberIndex = new MemberIndex();
   isCalm = false;
   private readonly connections = new Map<string, MemberConnection>();
   private readonly detector: Detector;
@@ -87,8 +94,9 @@ export class Monitor implements MonitorPart {
   private tickedMs: number;
   /** The last opinions of each other config server, and when they came. */
   private readonly peerOpinions = new Map<NodeId, Opinions & { readonly atMs: number }>();
-  private readonly memberIndex = new MemberIndex();
   private readonly mastersByGroup = new Map<number, string>();
+  /** In a large cluster, the members of the groups whose master is silent or is being replaced. */
+  private readonly doubted = new Set<string>();
   private sentDown = '';
   private sentMs = -Infinity;
   private pingIntervalMs = 0;
@@ -145,8 +153,8 @@ export class Monitor implements MonitorPart {
   opinionsCame(from: NodeId, opinions: Opinions): void {
     this.detector.heard(from, opinions, this.observe());
     this.peerOpinions.set(from, { ...opinions, atMs: this.nowMs });
-    if (opinions.down.length > 0) this.sendIfChanged();
-    for (const { memberId } of opinions.down) this.notifyListeners(memberId);
+    if (opinions.down.length > 0) this.opinionMayHaveChanged();
+    this.notifyOfDown(opinions.down);
   }
 
   attested(runId: string): void {
@@ -419,7 +427,7 @@ export class Monitor implements MonitorPart {
     if (opinion?.why !== 'refused' && this.silentMs(memberId) >= this.longSilenceMs) connection.returnedMs = nowMs;
     this.detector.answered(memberId, nowMs);
     // A reply can only end the opinion that this node is down. The start of such an opinion is noticed by `tick`.
-    if (opinion !== null) this.sendIfChanged();
+    if (opinion !== null) this.opinionMayHaveChanged();
   }
 
   private informed({ info, memberId, progress }: MemberConnection): void {
@@ -437,7 +445,7 @@ export class Monitor implements MonitorPart {
         const nowMs = this.observe();
         if (this.detector.opinion(memberId, nowMs)?.why === 'refused') return;
         this.detector.refused(memberId, nowMs);
-        this.sendIfChanged();
+        this.opinionMayHaveChanged();
       },
       informed: () => this.informed(connection),
     });
@@ -472,7 +480,7 @@ export class Monitor implements MonitorPart {
 
   /** All config servers ask at the same times of day, so that a node wakes once for them. Nothing else depends on that. */
   private askCalmly(nowMs: number): void {
-    const round = Math.floor((this.host.world.clock.wallMs() + this.pingIntervalMs / 4) / INFO_INTERVAL_MS);
+    const round = Math.floor((this.host.world.clock.wallMs() + this.pingIntervalMs / 4) / INFO_INTERVAL_MS / this.stretch);
     for (const connection of this.connections.values()) {
       if (round !== this.infoRound) connection.ask();
       if (this.isWatchedClosely(connection.memberId)) {
@@ -498,9 +506,34 @@ export class Monitor implements MonitorPart {
     if (!isFailpointOn('own-stall-counts')) this.localHealth.timerRan(elapsedMs, lateMs, extraMsMax);
     this.detector.rules = this.rules;
     if (this.isCalm) this.askCalmly(nowMs);
-    for (const connection of this.connections.values()) connection.tick(nowMs, this.pingIntervalMs, this.silenceMsMax);
+    this.findDoubted(nowMs);
+    const { pingIntervalMs, silenceMsMax } = this;
+    for (const [id, connection] of this.connections) connection.tick(nowMs, pingIntervalMs, silenceMsMax, this.stretchOf(id));
     this.sendIfChanged();
     if (nowMs - this.sentMs >= (this.sentDown === '' ? CALM_SEND_MS : this.pingIntervalMs)) this.sendOpinions();
+  }
+
+  private findDoubted(nowMs: number): void {
+    if (this.stretch === 1) return;
+    const answeredMsMin = nowMs - this.longSilenceMs;
+    this.doubted.clear();
+    for (const { master, members, state } of this.host.state.view.groups) {
+      const isHeard = master !== null && this.connections.get(master.id)?.isVerified === true && this.detector.answeredMs(master.id)! > answeredMsMin;
+      if (state !== 'serving' || !isHeard) for (const { id } of members) this.doubted.add(id);
+    }
+  }
+
+  /** The factor by which a member is asked less often than in a small cluster. */
+  private stretchOf(memberId: string): number {
+    return this.doubted.has(memberId) ? 1 : this.stretch;
+  }
+
+  private get stretch(): number {
+    return Math.min(STRETCH_MAX, Math.ceil(this.connections.size / MEMBERS_AT_FULL_PACE) || 1);
+  }
+
+  private opinionMayHaveChanged(): void {
+    if (this.stretch === 1) this.sendIfChanged();
   }
 
   private sendIfChanged(): void {
@@ -509,7 +542,12 @@ export class Monitor implements MonitorPart {
     if (text === this.sentDown) return;
     this.sentDown = text;
     this.sendOpinions();
-    for (const { memberId } of down) this.notifyListeners(memberId);
+    this.notifyOfDown(down);
+  }
+
+  /** The listeners look at the other replicas that are down when their master next reports. */
+  private notifyOfDown(down: Opinions['down']): void {
+    for (const { memberId } of down) if (this.stretchOf(memberId) === 1) this.notifyListeners(memberId);
   }
 
   private notifyListeners(memberId: string): void {

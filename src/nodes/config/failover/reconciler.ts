@@ -34,7 +34,6 @@ import {
 } from '../../../failover';
 import { clusterCan, type Group, type Member } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
-import { MemberIndex } from '../leases/member-index';
 import type { Monitor } from './monitor';
 import { STREAM_CHARS_MAX } from '../state/records';
 import type { GroupWatch } from './group-watch';
@@ -49,7 +48,6 @@ export class Reconciler implements ControlPart {
   /** Groups with a proposed, undecided `note-stream`. */
   private readonly noting = new Set<number>();
   private readonly seen = new Map<number, string>();
-  private readonly memberIndex = new MemberIndex();
   private cancelCheck: (() => void) | null = null;
 
   constructor(
@@ -206,16 +204,17 @@ export class Reconciler implements ControlPart {
     if (group.engine !== 'redis' || master === null) return null;
     // A new process shows whose data it has only when it has loaded them.
     if (report.isLoading && report.runId !== this.host.state.members.get(member.id)?.runId) return null;
-    const evidence = this.watch.evidenceOf(group);
-    if (typeof verdictOnRestart(evidence) !== 'string') return this.detach(group, member, report);
+    const evidence = this.watch.isCalm(group) ? null : this.watch.evidenceOf(group);
+    if (evidence !== null && typeof verdictOnRestart(evidence) !== 'string') return this.detach(group, member, report);
+    const hasNewProcess = evidence !== null && isRestarted(evidence);
     if (group.state !== 'serving') return null;
     if (member.id === master.id) {
-      return report.role === 'replica' && !isRestarted(evidence) ? [['REPLICAOF', 'NO', 'ONE']] : null;
+      return report.role === 'replica' && !hasNewProcess ? [['REPLICAOF', 'NO', 'ONE']] : null;
     }
     const isAttached =
       report.role === 'replica' && report.masterHost === master.host && report.masterPort === master.port;
     if (isAttached || isFailpointOn('demoted-master-not-repointed')) return null;
-    if (isRestarted(evidence)) return null;
+    if (hasNewProcess) return null;
     const attach = [
       ['REPLICAOF', master.host, String(master.port)],
       ['CONFIG', 'REWRITE'],
@@ -240,7 +239,7 @@ export class Reconciler implements ControlPart {
   }
 
   private find(memberId: string): { readonly group: Group; readonly member: Member } | null {
-    const group = this.memberIndex.at(this.host.state, memberId)?.group;
+    const group = this.monitor.memberIndex.at(this.host.state, memberId)?.group;
     return group === undefined ? null : { group, member: group.members.find(({ id }) => id === memberId)! };
   }
 
