@@ -3,12 +3,14 @@
  * recovery of a lost control plane.
  *
  * The file is replaced in the background, and views that arrive meanwhile are combined. So it may be some views behind,
- * and nothing that must be safe relies on it. A file that cannot be read or written is only logged.
+ * and whoever relies on it must wait for `doneVersion`. A file that cannot be read or written is only logged.
  */
 import { CacheError, readWhole, replaceFileLater, type World } from '../../base';
 import { ClusterView } from '../../slots';
 
 export class StoredView {
+  /** @internal The version of the last view whose write has ended. */
+  doneVersion = -1;
   private newest: ClusterView | null = null;
   private isWriting = false;
   private lastFailure = '';
@@ -49,6 +51,7 @@ export class StoredView {
         if (message !== this.lastFailure) this.world.log('warning', `The view cannot be stored: ${message}`);
         this.lastFailure = message;
       }
+      this.doneVersion = written!.version;
     }
     this.isWriting = false;
   }

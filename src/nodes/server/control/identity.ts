@@ -94,6 +94,11 @@ export class Identity {
     if (view !== null && view.cluster !== '') this.viewFile?.write(view);
   }
 
+  /** Whether this view or a later one is in the file, as far as there can be one. */
+  hasStored({ cluster, version }: ClusterView): boolean {
+    return this.directory === null || cluster === '' || (this.viewFile?.doneVersion ?? Infinity) >= version;
+  }
+
   /** This waits for the disk, so that no data of the group can be there before their identity. */
   private write(path: string): void {
     const { cluster, group, node } = this;

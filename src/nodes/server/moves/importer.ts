@@ -11,12 +11,15 @@
  *   -IMPORTFAILED reason    that would not help
  *
  * After a seal, this node may be the owner without knowing it. So it takes no new copy until its view says otherwise.
+ *
+ * The files must also have a view with this move. Otherwise a recovery of the config servers, after a loss of power, could
+ * find no trace of the move, and leave the slots with a source that has given them away.
  */
 import Denque from 'denque';
 import { ascii, backOffMs, isFailpointOn, parseIntegerAt } from '../../../base';
 import { commandsToUndoFlush, SlotSweep, STREAM_LEVEL, STREAM_LIMITS } from '../../../parts/replication';
 import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../../resp';
-import { parseSlots, type SlotId, type SlotMove } from '../../../slots';
+import { parseSlots, type ClusterView, type SlotId, type SlotMove } from '../../../slots';
 import type { Database, KeyspaceObserver } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { isNamed, Replayer } from '../replay';
@@ -81,6 +84,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
   private lateSyncs = 0;
   /** The slots were found empty, so all keys in them are from this attempt. */
   private wasEmpty = false;
+  private readonly firstView: ClusterView;
 
   constructor(
     private readonly node: DataNode,
@@ -88,6 +92,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
     public move: SlotMove,
   ) {
     this.slots = parseSlots(move.slots);
+    this.firstView = moves.view;
   }
 
   get isUrgent(): boolean {
@@ -104,6 +109,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
       return `IMPORTFAILED it has ${strays} stray keys in these slots; 'cachectl strays move' brings them to their owner, --clear removes them`;
     this.wasEmpty = true;
     this.stop();
+    node.controlPlane!.identity.store(node.controlPlane!.lastView);
     const copy = (this.copy = new Copy(session, new Replayer(node, true)));
     copy.sweep = new SlotSweep(node.keyspace, isFailpointOn('copy-not-emptied-first') ? [] : this.slots);
     this.isExporterUrgent = false;
@@ -263,9 +269,9 @@ export class Importer implements PacedJob, KeyspaceObserver {
 
   /** Returns null if the request must wait. */
   private replyTo({ offset, savedOffset, untilMs }: Request): string | null {
-    const { persistence, world } = this.node;
+    const { controlPlane, persistence, world } = this.node;
     if (offset === null) return '+OK';
-    const isSaved = isFailpointOn('move-not-saved') || persistence.secure(savedOffset);
+    const isSaved = isFailpointOn('move-not-saved') || (persistence.secure(savedOffset) && controlPlane!.identity.hasStored(this.firstView));
     const isReplicated = this.isReplicated(offset);
     if (isSaved && isReplicated) return ':1';
     if (world.clock.monotonicMs() < untilMs) return null;
