@@ -269,6 +269,7 @@ export class Database {
       if (expiry !== NO_EXPIRY) this.noteExpiry(NO_EXPIRY, expiry);
       if (this.compression.isActive) this.compression.added(this, made[i]);
       this.probe?.written(this, made[i]);
+      this.keys.anticipate(slots[i]);
     }
     return count;
   }

@@ -14,6 +14,8 @@ import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables';
 
 /** Slots are counted in ranges of 32, so that `slotOfRank` needs about 32 steps instead of 512. */
 const RANGE_SHIFT = 5;
+/** A few keys may come before the turn of their slot, because they changed during the snapshot. */
+const ANTICIPATED_AT = 100;
 
 export class KeyIndex {
   /** Lower bound of the expiries in each slot's table, in ms; ∞ if no key expires. */
@@ -139,6 +141,16 @@ export class KeyIndex {
     this.hasStableEntries = false;
     this.tables.insert(this.words, slot * TABLE_WORDS, hash, record);
     this.rangeCounts[slot >>> RANGE_SHIFT]++;
+  }
+
+  /**
+   * @internal Must be called after an insertion by a loader. Our snapshots have their keys in the order of the slots. So a
+   * table that begins to fill will probably get as large as the two before it, and need not grow there in steps.
+   */
+  anticipate(slot: number): void {
+    if (this.count(slot) !== ANTICIPATED_AT || slot < 2) return;
+    const expected = Math.min(this.count(slot - 1), this.count(slot - 2));
+    if (expected > 4 * ANTICIPATED_AT) this.tables.reserve(this.words, slot * TABLE_WORDS, expected);
   }
 
   /** Records in the key's page and table that one of their keys expires at `expiryAtMs`. */
