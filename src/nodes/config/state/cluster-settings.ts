@@ -115,7 +115,7 @@ export const CLUSTER_SETTINGS = {
     initial: 150,
     least: 101,
     most: 10_000,
-    does: 'A move slows down if the latency of a master exceeds this percentage of what it was before.',
+    does: 'A move slows down if the latency of a busy master exceeds this percentage of what it was before.',
   },
   'move-pending-mb': {
     initial: 256,

@@ -3,7 +3,8 @@
  *
  * A client waits for one slice at most. So a slice is as short as `move-latency-percent` allows beside the turns that
  * clients had before the move. The share of the time follows their latency: it is halved when that exceeds the limit,
- * and grows slowly otherwise. Without clients, and for urgent work, slices follow each other at once.
+ * and grows slowly otherwise. But the turns of a node that is mostly idle vary for other reasons than the move, so the
+ * less time its clients use, the higher the least share. Without clients, and for urgent work, slices follow each other at once.
  */
 import { Histogram } from '../../../parts/metrics';
 import { SLOT_COUNT } from '../../../slots';
@@ -20,11 +21,12 @@ export interface PacedJob {
   run(isTimeUp: () => boolean): boolean;
 }
 
-const SLICE_MS_MIN = 0.05;
+/** Each slice also costs writes to sockets and files, which would outweigh the work of a shorter one. */
+const SLICE_MS_MIN = 0.2;
 const SLICE_MS_MAX = 1;
 /** A client's latency is never below this, however short the turns are. */
 const LATENCY_MS_MIN = 0.1;
-/** The latency may have risen for other reasons, and the move must end then too. */
+/** The move must also end on a node whose clients leave no time. */
 const SHARE_MIN = 0.1;
 const SHARE_INITIAL = 0.2;
 const SHARE_MAX = 0.5;
@@ -54,6 +56,7 @@ export class Pacer {
   private isScheduled = false;
   private isWaiting = false;
   private next = 0;
+  private adjustedMs = 0;
   private readonly isTimeUp = (): boolean => this.nowMs >= this.sliceEndMs;
   private readonly runSlice = (): void => this.slice();
   private readonly runOutsideScripts = (): void => this.node.tasks.outsideScripts(this.runSlice);
@@ -74,16 +77,19 @@ export class Pacer {
   /** Must be called a few times per second. */
   adjust(): void {
     const latencyMs = (this.latencyMs = this.meter.takeLatencyMs());
+    const clientShare = this.meter.takeBusyMs() / Math.max(1, this.nowMs - this.adjustedMs);
+    this.adjustedMs = this.nowMs;
     if (latencyMs === 0) return;
     if (this.nowMs - this.lastSliceMs > CALM_AFTER_MS) {
       const weight = this.baselineMs === 0 ? 1 : latencyMs > this.baselineMs ? RISE_WEIGHT : FALL_WEIGHT;
       this.baselineMs += (latencyMs - this.baselineMs) * weight;
       this.share = SHARE_INITIAL;
     } else if (latencyMs > (this.floorMs * this.latencyPercent) / 100) {
-      this.share = Math.max(SHARE_MIN, this.share / 2);
+      this.share = this.share / 2;
     } else {
       this.share = Math.min(SHARE_MAX, this.share * SHARE_GROWTH);
     }
+    this.share = Math.max(this.share, SHARE_MIN, SHARE_MAX - clientShare);
   }
 
   private get nowMs(): number {
@@ -159,6 +165,7 @@ export class LoadMeter {
   private formerLoad = new Float64Array(SLOT_COUNT);
   private periodEndMs = 0;
   private commands = 0;
+  private busyMs = 0;
 
   constructor(private readonly keyspace: Keyspace) {}
 
@@ -169,6 +176,7 @@ export class LoadMeter {
     this.commands = commands;
     if (count <= 0 || spec == null || (spec.firstKey === 0 && !spec.movableKeys && spec.name !== 'EXEC')) return;
     this.turns++;
+    this.busyMs += durationMs;
     this.durations.counts[Histogram.bucketOf(durationMs * 1000)]++;
     const { index, slot } = session!.database;
     this.load[this.keyspace.placement.slotOfTable(index, slot)] += count;
@@ -179,6 +187,13 @@ export class LoadMeter {
     const latencyMs = this.durations.quantile(0.99) / 1000;
     this.durations.counts.fill(0);
     return latencyMs;
+  }
+
+  /** The time of all turns since the last call. */
+  takeBusyMs(): number {
+    const { busyMs } = this;
+    this.busyMs = 0;
+    return busyMs;
   }
 
   /** Commands in the last five to ten minutes. */

@@ -25,6 +25,8 @@ const RETRY_AFTER_MS = 5000;
  * Failed rewrites leave additional increments, and so does Redis. If there are more than these, a rewrite merges them.
  */
 const INCREMENTS_MAX = 16;
+/** The next move of a plan begins within this time. */
+const BETWEEN_MOVES_MS = 5000;
 
 /**
  * A rewrite that is under way. It prepares the files, writes the base (at first while the former increment is being
@@ -55,6 +57,7 @@ export class Rewrite {
 
   private attempt: Attempt | null = null;
   private nextTryMs = 0;
+  private receivesUntilMs = -Infinity;
 
   constructor(
     private readonly node: DataNode,
@@ -246,6 +249,7 @@ export class Rewrite {
       this.begin();
       return;
     }
+    if (this.waitsForMoves()) return;
     const growth = this.growthPercent();
     const { values } = node.settings;
     const percentage = values['auto-aof-rewrite-percentage'];
@@ -257,6 +261,17 @@ export class Rewrite {
       node.world.log('notice', 'Starting automatic rewriting of AOF: it has many increments');
       this.begin();
     }
+  }
+
+  /**
+   * While a group receives slots, its files grow by new keys, so a rewrite would not make them smaller. Without this wait,
+   * each member would write all its data again whenever they have doubled.
+   */
+  private waitsForMoves(): boolean {
+    const { memory, moves, world } = this.node;
+    const nowMs = world.clock.monotonicMs();
+    if (moves?.view.moves.some(({ target }) => target === moves.group)) this.receivesUntilMs = nowMs + BETWEEN_MOVES_MS;
+    return nowMs < this.receivesUntilMs && this.appendOnly.currentBytes < 2 * memory.usedBytes();
   }
 
   /** Whether the append-only file is incomplete or cannot be trusted without a rewrite. */
