@@ -94,7 +94,7 @@ export const CATALOGUE = {
     connected_slave_lag_seconds: gauge('seconds', 'Time since a replica last acknowledged.', REPLICA),
     replication_backlog_bytes: gauge('bytes', 'The capacity of the replication backlog.'),
     repl_backlog_disk_bytes: gauge('bytes', 'Changes that wait on disk for replicas.'),
-  repl_backlog_history_bytes: gauge('bytes', 'Data in the replication backlog.'),
+    repl_backlog_history_bytes: gauge('bytes', 'Data in the replication backlog.'),
     repl_backlog_is_active: gauge('boolean', 'Whether there is a replication backlog.'),
     replica_resyncs_full: gauge('count', 'Full resynchronizations of replicas so far.'),
     replica_partial_resync_accepted: gauge('count', 'Partial resynchronizations that were accepted so far.'),

@@ -38,10 +38,7 @@ export async function readFacts(control: ConfigClient, initial: Pick<Layout, 'gr
   const members = view.groups.flatMap((group) =>
     group.members.map(({ host, id, role }): PlacedMember => {
       const row = rows.get(id);
-      const isFit =
-        row !== undefined &&
-        group.state === 'serving' &&
-        memberProblem(row) === null;
+      const isFit = row !== undefined && group.state === 'serving' && memberProblem(row) === null;
       const state = isFit ? 'fit' : row?.health === 'down' ? 'down' : 'unfit';
       return { id, host, group: group.id, isMaster: role === 'master', state };
     }),

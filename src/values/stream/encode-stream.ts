@@ -123,7 +123,10 @@ export class StreamEncoder {
     writer.string(groups.name(group, this.view));
     this.writeId(groups.lastId(group, this.id), writer);
     if (writer.version >= rdb.RDB_VERSION) this.writeNumber(groups.entriesRead(group), writer);
-    writeList(listOfGroup(groups, group, (out, entry, id) => this.writeEntry(out, pending, entry, id)), group);
+    writeList(
+      listOfGroup(groups, group, (out, entry, id) => this.writeEntry(out, pending, entry, id)),
+      group,
+    );
     const consumers = groups.consumerAddresses(group);
     writer.length(consumers.length);
     for (const consumer of consumers) {

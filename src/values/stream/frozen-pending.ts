@@ -43,7 +43,12 @@ export function listOfGroup(groups: StreamGroups, owner: Address, write: Pending
 }
 
 export function listOfConsumer(groups: StreamGroups, owner: Address, write: PendingList['write']): PendingList {
-  return { owner, count: groups.pendingOfConsumer(owner), from: (id) => groups.pendingOfConsumerFrom(owner, id), write };
+  return {
+    owner,
+    count: groups.pendingOfConsumer(owner),
+    from: (id) => groups.pendingOfConsumerFrom(owner, id),
+    write,
+  };
 }
 
 /** Writes a list, or defers it if `out` is the text of `frozen`. */

@@ -79,14 +79,18 @@ export const streamType = valueType({
   writeNotes: (stream, out, keyspace) => commandsOf(keyspace).notes(out, stream.keyView, stream),
   parts: {
     freeze: (stream, { nodes, streamNodes = nodes }, source) =>
-      stream.nodeCount > streamNodes || stream.pendingCount > RESTORED_PENDING_MAX ? new FrozenStream(source, stream) : null,
+      stream.nodeCount > streamNodes || stream.pendingCount > RESTORED_PENDING_MAX
+        ? new FrozenStream(source, stream)
+        : null,
     encodeHead: (writer, { length }) => writer.length(length),
     encode: (writer, _value, id, listpack) => encoder.writeNode(id, listpack, writer),
     writeCommands: (out, key, id, listpack, _number, keyspace) =>
       commandsOf(keyspace).entries(out, key, nodeId.readName(id.buffer, id.start), listpack),
     rest: {
-      writeHead: (stream, out, key, keyspace, value) => commandsOf(keyspace).head(out, key, stream, value instanceof FrozenStream ? value.head : null),
-      encode: (stream, writer, value) => encoder.writeRest(stream, writer, value instanceof FrozenStream ? value.rest : null),
+      writeHead: (stream, out, key, keyspace, value) =>
+        commandsOf(keyspace).head(out, key, stream, value instanceof FrozenStream ? value.head : null),
+      encode: (stream, writer, value) =>
+        encoder.writeRest(stream, writer, value instanceof FrozenStream ? value.rest : null),
       writeCommands: (stream, out, key, keyspace) => commandsOf(keyspace).rest(out, key, stream),
     },
   },

@@ -29,7 +29,14 @@ class Master {
     readonly disk = new SimulatedDisk(new Random(1), { directories: ['/data'] }),
   ) {
     const table = serverSettings();
-    table.assign({ ...QUIET_MASTER, save: '3600 1', 'repl-backlog-size': '64kb', port: '0', dir: '/data', ...settings });
+    table.assign({
+      ...QUIET_MASTER,
+      save: '3600 1',
+      'repl-backlog-size': '64kb',
+      port: '0',
+      dir: '/data',
+      ...settings,
+    });
     disk.onPending = () => void setImmediate(() => disk.runPending());
     const clock = { wallMs: () => this.nowMs, monotonicMs: () => this.nowMs };
     this.node = new DataNode(realWorld({ clock, files: disk, log: (_, line) => (this.log += `${line}\n`) }), table);

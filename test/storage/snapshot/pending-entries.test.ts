@@ -86,7 +86,9 @@ test.skipIf(oracleVersion === null)('as commands that Redis understands', async 
   walked.beginCommands();
   const replies = [];
   for (const { argc, buffer, starts, ends } of commandsIn(changeUntilEnd(walked, new Random(1))))
-    replies.push(redis.say(...Array.from({ length: argc }, (_, i) => Buffer.from(buffer.subarray(starts[i], ends[i])))));
+    replies.push(
+      redis.say(...Array.from({ length: argc }, (_, i) => Buffer.from(buffer.subarray(starts[i], ends[i])))),
+    );
   await Promise.all(replies);
   expect(await redis.say('XLEN', 's')).toBe(1500);
   expect(await redis.say('XPENDING', 's', 'g1')).toEqual([ENTRIES, '1-0', `${ENTRIES}-0`, expect.any(Array)]);

@@ -376,7 +376,10 @@ export class Monitor implements MonitorPart {
       duty: info?.duty ?? '',
       'replication-error': info?.replicationError ?? '',
       ...(info?.replicasNeeded ? { 'replicas-needed': info.replicasNeeded } : {}),
-      ...(progress && { progress, 'stalled-ms': Math.round(this.nowMs - this.connections.get(memberId)!.progress.advancedMs) }),
+      ...(progress && {
+        progress,
+        'stalled-ms': Math.round(this.nowMs - this.connections.get(memberId)!.progress.advancedMs),
+      }),
     };
   }
 
@@ -480,7 +483,9 @@ export class Monitor implements MonitorPart {
 
   /** All config servers ask at the same times of day, so that a node wakes once for them. Nothing else depends on that. */
   private askCalmly(nowMs: number): void {
-    const round = Math.floor((this.host.world.clock.wallMs() + this.pingIntervalMs / 4) / INFO_INTERVAL_MS / this.stretch);
+    const round = Math.floor(
+      (this.host.world.clock.wallMs() + this.pingIntervalMs / 4) / INFO_INTERVAL_MS / this.stretch,
+    );
     for (const connection of this.connections.values()) {
       if (round !== this.infoRound) connection.ask();
       if (this.isWatchedClosely(connection.memberId)) {
@@ -508,7 +513,8 @@ export class Monitor implements MonitorPart {
     if (this.isCalm) this.askCalmly(nowMs);
     this.findDoubted(nowMs);
     const { pingIntervalMs, silenceMsMax } = this;
-    for (const [id, connection] of this.connections) connection.tick(nowMs, pingIntervalMs, silenceMsMax, this.stretchOf(id));
+    for (const [id, connection] of this.connections)
+      connection.tick(nowMs, pingIntervalMs, silenceMsMax, this.stretchOf(id));
     this.sendIfChanged();
     if (nowMs - this.sentMs >= (this.sentDown === '' ? CALM_SEND_MS : this.pingIntervalMs)) this.sendOpinions();
   }
@@ -518,7 +524,10 @@ export class Monitor implements MonitorPart {
     const answeredMsMin = nowMs - this.longSilenceMs;
     this.doubted.clear();
     for (const { master, members, state } of this.host.state.view.groups) {
-      const isHeard = master !== null && this.connections.get(master.id)?.isVerified === true && this.detector.answeredMs(master.id)! > answeredMsMin;
+      const isHeard =
+        master !== null &&
+        this.connections.get(master.id)?.isVerified === true &&
+        this.detector.answeredMs(master.id)! > answeredMsMin;
       if (state !== 'serving' || !isHeard) for (const { id } of members) this.doubted.add(id);
     }
   }

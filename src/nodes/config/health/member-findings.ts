@@ -58,7 +58,12 @@ export function* memberFindings(
   }
 }
 
-function* masterFindings(subject: Subject, { memory, report }: NodeInfo, outage: MakeFinding, doing: string | null): Iterable<Finding> {
+function* masterFindings(
+  subject: Subject,
+  { memory, report }: NodeInfo,
+  outage: MakeFinding,
+  doing: string | null,
+): Iterable<Finding> {
   if (report.isLoading || report.isPending || report.role !== 'master')
     return yield outage(
       'no-master',
@@ -89,7 +94,11 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doi
     const remedy = 'If that lasts, read its log, and check its masterauth and tls-replication.';
     yield warning('no-link', 'It is not connected to its master.', remedy);
   } else if (hasGap) {
-    yield warning('behind', doing ?? 'It does not keep up with its master.', 'If that lasts, check the network between them, and its CPU.');
+    yield warning(
+      'behind',
+      doing ?? 'It does not keep up with its master.',
+      'If that lasts, check the network between them, and its CPU.',
+    );
   }
 }
 

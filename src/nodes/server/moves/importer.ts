@@ -271,7 +271,9 @@ export class Importer implements PacedJob, KeyspaceObserver {
   private replyTo({ offset, savedOffset, untilMs }: Request): string | null {
     const { controlPlane, persistence, world } = this.node;
     if (offset === null) return '+OK';
-    const isSaved = isFailpointOn('move-not-saved') || (persistence.secure(savedOffset) && controlPlane!.identity.hasStored(this.firstView));
+    const isSaved =
+      isFailpointOn('move-not-saved') ||
+      (persistence.secure(savedOffset) && controlPlane!.identity.hasStored(this.firstView));
     const isReplicated = this.isReplicated(offset);
     if (isSaved && isReplicated) return ':1';
     if (world.clock.monotonicMs() < untilMs) return null;

@@ -24,7 +24,11 @@ export function takeNote(call: NodeCall): void {
   writeNote(node.journal, database.index, name, words.join(' '));
 }
 
-function setTime({ database, keyspace, stream }: NodeCall, words: readonly string[], set: 'setActive' | 'setSeen'): void {
+function setTime(
+  { database, keyspace, stream }: NodeCall,
+  words: readonly string[],
+  set: 'setActive' | 'setSeen',
+): void {
   const [key, groupName, consumerName] = words.map((word) => new Bytes(Buffer.from(word, 'hex')));
   const timeMs = Number(words[3]);
   const record = database.peek(key);

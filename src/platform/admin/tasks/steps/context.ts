@@ -98,7 +98,8 @@ export class StepContext {
       const waitedMs = clock.monotonicMs() - sinceMs;
       if (stalledMs !== undefined && waitedMs > limitMs / 2)
         advancedMs = Math.max(advancedMs, clock.monotonicMs() - (await stalledMs().catch(() => Infinity)));
-      if (clock.monotonicMs() - advancedMs > limitMs) throw new Problem('unavailable', `${reason}, after ${Math.round(limitMs / 1000)} s`);
+      if (clock.monotonicMs() - advancedMs > limitMs)
+        throw new Problem('unavailable', `${reason}, after ${Math.round(limitMs / 1000)} s`);
       await pause(timers, Math.min(10 * POLL_MS, POLL_MS + waitedMs / 20), this.signal);
     }
   }
