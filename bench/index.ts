@@ -42,6 +42,11 @@ import { benchGateway } from './gateway';
 import { benchScripts } from './scripts';
 import { benchSentinel } from './sentinel';
 import { benchServer } from './server';
+import { benchCliffs } from './size/cliffs';
+import { benchCopies } from './size/copies';
+import { benchZone } from './size/lost-zone';
+import { benchMachines } from './size/machines';
+import { benchHuge } from './size/one-node';
 import { benchSnapshot } from './snapshot';
 import { type Options, renderReport, type Report } from './table';
 import { benchTestKit } from './test-kit';
@@ -89,6 +94,11 @@ Questions
   outages      how long writers wait for a lost master, with default settings
   availability what writers notice of faults that need no failover
   limits       peak memory under hard work, and what a heavy client costs the others
+  cliffs       shapes of data in save, load, move and other jobs, at two sizes: CPU, longest turn, extra memory
+  copies       the load of ten million keys beside Redis and Valkey; writers during a long full synchronisation
+  zone         the config servers of 256 groups that lose a zone
+  machines     three times slotcache node with 4 GB: a restart, a crash, a dump and a move (20 GB of memory)
+  huge         one node with 16 GiB and over 100 million keys: save, restart, eviction (20 GB of memory)
   kubernetes   restarts, scaling and lost pods of the Helm chart (root on Debian)
   builds       CPU per operation of managed servers and of the proxy, and idle memory: this build and that of --against
   readme       those from which README takes its figures
@@ -98,8 +108,9 @@ Otherwise the default leaves out the benches from failover on, which run drills.
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
-  --only TEXT  for basket and unusual: the workloads whose name contains TEXT; may be repeated
+  --only TEXT  for basket, unusual and cliffs: the workloads whose name contains TEXT; may be repeated
                for cluster: idle, proxy, file, direct, clients or failover
+               for machines: reboot, crash, dump or move
   --against D  for builds: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
   --write      put the tables into ${TABLES_PAGE}, and renew the summary, the charts and README
@@ -127,6 +138,11 @@ const DRILLS: ReadonlyMap<string, Bench> = new Map([
   ['outages', benchOutages],
   ['availability', benchAvailability],
   ['limits', benchLimits],
+  ['cliffs', benchCliffs],
+  ['copies', benchCopies],
+  ['zone', benchZone],
+  ['machines', benchMachines],
+  ['huge', benchHuge],
   ['kubernetes', benchKubernetes],
 ]);
 

@@ -38,6 +38,7 @@ const NEEDS: readonly Need[] = [
       'modules',
       'wide',
       'limits',
+      'copies',
     ],
   ],
   ['SLOTCACHE_TEST_DATA', () => testData('traces') !== null, ['misses', 'compression']],

@@ -58,7 +58,7 @@ export async function benchTurns(options: Options): Promise<Report> {
   };
 }
 
-function addProbe(server: Node): void {
+export function addProbe(server: Node): void {
   server.command = [process.execPath, '--import', resolve('build/turn-probe.js'), ...server.command.slice(1)];
 }
 
