@@ -19,11 +19,14 @@ import { Sender, type Target } from './sender';
 const HASHED_PIECE_BYTES = MIB;
 const LOADED_PIECE_BYTES = 512 * KIB;
 const BATCH_BYTES = 128 * KIB;
-/** Smaller values go as one RESTORE, which is much cheaper than a command for each element. */
-const LARGE: LargeLimits = { elements: 8192, nodes: 256 };
+/**
+ * Smaller values go as one RESTORE, which is much cheaper than a command for each element. Pending entries always do,
+ * because the clients of the target would see the entries with which they are claimed one by one.
+ */
+const LARGE: LargeLimits = { elements: 8192, nodes: 256, pendingEntries: Infinity };
 /** A piece that takes more memory may have a value of few but long elements, so all its collections go in parts. */
 const HEAVY_PIECE_BYTES = 8 * MIB;
-const LARGE_IF_HEAVY: LargeLimits = { elements: 1, nodes: 1 };
+const LARGE_IF_HEAVY: LargeLimits = { ...LARGE, elements: 1, nodes: 1 };
 /** The part of the progress that is for the checksum. */
 const CHECKSUM_SHARE = 0.05;
 /** Only the target decides which databases exist. This limit is against damaged numbers. */

@@ -21,6 +21,8 @@ export interface LargeLimits {
   readonly nodes: number;
   /** The limit for streams, if it differs from `nodes`. */
   readonly streamNodes?: number;
+  /** @internal The limit for the pending entries of a stream, if it differs from the usual one. */
+  readonly pendingEntries?: number;
 }
 
 /** Writing a value below these limits takes at most about 50 µs. Freezing is worth its cost only above them. */

@@ -61,7 +61,7 @@ const MARK_BYTES = 8;
 const FROZEN_BYTES = 3 * 1024;
 /** The size of a value with few elements is estimated from so many of them. */
 const SAMPLES = 4;
-const ALL_ARE_LARGE: LargeLimits = { elements: 1, nodes: 1 };
+const ALL_ARE_LARGE: LargeLimits = { elements: 1, nodes: 1, streamNodes: 1 };
 const NO_DATABASE = -1;
 
 export class SnapshotWalk implements KeyspaceObserver, Walk {
@@ -307,7 +307,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     const source = { keyspace, format, databaseIndex, record };
     const frozen = parts.freeze(keyspace.types.open(database, record), this.limits, source);
     if (frozen !== null || memoryUsage(source, database, record, SAMPLES) <= WHOLE_BYTES_MAX) return frozen;
-    return parts.freeze(keyspace.types.open(database, record), ALL_ARE_LARGE, source);
+    return parts.freeze(keyspace.types.open(database, record), { ...this.limits, ...ALL_ARE_LARGE }, source);
   }
 
   private selectIn(out: Output, walked: WalkedDatabase): void {

@@ -43,8 +43,6 @@ const RETRYCOUNT = fixedWord('RETRYCOUNT');
 const FORCE = fixedWord('FORCE');
 const JUSTID = fixedWord('JUSTID');
 const ZERO = fixedWord('0');
-/** The RESTORE of so many pending entries takes a few milliseconds. */
-export const RESTORED_PENDING_MAX = 4096;
 /** A note is a string on the V8 heap, here and where it is read. Longer names get none. */
 const NOTED_NAMES_BYTES_MAX = 1024 * 1024;
 
@@ -71,14 +69,14 @@ export class StreamCommands {
     this.rest(out, key, stream);
   }
 
-  /** Writes the groups and producers, which come before the entries. */
+  /** Writes the groups and producers, which come before the entries. With `frozen`, the pending entries are claimed. */
   head(out: Output, key: Bytes, stream: Stream, frozen: FrozenPending | null = null): void {
     const { writer } = this;
     if (!hasHead(stream)) return;
     writer.version = streamVersion(stream, RDB_VERSION);
     const form = streamForm(writer.version);
     writer.byte(form);
-    const areClaimed = stream.pendingCount > RESTORED_PENDING_MAX;
+    const areClaimed = frozen !== null;
     this.encoder.encodeWithoutEntries(stream, writer, areClaimed ? 'released' : 'all');
     writeCommand(out, ['RESTORE', key.copy(), 0, sealPayload(writer.out, form, writer.version)]);
     for (const group of areClaimed ? stream.groupAddresses() : []) {

@@ -18,7 +18,7 @@ import type { FrozenSource } from '../../storage/snapshot/frozen';
 import { FrozenNodes } from '../../storage/snapshot/frozen-nodes';
 import { valueType, type RdbForm, type Steps } from '../../storage/value-type';
 import { allocated } from '../redis-memory';
-import { RESTORED_PENDING_MAX, StreamCommands } from './command-streams';
+import { StreamCommands } from './command-streams';
 import { StreamDecoder } from './decode-stream';
 import { StreamEncoder, streamForm, streamVersion } from './encode-stream';
 import { FrozenPending } from './frozen-pending';
@@ -35,6 +35,8 @@ const TREE_BYTES_MIN = 128;
 const PENDING_ENTRY_BYTES = 48 + 2 * TREE_ENTRY_BYTES;
 /** MEMORY USAGE of Redis counts this much for a node of a radix tree. */
 const RADIX_NODE_BYTES = 244;
+/** The RESTORE of so many pending entries takes a few milliseconds. */
+const RESTORED_PENDING_MAX = 4096;
 
 const view = new Bytes();
 const nodeId = new StreamId();
@@ -78,17 +80,22 @@ export const streamType = valueType({
   writeCommands: (stream, out, keyspace) => commandsOf(keyspace).whole(out, stream.keyView, stream),
   writeNotes: (stream, out, keyspace) => commandsOf(keyspace).notes(out, stream.keyView, stream),
   parts: {
-    freeze: (stream, { nodes, streamNodes = nodes }, source) =>
-      stream.nodeCount > streamNodes || stream.pendingCount > RESTORED_PENDING_MAX
-        ? new FrozenStream(source, stream)
-        : null,
+    freeze(stream, { nodes, streamNodes = nodes, pendingEntries = RESTORED_PENDING_MAX }, source) {
+      const hasManyPending = stream.pendingCount > pendingEntries;
+      return hasManyPending || stream.nodeCount > streamNodes ? new FrozenStream(source, stream, hasManyPending) : null;
+    },
     encodeHead: (writer, { length }) => writer.length(length),
     encode: (writer, _value, id, listpack) => encoder.writeNode(id, listpack, writer),
     writeCommands: (out, key, id, listpack, _number, keyspace) =>
       commandsOf(keyspace).entries(out, key, nodeId.readName(id.buffer, id.start), listpack),
     rest: {
       writeHead: (stream, out, key, keyspace, value) =>
-        commandsOf(keyspace).head(out, key, stream, value instanceof FrozenStream ? value.head : null),
+        commandsOf(keyspace).head(
+          out,
+          key,
+          stream,
+          value instanceof FrozenStream && value.hasManyPending ? value.head : null,
+        ),
       encode: (stream, writer, value) =>
         encoder.writeRest(stream, writer, value instanceof FrozenStream ? value.rest : null),
       writeCommands: (stream, out, key, keyspace) => commandsOf(keyspace).rest(out, key, stream),
@@ -190,7 +197,11 @@ class FrozenStream extends FrozenNodes {
   private readonly listpack = new Bytes();
 
   /** `stream` must point at the record. */
-  constructor(source: FrozenSource, stream: Stream) {
+  constructor(
+    source: FrozenSource,
+    stream: Stream,
+    readonly hasManyPending: boolean,
+  ) {
     super(source, stream.nodeAddresses());
     this.streamNodes = new StreamNodes(this.keyspace.arena);
     this.head = new FrozenPending(stream.groups.pending);

@@ -1,9 +1,14 @@
 /** A walk writes many pending entries in slices, as they were when it began. */
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Random } from '../../../src/base';
+import { Random, replaceFileLater } from '../../../src/base';
 import { Replayer } from '../../../src/nodes/server/replay';
+import { loadRdb } from '../../../src/operations';
 import { COMMAND, CommandParser, defaultProtocolLimits } from '../../../src/resp';
 import { oracleVersion } from '../../compatibility/oracle/oracle-stage';
+import { makeFolder } from '../../harness/folder';
+import { memoryClient } from '../../harness/memory-client';
+import { TestNode } from '../../nodes/server/nodes';
 import { RedisPeer } from '../../nodes/server/replicas';
 import { rounds } from '../../rounds';
 import { load, valuesOf, Walked } from './walked';
@@ -77,6 +82,18 @@ test.each(SEEDS)('as short commands, with seed %i', (seed) => {
 test.each(['beginRdb', 'beginCommands'] as const)('and no slice after %s writes more than a few', (begin) => {
   const walk = filled(0)[begin]();
   while (!walk.run(() => true)) expect(walk.out.take().length + walk.asideBytes).toBeLessThan(10_000);
+});
+
+test('a restore shows the readers of the stream only its real entries', async () => {
+  const walked = filled(1);
+  const target = new TestNode();
+  const path = join(makeFolder(), 'backup.rdb');
+  walked.beginRdb();
+  const { sha256 } = await replaceFileLater(target.world.files, path, [walked.finish(), Buffer.alloc(8)]);
+  const read = target.client()('XREAD BLOCK 0 STREAMS s 0');
+  await loadRdb(target.world, { path, sha256 }, memoryClient(target.node), new AbortController().signal, () => {});
+  expect(await read).toEqual([['s', [[`${ENTRIES}-0`, ['n', `${ENTRIES}`]]]]]);
+  expect(await target.client()('XPENDING s g1')).toContain(ENTRIES);
 });
 
 test.skipIf(oracleVersion === null)('as commands that Redis understands', async ({ onTestFinished }) => {
