@@ -16,6 +16,8 @@ import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables';
 const RANGE_SHIFT = 5;
 /** A few keys may come before the turn of their slot, because they changed during the snapshot. */
 const ANTICIPATED_AT = 100;
+/** This limits what a wrong guess costs, beside slots that hash tags have filled. */
+const ANTICIPATED_MAX = 200_000;
 
 export class KeyIndex {
   /** Lower bound of the expiries in each slot's table, in ms; ∞ if no key expires. */
@@ -149,7 +151,7 @@ export class KeyIndex {
    */
   anticipate(slot: number): void {
     if (this.count(slot) !== ANTICIPATED_AT || slot < 2) return;
-    const expected = Math.min(this.count(slot - 1), this.count(slot - 2));
+    const expected = Math.min(this.count(slot - 1), this.count(slot - 2), ANTICIPATED_MAX);
     if (expected > 4 * ANTICIPATED_AT) this.tables.reserve(this.words, slot * TABLE_WORDS, expected);
   }
 
