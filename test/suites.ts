@@ -48,7 +48,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/proxy/gateway': 'cluster key-prefix middleware',
   'nodes/raft-service': 'service',
   'nodes/server':
-    'command-limits compaction downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
+    'command-limits compaction disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
   'nodes/server/direct': 'changes protocol',
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures redis',
@@ -64,8 +64,8 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'sim/real-nodes/moves': 'simulation',
   storage: 'chain database eviction hash hash-expiries key-index ordered-tree strings',
   'storage/compression': 'policy',
-  'storage/rdb': 'feed loader loader-fuzz',
-  'storage/snapshot': 'command-format file frozen-stream long-values walk',
+  'storage/rdb': 'divided-values feed loader loader-fuzz',
+  'storage/snapshot': 'command-format file frozen-stream long-values pending-entries walk',
   testing: 'examples',
   values: 'conformance stream-state',
 };

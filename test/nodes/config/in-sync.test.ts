@@ -59,6 +59,21 @@ test('one without a link leaves, and returns only when it has caught up', () => 
   expect([isInSyncAfter(500), survivesCrash()]).toEqual([true, true]);
 });
 
+test('one that reaches its goal stays out while it still lacks a gigabyte', () => {
+  const { host, master, replica, isInSyncAfter } = cluster();
+  Object.assign(replica, { isLinkUp: false, linkDownSeconds: 0 });
+  expect(isInSyncAfter(1000)).toBe(false);
+  replica.isLinkUp = true;
+  expect(isInSyncAfter(1000)).toBe(false);
+  master.offset += 2 ** 31;
+  host.time.run(500);
+  replica.offset += 2 ** 30;
+  expect(isInSyncAfter(1000)).toBe(false);
+  expect(host.monitor.describe(replica.id)['progress']).toMatch(/^catching up: 1(\.0+)? GiB behind/);
+  replica.offset = master.offset;
+  expect(isInSyncAfter(4000)).toBe(true);
+});
+
 test('one that lost its link long before any config server missed the master is refused, as by Sentinel', () => {
   expect(cluster().survivesCrash(39)).toBe(false);
 });

@@ -47,6 +47,20 @@ test('asks for the short INFO only where the present connection has offered it',
   expect(askedIn(1000)).toEqual(['INFO']);
 });
 
+test('a large cluster is asked less often, and its silent master is replaced all the same', () => {
+  const host = new FakeHost();
+  host.voters = [1];
+  const [[master, replica], [other]] = Array.from({ length: 50 }, (_, i) => host.group(i + 1, 'redis', 2));
+  host.start();
+  host.time.run(1000);
+  const answer = vi.spyOn(other, 'answer');
+  master.health = 'frozen';
+  host.time.run(3000);
+  expect(host.state.view.group(1)!.master!.id).toBe(replica.id);
+  expect(host.state.reports).toHaveLength(1);
+  expect(answer.mock.calls.length).toBeLessThan(16);
+});
+
 /** A group of cache-servers, `phaseMs` after some calm seconds. Its master renews until it is frozen. */
 function calm(isLeader: boolean, phaseMs = 0) {
   const host = new FakeHost();

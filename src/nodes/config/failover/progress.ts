@@ -18,6 +18,7 @@ type Phase = keyof typeof PHASES;
 
 /** A rate over a shorter time says little. */
 const RATE_MS_MIN = 1000;
+const STALLED_MS_MIN = 5000;
 
 interface Work {
   readonly phase: Phase;
@@ -51,10 +52,16 @@ export class Progress {
     }
     if (this.first?.phase !== phase || this.first.left === null || bytes < this.first.bytes)
       this.first = { ...work, atMs: nowMs };
-    const elapsedMs = nowMs - this.first.atMs;
-    const gain = left === null || elapsedMs < RATE_MS_MIN ? 0 : this.first.left! - left;
-    const leftMs = Math.ceil((left! * elapsedMs) / gain / 1000) * 1000;
-    this.text = `${PHASES[phase]}: ${detail}${gain > 0 && leftMs > 0 ? `, about ${durationText(leftMs)} left` : ''}`;
+    this.text = `${PHASES[phase]}: ${detail}${this.outlook(left, nowMs)}`;
+  }
+
+  private outlook(left: number | null, nowMs: number): string {
+    const stalledMs = nowMs - this.advancedMs;
+    if (stalledMs >= STALLED_MS_MIN) return `, no further than ${durationText(stalledMs)} ago`;
+    const { atMs, left: leftAtFirst } = this.first!;
+    if (!left || leftAtFirst === null || left >= leftAtFirst || nowMs - atMs < RATE_MS_MIN) return '';
+    const seconds = Math.ceil((left * (nowMs - atMs)) / (leftAtFirst - left) / 1000);
+    return `, about ${durationText(1000 * seconds)} left`;
   }
 }
 
