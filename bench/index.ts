@@ -216,7 +216,8 @@ async function main(): Promise<void> {
     throw new BenchError('the pages take only full measurements: leave out --quick, --calibrate, --only and builds');
   const pages = new Pages('.');
   const runId = pages.runId();
-  const isDue = (name: string): boolean => !values.renew || pages.measurements().section(name).runId !== runId;
+  const isDue = (name: string): boolean =>
+    !values.renew || !pages.measurements().sections.some((each) => each.name === name && each.runId === runId);
   const due = asked.filter(isDue);
   const possible = writes || values['dry-run'] ? due.filter(checkNeeds) : due;
   console.error(`To measure: ${possible.join(', ') || 'nothing'}.`);
