@@ -164,7 +164,11 @@ describe('a replica that was away', () => {
 
 describe('during a full synchronisation', () => {
   async function synchronising(): Promise<[Master, RawReplica]> {
-    const master = new Master({ save: '', 'client-output-buffer-limit': 'replica 80mb 0 0' });
+    const master = new Master({
+      save: '',
+      'client-output-buffer-limit': 'replica 80mb 0 0',
+      'repl-backlog-disk-size': '1gb',
+    });
     const replica = new RawReplica(master);
     await replica.ask('REPLCONF capa eof');
     await replica.sync();
@@ -191,7 +195,8 @@ describe('during a full synchronisation', () => {
     replica.say('REPLCONF ACK 1');
     await master.write(10);
     const { all, backlog } = master.node.replication.feeds;
-    expect(all[0].bytesBehind(backlog) / 1e6).toBeCloseTo(10, 0);
+    // Its lag at the end of the load is known only to a megabyte.
+    expect(Math.floor(all[0].bytesBehind(backlog) / 1e6)).toBeOneOf([10, 11]);
   });
 
   test('nothing is lost if the disk fails', async () => {

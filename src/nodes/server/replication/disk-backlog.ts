@@ -24,6 +24,7 @@ import {
 } from '../../../parts/replication';
 import type { DataNode } from '../data-node';
 import { BACKLOG_FILE, pathIn, reasonOf } from '../persistence/paths';
+import { hasOwnReplicaLimit } from '../settings/memory-limit';
 import { AbsentReplicas } from './absent-replicas';
 
 const REVIEW_EVERY_BYTES = MIB;
@@ -192,7 +193,12 @@ export class DiskBacklog implements BacklogExtension {
   }
 
   private get mayWrite(): boolean {
-    return this.node.settings.values['repl-backlog-disk-size'] > 0 && this.nowMs >= this.retryAtMs;
+    const { settings } = this.node;
+    // A user who has limited the lag of replicas must also ask for the disk, with which that limit can be exceeded.
+    const hasLimit =
+      hasOwnReplicaLimit(settings) && settings.values['client-output-buffer-limit'].replica.hardBytes > 0;
+    if (hasLimit && settings.sourceOf('repl-backlog-disk-size') === 'default') return false;
+    return settings.values['repl-backlog-disk-size'] > 0 && this.nowMs >= this.retryAtMs;
   }
 
   private get memoryBytesMax(): number {
