@@ -87,7 +87,7 @@ const ORDERS: Readonly<Record<string, Case>> = {
     },
   },
   'the master stops before a full sync': {
-    flags: ALWAYS,
+    flags: [...ALWAYS, '--repl-backlog-disk-size', '0'],
     async play(store, master, replica) {
       await replica.kill('SIGTERM');
       await store.write();

@@ -51,12 +51,16 @@ test('INFO MEMBER has every field of INFO that a config server reads', async () 
   await node.ask('SET k v EX 100');
   const compare = async (): Promise<void> => {
     const [short, whole] = (await Promise.all([node.ask('INFO member'), node.ask('INFO')])).map(String);
-    const lookups = vi.spyOn(metrics, 'infoField');
     expect({ ...readInfo(short), renewedMsAgo: 0 }).toEqual({ ...readInfo(whole), renewedMsAgo: 0 });
-    const names = lookups.mock.calls.map(([, name]) => name);
+    const lookups = vi.spyOn(Map.prototype, 'get');
+    readInfo(whole);
+    const [found] = lookups.mock.contexts as Map<string, string>[];
+    // The short INFO counts the keys of a snapshot only while it makes one.
+    const names = lookups.mock.calls.map(([name]) => String(name)).filter((name) => name !== 'current_save_keys_total');
     lookups.mockRestore();
     const namesIn = (text: string): string[] => names.filter((name) => metrics.infoField(text, name) !== null);
     expect(namesIn(short)).toEqual(namesIn(whole));
+    expect(names.filter((name) => found.has(name))).toEqual(namesIn(whole));
     expect(namesIn(short)).toContain('aof_last_write_status');
     expect(short.length).toBeLessThan(whole.length / 3);
   };

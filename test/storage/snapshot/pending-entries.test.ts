@@ -65,7 +65,8 @@ test.each(SEEDS)('as an RDB, with seed %i', (seed) => {
 });
 
 test.each(SEEDS)('as short commands, with seed %i', (seed) => {
-  const walked = filled(seed % 2 === 0 ? 0 : 1500);
+  // The payloads are equal only if whole nodes were trimmed.
+  const walked = filled(seed % 2 === 0 ? 0 : 1501);
   expect(walked.speak('XNACK s g1 FAIL IDS 2 2000-0 900-0'.split(' '))).toBe(':2\r\n');
   const payload = walked.speak(['DUMP', 's']);
   walked.beginCommands();

@@ -41,7 +41,7 @@ export function simulateMaintenance(
   print: Print | null = null,
 ): Promise<RealVerdict> {
   const random = new Random(seed);
-  const plan = { ...drawPlan(random), ...aim };
+  const plan = { ...drawPlan(random), hasDiskBacklog: seed % 2 === 0, ...aim };
   const groups = [{ ...plan, priorities: Array<number>(plan.members).fill(100) }];
   const layout = {
     latencyMs: anyOf(random, [0.2, 2]),
@@ -119,6 +119,7 @@ class Maintenance {
   private configure({ settings }: Server): void {
     // The judge searches the saved snapshots for keys, so they must be plain and must all stay.
     Object.assign(settings, { 'repl-backlog-size': BACKLOG_BYTES, rdbcompression: false, 'lost-snapshots-max': 100 });
+    if (this.plan.hasDiskBacklog !== true) Object.assign(settings, { 'repl-backlog-disk-size': 0 });
   }
 
   private async take(action: Action, process: Process): Promise<void> {

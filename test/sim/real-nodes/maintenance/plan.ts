@@ -39,6 +39,8 @@ export type Step = readonly [action: Action, target: Target, thenMs: number];
 export interface Plan extends Omit<GroupLayout, 'priorities'> {
   readonly members: number;
   readonly syncDelaySeconds: number;
+  /** Without it, a member that was away for some seconds needs a full synchronisation. */
+  readonly hasDiskBacklog?: boolean;
   readonly steps: readonly Step[];
 }
 
