@@ -487,7 +487,9 @@ export class Monitor implements MonitorPart {
       (this.host.world.clock.wallMs() + this.pingIntervalMs / 4) / INFO_INTERVAL_MS / this.stretch,
     );
     for (const connection of this.connections.values()) {
-      if (round !== this.infoRound) connection.ask();
+      // Without pings, the longer rounds of a large cluster could look like a long silence.
+      const isOverdue = this.stretch > 1 && this.silentMs(connection.memberId) > this.longSilenceMs / 2;
+      if (round !== this.infoRound || isOverdue) connection.ask();
       if (this.isWatchedClosely(connection.memberId)) {
         if (nowMs - connection.calledMs <= this.pingIntervalMs * RENEWAL_AGE_FACTOR) connection.skipPing(nowMs);
       } else if (connection.skipPing(nowMs)) {

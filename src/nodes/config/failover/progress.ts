@@ -46,7 +46,7 @@ export class Progress {
       return;
     }
     const { bytes, detail, left, phase } = work;
-    if (bytes > (this.mostBytes.get(phase) ?? -1)) {
+    if (bytes > (this.mostBytes.get(phase) ?? -Infinity)) {
       this.mostBytes.set(phase, bytes);
       this.advancedMs = nowMs;
     }
