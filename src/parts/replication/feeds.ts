@@ -180,6 +180,8 @@ export class Feeds implements JournalSink {
 
   /** The connection of a replica has sent everything that it had. */
   drained(feed: ReplicaFeed): void {
+    // It is filled again at once, so its unsent bytes may be the same at each tick.
+    feed.movedAtMs = this.world.clock.monotonicMs();
     this.continueSending(feed);
   }
 

@@ -40,7 +40,7 @@ describe('a node with data', () => {
       for (const each of gone) each.kill('power');
       await pods.run(...gone);
       await pods.awaitMembers(...gone);
-      expect(gone.map((each) => serverMetrics(each.node).isReady())).toEqual([true, true]);
+      await pods.runUntil(() => gone.every((each) => serverMetrics(each.node).isReady()), 5000, 'they are not ready');
       await pods.move('512-1023', 2);
       expect(await pods.values()).toEqual([null]);
       expect(readWhole(gone[0].disk, `former-${node}.rdb`).includes(staleKey)).toBe(true);

@@ -3,8 +3,10 @@
  */
 import { afterEach, describe, expect, test } from 'vitest';
 import { MIB, Random, realWorld } from '../../../src/base';
+import { NO_CONNECTION } from '../../../src/net';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
+import { ReplicaFeed } from '../../../src/parts/replication';
 import { SimulatedDisk } from '../../../src/sim/disk';
 import { play } from '../../cluster/moves/virtual-stage';
 import { memoryClient } from '../../harness/memory-client';
@@ -87,6 +89,24 @@ describe('a replica that was away', () => {
     await until(() => master.files.length === 0);
     await master.write(2);
     expect(master.files).toEqual([]);
+  });
+
+  test('may take longer than repl-timeout to catch up', async () => {
+    const master = new Master({ 'repl-timeout': '3' });
+    const psync = await master.loseReplica();
+    await master.write(4);
+    const { feeds } = master.node.replication;
+    const connection = { ...NO_CONNECTION, write: ({ length }: Uint8Array) => (connection.unsentBytes += length) > 0 };
+    const feed = new ReplicaFeed(connection);
+    feeds.attachAt(feed, Number(psync.split(' ')[2]) - 1);
+    for (let second = 0; second < 10; second++) {
+      master.nowMs += 1000;
+      connection.unsentBytes = 0;
+      feeds.acknowledge(feed, feed.position, 0);
+      feeds.drained(feed);
+      feeds.tick();
+    }
+    expect([feed.state, feed.isJoining]).toEqual(['online', true]);
   });
 
   test('is also awaited if its connection stays open', async () => {
