@@ -39,7 +39,7 @@ describe('a new cluster', () => {
         expect(databases.entries).toMatchObject([{ home: 0, since: version }, { home: 512 }, { mode: 'split' }]);
         expect(settings).toMatchObject({ 'moves-at-once': 2, 'down-after-ms': 3000 });
         await pods.awaitMembers(...all);
-        expect(readiness()).not.toContain(false);
+        await pods.runUntil(() => readiness().every(Boolean), 5000, 'a node is not ready');
         expect(await pods.viaProxy('SELECT 2', 'SET a 1', 'RENAME a b')).toEqual(['OK', 'OK', 'OK']);
       },
     ));
