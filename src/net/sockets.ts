@@ -15,6 +15,12 @@ export const readBuffer = widen(Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
 /** Default length of the queue of connections not yet accepted, as in Redis. */
 const BACKLOG = 511;
 
+/**
+ * The operating system probes a connection that we have opened after so many idle seconds. A blocked command or a
+ * subscriber sends nothing, so it would else wait for ever if the peer closed its end while the network was cut.
+ */
+const OUTGOING_KEEP_ALIVE_SECONDS = 15;
+
 export interface ListenOptions {
   /** Length of the queue of connections not yet accepted. */
   backlog?: number;
@@ -139,6 +145,7 @@ export function awaitOpening(
   socket.once(event, () => {
     socket.off('error', failed);
     socket.off('close', gone);
+    tune(socket, { keepAliveSeconds: OUTGOING_KEEP_ALIVE_SECONDS });
     opened();
   });
 }
@@ -149,7 +156,7 @@ function withPlainMessage(error: Error & { library?: string; reason?: string }):
   return error;
 }
 
-/** Sets the options of an accepted TCP socket. */
+/** Sets the options of a TCP socket. */
 export function tune(socket: net.Socket, { keepAliveSeconds = 0 }: ListenOptions): void {
   socket.setNoDelay(true);
   if (keepAliveSeconds > 0) socket.setKeepAlive(true, keepAliveSeconds * 1000);

@@ -112,7 +112,6 @@ export function connectOverNode(
   const socket = net.connect({
     ...toNodeAddress(address),
     lookup: lookupOf(address),
-    noDelay: true,
     onread: {
       buffer: readBuffer,
       callback: (count, buffer) => {

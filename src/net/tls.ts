@@ -199,7 +199,6 @@ export function connectUnderTls(
   awaitOpening(socket, 'secureConnect', handler, () => {
     socket.setTimeout(0);
     socket.off('timeout', giveUp);
-    socket.setNoDelay(true);
     const connection = new TlsConnection(socket);
     connection.attach(handler);
     opened(connection);

@@ -6,8 +6,8 @@
  * notices.
  *
  * When a process dies, its kernel closes its connections and refuses new ones. If the machine is off or the link is
- * cut, the other side learns this only when it sends something, or never. A paused process accepts and reads nothing,
- * and its connections stay open.
+ * cut, the other side learns this only when it sends something, or, if it has dialled, by its keep-alive probes. A
+ * paused process accepts and reads nothing, and its connections stay open.
  */
 import type { SimulatedMachine } from './simulated-machine';
 import type { SimulatedNetwork } from './simulated-network';
@@ -35,12 +35,15 @@ export interface SocketHost {
 
 const RESEND_MS = 100;
 const CONNECT_RETRY_MS = 1000;
+/** The idle time of src/net/sockets.ts, and Node's ten probes of a second each. */
+const KEEP_ALIVE_MS = 25_000;
 
 /** One end of a connection. */
 export class SimulatedSocket {
   peer: SimulatedSocket | null = null;
   events: SocketEvents | null = null;
   isClosed = false;
+  hasDialled = false;
   private readonly life: number;
   /** Arrival time of the last message that was sent. Later messages arrive after it. */
   private lastAtMs = 0;
@@ -83,6 +86,7 @@ export class SimulatedSocket {
   /** The process has died. Its kernel closes the connection if the machine still has power. */
   processDied(): void {
     if (!this.isClosed && this.host.isPowered) this.close();
+    else if (!this.isClosed) this.vanish();
     this.isClosed = true;
   }
 
@@ -97,10 +101,10 @@ export class SimulatedSocket {
         this.network.messagesCut++;
         // A machine that is off loses its connections. Resending ends when this socket is closed.
         if (!this.isClosed || this.remote.isPowered) this.lastAtMs = Math.max(this.lastAtMs, time.nowMs + RESEND_MS);
+        if (!this.isClosed) return void time.after(RESEND_MS, attempt);
         // The end of the stream is lost then. It must not arrive later in place of a reset.
-        if (this.isClosed) this.inTransit.pop();
-        else time.after(RESEND_MS, attempt);
-        return;
+        this.inTransit.pop();
+        return this.vanish();
       }
       this.inTransit.shift()!();
     };
@@ -115,6 +119,12 @@ export class SimulatedSocket {
       this.isClosed = true;
       this.events?.closed(isRefused);
     });
+  }
+
+  /** This end is gone, and the other one has not been told. */
+  private vanish(): void {
+    const { peer } = this;
+    if (peer?.hasDialled) this.network.time.after(KEEP_ALIVE_MS, () => peer.isAlive && peer.closedByPeer(false));
   }
 
   private receive(payload: unknown, sender: SimulatedSocket): void {
@@ -139,6 +149,7 @@ export class SimulatedTcp {
   dial(from: Pick<SocketHost, 'machine' | 'isPowered'>, to: SocketHost, events: SocketEvents): SimulatedSocket {
     const near = new SimulatedSocket(this.network, from, to);
     near.events = events;
+    near.hasDialled = true;
     this.note(near);
     near.deliver(() => {
       if (to.accept === null || !to.machine.isUp) {

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import * as net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -121,6 +121,12 @@ async function readAll(peer: net.Socket): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
+/** In the kernel's table of IPv4 sockets, the timer number 2 is that of keep-alive. */
+function hasKeepAliveTimer({ localAddress }: Connection): boolean {
+  const port = Number(localAddress.split(':')[1]).toString(16).padStart(4, '0');
+  return new RegExp(`: 0100007F:${port} \\S+ 01 \\S+ 02:`, 'i').test(readFileSync('/proc/net/tcp', 'latin1'));
+}
+
 /** Sends through an Output, as nodes do. */
 function sendOutput({ connection }: End, bytes: Uint8Array): void {
   const out = new Output();
@@ -168,7 +174,7 @@ const CASES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     assert.equal(existsSync(path), false);
   },
 
-  async 'connects by a name, and both ends know their addresses'(scene) {
+  async 'connects by a name and with keep-alive, and both ends know their addresses'(scene) {
     const { port } = (await scene.listen()).address as { port: number };
     const ours = new End();
     connect({ host: 'localhost', port }, ours, (connection) => {
@@ -181,6 +187,7 @@ const CASES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     assert.equal(connection.localAddress, `127.0.0.1:${port}`);
     assert.equal(connection.remoteAddress, ours.connection.localAddress);
     assert.ok(connection.isLocal && ours.connection.isLocal);
+    if (process.platform === 'linux') await until(() => hasKeepAliveTimer(ours.connection));
   },
 
   async 'answers 300 clients that connect at once, each with its own bytes'(scene) {

@@ -54,7 +54,7 @@ export class NativeNetwork {
   }
 
   connect(address: Address, handler: ConnectionHandler, opened: (connection: Connection) => void): void {
-    const socket = net.connect({ ...toNodeAddress(address), lookup: lookupOf(address), noDelay: true });
+    const socket = net.connect({ ...toNodeAddress(address), lookup: lookupOf(address) });
     awaitOpening(socket, 'connect', handler, () => {
       const fd = this.takeOver(socket);
       if (fd < 0) return handler.closed(systemError('connect', fd));

@@ -276,7 +276,8 @@ export class System {
     for (const ledger of ledgers) {
       const primary = takeovers.primaryOf(ledger);
       ledger.audit(primary);
-      await cluster.waitOut(() => ledger.undelivered(primary), CATCH_UP_MS_MAX, 'job');
+      // Only TCP's keep-alive may show that the connection of a blocked consumer has ended.
+      await cluster.waitOut(() => ledger.undelivered(primary), RECOVERY_MS_MAX, 'job');
       await this.compareCopies(ledger, primary);
       if (ledger.isWiped) continue;
       const jobs = ledger
