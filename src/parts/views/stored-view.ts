@@ -9,7 +9,7 @@ import { CacheError, readWhole, replaceFileLater, type World } from '../../base'
 import { ClusterView } from '../../slots';
 
 export class StoredView {
-  /** @internal The version of the last view whose write has ended. */
+  /** @internal The version of the last view that has been written. */
   doneVersion = -1;
   private newest: ClusterView | null = null;
   private isWriting = false;
@@ -38,6 +38,11 @@ export class StoredView {
     if (!this.isWriting) void this.writeNewest();
   }
 
+  /** @internal Writes the newest view again if its write has failed. */
+  retry(): void {
+    if (this.lastFailure !== '' && !this.isWriting) void this.writeNewest();
+  }
+
   private async writeNewest(): Promise<void> {
     this.isWriting = true;
     let written: ClusterView | null = null;
@@ -46,12 +51,12 @@ export class StoredView {
       try {
         await replaceFileLater(this.world.files, this.path, [Buffer.from(JSON.stringify(written))]);
         this.lastFailure = '';
+        this.doneVersion = written!.version;
       } catch (error) {
         const { message } = error as Error;
         if (message !== this.lastFailure) this.world.log('warning', `The view cannot be stored: ${message}`);
         this.lastFailure = message;
       }
-      this.doneVersion = written!.version;
     }
     this.isWriting = false;
   }

@@ -94,8 +94,9 @@ export class Identity {
     if (view !== null && view.cluster !== '') this.viewFile?.write(view);
   }
 
-  /** Whether this view or a later one is in the file, as far as there can be one. */
-  hasStored({ cluster, version }: ClusterView): boolean {
+  /** Whether this view or a later one is in the file, as far as there can be one. Repeats a write that has failed. */
+  secure({ cluster, version }: ClusterView): boolean {
+    this.viewFile?.retry();
     return this.directory === null || cluster === '' || (this.viewFile?.doneVersion ?? Infinity) >= version;
   }
 

@@ -273,7 +273,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
     if (offset === null) return '+OK';
     const isSaved =
       isFailpointOn('move-not-saved') ||
-      (persistence.secure(savedOffset) && controlPlane!.identity.hasStored(this.firstView));
+      (persistence.secure(savedOffset) && controlPlane!.identity.secure(this.firstView));
     const isReplicated = this.isReplicated(offset);
     if (isSaved && isReplicated) return ':1';
     if (world.clock.monotonicMs() < untilMs) return null;
