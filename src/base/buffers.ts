@@ -23,6 +23,8 @@ import { realClock, realTimers } from './world';
 
 /** The least size for which malloc always asks the operating system (DEFAULT_MMAP_THRESHOLD_MAX of glibc). */
 const SLAB_BYTES = 32 * 1024 * 1024;
+/** A buffer of at least this size is new memory, and so contains only zeros. */
+export const ZEROED_BYTES_MIN = SLAB_BYTES + 1;
 /** The first slab is smaller and stays, because most processes need no other. */
 const FIRST_SLAB_BYTES = 4 * 1024 * 1024;
 /** Smaller buffers are not taken from slabs, and `release` leaves them to the garbage collector. */
@@ -82,7 +84,7 @@ export class BufferPool {
       if (spare !== undefined) return spare;
     }
     if (bytes > FIRST_SLAB_BYTES) BufferPool.onLargeTake?.(bytes, false);
-    if (bytes > SLAB_BYTES) return widen(Buffer.from(new ArrayBuffer(bytes)));
+    if (bytes >= ZEROED_BYTES_MIN) return widen(Buffer.from(new ArrayBuffer(bytes)));
     const blocks = Math.ceil(bytes / BLOCK_BYTES);
     const recent = blocks <= RECENT_BLOCKS_MAX ? this.recent[blocks] : null;
     if (recent !== null) {

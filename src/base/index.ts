@@ -1,11 +1,11 @@
 export { AwakeClock } from './awake-clock';
 export { byteAt, decodeUtf8, encodeUtf8, flatCopy, HEAP_STRING_MAX, stringOfBytes, writeString } from './byte-strings';
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from './bits';
-export { BufferPool, buffers, lastingBuffers, requireScratch } from './buffers';
+export { BufferPool, buffers, lastingBuffers, requireScratch, ZEROED_BYTES_MIN } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
 export { Cgroup, memoryLimitBytes, numberAfter, systemFile } from './system/cgroup';
 export { daemonSettings } from './settings/daemon-settings';
-export { discardBy, discardCollected, type DropPages, discardPart, moveBytes } from './discard';
+export { discardBy, discardCollected, discardGradually, type DropPages, discardPart, moveBytes } from './discard';
 export { parseDouble, POWERS_OF_TEN, readDouble, storeAsDoubles } from './doubles';
 export {
   AddressesExhausted,

@@ -5,7 +5,7 @@
  * an int64; "embstr" if it was stored as a whole and has at most 44 bytes; "raw" for all others, and for every
  * string that was changed in place. The bytes are stored in the same way for all three.
  */
-import { Bytes, copyBytes, integerLength, isInt64, writeInteger } from '../base';
+import { Bytes, copyBytes, integerLength, isInt64, writeInteger, ZEROED_BYTES_MIN } from '../base';
 import type { Address } from './memory/arena';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
@@ -112,7 +112,8 @@ export class Strings {
    */
   putPadded(database: Database, key: Bytes, offset: number, bytes: Bytes): number {
     const value = this.replace(database, key, 0, ENCODING_RAW, offset + bytes.length);
-    value.buffer.fill(0, value.start, value.start + offset);
+    // A move begins a long string with its end. Touching all its pages at once would stop the clients.
+    if (offset < ZEROED_BYTES_MIN) value.buffer.fill(0, value.start, value.start + offset);
     copyBytes(bytes.buffer, bytes.start, bytes.end, value.buffer, value.start + offset);
     return offset + bytes.length;
   }

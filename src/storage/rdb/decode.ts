@@ -146,6 +146,8 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     const { drafts, key, target } = this;
     const record = target === drafts ? 0 : target.peek(key);
     if (record !== 0) drafts.putMoved(KEY, target, key, record);
+    this.target = drafts;
+    this.key = KEY;
     this.isDrafting = true;
     this.steps = steps;
     // As with shadow databases, FLUSHALL must now leave the arena alone.
@@ -164,18 +166,18 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     this.placedRecord = 0;
     this.isEmpty = false;
     this.unknownModule = null;
-    this.read(type, reader);
+    this.checkAt = this.isTimeUp === null ? Infinity : reader.position + BYTES_PER_CLOCK_CHECK;
+    const steps = this.read(type, reader);
+    if (steps && steps.next().done !== true) this.pause(steps);
     return !reader.isFailed && !this.isEmpty;
   }
 
-  private read(form: number, reader: RdbReader): void {
+  private read(form: number, reader: RdbReader): Steps | void {
     if (form === RDB_MODULE || form === RDB_MODULE_EARLY) return this.readModule(form, reader);
     const type = this.typesByForm[form];
     if (type === undefined) return this.readUnknown(form, reader);
     this.tag = type.tag;
-    this.checkAt = this.isTimeUp === null ? Infinity : reader.position + BYTES_PER_CLOCK_CHECK;
-    const steps = type.rdb.forms[form].decode(this, reader, form);
-    if (steps && steps.next().done !== true) this.pause(steps);
+    return type.rdb.forms[form].decode(this, reader, form);
   }
 
   private readUnknown(form: number, reader: RdbReader): void {
@@ -185,7 +187,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     this.isEmpty = true;
   }
 
-  private readModule(form: number, reader: RdbReader): void {
+  private *readModule(form: number, reader: RdbReader): Steps {
     const { moduleId } = this;
     reader.wideLength(moduleId);
     const type = form === RDB_MODULE ? typeOfModule(this.keyspace.types.all, moduleId) : null;
@@ -194,7 +196,8 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     const { version, versionMax = version } = type.rdb.module!;
     if (this.moduleVersion > versionMax) return reader.fail('the version of its module is too new');
     this.tag = type.tag;
-    type.rdb.forms[form].decode(this, reader, form);
+    const steps = type.rdb.forms[form].decode(this, reader, form);
+    if (steps) yield* steps;
     if (reader.length() !== MODULE_END) reader.fail();
   }
 
@@ -222,6 +225,22 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     if (position < this.checkAt) return false;
     this.checkAt = position + BYTES_PER_CLOCK_CHECK;
     return this.isTimeUp!();
+  }
+
+  /** @internal Runs work that yields often, and yields only when the decoder must pause. */
+  *paced<Result>(steps: Steps<Result>): Steps<Result> {
+    for (;;) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      if (this.isTimeUp?.() === true) yield;
+    }
+  }
+
+  /** @internal Reads the next string into its own memory if it is worth pauses. Otherwise reads nothing, and returns null. */
+  *longString(reader: RdbReader): Steps<Uint8Array | null> {
+    const length = this.isTimeUp === null ? 0 : reader.longLength();
+    const bytes = length === 0 ? null : yield* this.paced(reader.copied(length));
+    return reader.isFailed ? null : bytes;
   }
 
   /** Reads the number of elements or nodes of a collection. */

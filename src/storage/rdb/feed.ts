@@ -78,10 +78,11 @@ export class RdbFeed {
     this.at = position - this.base;
   }
 
-  /** @internal Does what `pass` does, and returns the memory of these bytes. For the middle of a large item. */
+  /** @internal Does what `pass` does, and returns the memory of these bytes if the window is large. */
   release(position: number): void {
     if (position <= this.position) return;
     this.pass(position);
+    if (this.window.length <= WINDOW_BYTES_KEPT) return;
     this.sum();
     discardPart(this.window.subarray(0, this.at));
   }

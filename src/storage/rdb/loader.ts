@@ -26,13 +26,14 @@ import type { Database } from '../database';
 import { Int64 } from '../int64';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
-import { NO_EXPIRY } from '../memory/records';
+import { ENCODING_RAW, NO_EXPIRY, TYPE_STRING } from '../memory/records';
+import type { Steps } from '../value-type';
 import { ValueDecoder } from './decode';
 import { RdbFeed } from './feed';
 import * as rdb from './format';
 import { ItemScanner } from './item-scanner';
 import { moduleName } from './modules';
-import { RdbReader } from './reader';
+import { PORTION_BYTES, RdbReader } from './reader';
 import { ARRAY_NAME, countSkipped, skipModuleFields } from './skipping';
 import { RdbSource } from './source';
 import { StringBatch } from './string-batch';
@@ -121,6 +122,9 @@ export class RdbLoader {
   /** The RDB type of the value that is being read. */
   private valueType = 0;
 
+  /** The rest of the work on a long string within which the last step has ended. */
+  private longString: Steps | null = null;
+
   /** Values of the opcodes for the next key. */
   private hasExpiry = false;
   private expiryAtMs = 0;
@@ -196,7 +200,7 @@ export class RdbLoader {
     } finally {
       keyspace.expiredKeyPolicy = expiredKeyPolicy;
       this.enterBatch();
-      feed?.pass(this.position);
+      feed?.release(this.position);
     }
     this.compress();
     return this.isDone;
@@ -204,7 +208,13 @@ export class RdbLoader {
 
   /** @internal Frees the value within which the last step has ended or failed. */
   abandon(): void {
+    this.longString?.return();
+    this.longString = null;
     this.decoder.discard();
+  }
+
+  private get isPaused(): boolean {
+    return this.longString !== null || this.decoder.isPaused;
   }
 
   private followCompression(): void {
@@ -219,8 +229,9 @@ export class RdbLoader {
   private load(isTimeUp: () => boolean): void {
     let keys = 0;
     let checkAt = this.position + BYTES_PER_CLOCK_CHECK;
-    if (this.decoder.isPaused) this.resumeValue();
-    while (!this.isDone && !this.decoder.isPaused) {
+    if (this.longString !== null) this.resumeString(this.longString);
+    else if (this.decoder.isPaused) this.resumeValue();
+    while (!this.isDone && !this.isPaused) {
       if (this.feed !== null && !this.hasCompleteItem(this.feed)) return;
       if (this.version === 0) this.readHeader();
       else this.readNext();
@@ -267,15 +278,58 @@ export class RdbLoader {
   private readString(): void {
     const { reader, batch, key, text } = this;
     reader.string(key);
-    reader.string(text);
+    const longLength = reader.longLength();
+    if (longLength === 0) reader.string(text);
     if (reader.isFailed) return;
+    if (longLength > 0 || text.length > PORTION_BYTES) {
+      this.longString = this.readLongString(this.copyKey(key), longLength);
+      return this.resumeString(this.longString);
+    }
     if (this.isSkipped()) {
       this.keysExpired++;
     } else {
       if (this.replaces) this.database.delete(key);
-      this.setUse(batch.add(key, text, this.expiry(), reader));
+      this.setUse(batch.add(key, text, this.expiry()));
       if (batch.isFull) this.enterBatch();
     }
+    this.clearKeyOptions();
+  }
+
+  /**
+   * No database has the record before it is filled, so nothing expires, evicts or moves it.
+   * @param unreadBytes 0 if the string has been decompressed into `text`
+   */
+  private *readLongString(key: Bytes, unreadBytes: number): Steps {
+    const { batch, decoder, keyspace, reader, text } = this;
+    const { records } = keyspace;
+    if (this.isSkipped()) {
+      this.keysExpired++;
+      return yield* decoder.paced(reader.copy(unreadBytes, null));
+    }
+    if (this.replaces) this.database.delete(key);
+    const length = unreadBytes || text.length;
+    const record = records.create(key, TYPE_STRING, ENCODING_RAW, length, this.expiry(), keyspace.newStamp());
+    const target = (): Bytes => records.stored(record, new Bytes());
+    const take = ({ buffer, start, end }: Bytes, offset: number): number =>
+      copyBytes(buffer, start, end, target().buffer, target().start + offset);
+    let isFilled = false;
+    // As with shadow databases, FLUSHALL must leave the arena alone meanwhile.
+    keyspace.shadows++;
+    try {
+      yield* decoder.paced(unreadBytes > 0 ? reader.copy(length, target) : reader.move(text, take));
+      isFilled = !reader.isFailed;
+    } finally {
+      keyspace.shadows--;
+      if (isFilled) this.setUse(batch.addRecord(key, record));
+      else records.free(record);
+    }
+    this.enterBatch();
+  }
+
+  private resumeString(steps: Steps): void {
+    if (steps.next().done !== true) return;
+    this.longString = null;
+    if (this.reader.isFailed) this.refuse('');
     this.clearKeyOptions();
   }
 

@@ -9,9 +9,10 @@
  *
  * A string is valid until the second next string is read. So a name and its value can be used together.
  */
-import { Bytes, discardPart, EMPTY_BUFFER, readInt32, widen, writeInteger } from '../../base';
+import { Bytes, copyBytes, discardPart, EMPTY_BUFFER, readInt32, widen, writeInteger } from '../../base';
 import { Int64 } from '../int64';
 import { AREA_BYTES, isWorkspace, RESTORED_STRINGS_AT } from '../memory/wasm/workspace';
+import type { Steps } from '../value-type';
 import * as rdb from './format';
 import { decompress } from './lzf';
 import { decompressByKernel } from './lzf-kernel';
@@ -32,8 +33,10 @@ const CHUNK_STRING_MAX = CHUNK_BYTES / 4;
 /** Up to this length, the copies to and from WebAssembly take longer than it saves (measured, Node 20). */
 const SHORT_COMPRESSED_MAX = 64;
 
-/** The memory of a large value is returned in steps of this size while it is loaded. */
-export const PORTION_BYTES = 4 * CHUNK_BYTES;
+/** The memory of a large value is returned in steps of this size while it is loaded. No longer string lies in a chunk. */
+export const PORTION_BYTES = CHUNK_BYTES;
+const COPIED_BYTES = 64 * 1024;
+const LONG_HEAD_BYTES = 5;
 
 const ENDS_TOO_SOON = 'the data ends too early, or a length is wrong';
 
@@ -180,13 +183,52 @@ export class RdbReader {
     this.passedAt = this.at;
   }
 
-  /** Hands the last string over in portions, and returns the memory of each. No string is valid afterwards. */
-  move({ buffer, start, end }: Bytes, take: (portion: Bytes, offset: number) => void): void {
+  /**
+   * Hands the last string over in portions, and returns the memory of each. No string is valid afterwards. It yields only
+   * within a string that has its own memory.
+   */
+  *move({ buffer, start, end }: Bytes, take: (portion: Bytes, offset: number) => void): Steps {
     for (let from = start; from < end; from += PORTION_BYTES) {
       const to = Math.min(end, from + PORTION_BYTES);
       take(new Bytes(buffer, from, to), from - start);
       if (end - start > PORTION_BYTES) this.release(buffer, to);
+      if (to < end && buffer !== this.u8) yield;
     }
+  }
+
+  /**
+   * If the next string is longer than a portion and not compressed, reads its length, and `copy` must follow. Otherwise
+   * returns 0, and reads nothing.
+   */
+  longLength(): number {
+    if (this.at < this.end && this.u8[this.at] !== rdb.LENGTH_32) return 0;
+    if (this.left <= PORTION_BYTES || !this.take(LONG_HEAD_BYTES)) return 0;
+    const start = (this.at -= LONG_HEAD_BYTES);
+    const length = this.byte() === rdb.LENGTH_32 ? this.bigEndian() >>> 0 : 0;
+    if (length > PORTION_BYTES && length <= this.left && length <= this.stringBytesMax) return length;
+    this.at = start;
+    return 0;
+  }
+
+  /** Copies the next bytes in steps. @param target returns where they all belong now; null to drop them */
+  *copy(length: number, target: (() => Bytes) | null): Steps {
+    const part = new Bytes();
+    for (let offset = 0; offset < length; offset += part.length) {
+      if (this.at - this.passedAt > PORTION_BYTES) this.pass();
+      this.raw(Math.min(length - offset, COPIED_BYTES), part);
+      if (this.isFailed) return;
+      const to = target?.();
+      if (to !== undefined) copyBytes(part.buffer, part.start, part.end, to.buffer, to.start + offset);
+      yield;
+    }
+  }
+
+  /** Does what `copy` does, into new memory. */
+  *copied(length: number): Steps<Uint8Array> {
+    // The memory of a feed is returned as fast as this is filled.
+    const bytes = new Bytes(this.source === null ? widen(new Uint8Array(length)) : this.allocate(length));
+    yield* this.copy(length, () => bytes);
+    return bytes.buffer;
   }
 
   /** Returns the memory of a string that is longer than a portion, up to `end`. */

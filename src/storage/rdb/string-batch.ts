@@ -6,14 +6,12 @@
  * are created one by one, but inserted together, as many as the processor can prefetch pages for at the same
  * time. This reduces the load time of a file of short strings by a fifth (measured).
  */
-import { Bytes, copyBytes } from '../../base';
+import type { Bytes } from '../../base';
 import type { Address } from '../memory/arena';
 import type { Database } from '../database';
 import { FETCH_MAX } from '../memory/prefetch';
 import type { Keyspace } from '../keyspace';
-import { ENCODING_RAW, TYPE_STRING } from '../memory/records';
 import { Strings } from '../strings';
-import { PORTION_BYTES, type RdbReader } from './reader';
 
 export class StringBatch {
   /** Total number of keys that were inserted. */
@@ -33,22 +31,14 @@ export class StringBatch {
   }
 
   /** Adds a string and returns its record. No database contains it before `enter`. The batch must not be full. */
-  add(key: Bytes, value: Bytes, expiryAtMs: number, reader: RdbReader): Address {
-    this.slots[this.count] = this.keyspace.slots.of(key.buffer, key.start, key.end);
-    this.hashes[this.count] = this.keyspace.hash.of(key.buffer, key.start, key.end);
-    const record =
-      value.length > PORTION_BYTES
-        ? this.makeLong(key, value, expiryAtMs, reader)
-        : this.strings.make(key, value, expiryAtMs);
-    this.made[this.count++] = record;
-    return record;
+  add(key: Bytes, value: Bytes, expiryAtMs: number): Address {
+    return this.addRecord(key, this.strings.make(key, value, expiryAtMs));
   }
 
-  private makeLong(key: Bytes, value: Bytes, expiryAtMs: number, reader: RdbReader): Address {
-    const { records } = this.keyspace;
-    const record = records.create(key, TYPE_STRING, ENCODING_RAW, value.length, expiryAtMs, this.keyspace.newStamp());
-    const to = records.value(record, new Bytes());
-    reader.move(value, ({ buffer, start, end }, offset) => copyBytes(buffer, start, end, to.buffer, to.start + offset));
+  addRecord(key: Bytes, record: Address): Address {
+    this.slots[this.count] = this.keyspace.slots.of(key.buffer, key.start, key.end);
+    this.hashes[this.count] = this.keyspace.hash.of(key.buffer, key.start, key.end);
+    this.made[this.count++] = record;
     return record;
   }
 

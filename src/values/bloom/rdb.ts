@@ -8,8 +8,9 @@ import { Bytes, copyBytes, widen } from '../../base';
 import type { ValueDecoder } from '../../storage/rdb/decode';
 import {
   beginModuleString,
+  expectModuleField,
+  MODULE_STRING,
   readModuleDouble,
-  readModuleString,
   readModuleUnsigned,
   writeModuleDouble,
   writeModuleString,
@@ -17,6 +18,7 @@ import {
 } from '../../storage/rdb/modules';
 import type { RdbReader } from '../../storage/rdb/reader';
 import type { RdbWriter } from '../../storage/rdb/writer';
+import type { Steps } from '../../storage/value-type';
 import type { BloomFilter } from './filter';
 import { PAGE_BYTES } from './layers';
 import {
@@ -88,7 +90,7 @@ function encodeLayerHead(writer: RdbWriter, layer: LayerShape): void {
 }
 
 /** A layer is allocated only after its bits were read, so a short payload cannot ask for much memory. */
-export function decodeFilter(into: ValueDecoder<BloomFilter>, reader: RdbReader): void {
+export function* decodeFilter(into: ValueDecoder<BloomFilter>, reader: RdbReader): Steps {
   const version = into.moduleVersion;
   if (version < VERSION_WITH_POWER) return reader.fail('the version of its module is too old');
   const items = readModuleUnsigned(reader);
@@ -102,23 +104,27 @@ export function decodeFilter(into: ValueDecoder<BloomFilter>, reader: RdbReader)
   const bits = new Bytes();
   filter.create(shape);
   while (shape.layers.length < count) {
-    const layer = decodeLayer(reader, bits);
+    const layer = yield* decodeLayer(into, reader, bits);
     if (reader.isFailed || layer.bytes !== bits.length || !isSoundLayer(layer)) return reader.fail(INVALID);
     shape.layers.push(layer);
     if (!isWithinLimit(shape)) return reader.fail(TOO_LARGE);
     filter.grow(layer);
-    reader.move(bits, (portion, offset) => filter.write(shape.layers.length - 1, offset, portion));
+    yield* into.paced(reader.move(bits, (portion, offset) => filter.write(shape.layers.length - 1, offset, portion)));
+    if (into.mustPause(reader)) yield;
   }
   if (!isSound(shape) || items !== totalOf(shape, 'items')) reader.fail(INVALID);
 }
 
-function decodeLayer(reader: RdbReader, bits: Bytes): LayerShape {
+function* decodeLayer(into: ValueDecoder, reader: RdbReader, bits: Bytes): Steps<LayerShape> {
   const capacity = readModuleUnsigned(reader);
   const errorRate = readModuleDouble(reader);
   const hashes = readModuleUnsigned(reader);
   const bitsPerItem = readModuleDouble(reader);
   const bytes = readModuleUnsigned(reader) / 8;
   const power = readModuleUnsigned(reader);
-  readModuleString(reader, bits);
+  expectModuleField(reader, MODULE_STRING);
+  const long = yield* into.longString(reader);
+  if (long === null) reader.string(bits);
+  else bits.set(long, 0, long.length);
   return { capacity, items: readModuleUnsigned(reader), errorRate, bitsPerItem, hashes, bytes, power };
 }

@@ -8,11 +8,13 @@
  *
  * Every version becomes text and passes the parser, so only canonical text is ever stored.
  */
-import { Bytes } from '../../base';
+import { Bytes, discardGradually } from '../../base';
 import { Int64, INT64_SPELLING_BYTES } from '../../storage/int64';
 import type { ValueDecoder } from '../../storage/rdb/decode';
 import {
   beginModuleString,
+  expectModuleField,
+  MODULE_STRING,
   readModuleDouble,
   readModuleString,
   readModuleUnsigned,
@@ -20,8 +22,10 @@ import {
 } from '../../storage/rdb/modules';
 import type { RdbReader } from '../../storage/rdb/reader';
 import type { RdbWriter } from '../../storage/rdb/writer';
+import type { Steps } from '../../storage/value-type';
 import { cborToText } from './cbor';
 import type { JsonDocument } from './document/document';
+import { GradualText } from './document/gradual';
 import { ROOT } from './document/reader';
 import { doubleText } from './text/numbers';
 import { escapeInto } from './text/strings';
@@ -44,27 +48,40 @@ export function encodeDocument({ values }: JsonDocument, writer: RdbWriter): voi
   values.write(ROOT, writer.out);
 }
 
-export function decodeDocument(into: ValueDecoder<JsonDocument>, reader: RdbReader): void {
-  const input = readText(into, reader, converted.clear());
-  if (!reader.isFailed) {
+export function* decodeDocument(into: ValueDecoder<JsonDocument>, reader: RdbReader): Steps {
+  const version = into.moduleVersion;
+  if (version === 2 || version === 3) {
+    expectModuleField(reader, MODULE_STRING);
+    const long = yield* into.longString(reader);
     const document = into.open();
-    const text = document.parser.parse(input);
-    if (text === null) reader.fail(`a JSON document is refused: ${document.parser.error}`);
-    else document.replace(ROOT, text);
-    document.parser.release();
+    if (long === null) store(document, reader.string(into.text), reader);
+    else yield* into.paced(storeLong(document, long, reader));
+  } else {
+    converted.clear();
+    if (version === 0) readTree(reader, converted, 0);
+    else if (version !== 4 || !cborToText(readModuleString(reader, into.text), converted)) reader.fail(INVALID);
+    store(into.open(), converted.view(), reader);
+    converted.clear();
   }
-  converted.clear();
-  if (into.moduleVersion === 2 && readModuleUnsigned(reader) > 0) {
+  if (version === 2 && readModuleUnsigned(reader) > 0) {
     readModuleString(reader, into.text);
     readModuleString(reader, into.text);
   }
 }
 
-function readText({ moduleVersion, text }: ValueDecoder, reader: RdbReader, out: TextBuffer): Bytes {
-  if (moduleVersion === 2 || moduleVersion === 3) return readModuleString(reader, text);
-  if (moduleVersion === 0) readTree(reader, out, 0);
-  else if (moduleVersion !== 4 || !cborToText(readModuleString(reader, text), out)) reader.fail(INVALID);
-  return out.view();
+function store(document: JsonDocument, input: Bytes, reader: RdbReader): void {
+  if (reader.isFailed) return;
+  const text = document.parser.parse(input);
+  if (text === null) reader.fail(`a JSON document is refused: ${document.parser.error}`);
+  else document.replace(ROOT, text);
+  document.parser.release();
+}
+
+function* storeLong(document: JsonDocument, text: Uint8Array, reader: RdbReader): Steps {
+  const isStored = text.length <= DOCUMENT_BYTES_MAX && (yield* new GradualText(document, text).store());
+  if (!isStored) store(document, new Bytes(text), reader);
+  document.parser.release();
+  discardGradually(text.buffer as ArrayBuffer);
 }
 
 function readTree(reader: RdbReader, out: TextBuffer, depth: number): void {

@@ -1,4 +1,4 @@
-/** A node loads a large collection in steps, so that it keeps answering its master and its config servers. */
+/** A node loads a large value in steps, so that it keeps answering its master and its config servers. */
 import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../../src/base';
 import { RdbFeed, RdbLoader, type Keyspace } from '../../../src/storage';
@@ -6,8 +6,16 @@ import { Digests } from '../../../src/storage/digest';
 import { StandardKeyspace } from '../../../src/values/standard';
 import { Walked } from '../snapshot/walked';
 import { BORN_MS } from '../store';
+import { fileOf } from './rdb-files';
 
 const STEP_BYTES_MAX = 10_000;
+/** These values are one long string in an RDB. */
+const LONG_STEP_BYTES_MAX = 70_000;
+const LONG_SHAPES = {
+  string: ['SETRANGE k #999 #'],
+  'Bloom filter': ['BF.RESERVE k 0.001 1500000', 'BF.ADD k #'],
+  'JSON document': ['JSON.SET k $ {"all":{}} NX', `JSON.SET k $.all.n# [#,"${'x'.repeat(500)}"]`],
+};
 const SHAPES = {
   hash: ['HSET k field:# #'],
   'hash with expiries': ['HSETEX k EX 1000 FIELDS 1 field:# #'],
@@ -22,7 +30,8 @@ const SHAPES = {
   ],
 };
 
-describe.each(Object.entries(SHAPES))('a large %s', (_, lines) => {
+describe.each(Object.entries({ ...SHAPES, ...LONG_SHAPES }))('a large %s', (name, lines) => {
+  const stepBytesMax = name in SHAPES ? STEP_BYTES_MAX : LONG_STEP_BYTES_MAX;
   const source = new Walked();
   for (let i = 0; i < 3000; i++) source.say(...lines.map((line) => line.replaceAll('#', String(i))));
   source.say('EXPIRE k 5000');
@@ -47,16 +56,23 @@ describe.each(Object.entries(SHAPES))('a large %s', (_, lines) => {
     const [keyspace, loader] = begin();
     let position = 0;
     for (; !loader.step(() => true); position = loader.position) {
-      expect(loader.position - position).toBeLessThan(STEP_BYTES_MAX);
+      expect(loader.position - position).toBeLessThan(stepBytesMax);
       expect(keyspace.database(0).size).toBe(0);
       keyspace.flushAll();
     }
-    expect(rdb.length - position).toBeLessThan(STEP_BYTES_MAX);
+    expect(rdb.length - position).toBeLessThan(stepBytesMax);
     expect(loader.keysLoaded).toBe(1);
     expect(new Digests(keyspace).ofAll()).toEqual(new Digests(source.keyspace).ofAll());
     expect(keyspace.hasFieldExpiries).toBe(source.keyspace.hasFieldExpiries);
     keyspace.database(0).delete(Bytes.of('k'));
     expectEmpty(keyspace);
+  });
+
+  test('is the same from a file', () => {
+    const [keyspace] = begin();
+    const loader = new RdbLoader(keyspace, fileOf(rdb), { keepsExpired: true, dividesValues: true });
+    while (!loader.step(() => true));
+    expect(new Digests(keyspace).ofAll()).toEqual(new Digests(source.keyspace).ofAll());
   });
 
   test('leaves nothing after a trial', () => {
@@ -76,7 +92,7 @@ describe.each(Object.entries(SHAPES))('a large %s', (_, lines) => {
     const [keyspace, loader] = begin(rdb.subarray(0, -100));
     expect(() => {
       while (!loader.step(() => true));
-    }).toThrow(/the value of key "k" .* cannot be read/);
+    }).toThrow(name === 'string' ? /ends too early/ : /the value of key "k" .* cannot be read/);
     expectEmpty(keyspace);
   });
 });

@@ -86,6 +86,17 @@ export class JsonDocument extends Collection {
     else this.insertText(values.end(object) - 1);
   }
 
+  /** Adds last elements or members, which are joined by commas. Names must be new in their object. */
+  addItems(container: Ref, items: Bytes): void {
+    const { values } = this;
+    const isLarge = this.finger.seekLarge(container) !== 0;
+    const added = this.added.clear();
+    if (!isLarge && values.first(container) !== NONE) added.byte(COMMA);
+    added.add(items);
+    if (isLarge) this.insertItems(values.length(container), false);
+    else this.insertText(values.end(container) - 1);
+  }
+
   /** Inserts one or more values, which are joined by commas. The index may be the length of the array. */
   insert(array: Ref, index: number, texts: Bytes): void {
     const { values } = this;
