@@ -6,11 +6,12 @@
  * writes fail too.
  */
 import { dirname } from 'node:path';
-import { CacheError, readWhole, replaceFile, type Files, type WritableFile } from '../../base';
+import { CacheError, KIB, replaceFile, type Files, type ReadableFile, type WritableFile } from '../../base';
 import { crc32 } from '../../slots';
 
 const NEWLINE = 10;
 const CRC_DIGITS = 8;
+const READ_BYTES = 256 * KIB;
 
 export class RecordLog<Value> {
   private file: WritableFile;
@@ -20,7 +21,7 @@ export class RecordLog<Value> {
   constructor(
     private readonly files: Files,
     private readonly path: string,
-    take: (value: Value) => void,
+    take: (value: Value, offset: number) => void,
     private readonly onFailure: (error: Error) => void,
   ) {
     const intactBytes = readRecords(files, path, take);
@@ -51,6 +52,21 @@ export class RecordLog<Value> {
     });
   }
 
+  /** Adds values to another such file, which then replaces this one atomically. */
+  replaceBy(other: string, values: readonly Value[]): void {
+    const { files, path } = this;
+    this.guarded(() => {
+      this.file.close();
+      this.file = files.append(other);
+      for (const line of values.map(lineOf)) this.file.write(line, 0, line.length);
+      this.file.sync();
+      this.file.close();
+      files.rename(other, path);
+      files.syncDirectory(dirname(path));
+      this.file = files.append(path);
+    });
+  }
+
   close(): void {
     if (this.failure === null) this.file.close();
     this.failure ??= new CacheError('CLOSED', `'${this.path}' is closed`);
@@ -69,24 +85,60 @@ export class RecordLog<Value> {
 }
 
 /** Returns the length of the intact part. A missing file is empty. @throws CacheError BAD_LOG, FILE_FAILED */
-export function readRecords<Value>(files: Files, path: string, take: (value: Value) => void): number {
-  if (files.size(path) === null) return 0;
-  const bytes = readWhole(files, path);
+export function readRecords<Value>(files: Files, path: string, take: (value: Value, offset: number) => void): number {
   let intactBytes = 0;
-  let intactLines = 0;
-  for (let start = 0, end; (end = bytes.indexOf(NEWLINE, start)) >= 0; start = end + 1) {
-    const json = bytes.subarray(start + CRC_DIGITS + 1, end);
-    if (json.length === 0 || bytes.toString('latin1', start, start + CRC_DIGITS) !== checksumOf(json)) continue;
-    if (start > intactBytes)
-      throw new CacheError('BAD_LOG', `'${path}' is damaged in line ${intactLines + 1}, at offset ${intactBytes}`);
-    take(JSON.parse(json.toString()) as Value);
-    intactBytes = end + 1;
-    intactLines++;
+  for (const { end, value } of recordsOf<Value>(files, path)) {
+    take(value, intactBytes);
+    intactBytes = end;
   }
   return intactBytes;
 }
 
-function lineOf(value: unknown): Buffer {
+/** Reads the values in a range of the file, each with the offset after it. @throws CacheError BAD_LOG, FILE_FAILED */
+export function* recordsOf<Value>(
+  files: Files,
+  path: string,
+  from = 0,
+  to = Infinity,
+): Generator<{ value: Value; end: number }> {
+  if (files.size(path) === null) return;
+  const file = files.open(path);
+  let end = from;
+  let intactEnd = from;
+  let intactLines = 0;
+  try {
+    for (const line of linesOf(file, from, Math.min(to, file.size))) {
+      const isAfterDamage = end > intactEnd;
+      end += line.length + 1;
+      const json = line.subarray(CRC_DIGITS + 1);
+      if (json.length === 0 || line.toString('latin1', 0, CRC_DIGITS) !== checksumOf(json)) continue;
+      if (isAfterDamage) {
+        const place = `${from === 0 ? `in line ${intactLines + 1}, ` : ''}at offset ${intactEnd}`;
+        throw new CacheError('BAD_LOG', `'${path}' is damaged ${place}`);
+      }
+      yield { value: JSON.parse(json.toString()) as Value, end };
+      intactEnd = end;
+      intactLines++;
+    }
+  } finally {
+    file.close();
+  }
+}
+
+/** A last line without its end is left out. */
+function* linesOf(file: ReadableFile, from: number, to: number): Generator<Buffer> {
+  let rest = Buffer.alloc(0);
+  for (let position = from; position < to;) {
+    const room = Buffer.concat([rest], rest.length + Math.min(to - position, Math.max(READ_BYTES, rest.length)));
+    const count = file.read(room, rest.length, room.length, position);
+    if (count === 0) return;
+    position += count;
+    rest = room.subarray(0, rest.length + count);
+    for (let end; (end = rest.indexOf(NEWLINE)) >= 0; rest = rest.subarray(end + 1)) yield rest.subarray(0, end);
+  }
+}
+
+export function lineOf(value: unknown): Buffer {
   const json = JSON.stringify(value);
   return Buffer.from(`${checksumOf(Buffer.from(json))} ${json}\n`);
 }

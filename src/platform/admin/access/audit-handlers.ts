@@ -11,23 +11,17 @@ export function auditHandlers({ agents, store }: Platform, audit: Audit) {
       .all(HOSTS)
       .flatMap(({ name }) => (agents.auditHeadOf(name) ? [{ name, head: agents.auditHeadOf(name) }] : []));
   return {
-    'GET /audit': ({ input: { by, count } }) =>
-      audit
-        .entries()
-        .filter((entry) => by === undefined || entry.by === by)
-        .slice(-count)
-        .reverse(),
-    'GET /audit/verify'({ input }) {
-      const faults = audit.faults();
+    'GET /audit': ({ input: { by, count } }) => audit.latest(count, by),
+    async 'GET /audit/verify'({ input }) {
+      const faults = await audit.faults();
       if (!audit.contains(input.head ?? '')) faults.push('the log does not contain the given head');
       for (const { head, name } of witnesses())
         if (!audit.contains(head)) faults.push(`host ${name} has seen entry ${head}, which the log does not contain`);
-      const breaks = faults.length > 0 ? [] : audit.entries().filter(({ accepted }) => accepted !== undefined);
       return {
         faults,
         head: audit.head,
         witnesses: witnesses().length,
-        acceptedBreaks: breaks.map(({ number }) => number),
+        acceptedBreaks: faults.length > 0 ? [] : audit.breaks,
       };
     },
     'POST /audit/accept'({ by, from, input }) {

@@ -7,13 +7,11 @@
  * An id is the time and the installation, which is a random name of the state. An admin deletes only the backups of its
  * own installation, so an empty one cannot displace those that it should be restored from.
  */
-import { promisify } from 'node:util';
-import { gunzip, gzip } from 'node:zlib';
-import { collect, DAY_MS, MIB, MINUTE_MS } from '../../../base';
+import { DAY_MS, MINUTE_MS } from '../../../base';
 import { notFound, Problem } from '../../../operations';
 import type { Sample } from '../../../parts/prometheus';
 import { ACCOUNTS, TOKENS, type Account, type Token } from '../access/accounts';
-import type { Audit, AuditEntry } from '../access/audit';
+import type { Audit } from '../access/audit';
 import { newSecret } from '../access/secrets';
 import { ANNOUNCEMENTS } from '../addresses/records';
 import { ALERTS } from '../alerts/records';
@@ -30,23 +28,17 @@ import { HOSTS, type HostRecord } from '../hosts/records';
 import type { Platform } from '../platform';
 import { REPORTS } from '../reports/records';
 import { startRounds } from '../rounds';
-import { STATE_FORMAT, Table, type Change, type Store } from '../store';
+import { Table, type Change, type Store } from '../store';
 import { PLANS, TASKS } from '../tasks/engine';
 import { isOpen } from '../tasks/machine';
 import { AWAITED, beginEpoch, EPOCH, REVISIONS, withoutDrain } from './records';
+import { packState, unpackState } from './state-file';
 
 export interface StateBackup {
   readonly id: string;
   readonly createdAtMs: number;
   /** Whether this admin has made it, or was restored from the same installation. */
   readonly isOwn: boolean;
-}
-
-interface StateFile {
-  readonly format: number;
-  readonly epoch: number;
-  readonly rows: readonly Change[];
-  readonly audit: readonly AuditEntry[];
 }
 
 const INSTALLATION = new Table<{ readonly name: string; readonly isDue: boolean }>('installation');
@@ -67,7 +59,6 @@ const LEFT_OUT = [
 
 const FOLDER = 'admin';
 const FILE_NAME = /^((\d{1,15})-([\da-f]{8}))\.json\.gz$/;
-const FILE_BYTES_MAX = 500 * MIB;
 const CHECK_EVERY_MS = 1000;
 const NEWEST_KEPT = 5;
 const DAYS_KEPT = 14;
@@ -133,8 +124,7 @@ export class StateBackups {
     const id = `${createdAtMs}-${this.installation}`;
     try {
       const epoch = store.get(EPOCH, '')!;
-      const file: StateFile = { format: STATE_FORMAT, epoch, rows: savedRowsOf(store), audit: audit.entries() };
-      await destination.write(pathOf(id), [await promisify(gzip)(JSON.stringify(file))], stopping);
+      await destination.write(pathOf(id), packState({ epoch, rows: savedRowsOf(store) }, audit.entries()), stopping);
       for (const old of expiredOf(await this.list())) await destination.remove(pathOf(old.id), stopping);
     } catch (error) {
       this.isFailing = true;
@@ -149,14 +139,14 @@ export class StateBackups {
   async restore(id: string): Promise<{ clusters: string[] }> {
     const { store, world } = this.platform;
     if (!(await this.list()).some((each) => each.id === id)) notFound('backup of the state', id.slice(0, 100));
-    const file = await this.read(id);
     const name = id.split('-')[1];
     // That would only bring back accounts, tokens and hosts that were removed on purpose.
     if (name === this.installation) {
       const hints = ['start cache-admin with an empty directory, and restore there'];
       throw new Problem('refused', 'this admin has that state already, or a later one', { hints });
     }
-    this.audit.prepend(file.audit);
+    const packed = this.destination.read(pathOf(id), this.platform.stopping);
+    const file = await unpackState(id, packed, (entries) => this.audit.prepend(entries));
     beginEpoch(this.platform, file.epoch);
     store.commit(INSTALLATION.put('', { name, isDue: false }), ...missingRowsOf(store, file.rows));
     world.log('notice', `The state is restored from backup ${id}`);
@@ -165,19 +155,6 @@ export class StateBackups {
 
   private get installation(): string {
     return this.platform.store.get(INSTALLATION, '')!.name;
-  }
-
-  private async read(id: string): Promise<StateFile> {
-    const packed = await collect(this.destination.read(pathOf(id), this.platform.stopping), FILE_BYTES_MAX);
-    try {
-      const file = JSON.parse(
-        String(await promisify(gunzip)(packed, { maxOutputLength: FILE_BYTES_MAX })),
-      ) as StateFile;
-      if (file.format === STATE_FORMAT) return file;
-    } catch {
-      // The parser's message could quote a secret.
-    }
-    throw new Problem('refused', `backup ${id} is damaged, or from a newer cache-admin`);
   }
 }
 

@@ -207,8 +207,8 @@ describe('a backup of the state', () => {
     await letAdopt(site);
     expect(site.admin.cluster).toEqual(site.truth);
     expect(store.all(TOKENS)).toEqual(former.store.all(TOKENS).filter(({ account }) => account !== viewer.name));
-    expect([audit.faults(), audit.contains(former.audit.head)]).toEqual([[], true]);
-    expect(audit.entries().slice(-2)).toMatchObject([{ request: 'POST /setup' }, { request: 'adopt' }]);
+    expect([await audit.faults(), audit.contains(former.audit.head)]).toEqual([[], true]);
+    expect(await audit.latest(2)).toMatchObject([{ request: 'adopt' }, { request: 'POST /setup' }]);
   });
 
   test('follows the backup of a cluster, also across a restart', async () => {
