@@ -36,6 +36,7 @@ imagePullSecrets: []
 # The volumes of the data nodes. Without them, a group loses its keys when all its pods end together. Fixed.
 persistence:
   enabled: true
+  # Three times the data of a full node, because a rewrite needs room for two snapshots and the log between them.
   size: 8Gi
   # Empty: the default class.
   storageClass: ''

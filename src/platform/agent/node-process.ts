@@ -3,7 +3,7 @@
  * the config servers (it attests the end), so that they can fail over without waiting for the lease.
  */
 import { join } from 'node:path';
-import { assert, pause, type Files, type Timers, type World } from '../../base';
+import { assert, pause, sum, type Files, type Timers, type World } from '../../base';
 import { infoField } from '../../parts/metrics';
 import type { Client } from '../../net';
 import { acceptsConnections, attestEnd, connectTo, logins, type NodeAddress } from './node-requests';
@@ -30,6 +30,7 @@ export interface ProcessRecord {
 }
 
 export interface ProcessOwner {
+  readonly directory: string;
   spec(): NodeSpec;
   /** The record was changed. */
   changed(): void;
@@ -41,6 +42,8 @@ const START_MS_MAX = 60_000;
 const STOP_MS_MAX = 15_000;
 /** A data node may save its data first. */
 const SAVE_MS_MAX = 600_000;
+/** After that time, it is killed only if its snapshot does not grow for so long. */
+const STALLED_SAVE_MS = 120_000;
 const DEFAULT_DRAIN_MS = 10_000;
 const RUN_ID_MS_MAX = 2000;
 /** The system closes the sockets of a process shortly before it marks the process as ended. */
@@ -128,6 +131,7 @@ export class NodeProcess {
       this.owner.changed();
     }
     if (await this.endsWithin(record.signalledAtMs + stopMsMax(spec) - world.clock.wallMs())) return;
+    if (spec.kind === 'server' && (await this.endsWhileSaving())) return;
     world.log('warning', `Node ${spec.id} has not ended in time, and is killed`);
     await this.kill();
   }
@@ -140,6 +144,18 @@ export class NodeProcess {
   killForDrill(fault: Fault['kind']): void {
     this.killedBy = fault;
     this.kill().catch((error: Error) => this.world.log('warning', error.message));
+  }
+
+  private async endsWhileSaving(): Promise<boolean> {
+    const { files } = this.world;
+    const { directory } = this.owner;
+    for (let bytesBefore = 0; ;) {
+      const snapshots = files.list(directory).filter((name) => /^temp-.*\.rdb$/.test(name));
+      const bytes = sum(snapshots, (name) => files.size(join(directory, name)) ?? 0);
+      if (bytes === bytesBefore) return false;
+      if (await this.endsWithin(STALLED_SAVE_MS)) return true;
+      bytesBefore = bytes;
+    }
   }
 
   private async endsWithin(limitMs: number): Promise<boolean> {

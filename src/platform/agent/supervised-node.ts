@@ -226,7 +226,12 @@ export class SupervisedNode {
   private supervise(run: ProcessRecord): NodeProcess {
     assert(this.current === null, 'a node has at most one process');
     assert(this.record.run === run, 'a process is recorded before it is supervised');
-    const owner = { spec: () => this.spec, changed: () => this.tryToStore(), ended: () => this.ended() };
+    const owner = {
+      directory: this.directory,
+      spec: () => this.spec,
+      changed: () => this.tryToStore(),
+      ended: () => this.ended(),
+    };
     this.current = new NodeProcess(this.world, this.host.installation.address, run, owner);
     this.tryToStore();
     return this.current;

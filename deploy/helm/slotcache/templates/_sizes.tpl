@@ -41,8 +41,10 @@
 {{- end -}}
 {{- /* The volumes of a release are enlarged by hand, so an upgrade does not know their size. */ -}}
 {{- with and .Release.IsInstall .Values.persistence.enabled .Values.persistence.size -}}
-{{- if lt (include "slotcache.mebibytes" . | int) (int $data) -}}
-{{- fail (printf "persistence.size=%s cannot hold the %d MiB of a full data node. Give it three times as much, for the rewrite of its files. %s" . $data $wayOut) -}}
+{{- /* A rewrite needs two snapshots and the log between them. If the chart is only rendered, the release may be an old one. */ -}}
+{{- $copies := empty (include "slotcache.isOffline" $) | ternary 3 1 -}}
+{{- if lt (include "slotcache.mebibytes" . | int) (mul $copies $data) -}}
+{{- fail (printf "persistence.size=%s cannot hold the %d MiB of a full data node while it rewrites its files. Give it at least %dMi. %s" . $data (mul 3 $data) $wayOut) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
