@@ -123,6 +123,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE LISTEN': {
+    usage: 'text [rule...]',
+    flags: 'admin noscript no_multi loading stale fast',
+    reply: 'OK',
+    does: 'Sends a proxy the messages of all channels whose slot has a 1 in the text, except keyspace events; an empty text ends that.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(1)',
+  },
   'SLOTCACHE MESSAGE': {
     usage: '<CHANNEL | SHARD> <DIRECT | ALL> name message',
     flags: 'admin noscript no_multi loading stale fast no_auth allow_busy',

@@ -30,7 +30,7 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   node.replicas.follow(view);
   node.pinned.review(String(view.rules.texts) !== String(before.rules.texts));
   node.sideLinks.follow(view, before);
-  node.broker.upstream.follow();
+  node.broker.follow();
   node.tracing.tracking.broadcastLinks.follow();
   node.localCache.clear();
   node.dispatch.review();

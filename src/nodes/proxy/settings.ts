@@ -65,6 +65,9 @@ const FEATURE_SETTINGS = {
   'pubsub-gap': oneOf('ignore', ['ignore', 'close'], {
     does: 'What happens to subscribers that may have missed messages because a master was lost.',
   }),
+  'pubsub-copied-max': integer(10_000, {
+    does: 'How many channels are subscribed to at every master. With five groups or more, further ones go only to the owner of their slot.',
+  }),
   'cluster-protocol': yesNo(false, { does: 'Answers as a node of a Redis Cluster.' }),
   siblings: commaList([], {
     check: checkAddresses,

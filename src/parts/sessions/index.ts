@@ -7,6 +7,7 @@ export {
   eachChannel,
   FOR_SUBSCRIBERS,
   HEAP_BYTES_PER_SUBSCRIPTION,
+  KEY_EVENT_PREFIX,
   NAME_BYTES_MAX,
   Subscriptions,
   TOPIC_KINDS,

@@ -10,6 +10,8 @@ import type { ReplyWriter } from '../../resp';
 
 /** Shard channels are a separate name space, as in a Redis without a cluster. */
 export const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
+/** The channels of keyspace events begin with this. They are published where the key is. */
+export const KEY_EVENT_PREFIX = '__key';
 /** Names are on the V8 heap. */
 export const NAME_BYTES_MAX = 1024 * 1024;
 

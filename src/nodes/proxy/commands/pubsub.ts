@@ -1,7 +1,7 @@
 /**
  * Subscribing, publishing, and PUBSUB; see ../pushes/broker.ts.
  */
-import { NameSet, Output, stringOfBytes, type Bytes } from '../../../base';
+import { ascii, NameSet, Output, stringOfBytes, type Bytes } from '../../../base';
 import { replyBulk, type CommandSpec } from '../../../commands';
 import { BatchedCommand, ReplyWriter } from '../../../resp';
 import {
@@ -13,9 +13,12 @@ import {
   writeConfirmation,
   type TopicKind,
 } from '../../../parts/sessions';
+import { GROUP_NONE, type ClusterView, type Group } from '../../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
-import { MARKER_BITS, markerOf, OWN_PREFIX } from '../pushes/broker';
+import { MARKER_BITS } from '../pushes/broker';
+import { markerOf, OWN_PREFIX } from '../pushes/server-topics';
+import type { Backend } from '../servers/backend';
 import { integerOf } from '../servers/replies';
 import { arrayWhere, eachElement } from './elements';
 import { ask, askAny, toAnyGroup, unlessError } from './fan-out';
@@ -80,7 +83,7 @@ function unsubscribe(call: LocalCall, kind: TopicKind): void {
     counts[removed++] = count();
   }
   session.beginTask();
-  node.broker.upstream.sync(() =>
+  node.broker.sync(kind, () =>
     session.endTask(() => {
       let confirmed = 0;
       for (const name of all ?? eachChannel(args, 1)) confirm(session, spec, name, counts[confirmed++]);
@@ -116,12 +119,27 @@ export function withUncounted({ broker }: ProxyNode, command: string, channel: B
 }
 
 function listChannels({ node, session }: LocalCall): void {
-  const isShown = (name: Buffer): boolean => stringOfBytes(name.subarray(0, OWN_PREFIX.length)) !== OWN_PREFIX;
-  askAny(
-    session,
-    node,
-    unlessError((lists, reply) => reply.raw(arrayWhere(lists, isShown))),
-  );
+  const servers = node.broker.isClusterLarge ? node.backends.owners(session.lane).filter(({ isAway }) => !isAway) : [];
+  const places = new Map(servers.map(({ group }, index) => [group.id, index]));
+  const { view } = node.router;
+  // A channel is taken from the list of its owner, or from the first if that was not asked.
+  const isShown = (name: Buffer, list: number): boolean =>
+    stringOfBytes(name.subarray(0, OWN_PREFIX.length)) !== OWN_PREFIX &&
+    list === (places.get(groupOf(view, name)) ?? 0);
+  const merge = unlessError((lists, reply) => reply.raw(arrayWhere(lists, isShown)));
+  if (servers.length === 0) askAny(session, node, merge);
+  else ask(session, servers, merge);
+}
+
+function groupOf(view: ClusterView, channel: Uint8Array): Group['id'] {
+  return view.ownerOf(view.rules.slotOf(channel, 0, channel.length))?.id ?? GROUP_NONE;
+}
+
+/** The masters that must be asked about the channels of this command; none if any master will do. */
+function ownersOfChannels({ args, node, session }: LocalCall): Backend[] {
+  if (!node.broker.isClusterLarge) return [];
+  const groups = new Set(Array.from(eachChannel(args, 2), (name) => groupOf(node.router.view, ascii(name))));
+  return node.backends.owners(session.lane).filter(({ group, isAway }) => !isAway && groups.has(group.id));
 }
 
 function countSubscribers(call: LocalCall): void {
@@ -139,19 +157,26 @@ function countSubscribers(call: LocalCall): void {
     for (let bit = 0; bit < MARKER_BITS; bit++) replyBulk(question, markerOf(name, bit));
   }
   const asked = BatchedCommand.copyOf(args);
-  const merge: Merger = ([list], reply) => {
-    const elements = eachElement(list);
-    const nextCount = (): number => {
-      elements.next();
-      return integerOf(elements.next().value) ?? 0;
-    };
+  const merge = unlessError((lists, reply) => {
+    const answers = lists.map((list) => eachElement(list));
     reply.array(2 * count);
     for (const name of eachChannel(asked, 2)) {
-      let subscribers = nextCount();
-      for (let bit = 0; bit < MARKER_BITS; bit++) subscribers += nextCount() * 2 ** bit;
       replyBulk(reply, name);
-      reply.integer(subscribers);
+      reply.integer(Math.max(...answers.map(nextSubscribers)));
     }
+  });
+  const owners = ownersOfChannels(call);
+  if (owners.length === 0) askAny(session, node, merge, question.out.take());
+  else ask(session, owners, merge, question.out.take());
+}
+
+/** Reads the names and counts of a channel and of its markers. */
+function nextSubscribers(elements: Generator<Uint8Array, undefined>): number {
+  const nextCount = (): number => {
+    elements.next();
+    return integerOf(elements.next().value) ?? 0;
   };
-  askAny(session, node, unlessError(merge), question.out.take());
+  let subscribers = nextCount();
+  for (let bit = 0; bit < MARKER_BITS; bit++) subscribers += nextCount() * 2 ** bit;
+  return subscribers;
 }

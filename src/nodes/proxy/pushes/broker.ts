@@ -3,55 +3,43 @@
  *
  * A message is published at one master, and the proxy subscribes at all of them, once for all its clients. The owner of
  * the channel's slot would not be enough: scripts and transactions publish where their keys are, and so do keyspace
- * events.
+ * events. For very many channels in a large cluster, see server-topics.ts.
  *
  * A server therefore counts proxies, but PUBSUB NUMSUB must count clients: socket.io waits for exactly so many answers.
  * So a proxy states how many more subscribers it has, as a binary number: for each bit that is set, it subscribes to a
  * *marker* channel. Any proxy can then add them up, and the count of a proxy ends with its connection.
  */
-import Denque from 'denque';
 import { ascii, globMatch, HEAP, NameMap, noHeapRoomFor, stringOfBytes, type Bytes } from '../../../base';
 import { replyTypes, type ReplyParser } from '../../../resp';
 import {
   HEAP_BYTES_PER_SUBSCRIPTION,
+  KEY_EVENT_PREFIX,
   NAME_BYTES_MAX,
   Subscriptions,
   TOPIC_KINDS,
   type TopicKind,
 } from '../../../parts/sessions';
 import { WAIT_KEY } from '../../../parts/views';
+import { parseSlots, SLOT_COUNT, type SlotId } from '../../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
+import { linkingOf } from '../servers/link';
 import { PushLinks, type PushUser } from '../servers/push-links';
-import { contentOf, elementsOf, errorLine, errorTextOf } from '../servers/replies';
+import { contentOf, elementsOf, errorLine } from '../servers/replies';
 import type { SideLink } from '../servers/side-link';
+import { ServerTopics, Topic, type ForeignSlots } from './server-topics';
 
-/** The beginning of the names of the proxy's own channels and keys. */
-export const OWN_PREFIX = '__slotcache:';
 export const MARKER_BITS = 18;
 
 /** More names are subscribed to in several steps, so that other clients are served in between. */
 const NAMES_PER_STEP = 4096;
-const LETTERS = { channel: '', pattern: 'P', shard: 'S' };
+/** With fewer masters, copies of all subscriptions cost little. */
+const LARGE_CLUSTER_MASTERS = 5;
 const KINDS_OF_MESSAGES = new Map<string, TopicKind>([
   ['message', 'channel'],
   ['pmessage', 'pattern'],
   ['smessage', 'shard'],
 ]);
-
-export function markerOf(name: string, bit: number): string {
-  return `${OWN_PREFIX}${bit}:${name}`;
-}
-
-class Topic {
-  readonly subscribers = new Set<Session>();
-  /** The number of subscribers, including the clients that wait for their confirmation. */
-  count = 0;
-  /** Why a server has refused the subscription. */
-  refusal: Buffer | null = null;
-
-  constructor(readonly name: string) {}
-}
 
 export class Broker implements PushUser {
   readonly topics = {
@@ -62,9 +50,32 @@ export class Broker implements PushUser {
   readonly upstream: PushLinks;
   /** How often messages may have been missed. */
   gaps = 0;
+  private readonly servers = new WeakMap<SideLink, ServerTopics>();
+  private placedCount = 0;
+  private isPlacing = false;
 
   constructor(private readonly node: ProxyNode) {
     this.upstream = new PushLinks(node, this);
+  }
+
+  /** Whether some proxy may place channels, so that only the owner of its slot is sure to know a channel. */
+  get isClusterLarge(): boolean {
+    return this.node.backends.owners(2).length >= LARGE_CLUSTER_MASTERS;
+  }
+
+  /** The view has changed. */
+  follow(): void {
+    this.upstream.follow();
+    if (this.isPlacing) this.place();
+  }
+
+  /** Calls `done` when the servers have all changes of the subscriptions so far. */
+  sync(kind: TopicKind, done: () => void): void {
+    const { servers, upstream } = this;
+    const links = [...upstream.links.values()].filter((link) => kind === 'pattern' || !servers.get(link)!.isUninvolved);
+    // A master that refuses to listen gets its subscriptions only after that answer.
+    const doubtful = links.filter((link) => servers.get(link)!.doubts > 0);
+    upstream.sync(() => upstream.sync(done, doubtful), links);
   }
 
   /** Subscribes at the servers, to all names or none. Within `done`, the caller must call `subscribe` or `release` for them. */
@@ -72,7 +83,7 @@ export class Broker implements PushUser {
     this.upstream.setWanted(true);
     const end = Math.min(names.length, first + NAMES_PER_STEP);
     const topics = names.slice(first, end).map((name) => this.setCount(kind, name, (count) => count + 1));
-    this.upstream.sync(() => {
+    this.sync(kind, () => {
       let refusal = topics.find((topic) => topic.refusal !== null)?.refusal ?? null;
       // Other clients may have taken the room meanwhile.
       if (end < names.length && !HEAP.hasRoom((names.length - end) * HEAP_BYTES_PER_SUBSCRIPTION))
@@ -121,13 +132,7 @@ export class Broker implements PushUser {
   }
 
   prepare(link: SideLink): void {
-    for (const kind of TOPIC_KINDS) {
-      for (const topic of this.topics[kind].values()) {
-        // The server that has refused it may be the one that this link replaces.
-        topic.refusal = null;
-        update(link, kind, topic, 0);
-      }
-    }
+    this.servers.set(link, new ServerTopics(link, () => this.allTopics(), this.foreignSlotsOf(link)));
   }
 
   pushed({ buffer, start, end }: ReplyParser): boolean {
@@ -154,52 +159,62 @@ export class Broker implements PushUser {
   }
 
   private setCount(kind: TopicKind, name: string, change: (count: number) => number): Topic {
-    const topic = this.topics[kind].get(name) ?? new Topic(name);
+    const topic = this.topics[kind].get(name) ?? this.newTopic(kind, name);
     const before = topic.count;
     topic.count = change(before);
     if (topic.count === 0) this.topics[kind].delete(name);
     else this.topics[kind].set(name, topic);
-    for (const link of this.upstream.links.values()) update(link, kind, topic, before);
+    for (const link of this.upstream.links.values()) this.servers.get(link)!.update(topic, before);
+    if (topic.count > 0) return topic;
+    if (topic.isPlaced) this.placedCount--;
+    // A number of channels that wavers around the limit must not begin and end the placing each time.
+    if (this.placedCount === 0 && 2 * this.channelCount <= this.copiedMax) this.setPlacing(false);
     return topic;
   }
-}
 
-/** The requests of one link share a callback, because each server gets one for each topic. */
-class Requester {
-  private static readonly byLink = new WeakMap<SideLink, Requester>();
-  private readonly unanswered = new Denque<Topic>();
-
-  private constructor(private readonly link: SideLink) {}
-
-  static of(link: SideLink): Requester {
-    if (!this.byLink.has(link)) this.byLink.set(link, new Requester(link));
-    return this.byLink.get(link)!;
+  private newTopic(kind: TopicKind, name: string): Topic {
+    const isPlaced = kind !== 'pattern' && this.channelCount >= this.copiedMax && !name.startsWith(KEY_EVENT_PREFIX);
+    if (isPlaced) {
+      this.placedCount++;
+      this.setPlacing(true);
+    }
+    return new Topic(kind, name, isPlaced);
   }
 
-  request(command: string, channel: string, topic: Topic): void {
-    this.unanswered.push(topic);
-    this.link.request([command, ascii(channel)], this.answered);
+  private get channelCount(): number {
+    return this.topics.channel.size + this.topics.shard.size;
   }
 
-  private readonly answered = (reply: Buffer): void => {
-    const topic = this.unanswered.shift()!;
-    const error = errorTextOf(reply);
-    if (/^(?:ERR|NOPERM|OOM) /.test(error)) topic.refusal = reply;
-    // The next link subscribes again.
-    else if (error !== '') this.link.giveUp(error);
-  };
-}
+  private get copiedMax(): number {
+    return this.node.settings.values['pubsub-copied-max'];
+  }
 
-/** Changes the subscriptions of a link from those for `before` clients to those for the topic's count. */
-function update(link: SideLink, kind: TopicKind, topic: Topic, before: number): void {
-  const { name } = topic;
-  const send = (channel: string, isOn: boolean): void =>
-    Requester.of(link).request(`${LETTERS[kind]}${isOn ? '' : 'UN'}SUBSCRIBE`, channel, topic);
-  if (before === 0 || topic.count === 0) send(name, before === 0);
-  const more = Math.max(0, topic.count - 1);
-  const changed = kind === 'pattern' ? 0 : more ^ Math.max(0, before - 1);
-  for (let bit = 0; changed >> bit > 0; bit++)
-    if ((changed >> bit) % 2 === 1) send(markerOf(name, bit), (more >> bit) % 2 === 1);
+  private setPlacing(isPlacing: boolean): void {
+    if (isPlacing === this.isPlacing) return;
+    this.isPlacing = isPlacing;
+    this.place();
+  }
+
+  private place(): void {
+    for (const link of this.upstream.links.values()) this.servers.get(link)!.setForeign(this.foreignSlotsOf(link));
+  }
+
+  /** The target of a move gets the subscriptions early, so that it counts them as soon as it has the slots. */
+  private foreignSlotsOf({ member }: SideLink): ForeignSlots | null {
+    if (!this.isPlacing || !this.isClusterLarge || linkingOf(this.node, member).length === 0) return null;
+    const { router } = this.node;
+    const { view } = router;
+    const digits = Array.from({ length: SLOT_COUNT }, (_, slot) =>
+      Number(router.masterOf(slot as SlotId)?.id !== member.id),
+    );
+    for (const { slots, target } of view.moves)
+      if (view.group(target)?.master?.id === member.id) for (const slot of parseSlots(slots)) digits[slot] = 0;
+    return { digits: digits.join(''), rules: view.rules };
+  }
+
+  private *allTopics(): Iterable<Topic> {
+    for (const kind of TOPIC_KINDS) yield* this.topics[kind].values();
+  }
 }
 
 const WAIT_NAME = ascii(WAIT_KEY);
@@ -209,6 +224,6 @@ function isTraceOfWait(parts: readonly Uint8Array[]): boolean {
   const channel = contentOf(parts.at(-2));
   if (channel[0] !== WAIT_NAME[0] || channel.length > NAME_BYTES_MAX) return false;
   const name = stringOfBytes(channel);
-  if (!name.startsWith('__key')) return name === WAIT_KEY;
+  if (!name.startsWith(KEY_EVENT_PREFIX)) return name === WAIT_KEY;
   return name.endsWith(`__:${WAIT_KEY}`) || contentOf(parts.at(-1)).equals(WAIT_NAME);
 }

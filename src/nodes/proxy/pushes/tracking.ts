@@ -24,7 +24,7 @@ import type { Pipeline } from '../servers/pipeline';
 import { PushLinks } from '../servers/push-links';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import type { SideLink } from '../servers/side-link';
-import { OWN_PREFIX } from './broker';
+import { OWN_PREFIX } from './server-topics';
 
 /** An estimate is enough, because it only decides when the memory of the process is measured again. */
 const USUAL_PUSH_BYTES = 256;

@@ -63,8 +63,8 @@ export class PushLinks {
   }
 
   /** Calls `done` when the servers have run all requests so far. Servers that are down or frozen are not waited for. */
-  sync(done: () => void): void {
-    const links = [...this.links.values()].filter(({ silentMs }) => silentMs < SYNC_MS_MAX);
+  sync(done: () => void, chosen = [...this.links.values()]): void {
+    const links = chosen.filter(({ silentMs }) => silentMs < SYNC_MS_MAX);
     let missing = links.length;
     if (missing === 0) return done();
     const end = (): void => {

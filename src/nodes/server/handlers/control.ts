@@ -12,6 +12,7 @@
 import { asBuffer, noHeapRoomFor } from '../../../base';
 import { argumentString, commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../../commands';
 import { User } from '../../../parts/acl';
+import { SLOT_COUNT, SlotRules } from '../../../slots';
 import type { ControlPlaneClient } from '../control/control-plane-client';
 import { GRANT_MS_MAX } from '../control/grants';
 import { NOT_MANAGED, READ_ONLY } from '../error-replies';
@@ -32,7 +33,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'MESSAGE' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -113,6 +114,19 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const fork = { epoch, forkOffset, forkStream: call.shortText(5) };
     node.tasks.betweenCommands(() => controlPlane.grantedTo(masterNode, fork));
     reply.integer(durationMs);
+  },
+
+  'SLOTCACHE LISTEN'(call) {
+    const { args, node, reply, session } = call;
+    if (!session.isLink || reply.protocol !== 3 || !session.user.maySubscribe('*', true))
+      return reply.error('NOPERM Only a proxy that speaks RESP3, and may subscribe to all channels, can ask this.');
+    if (args.commandEnd - args.commandStart > SHORT_RULES_BYTES_MAX)
+      return reply.error('ERR the slot rules are too long');
+    const [digits, ...rules] = Array.from({ length: call.argc - 2 }, (_, i) => argumentString(args, 2 + i));
+    const mistake = digits === '' || digits.length === SLOT_COUNT ? SlotRules.check(rules) : 'each slot needs a digit';
+    if (mistake !== null) return reply.error(`ERR ${mistake}`);
+    node.broker.listen(session, digits, rules);
+    reply.ok();
   },
 
   'SLOTCACHE MESSAGE'(call) {

@@ -21,7 +21,7 @@ const OF_SERVERS = `maxmemory-.+ lfu-.+ lazyfree-.+ min-replicas-.+ write-quorum
   (hash|list|set|zset|stream|hll)-.*max.+ appendonly appendfsync save no-appendfsync-on-rewrite stop-writes-on-bgsave-error
   aof-(load-truncated|timestamp-enabled|use-rdb-preamble) rdbcompression bf-.+ stream-idmp-.+ notify-keyspace-events hz latency-.+
   busy-reply-threshold lua-memory-limit value-compression client-output-buffer-limit repl-(backlog-.+|timeout|diskless-sync-delay)`;
-const OF_PROXIES = `read-(from|nearest-keys|lag-max|your-writes) local-cache(-bytes)? hot-key-rate metrics-show-keys pubsub-gap
+const OF_PROXIES = `read-(from|nearest-keys|lag-max|your-writes) local-cache(-bytes)? hot-key-rate metrics-show-keys pubsub-(gap|copied-max)
   cluster-protocol sentinel-master-name trust-scripts unknown-outcome (drain|shutdown|server|breaker|hold)-timeout
   hold-(bytes|when-broken) (accept-rate|in-flight|pinned)-max (client|subscriber)-output-limit`;
 
