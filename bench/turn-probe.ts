@@ -2,7 +2,8 @@
  * The bench `turns` loads this file into a server, to record the CPU time of the main thread in each iteration of the
  * event loop. At SIGUSR2 it prints their distribution since the last signal, and begins again.
  */
-import { openSync, readSync, writeSync } from 'node:fs';
+import fs, { openSync, readSync, writeSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
 
 const TURNS_MAX = 4_000_000;
@@ -25,14 +26,28 @@ function recordTurns(): void {
     lastMs = nowMs;
     setImmediate(afterTurn).unref();
   };
+  const beginAgain = (): void => {
+    count = 0;
+    lastMs = cpuMs();
+  };
   afterTurn();
+  atLoad(beginAgain);
   process.on('SIGUSR2', () => {
     const sorted = turnsMs.subarray(0, count).sort();
     const quantiles = [0.5, 0.99, 0.999, 1].map((share) => sorted[Math.ceil(share * count) - 1]);
     writeSync(1, `turns: ${count} ${quantiles.join(' ')}\n`);
-    count = 0;
-    lastMs = cpuMs();
+    beginAgain();
   });
+}
+
+/** The turns before a server opens its snapshot only load code. */
+function atLoad(act: () => void): void {
+  const open = fs.openSync;
+  fs.openSync = (path, flags, mode) => {
+    if (flags === fs.constants.O_RDONLY && String(path).endsWith('dump.rdb')) act();
+    return open(path, flags, mode);
+  };
+  syncBuiltinESMExports();
 }
 
 if (isMainThread) recordTurns();

@@ -6,7 +6,7 @@
  */
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MIB, sum } from '../../src/base';
+import { assert, MIB, sum } from '../../src/base';
 import type { Cluster } from '../../test/harness/cluster';
 import { askOf, connectResp3, type Node } from '../../test/harness/node';
 import { sleep, until } from '../../test/harness/until';
@@ -47,7 +47,7 @@ export async function benchCliffs(options: Options): Promise<Report> {
     name: 'cliffs',
     title: 'Shapes of data in the jobs of a node',
     method: [
-      `${figure(10 * n)} elements; the first table compares them with ${figure(n)}. An element of the string is 64 bytes. CPU is that of sender and receiver, with their clients' commands and with compilation, which weighs more at the smaller size. A load includes the start of the process, and its longest turn is wall time.`,
+      `${figure(10 * n)} elements; the first table compares them with ${figure(n)}. An element of the string is 64 bytes. CPU is that of sender and receiver, with their clients' commands and with compilation, which weighs more at the smaller size. The CPU of a load includes the start of the process; its turns count from when the file is opened.`,
       `${figure(WRITES_PER_SECOND)} changes a second go on during all jobs but load, expire and evict. Extra memory is the peak of a process above what it has before and after the job.`,
       `The master is 90 % full under allkeys-lru and \`maxmemory auto\`, unless its data are under 16 MiB. Keys that were evicted during other jobs than evict: ${evicted}.`,
       ...(await circumstances([CACHE_SERVER], options)),
@@ -108,11 +108,13 @@ class Trial {
       await client.command('CONFIG', 'SET', 'memory-limit', Math.round(limit), 'maxmemory', 'auto');
       excess = (await numberOf(master, 'maxmemory')) - wantedBytes;
     }
+    assert((await numberOf(master, 'evicted_keys')) === 0, 'the data fit into their limit');
     await client.close();
   }
 
   /** @param written the node to which a client writes meanwhile */
   private async measure(job: Job, nodes: Node[], written: Node | null, work: () => Promise<unknown>): Promise<void> {
+    console.error(`  ${job} of ${figure(this.n)}`);
     const servers = nodes.map(gauged);
     const cpuMicros = (): number => sum(servers, (server) => server.cpuMicros());
     const resident = (): number[] => servers.map((server) => server.residentBytes());
@@ -135,13 +137,13 @@ class Trial {
   }
 }
 
-/** A load begins before the node answers. So it counts from the start of the process, and the node reports its turns. */
+/** A load begins before the node answers. So it counts from the start of the process. */
 async function measureLoad(node: Node): Promise<Costs[Job]> {
   await node.start();
   await untilField(node, 'loading', '0');
   return {
     cpuMicros: gauged(node).cpuMicros(),
-    turnMs: await numberOf(node, 'slotcache_longest_pause_ms'),
+    turnMs: (await takeTurns(gauged(node))).at(-1)!,
     extraBytes: Math.max(0, node.process.peakBytes - gauged(node).residentBytes()),
     evicted: await numberOf(node, 'evicted_keys'),
   };

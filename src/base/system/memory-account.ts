@@ -98,9 +98,11 @@ export class MemoryAccount {
    */
   open(givenBytes: number, shareOf = (bytes: number): number => bytes): void {
     const { memory } = this.world;
-    const limitBytes = givenBytes || memory?.limitBytes;
-    if (memory === undefined || limitBytes == null) return;
+    if (memory === undefined) return;
+    // A limit may be set later, when the process has data.
     this.startBytes ||= memory.residentBytes();
+    const limitBytes = givenBytes || memory.limitBytes;
+    if (limitBytes === null) return;
     const bytesMin = this.startBytes + WORK_BYTES_MIN;
     this.limitBytes = Math.max(bytesMin, Math.floor(shareOf(limitBytes)));
     if (this.limitBytes === bytesMin)

@@ -16,7 +16,7 @@ import { TextClient } from '../../net/text-client';
 
 const LIMIT = 200 * MIB;
 
-async function start(policy = 'noeviction', more = {}) {
+async function start(policy = 'noeviction', more = {}, limitBytes: number | null = LIMIT) {
   const [settings, port] = [serverSettings(), freePort()];
   settings.assign({ port, bind: '127.0.0.1', save: '', 'maxmemory-policy': policy, ...more });
   const seen = { peakBytes: 0 };
@@ -26,7 +26,7 @@ async function start(policy = 'noeviction', more = {}) {
     seen.peakBytes = Math.max(seen.peakBytes, bytes);
     return bytes;
   };
-  const node = new DataNode({ ...realWorld({ log() {} }), memory: { limitBytes: LIMIT, residentBytes } }, settings);
+  const node = new DataNode({ ...realWorld({ log() {} }), memory: { limitBytes, residentBytes } }, settings);
   await node.start();
   onTestFinished(() => node.stop());
   const client = await connectTo(port);
@@ -45,6 +45,14 @@ test('a new memory-limit holds at once, and only `maxmemory auto` follows it', a
   await expect(limitsAfter('memory-limit', '0')).rejects.toThrow('needs a restart');
   expect(await limitsAfter('memory-limit', '2gb', 'maxmemory', '257mb')).toEqual([2048, 257]);
   expect(await limitsAfter('memory-limit', '1gb')).toEqual([1024, 257]);
+});
+
+test('a first memory-limit does not count the present data twice', async () => {
+  const { client, fill, node } = await start('allkeys-lru', {}, null);
+  await fill(1000);
+  await client.command('CONFIG', 'SET', 'memory-limit', '320mb');
+  await fill(1000);
+  expect([node.memory.account.state, node.keyspace.eviction.evictedKeys]).toEqual(['ok', 0]);
 });
 
 test.each(['noeviction', 'allkeys-lru'])(
