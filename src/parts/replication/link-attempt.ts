@@ -16,7 +16,7 @@ import type { Handshake, HandshakeEnd } from './handshake';
 import { Transfer } from './transfer';
 
 /** The stream is passed on in pieces of at most this size, so that its user can hold it between them. */
-export const STREAM_PIECE_BYTES = 64 * 1024;
+export const STREAM_PIECE_BYTES = 16 * 1024;
 
 /** Opens a connection: `connect` of net, or a replacement in simulations. */
 export type Connect = (address: Address, handler: ConnectionHandler, opened: (connection: Connection) => void) => void;

@@ -42,6 +42,7 @@ const REFILLS_REMEMBERED = 1024;
 const RESIZE_EVERY = 16;
 /** The limits of one call of `maintain`. */
 const SURVEYED_TABLES_MAX = 128;
+const SURVEYED_PAGES_OF_TABLE_MAX = 8;
 const SWEPT_ENTRIES = ENTRIES / 8;
 const MEASURED_ELEMENTS = 5;
 const MEASURED_NODES_MAX = 64;
@@ -73,6 +74,8 @@ export class Simulation implements KeyProbe {
   /** For each database, one bit for each table with keys that are unknown, or whose size is. */
   private readonly unsurveyed: Int32Array[] = [];
   private nextSurveyed = 0;
+  /** Where the survey of that table continues. */
+  private nextHash = 0;
   private nextSwept = 0;
   private untilResize = 0;
 
@@ -174,10 +177,13 @@ export class Simulation implements KeyProbe {
     for (let surveyed = 0; this.nextSurveyed < tables && surveyed < SURVEYED_TABLES_MAX; this.nextSurveyed++) {
       const marks = this.unsurveyed[Math.floor(this.nextSurveyed / SLOT_COUNT)];
       const slot = this.nextSurveyed % SLOT_COUNT;
-      if (marks[slot >> 5] === 0) this.nextSurveyed |= 31;
-      if ((marks[slot >> 5] & (1 << slot)) === 0) continue;
-      marks[slot >> 5] &= ~(1 << slot);
-      this.survey(this.nextSurveyed);
+      if (this.nextHash === 0) {
+        if (marks[slot >> 5] === 0) this.nextSurveyed |= 31;
+        if ((marks[slot >> 5] & (1 << slot)) === 0) continue;
+        marks[slot >> 5] &= ~(1 << slot);
+      }
+      this.nextHash = this.survey(this.nextSurveyed, this.nextHash);
+      if (this.nextHash !== 0) break;
       surveyed++;
     }
     if (this.nextSurveyed === tables) {
@@ -205,19 +211,21 @@ export class Simulation implements KeyProbe {
     if (database.size === 0) return;
     while (database.size * this.rate > ENTRIES) this.halveRate();
     this.unsurveyed[this.idOf(database)].fill(-1);
-    this.nextSurveyed = 0;
+    if (this.nextHash !== 0) this.unsurveyed[Math.floor(this.nextSurveyed / SLOT_COUNT)].fill(-1);
+    this.nextSurveyed = this.nextHash = 0;
     this.isSeeding = true;
     for (const [i, model] of this.models.entries()) model.coldBytes = FACTORS[i] * this.memoryBytesMax * this.rate;
   }
 
-  /** Pages are in the order of hashes, so the sampled keys are in the first ones. */
-  private survey(table: number): void {
+  /** Pages are in the order of hashes, so the sampled keys are in the first ones. Returns the next hash, or 0 at the end. */
+  private survey(table: number, from: number): number {
     const database = this.databases[Math.floor(table / SLOT_COUNT)];
     const slot = table % SLOT_COUNT;
     const index = database.keys;
     const hashes: number[] = [];
     const records: Address[] = [];
-    for (let from = 0; from < HASHES * this.rate && index.count(slot) > 0;) {
+    for (let pages = 0; from < HASHES * this.rate && index.count(slot) > 0; pages++) {
+      if (pages === SURVEYED_PAGES_OF_TABLE_MAX) return from;
       const page = index.pageOf(slot, from);
       for (let i = index.pages.read(page, hashes, records) - 1; i >= 0; i--) {
         if (hashes[i] >= HASHES * this.rate) continue;
@@ -228,6 +236,7 @@ export class Simulation implements KeyProbe {
       }
       from = index.pageEnd(page, from);
     }
+    return 0;
   }
 
   /** A long stream keeps its last size, because all its nodes would have to be read. */
