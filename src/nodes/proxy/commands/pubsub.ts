@@ -13,7 +13,7 @@ import {
   writeConfirmation,
   type TopicKind,
 } from '../../../parts/sessions';
-import { GROUP_NONE, type ClusterView, type Group } from '../../../slots';
+import { GROUP_NONE, type ClusterView } from '../../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { MARKER_BITS } from '../pushes/broker';
@@ -120,7 +120,7 @@ export function withUncounted({ broker }: ProxyNode, command: string, channel: B
 
 function listChannels({ node, session }: LocalCall): void {
   const servers = node.broker.isClusterLarge ? node.backends.owners(session.lane).filter(({ isAway }) => !isAway) : [];
-  const places = new Map(servers.map(({ group }, index) => [group.id, index]));
+  const places = new Map<number, number>(servers.map(({ group }, index) => [group.id, index]));
   const { view } = node.router;
   // A channel is taken from the list of its owner, or from the first if that was not asked.
   const isShown = (name: Buffer, list: number): boolean =>
@@ -131,7 +131,7 @@ function listChannels({ node, session }: LocalCall): void {
   else ask(session, servers, merge);
 }
 
-function groupOf(view: ClusterView, channel: Uint8Array): Group['id'] {
+function groupOf(view: ClusterView, channel: Uint8Array): number {
   return view.ownerOf(view.rules.slotOf(channel, 0, channel.length))?.id ?? GROUP_NONE;
 }
 
