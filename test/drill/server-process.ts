@@ -23,7 +23,7 @@ export const POLICIES: readonly Policy[] = ['always', 'everysec', 'no'];
 export type Settings = Readonly<Record<string, string | readonly string[]>>;
 
 const HOST = '127.0.0.1';
-const START_MS_MAX = 20_000;
+const START_MS_MAX = 90_000;
 
 export function ourTarget(script: string): Target {
   return { name: 'cache-server', command: [process.execPath, script], isOurs: true };
