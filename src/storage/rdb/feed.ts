@@ -20,6 +20,9 @@ import { CHUNK_BYTES } from './source';
 
 /** A window above this size is replaced by one of normal size as soon as that is sufficient. */
 const WINDOW_BYTES_KEPT = 4 * CHUNK_BYTES;
+/** An item that outgrows a window of the first size gets one of the second, because each further move would be a long turn. */
+const MOVED_BYTES_MAX = 6 * CHUNK_BYTES;
+const AMPLE_BYTES = 1000 * CHUNK_BYTES;
 
 export class RdbFeed {
   /** Whether all bytes have been fed. */
@@ -96,7 +99,7 @@ export class RdbFeed {
 
   /** Whether the window is still large because of an item that has been processed. */
   private isWasteful(wanted: number): boolean {
-    return this.window.length > WINDOW_BYTES_KEPT && 2 * Math.max(wanted, this.neededBytes) <= CHUNK_BYTES;
+    return this.window.length > WINDOW_BYTES_KEPT && 2 * Math.max(wanted, this.neededBytes) <= WINDOW_BYTES_KEPT;
   }
 
   /** Makes space for `wanted` bytes from `at` on. */
@@ -108,7 +111,8 @@ export class RdbFeed {
     } else {
       // Memory that was never written to costs nothing. So the window is larger than the item, which avoids
       // moving the item again for its last bytes.
-      this.window = allocateWindow(Math.max(CHUNK_BYTES, 2 * wanted, neededBytes + CHUNK_BYTES / 2));
+      const bytes = Math.max(CHUNK_BYTES, 2 * wanted, neededBytes + CHUNK_BYTES / 2);
+      this.window = allocateWindow(bytes, Math.min(filled - at, neededBytes) > MOVED_BYTES_MAX ? AMPLE_BYTES : 0);
       moveBytes(window, at, filled, this.window);
     }
     this.base += at;
@@ -117,10 +121,11 @@ export class RdbFeed {
   }
 }
 
-function allocateWindow(bytes: number): Uint8Array {
+function allocateWindow(bytes: number, preferredBytes = 0): Uint8Array {
   try {
-    return widen(new Uint8Array(bytes));
+    return widen(new Uint8Array(Math.max(bytes, preferredBytes)));
   } catch (cause) {
+    if (preferredBytes > bytes) return allocateWindow(bytes);
     throw new CacheError('OUT_OF_MEMORY', `${bytes} bytes of memory for a part of an RDB are not available`, { cause });
   }
 }

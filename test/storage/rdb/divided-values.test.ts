@@ -1,6 +1,6 @@
 /** A node loads a large value in steps, so that it keeps answering its master and its config servers. */
 import { describe, expect, test } from 'vitest';
-import { Bytes, Random } from '../../../src/base';
+import { Bytes, KIB, MIB, Random } from '../../../src/base';
 import { RdbFeed, RdbLoader, type Keyspace } from '../../../src/storage';
 import { Digests } from '../../../src/storage/digest';
 import { StandardKeyspace } from '../../../src/values/standard';
@@ -29,6 +29,19 @@ const SHAPES = {
     'XREADGROUP GROUP g c STREAMS k >',
   ],
 };
+
+test('a feed does not move a large item again and again while it arrives', () => {
+  const feed = new RdbFeed();
+  const piece = Buffer.alloc(64 * KIB);
+  let movedBytes = 0;
+  while (feed.bufferedBytes < 70 * MIB) {
+    const { bufferedBytes, window } = feed;
+    feed.neededBytes = bufferedBytes + 1;
+    feed.feed(piece, 0, piece.length);
+    if (feed.window !== window) movedBytes += bufferedBytes;
+  }
+  expect(movedBytes).toBeLessThan(20 * MIB);
+});
 
 describe.each(Object.entries({ ...SHAPES, ...LONG_SHAPES }))('a large %s', (name, lines) => {
   const stepBytesMax = name in SHAPES ? STEP_BYTES_MAX : LONG_STEP_BYTES_MAX;
