@@ -6,7 +6,7 @@ import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
 import { Child, READY } from '../harness/child';
 import { freePort } from '../harness/ports';
-import { within } from '../harness/until';
+import { PATIENCE_MS, within } from '../harness/until';
 
 /** The server under test: a program and the arguments before its settings. */
 export interface Target {
@@ -23,7 +23,6 @@ export const POLICIES: readonly Policy[] = ['always', 'everysec', 'no'];
 export type Settings = Readonly<Record<string, string | readonly string[]>>;
 
 const HOST = '127.0.0.1';
-const START_MS_MAX = 90_000;
 
 export function ourTarget(script: string): Target {
   return { name: 'cache-server', command: [process.execPath, script], isOurs: true };
@@ -56,7 +55,7 @@ export class ServerProcess extends Child {
   /** Resolves when the server accepts connections. Rejects, with its log, if it does not start or takes too long. */
   static async start(target: Target, settings: Settings, port?: number): Promise<ServerProcess> {
     const server = new ServerProcess(target, settings, port);
-    if (await server.isReadyWithin(START_MS_MAX)) return server;
+    if (await server.isReadyWithin(PATIENCE_MS)) return server;
     await server.kill();
     throw new Error(`${target.name} did not start:\n${server.log}`);
   }
