@@ -357,3 +357,21 @@ describe('a master that restarts', () => {
     expect(await redis.say('DBSIZE')).toBe(0);
   });
 });
+
+test('a member that is told to stop finishes its first append-only file, however long that takes', async () => {
+  const [managed] = await beginMaster({ 'shutdown-handover-timeout': '0', 'shutdown-timeout': '1' });
+  const { node } = managed;
+  const { files } = node.world;
+  const ended = vi.fn();
+  node.on('shutdown', ended);
+  const renaming = vi.spyOn(files, 'renameLater').mockImplementation(() => undefined);
+  await managed.ask('CONFIG SET appendonly yes');
+  await until(() => managed.pass(100).then(() => renaming.mock.calls.length > 0));
+  const held = [...renaming.mock.calls];
+  renaming.mockRestore();
+  expect(node.gracefulShutdown.begin({})).toBe('waiting');
+  await managed.pass(3000);
+  expect([node.gracefulShutdown.isWaiting, ended.mock.calls.length]).toEqual([true, 0]);
+  for (const call of held) files.renameLater(...call);
+  await until(() => managed.pass(100).then(() => ended.mock.calls.length > 0));
+});

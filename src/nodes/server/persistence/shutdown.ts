@@ -113,7 +113,7 @@ export class Shutdown {
     log('warning', 'User requested shutdown...');
     const timeoutMs = node.settings.values['shutdown-timeout'] * 1000;
     this.offset = node.replication.offset;
-    if (isHurried || timeoutMs === 0 || !this.mustWait) return this.finish(options);
+    if (isHurried || !this.mustWait(options, timeoutMs > 0)) return this.finish(options);
     log('notice', 'Waiting for replicas before shutting down.');
     this.waiting = options;
     this.endMs = node.world.clock.monotonicMs() + timeoutMs;
@@ -149,18 +149,22 @@ export class Shutdown {
 
   /** Called when a replica has acknowledged more or disconnected, and periodically. */
   check(): void {
-    if (this.waiting === null || (this.remainingMs > 0 && this.mustWait)) return;
+    if (this.waiting === null || this.mustWait(this.waiting, this.remainingMs > 0)) return;
     // The node must not end in the middle of a command.
     this.node.tasks.betweenCommands(() => {
       if (this.waiting !== null) this.finish(this.waiting);
     });
   }
 
-  /** After a full sync the append-only file is written anew. A member waits for that, where Redis refuses to stop. */
-  private get mustWait(): boolean {
+  /**
+   * After a full sync the append-only file is written anew. A member waits for that however long it takes, where Redis
+   * refuses to stop.
+   */
+  private mustWait({ isForced }: ShutdownOptions, isInTime: boolean): boolean {
     const { controlPlane, persistence } = this.node;
     const isRewriting = persistence.appendOnly.state === 'starting' && persistence.isSnapshotRunning;
-    return (controlPlane !== null && isRewriting) || this.isAnyBehind;
+    if (controlPlane !== null && isRewriting && (isInTime || isForced !== true)) return true;
+    return isInTime && this.isAnyBehind;
   }
 
   /**
