@@ -24,6 +24,7 @@ interface Step {
 }
 
 const BYTES_PER_MEGABYTE = 1024 * 1024;
+const MARK_EVERY_MS = 3000;
 
 /** Progress of loading, for INFO. */
 export interface LoadingProgress {
@@ -67,6 +68,8 @@ export class Loading implements LoadingProgress {
   private passedBytes = 0;
   private readonly beganMs: number;
   private partBeganMs: number;
+  /** How far the load was at the last two moments that were noted. */
+  private marks: { readonly atMs: number; readonly bytes: number }[];
   private readonly replayer: Replayer;
   /** The policy for expired keys to restore after loading; null if it was not changed. */
   private expiredKeyPolicyAfter: Keyspace['expiredKeyPolicy'] | null = null;
@@ -93,6 +96,7 @@ export class Loading implements LoadingProgress {
     this.startedAt = Math.floor(clock.wallMs() / 1000);
     this.beganMs = clock.monotonicMs();
     this.partBeganMs = this.beganMs;
+    this.marks = [{ atMs: this.beganMs, bytes: 0 }];
     this.replayer = new Replayer(node);
     this.totalBytes = this.parts.reduce((sum, { path }) => sum + (files.size(path) ?? 0), 0);
   }
@@ -101,17 +105,26 @@ export class Loading implements LoadingProgress {
     return this.passedBytes + (this.loader?.position ?? 0);
   }
 
-  /** Estimated remaining seconds. */
+  /** Estimated remaining seconds, by the recent pace: commands may load much more slowly than the snapshot before them. */
   get etaSeconds(): number {
-    const elapsedSeconds = (this.node.world.clock.monotonicMs() - this.beganMs) / 1000;
-    const { loadedBytes } = this;
-    return loadedBytes === 0 ? 1 : Math.floor((elapsedSeconds * (this.totalBytes - loadedBytes)) / loadedBytes);
+    const [{ atMs, bytes }] = this.marks;
+    const elapsedSeconds = (this.node.world.clock.monotonicMs() - atMs) / 1000;
+    const { loadedBytes, totalBytes } = this;
+    return loadedBytes <= bytes ? 1 : Math.floor((elapsedSeconds * (totalBytes - loadedBytes)) / (loadedBytes - bytes));
+  }
+
+  private notePace(): void {
+    const atMs = this.node.world.clock.monotonicMs();
+    const last = this.marks.at(-1)!;
+    if (atMs >= last.atMs + MARK_EVERY_MS && this.loadedBytes > last.bytes)
+      this.marks = [last, { atMs, bytes: this.loadedBytes }];
   }
 
   /** Loads until `isTimeUp`. Returns whether everything is loaded. @throws CacheError BAD_RDB, BAD_AOF, FILE_FAILED */
   step(isTimeUp: () => boolean): boolean {
     this.node.keyspace.setTime(this.node.world.clock.wallMs());
     this.keepExpiredKeys();
+    this.notePace();
     try {
       while (this.partIndex < this.parts.length) {
         this.loader ??= this.open(this.parts[this.partIndex]);
