@@ -1,6 +1,7 @@
 /** In a large cluster, a channel costs one subscription, and its messages still arrive from every master. */
 import { expect, test } from 'vitest';
 import { sum } from '../../../src/base';
+import { ClusterView, spread } from '../../../src/slots';
 import { connectTo } from '../../harness/daemon';
 import { infoOf, type Peer } from '../server/replicas';
 import { startPeers, startProxy, viewOver } from './over-tcp';
@@ -70,6 +71,14 @@ test('no message is missed while slots change their owners, or the cluster becom
   proxy.node.acceptView(viewOf(peers.slice(1), 3));
   await expectEachOnce(peers.slice(1));
   await expect.poll(channelCounts).toEqual([0, 60, 60, 60, 60]);
+});
+
+test('a master that has just lost its last slots still delivers', async () => {
+  const { expectEachOnce, peers, proxy, subscriber } = await start();
+  await subscriber.ask(`SUBSCRIBE ${NAMES.join(' ')}`, ':60');
+  const { groups, version } = proxy.node.router.view;
+  proxy.node.acceptView(new ClusterView({ groups, slots: spread([1, 2, 3, 4]), version: version + 1 }));
+  await expectEachOnce(peers.slice(4));
 });
 
 test.each(['-slotcache|listen', 'resetchannels &room:* &unwanted &__slotcache:*'])(

@@ -1,7 +1,7 @@
 /**
  * Subscribing, publishing, and PUBSUB; see ../pushes/broker.ts.
  */
-import { ascii, NameSet, Output, stringOfBytes, type Bytes } from '../../../base';
+import { ascii, EMPTY_BUFFER, NameSet, Output, stringOfBytes, type Bytes } from '../../../base';
 import { replyBulk, type CommandSpec } from '../../../commands';
 import { BatchedCommand, ReplyWriter } from '../../../resp';
 import {
@@ -118,14 +118,24 @@ export function withUncounted({ broker }: ProxyNode, command: string, channel: B
   return uncounted === 0 ? null : unlessError(([count], reply) => reply.integer((integerOf(count) ?? 0) + uncounted));
 }
 
-function listChannels({ node, session }: LocalCall): void {
-  const servers = node.broker.isClusterLarge ? node.backends.owners(session.lane).filter(({ isAway }) => !isAway) : [];
+/** None if any master knows all channels. */
+function mastersToAsk({ node, session }: LocalCall): Backend[] {
+  return node.broker.isClusterLarge ? node.backends.owners(session.lane).filter(({ isAway }) => !isAway) : [];
+}
+
+/** Returns which of the servers answers for the channels of a group: its master, or else the first. */
+function placeAmong(servers: readonly Backend[]): (group: number) => number {
   const places = new Map<number, number>(servers.map(({ group }, index) => [group.id, index]));
+  return (group) => places.get(group) ?? 0;
+}
+
+function listChannels(call: LocalCall): void {
+  const { node, session } = call;
+  const servers = mastersToAsk(call);
+  const placeOf = placeAmong(servers);
   const { view } = node.router;
-  // A channel is taken from the list of its owner, or from the first if that was not asked.
   const isShown = (name: Buffer, list: number): boolean =>
-    stringOfBytes(name.subarray(0, OWN_PREFIX.length)) !== OWN_PREFIX &&
-    list === (places.get(groupOf(view, name)) ?? 0);
+    stringOfBytes(name.subarray(0, OWN_PREFIX.length)) !== OWN_PREFIX && list === placeOf(groupOf(view, name));
   const merge = unlessError((lists, reply) => reply.raw(arrayWhere(lists, isShown)));
   if (servers.length === 0) askAny(session, node, merge);
   else ask(session, servers, merge);
@@ -135,39 +145,50 @@ function groupOf(view: ClusterView, channel: Uint8Array): number {
   return view.ownerOf(view.rules.slotOf(channel, 0, channel.length))?.id ?? GROUP_NONE;
 }
 
-/** The masters that must be asked about the channels of this command; none if any master will do. */
-function ownersOfChannels({ args, node, session }: LocalCall): Backend[] {
-  if (!node.broker.isClusterLarge) return [];
-  const groups = new Set(Array.from(eachChannel(args, 2), (name) => groupOf(node.router.view, ascii(name))));
-  return node.backends.owners(session.lane).filter(({ group, isAway }) => !isAway && groups.has(group.id));
-}
-
 function countSubscribers(call: LocalCall): void {
   const { args, node, session, spec } = call;
   if (call.argc - 2 >= COUNTED_CHANNELS_MAX || args.commandEnd - args.commandStart > NAME_BYTES_MAX)
     return session.refuse(
       `ERR too many channels for one command; ask for fewer than ${COUNTED_CHANNELS_MAX}, with 1 MiB of names`,
     );
-  const count = call.argc - 2;
+  const names = [...eachChannel(args, 2)];
+  const groups = names.map((name) => groupOf(node.router.view, ascii(name)));
+  const wanted = new Set(groups);
+  const owners = mastersToAsk(call).filter(({ group }) => wanted.has(group.id));
+  const places = Uint16Array.from(groups, placeAmong(owners));
+  const merge = countsMerger(BatchedCommand.copyOf(args), places);
+  const questionFor = (place: number): Buffer =>
+    questionAbout(
+      spec,
+      names.filter((_, i) => places[i] === place),
+    );
+  if (owners.length === 0) return askAny(session, node, merge, questionFor(0));
+  if (ask(session, owners, merge, EMPTY_BUFFER) === null) return;
+  for (const [place, { out }] of owners.entries()) out.constant(questionFor(place));
+}
+
+function questionAbout(spec: CommandSpec, names: readonly string[]): Buffer {
   const question = new ReplyWriter(new Output());
-  question.array(2 + count * (1 + MARKER_BITS));
+  question.array(2 + names.length * (1 + MARKER_BITS));
   for (const word of spec.name.split(' ')) replyBulk(question, word);
-  for (const name of eachChannel(args, 2)) {
+  for (const name of names) {
     replyBulk(question, name);
     for (let bit = 0; bit < MARKER_BITS; bit++) replyBulk(question, markerOf(name, bit));
   }
-  const asked = BatchedCommand.copyOf(args);
-  const merge = unlessError((lists, reply) => {
+  return question.out.take();
+}
+
+/** It keeps nothing large on the V8 heap while it waits. @param places for each channel, the answer that has it */
+function countsMerger(asked: BatchedCommand, places: Uint16Array): Merger {
+  return unlessError((lists, reply) => {
     const answers = lists.map((list) => eachElement(list));
-    reply.array(2 * count);
+    reply.array(2 * places.length);
+    let index = 0;
     for (const name of eachChannel(asked, 2)) {
       replyBulk(reply, name);
-      reply.integer(Math.max(...answers.map(nextSubscribers)));
+      reply.integer(nextSubscribers(answers[places[index++]]));
     }
   });
-  const owners = ownersOfChannels(call);
-  if (owners.length === 0) askAny(session, node, merge, question.out.take());
-  else ask(session, owners, merge, question.out.take());
 }
 
 /** Reads the names and counts of a channel and of its markers. */

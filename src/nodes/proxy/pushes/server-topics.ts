@@ -12,7 +12,7 @@
 import Denque from 'denque';
 import { ascii } from '../../../base';
 import type { TopicKind } from '../../../parts/sessions';
-import type { SlotRules } from '../../../slots';
+import { SLOT_COUNT, type SlotRules } from '../../../slots';
 import type { Session } from '../clients/session';
 import { errorTextOf } from '../servers/replies';
 import type { SideLink } from '../servers/side-link';
@@ -68,12 +68,15 @@ export class ServerTopics {
     private readonly topics: () => Iterable<Topic>,
     foreign: ForeignSlots | null,
   ) {
-    if (foreign !== null) this.listen(foreign);
+    // The master needs a while for so many subscriptions, and clients may already publish there.
+    if (foreign !== null) this.listen({ ...foreign, digits: '1'.repeat(SLOT_COUNT) });
     for (const topic of topics()) {
+      if (!topic.isNeededWith(foreign)) continue;
       // The server that has refused it may be the one that this link replaces.
-      if (topic.isNeededWith(foreign)) topic.refusal = null;
-      this.update(topic, 0);
+      topic.refusal = null;
+      this.change(topic, 0, topic.count);
     }
+    if (foreign !== null) this.listen(foreign);
   }
 
   /** Whether a client's confirmation need not wait for this master. */

@@ -50,7 +50,11 @@ export class PushLinks {
     const future = router.view.moves
       .filter(({ target }) => backends.ofGroup(target, 2) === null)
       .map(({ target }) => router.view.group(target)!.master!);
-    const masters = this.isWanted ? [...backends.masters, ...future] : [];
+    // A command may still be on its way to a master that has just given up its last slots.
+    const linked = router.view.groups.flatMap(({ master }) =>
+      master !== null && this.links.has(master.id) ? master : [],
+    );
+    const masters = this.isWanted ? [...backends.masters, ...future, ...linked] : [];
     for (const [id, link] of this.links) if (!masters.some((master) => master.id === id)) link.close();
     for (const id of this.justLost) if (!masters.some((master) => master.id === id)) this.justLost.delete(id);
     for (const master of masters) if (!this.links.has(master.id)) this.open(master, isLate && !future.includes(master));
