@@ -53,6 +53,8 @@ test.for([
   ['cluster', 900000002, 'a master that was just promoted restarts with an older file'],
   ['cluster', 900000032, 'a stock master takes writes before its restart is noticed'],
   ['cluster', 900000919, 'a restarted stock replica is promoted after its restarted master has refilled it'],
+  ['cluster', 859185269, 'a restarted stock member is promoted out of a stream that only it has had'],
+  ['cluster', 859185190, 'the same, with a change of leader'],
 ] as const)('%s seed %i breaks no promise: %s', ([stage, seed]) => {
   expect(simulate(stage, seed, 5000).fault).toBeNull();
 });

@@ -409,7 +409,7 @@ export class Monitor implements MonitorPart {
     const last = connection.info?.report ?? null;
     const predecessor = last?.runId === info.report.runId ? connection.formerReport : last;
     const masterStream = this.info(member.group.master?.id ?? '')?.report.stream;
-    return whyWrong(state, member, { info, twin, predecessor, masterStream });
+    return whyWrong(state, member, { info, twin, predecessor, masterStream, accepted: last });
   }
 
   /** The other member that this process is: by the state, or else because it has answered there first. */

@@ -23,6 +23,8 @@ export interface FoundNode {
   readonly predecessor: MemberReport | null;
   /** The replication stream of the process at the address of the group's master, if one has answered. */
   readonly masterStream?: string | undefined;
+  /** The last report from this address that was taken for the member's. */
+  readonly accepted?: MemberReport | null;
 }
 
 /** Returns a sentence that says why the node is not that member; null if it may be. */
@@ -65,6 +67,13 @@ function foreignDataOf(state: ConfigState, { id, group }: IndexedMember, found: 
   const { stream, offset } = positionOf(report);
   if (offset <= OFFSET_OF_NOTHING || stream === found.predecessor?.stream) return null;
   // A restarted master feeds its replicas before its stream is recorded, and one of them may have been promoted since.
-  if (stream === found.masterStream) return null;
+  if (stream === found.masterStream || keepsAcceptedData(found)) return null;
   return `has data of the replication stream ${stream}, which group ${group.id} is not known to have had`;
+}
+
+/** A process may have been recognised only by its master, which it no longer names after its promotion. */
+function keepsAcceptedData({ accepted, info: { report } }: FoundNode): boolean {
+  if (accepted?.runId !== report.runId || !accepted.hasKeys || accepted.isLoading) return false;
+  const { offset, stream } = positionOf(accepted);
+  return offset > OFFSET_OF_NOTHING && stream === positionOf(report).stream;
 }
