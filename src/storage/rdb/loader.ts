@@ -41,7 +41,7 @@ import { parseHeader, typeIn } from './versions';
 
 /** The clock is checked after this many keys or bytes. */
 const KEYS_PER_CLOCK_CHECK = 64;
-const BYTES_PER_CLOCK_CHECK = 64 * 1024;
+const BYTES_PER_CLOCK_CHECK = 16 * 1024;
 /** Longer auxiliary names and values are ignored. */
 const AUX_BYTES_MAX = 4096;
 /** Keys up to this length share one buffer. */

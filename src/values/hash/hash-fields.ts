@@ -94,6 +94,11 @@ export abstract class HashFields extends Collection {
     return this.setInTable(field, value, keepsExpiry);
   }
 
+  /** @internal A missing hash is about to get so many fields. Filling a listpack first would compare each with all others. */
+  expect(count: number): void {
+    if (count > this.keyspace.limits['hash-max-listpack-entries']) this.enlarge();
+  }
+
   /** Removes a field. Returns whether it existed. Removing the last field removes the key. */
   delete(field: Bytes): boolean {
     if (this.root !== 0) {

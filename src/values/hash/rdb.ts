@@ -103,7 +103,9 @@ export function encodeField(writer: RdbWriter, field: Bytes, text: Bytes, expiry
 
 function* readFields(into: ValueDecoder<Hash>, reader: RdbReader): Steps {
   const hash = into.open();
-  for (let left = into.lengthOf(reader); left > 0; left--) {
+  const count = into.lengthOf(reader);
+  hash.expect(count);
+  for (let left = count; left > 0; left--) {
     const field = reader.string(into.text);
     const text = reader.string(into.otherText);
     if (reader.isFailed) return;
@@ -145,7 +147,9 @@ function* readExpiringFields(into: ValueDecoder<Hash>, reader: RdbReader, form: 
   const hash = into.open();
   const isValkey = form === rdb.RDB_VALKEY_HASH_2;
   const soonest = form === rdb.RDB_HASH_METADATA ? readTime(reader) : 1;
-  for (let left = into.lengthOf(reader); left > 0; left--) {
+  const count = into.lengthOf(reader);
+  hash.expect(count);
+  for (let left = count; left > 0; left--) {
     let expiry = isValkey ? NO_EXPIRY : readRelativeExpiry(reader, soonest);
     const field = reader.string(name);
     // A long value and the expiry after it may both refill the reader, and then the name would be overwritten.

@@ -22,7 +22,7 @@ import { SaveTail } from './save-tail';
 /** How often save points, the growth of the append-only file, failures and the age of unsynced bytes are checked. */
 const TICK_MS = 100;
 /** Duration of a slice of loading. Between slices, clients get -LOADING. */
-const LOADING_SLICE_MS = 10;
+const LOADING_SLICE_MS = 4;
 
 /** If one of these settings is given, the user expects persistence, and a locked directory is an error. */
 const SETTINGS_OF_FILES = ['dir', 'dbfilename', 'save', 'appendonly'] as const;

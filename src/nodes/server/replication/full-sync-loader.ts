@@ -39,7 +39,7 @@ export interface FullSyncListener {
 }
 
 /** Duration of a slice while clients get -LOADING, and while the old data still serve. */
-const SLICE_MS = 10;
+const SLICE_MS = 4;
 const ASYNC_SLICE_MS = 2;
 /** How many bytes may wait to be loaded. More are accepted only if the loader cannot continue without them. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
