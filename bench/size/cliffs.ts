@@ -93,7 +93,7 @@ class Trial {
     await this.measure('move', [master, target], proxy, () => cluster.move('0-1023', 2, RUN_MS_MAX));
     await this.measure('compress', [replica], replica, () => settle(replica, 'CONFIG SET value-compression yes'));
     await expireAll(replica);
-    await this.measure('expire', [replica], null, () => settle(replica, 'DEBUG SET-ACTIVE-EXPIRE 1'));
+    await this.measure('expire', [replica], null, () => empty(replica, 'DEBUG SET-ACTIVE-EXPIRE 1'));
     await this.measure('evict', [restarted], null, () => settle(restarted, 'CONFIG SET maxmemory 1kb'));
     stopAll();
     return this.costs;
@@ -158,6 +158,12 @@ async function settle(node: Node, line: string): Promise<void> {
     return (await numberOf(node, 'used_memory_dataset')) >= 0.999 * before;
   };
   await until(line, isSteady, RUN_MS_MAX);
+}
+
+async function empty(node: Node, line: string): Promise<void> {
+  await askOf(node, line.split(' '));
+  await until('no key is left', async () => (await askOf(node, ['DBSIZE'])) === 0, RUN_MS_MAX);
+  await settle(node, line);
 }
 
 async function expireAll(node: Node): Promise<void> {
