@@ -6,6 +6,9 @@
 import type { ModelPolicy } from './model-policies';
 import { ENTRIES, NEVER, type SampledKeys } from './sampled-keys';
 
+/** After a change of `maxmemory`, a model may have to drop nearly all its keys, which takes too long for one turn. */
+const VICTIMS_AT_ONCE_MAX = 512;
+
 export class ModelCache {
   count = 0;
   bytes = 0;
@@ -72,7 +75,7 @@ export class ModelCache {
 
   makeRoom(): void {
     this.isStuck = false;
-    while (this.bytes > this.bytesMax && !this.isStuck) {
+    for (let i = 0; i < VICTIMS_AT_ONCE_MAX && this.bytes > this.bytesMax && !this.isStuck; i++) {
       const victim = this.policy.victim();
       if (victim === 0) this.isStuck = true;
       else this.remove(victim);
