@@ -15,7 +15,11 @@ import { encodeCommand } from '../../resp';
 import type { Handshake, HandshakeEnd } from './handshake';
 import { Transfer } from './transfer';
 
-/** The stream is passed on in pieces of at most this size, so that its user can hold it between them. */
+/**
+ * A read of the full size shows that the replica is behind. It is passed on in pieces, so that the user of the stream can
+ * hold it between them. Shorter reads stay whole, because each piece costs CPU.
+ */
+const FULL_READ_BYTES = 64 * 1024;
 export const STREAM_PIECE_BYTES = 16 * 1024;
 
 /** Opens a connection: `connect` of net, or a replacement in simulations. */
@@ -138,21 +142,21 @@ export class LinkAttempt implements ConnectionHandler {
   // ── what comes ───────────────────────────────────────────────────────────────────────────────────────────────
 
   private take(buffer: Uint8Array, start: number, end: number): void {
+    const pieceBytes = end - start >= FULL_READ_BYTES || this.isReleasing ? STREAM_PIECE_BYTES : FULL_READ_BYTES;
     while (start < end && !this.isOver) {
       if (this.isHeld || this.isPaused) {
         if (this.isPaused) this.connection?.pauseReading();
         this.waiting.push(Buffer.from(buffer.subarray(start, end)));
         return;
       }
-      if (this.isStream) start = this.takeStream(buffer, start, end);
+      if (this.isStream) start = this.takeStream(buffer, start, Math.min(end, start + pieceBytes));
       else start = this.transfer === null ? this.takeLine(buffer, start, end) : this.takeSnapshot(buffer, start, end);
     }
   }
 
   private takeStream(buffer: Uint8Array, start: number, end: number): number {
-    const next = Math.min(end, start + STREAM_PIECE_BYTES);
-    this.listener.stream(buffer, start, next);
-    return next;
+    this.listener.stream(buffer, start, end);
+    return end;
   }
 
   /** Returns the position after the line. */

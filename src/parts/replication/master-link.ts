@@ -195,6 +195,8 @@ export class MasterLink {
     const { user, world } = this;
     const handshake = new Handshake(user.introduce());
     this.handshake = handshake;
+    // The pacer judges whole reads, and not their pieces.
+    let readBytes = 0;
     this.attempt = new LinkAttempt(handshake, {
       opened: () => {
         world.log('notice', 'Non blocking connect for SYNC fired the event.');
@@ -203,6 +205,7 @@ export class MasterLink {
       received: (bytes) => {
         this.lastIoMs = world.clock.monotonicMs();
         this.receivedBytes += bytes;
+        readBytes = bytes;
         this.isKeptWaiting = this.state === 'handshake' && handshake.command[0] === 'PSYNC';
       },
       handshakeEnded: (end) => this.agreed(end),
@@ -212,7 +215,9 @@ export class MasterLink {
       stream: (buffer, from, to) => {
         assert(this.state === 'connected', 'the stream waits for the snapshot that it follows');
         user.stream(buffer, from, to);
-        if (this.pacer?.restsAfter(to - from, this.lastIoMs) === true) this.attempt?.rest(world.timers, REST_MS);
+        if (readBytes > 0 && this.pacer?.restsAfter(readBytes, this.lastIoMs))
+          this.attempt?.rest(world.timers, REST_MS);
+        readBytes = 0;
       },
       protocolError: (reason) => this.fail(reason),
       closed: (error) => this.closed(error),
