@@ -57,6 +57,8 @@ export interface Files {
   size(path: string): number | null;
   /** How many more bytes fit into a directory; Infinity if that is unknown. */
   freeBytes?(directory: string): number;
+  /** @internal The size of the file system of a directory; 0 if that is unknown. */
+  totalBytes?(directory: string): number;
   /** @internal Whether the files of a directory take memory instead of a disk. */
   isInMemory?(directory: string): boolean;
   /** The sorted names in a directory; empty if it does not exist. */

@@ -52,7 +52,13 @@ export { decodeText, encodingOf } from './text-encoding';
 export { REDIS_VERSION, VERSION } from './version';
 export { globMatch, isGlob } from './glob';
 export { assignmentLine, parseCommandLine, type CommandLine } from './settings/command-line';
-export { changeFailed, Settings, type SettingsInput, type SettingsValues } from './settings/settings';
+export {
+  changeFailed,
+  Settings,
+  type SettingsInput,
+  type SettingsTable,
+  type SettingsValues,
+} from './settings/settings';
 export { outputLimits, percentiles, savePoints, someOf } from './settings/composites';
 export { loadSettings, type Directives } from './settings/file';
 export {
@@ -90,6 +96,7 @@ export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
 export { similarName } from './settings/advice';
 export { formatExponential, formatFixed, formatGeneral } from './float-format';
+export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/data-room';
 export { MemoryAccount, tightBytesOf, type AccountOwner } from './system/memory-account';
 export { checkOptions, demand, isPlainObject } from './settings/options';
 export { JsonFields } from './json-fields';

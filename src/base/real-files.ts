@@ -79,6 +79,12 @@ export class RealFiles implements Files {
   }
 
   /** @internal */
+  totalBytes(directory: string): number {
+    const { blocks, bsize } = attempt('look at', directory, () => statfsSync(directory));
+    return blocks * bsize;
+  }
+
+  /** @internal */
   isInMemory(directory: string): boolean {
     return IN_MEMORY_TYPES.includes(attempt('look at', directory, () => statfsSync(directory)).type);
   }

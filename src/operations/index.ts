@@ -17,6 +17,7 @@ export {
 } from './backup/layout';
 export { checkRdb, loadRdb } from './backup/load-rdb';
 export { hasKeys, restore, type RestoreContext } from './backup/restore';
+export { findSurvivors } from './backup/survivors';
 export type { OperationContext } from './context';
 export { Caller, patientClient, type CallerOptions } from './control/caller';
 export { ConfigClient, plainOf, type Plain } from './control/client';

@@ -2,17 +2,21 @@
  * Opens a connection to any node of a cluster, and logs in.
  */
 import { within, type Timers } from '../base';
-import { addressText, Client, type ClientEvents, type TlsContext } from '../net';
+import { addressText, Client, type ClientEvents, type Network, type TlsContext } from '../net';
 
 export interface NodeLogin {
   readonly host: string;
   readonly port: number;
+  /** A unix socket that is used instead. */
+  readonly path?: string;
   /** What messages call the node. The default is its address. */
   readonly name?: string;
   /** '' for none. */
   readonly password: string;
   readonly username?: string;
   readonly tls?: TlsContext | null;
+  /** The default is that of the system. */
+  readonly network?: Network;
 }
 
 export interface ConnectOptions {
@@ -30,8 +34,15 @@ const GREETING_MS_MAX = 2000;
 /** The caller closes the connection. */
 export async function logIn(timers: Timers, login: NodeLogin, options: ConnectOptions = {}): Promise<Client> {
   const { binary = false, events, limitMs = GREETING_MS_MAX, protocol = 3 } = options;
-  const { host, name = addressText(login), password, port, tls, username } = login;
-  const connecting = Client.connect({ host, port }, timers, events, { binary }, tls);
+  const { host, name = addressText(login), password, path, port, tls, username } = login;
+  const connecting = Client.connect(
+    path === undefined ? { host, port } : { path },
+    timers,
+    events,
+    { binary },
+    tls,
+    login.network,
+  );
   const greeted = connecting.then(async (client) => {
     await client.command('HELLO', protocol, ...(password === '' ? [] : ['AUTH', username || 'default', password]));
     return client;

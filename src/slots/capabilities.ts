@@ -25,6 +25,8 @@ export const CAPABILITY_LEVELS = {
   'in-sync': 2,
   /** Renewals may list capabilities. */
   lists: 2,
+  /** The state has the machines of `slotcache node`, and settings for all proxies. */
+  machines: 3,
 } as const;
 
 /** Those of every cache-server that has a node id, as since version 0.2.0. */

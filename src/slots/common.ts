@@ -9,6 +9,8 @@ export type CommonKind = (typeof COMMON_KINDS)[number];
 
 export const COMMON_ENTRIES_MAX = 1000;
 
+export type KeptSetting = Omit<CommonEntry, 'kind'>;
+
 export interface CommonEntry {
   readonly kind: CommonKind;
   readonly name: string;

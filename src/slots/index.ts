@@ -29,7 +29,7 @@ export { GROUPS_MAX } from './view-text';
 export { SlotRouter } from './router';
 export { spread, type Move } from './plan';
 export { batchesOf, planByCount, planBySize, type GroupShare } from './plan';
-export { COMMON_ENTRIES_MAX, COMMON_KINDS, type CommonEntry, type CommonKind } from './common';
+export { COMMON_ENTRIES_MAX, COMMON_KINDS, type CommonEntry, type CommonKind, type KeptSetting } from './common';
 export { parseSlots, slotsText } from './slot-list';
 export { holdMsMax, type Departure, type Leftovers, type SlotMove } from './moves';
 export {

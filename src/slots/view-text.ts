@@ -6,7 +6,7 @@
  * they are consistent. Unknown properties are ignored, so that an older proxy can follow a newer
  * control plane. Any fault raises a CacheError BAD_VIEW that names the path of the value.
  */
-import { COMMON_ENTRIES_MAX, COMMON_KINDS, type CommonEntry } from './common';
+import { COMMON_ENTRIES_MAX, COMMON_KINDS, type CommonEntry, type KeptSetting } from './common';
 import { CROSS_SLOT_USES, DATABASE_MODES, type DatabaseEntry, type DatabaseMode } from './databases';
 import { DUAL_WRITE_MODES, DUAL_WRITE_PHASES, EXTERNAL_KINDS, FEEDS, type DualWrite } from './dual-write';
 import type { Departure, Leftovers, SlotMove } from './moves';
@@ -46,6 +46,7 @@ export interface ViewParts {
   /** The users of the proxies, as lines of ACL LIST. */
   readonly users?: readonly string[];
   readonly common?: readonly CommonEntry[];
+  /** @internal */ readonly proxySettings?: readonly KeptSetting[];
   readonly dualWrite?: DualWrite | null;
   /**
    * The owners of held slots. They are not in `slots`, so that a proxy that cannot hold slots refuses their commands,
@@ -78,6 +79,9 @@ export function readViewParts(source: unknown): ViewParts {
     braceRules: texts(view['braceRules'], 'braceRules'),
     databases: list(view['databases'] ?? [], 'databases', DATABASE_ENTRIES_MAX).map(readDatabase),
     common: list(view['common'] ?? [], 'common', COMMON_ENTRIES_MAX).map(readCommon),
+    proxySettings: list(view['proxySettings'] ?? [], 'proxySettings', COMMON_ENTRIES_MAX).map((entry, index) =>
+      readKept(entry, `proxySettings[${index}]`),
+    ),
     users: texts(view['users'], 'users'),
     dualWrite: view['dualWrite'] === undefined ? null : readDualWrite(record(view['dualWrite'], 'dualWrite')),
     held: list(view['held'] ?? [], 'held', SLOT_COUNT).map(readRange),
@@ -147,9 +151,16 @@ function readDatabase(value: unknown, index: number): DatabaseEntry {
 
 function readCommon(entry: unknown, index: number): CommonEntry {
   const path = `common[${index}]`;
-  const { kind, name, value, version } = record(entry, path);
+  const { kind } = record(entry, path);
   return {
     kind: COMMON_KINDS.find((each) => each === kind) ?? refuse(`${path} has an unknown kind`),
+    ...readKept(entry, path),
+  };
+}
+
+function readKept(entry: unknown, path: string): KeptSetting {
+  const { name, value, version } = record(entry, path);
+  return {
     name: text(name, `${path}.name`),
     value: text(value, `${path}.value`),
     version: number(version, `${path}.version`),

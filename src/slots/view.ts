@@ -19,7 +19,7 @@
  * If a change would violate these rules, it is refused with a CacheError BAD_VIEW that gives the reason.
  */
 import { impliedLevel } from './capabilities';
-import type { CommonEntry } from './common';
+import type { CommonEntry, KeptSetting } from './common';
 import { DatabaseModes } from './databases';
 import { externalGroupOf, type DualWrite } from './dual-write';
 import {
@@ -79,6 +79,8 @@ export class ClusterView {
   readonly users: readonly string[];
   /** The settings and libraries of all servers, in the order of their last changes. */
   readonly common: readonly CommonEntry[];
+  /** The settings of all proxies. They are not in `common`, because older versions refuse an unknown kind there. @internal */
+  readonly proxySettings: readonly KeptSetting[];
   readonly dualWrite: DualWrite | null;
   /** The external server of the dual write. It is not among `groups`. */
   readonly external: Group | null;
@@ -114,6 +116,7 @@ export class ClusterView {
     this.databases = new DatabaseModes(parts.databases);
     this.users = users;
     this.common = parts.common ?? [];
+    this.proxySettings = parts.proxySettings ?? [];
     this.groups = Object.freeze(groups.map(makeGroup).sort((a, b) => a.id - b.id));
     const groupByMember = new Map<string, GroupId>();
     for (const group of this.groups) {
@@ -176,6 +179,7 @@ export class ClusterView {
       ...(this.databases.entries.length > 0 ? { databases: this.databases.entries } : {}),
       ...(this.users.length > 0 ? { users: this.users } : {}),
       ...(this.common.length > 0 ? { common: this.common } : {}),
+      ...(this.proxySettings.length > 0 ? { proxySettings: this.proxySettings } : {}),
       ...(this.dualWrite === null ? {} : { dualWrite: this.dualWrite }),
       ...(this.moves.length > 0 ? { moves: this.moves } : {}),
       ...(this.leftovers.length > 0 ? { leftovers: this.leftovers } : {}),

@@ -7,6 +7,8 @@
 
 /** Up to which view the leftovers of moves are removed from the data; see server/moves/leftovers.ts. */
 export const SWEEP_MARK = 'slotcache:swept';
+/** In which views clients have changed libraries without a proxy; see server/control/direct-changes.ts. */
+export const CHANGES_MARK = 'slotcache:changed';
 /** When a consumer of a stream was last active, and last seen: key, group and consumer in hexadecimal, and the time. */
 export const CONSUMER_ACTIVE = 'slotcache:active';
 export const CONSUMER_SEEN = 'slotcache:seen';

@@ -16,13 +16,14 @@ import { setFailpoint } from '../../src/base/failpoints';
 import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/public/sim';
 import { failUsage, readArguments } from '../program-arguments';
 import type { RealVerdict } from './real-nodes/cluster';
+import { MACHINES_PROBES, simulateMachines } from './real-nodes/machines/machines';
 import { MAINTENANCE_PROBES, simulateMaintenance } from './real-nodes/maintenance/maintenance';
 import { MOVES_PROBES, simulateMoves } from './real-nodes/moves/simulation';
 import { DIRECT_PROBES } from './real-nodes/system/cluster-clients';
 import { simulateDirect, simulateSystem, SYSTEM_PROBES } from './real-nodes/system/system';
 
-/** The last four stages have real nodes. They are much slower, so they run only on request. */
-type Stage = ModelStage | 'system' | 'direct' | 'moves' | 'maintenance';
+/** The last five stages have real nodes. They are much slower, so they run only on request. */
+type Stage = ModelStage | 'system' | 'direct' | 'moves' | 'maintenance' | 'machines';
 type Run = (stage: Stage, seed: number) => Promise<RealVerdict>;
 const PROBES = {
   ...MODEL_PROBES,
@@ -30,6 +31,7 @@ const PROBES = {
   direct: DIRECT_PROBES,
   moves: MOVES_PROBES,
   maintenance: MAINTENANCE_PROBES,
+  machines: MACHINES_PROBES,
 };
 
 const EXIT = { liveness: 128, correctness: 129, repetition: 130, rarity: 131 } as const;
@@ -47,7 +49,7 @@ Options
   --minutes N   how long it runs (${DEFAULT_MINUTES})
   --seeds N     how many seeds it runs, instead of --minutes
   --seed S      the first seed (default: from the clock); alone: only this one
-  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system, direct, moves or maintenance
+  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system, direct, moves, maintenance or machines
   --events N    how many events a seed has (5000)
   --jobs N      how many seeds run at once (default: one for each core)
   --bug NAME    switch on this failpoint
@@ -125,6 +127,7 @@ async function runHere(stage: Stage, seed: number): Promise<RealVerdict> {
   if (stage === 'system') return simulateSystem(seed, {}, values.log ? console.log : null);
   if (stage === 'direct') return simulateDirect(seed, values.log ? console.log : null);
   if (stage === 'maintenance') return simulateMaintenance(seed, {}, values.log ? console.log : null);
+  if (stage === 'machines') return simulateMachines(seed, {}, values.log ? console.log : null);
   if (stage === 'moves') return simulateMoves(seed, values.log ? { print: console.log } : {});
   return simulate(stage, seed, events);
 }

@@ -6,6 +6,7 @@
  */
 import type { World } from '../../base';
 import type { Opinions, PeerMessage } from '../../parts/peers';
+import type { SettingFault } from '../../parts/views';
 import type { NodeId } from '../../raft';
 import type { ClusterView } from '../../slots';
 import type { GroupProblem } from './api/reply-types';
@@ -164,7 +165,10 @@ export interface ControlParts {
   /** @internal Without it, the modes of databases are refused. */
   readonly modes?: ModeDriver;
   /** Without it, no server gets the common settings and libraries. */
-  readonly common?: { awaitSupply(memberId: string | null, done: () => void): void };
+  readonly common?: {
+    awaitSupply(memberId: string | null, done: () => void): void;
+    /** @internal */ faultOf?(memberId: string): SettingFault | null;
+  };
   /** All parts, in the order in which they are started and notified. */
   readonly all: readonly ControlPart[];
 }

@@ -378,6 +378,7 @@ export class ControlPlane implements ControlHost {
       forming: this.forming,
       reports: this.reports,
       observation: (memberId) => parts.monitor.observation?.(memberId),
+      settingFault: (memberId) => parts.common?.faultOf?.(memberId) ?? null,
       levelObstacles: () => this.levelKeeper.obstacles,
       proxyProblem: (runId) =>
         this.state.view.databases.needsHomes && parts.modes?.oldFollowers.has(runId)

@@ -39,6 +39,7 @@ export type {
   FailoverListRow,
   FailoverReportRow,
   GroupListRow,
+  MachineListRow,
   MoveListReply,
   MoveReportRow,
   NodeListRow,

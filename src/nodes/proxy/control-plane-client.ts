@@ -18,6 +18,7 @@ import type { ClusterView } from '../../slots';
 import {
   connectAsSet,
   CrossSlotUses,
+  KeptSettings,
   Lease,
   readProxyAnswer,
   StoredView,
@@ -61,6 +62,7 @@ export class ControlPlaneClient implements ViewFollower {
   mayServe = false;
 
   private readonly link: ViewLink;
+  private readonly kept: KeptSettings<ProxySettings['table']>;
   private isLapsed = true;
   /** Commands may be sent until then unless the lease is renewed, monotonic ms. */
   private sendUntilMs = -Infinity;
@@ -86,6 +88,7 @@ export class ControlPlaneClient implements ViewFollower {
   ) {
     const { world, settings, runId } = host;
     this.runId = runId;
+    this.kept = new KeptSettings(settings);
     const servers = settings.values['config-servers'].map(addressOf);
     this.link = new ViewLink(world, servers, this, connect ?? connectAsSet(settings.values, networkOf(world)));
     settings.onChange('config-servers', (addresses) => this.link.useServers(addresses.map(addressOf)));
@@ -134,6 +137,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.cluster = view.cluster;
     this.uses.follow(view);
     this.host.acceptView(view);
+    this.kept.apply(view.proxySettings);
   }
 
   /** Deregisters the proxy if a config server is connected, and then calls `done`. */
@@ -198,6 +202,7 @@ export class ControlPlaneClient implements ViewFollower {
   view(view: ClusterView): void {
     if (!this.host.acceptView(view)) return;
     this.uses.follow(view);
+    this.kept.apply(view.proxySettings);
     if (view.groups.length > 0) this.cluster = view.cluster;
     this.storedView?.write(view);
     if (this.leaderVersion <= view.version) this.onCaughtUp();
@@ -225,7 +230,10 @@ export class ControlPlaneClient implements ViewFollower {
 
   /** @internal `answered` is not called while no config server is connected. */
   sendReport(report: SelfReport, answered: ReplyHandler): void {
-    this.link.ask(['NODE', 'REPORT', 'PROXY', this.runId, JSON.stringify(report)], answered);
+    const { firstRefusal } = this.kept;
+    const settingFault = firstRefusal && { ...firstRefusal, kind: 'proxy-setting' };
+    const whole: SelfReport = { ...report, overridden: this.kept.overridden(), ...(settingFault && { settingFault }) };
+    this.link.ask(['NODE', 'REPORT', 'PROXY', this.runId, JSON.stringify(whole)], answered);
   }
 
   report(): string | null {

@@ -46,6 +46,7 @@ import {
   notForSubscribers,
 } from '../../parts/sessions';
 import { MONITOR_CLIENT_NAME } from '../../parts/views';
+import { notingLibraries } from './control/direct-changes';
 import type { DataNode } from './data-node';
 import { topologyRefusalOf } from './direct/handlers';
 import { KEYSPACE_OF_REPLICA, READ_ONLY, RULES_CHANGED } from './error-replies';
@@ -455,11 +456,12 @@ export class Dispatch {
   }
 }
 
-/** The few commands that moves concern get their extra step here, so that the others pay nothing for it. */
+/** The few commands that a cluster concerns get their extra step here, so that the others pay nothing for it. */
 function handlerFor({ name }: CommandSpec): NodeHandler | null {
   const handler = handlers[name] ?? null;
   if (handler === null) return null;
   if (name === 'ECHO') return (call) => (call.isReplay ? takeNote(call) : handler(call));
+  if (/^FUNCTION (DELETE|FLUSH|LOAD|RESTORE)$/.test(name)) return notingLibraries(handler);
   if (!LISTS_KEYS.has(name)) return handler;
   return (call) => {
     const { slotGate } = call.node;

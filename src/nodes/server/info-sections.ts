@@ -29,6 +29,7 @@ import {
   type Fields,
   type Sections,
 } from '../../parts/metrics';
+import { overwrittenVersions } from './control/direct-changes';
 import { controlPlaneFields } from './control/info';
 import type { DataNode } from './data-node';
 import { compressionFields } from './memory/compression';
@@ -64,6 +65,7 @@ export const MEMBER_SECTION = sectionInParts('Member', (node: DataNode) => [
     maxmemory_policy: node.settings.values['maxmemory-policy'],
     number_of_libraries: node.scripting.functions.libraries.length,
   },
+  compressionFields(node),
   fileStateFields(node),
   progressFields(node),
   replicationFields(node),
@@ -82,6 +84,7 @@ function nodeFields(node: DataNode): Fields[] {
       executable: node.processGauge.executable,
       config_file: node.configFile ?? '',
       io_threads_active: 0,
+      ...(overwrittenVersions(node) !== '' && { slotcache_overwritten: overwrittenVersions(node) }),
       availability_zone: values['availability-zone'],
     },
     node.isShuttingDown ? { shutdown_in_milliseconds: node.gracefulShutdown.remainingMs } : {},

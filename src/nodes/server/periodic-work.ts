@@ -11,6 +11,7 @@ import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import { ExpiryCycle } from '../../storage';
 import { Stream } from '../../values';
 import type { DataNode } from './data-node';
+import { noteCompression } from './memory/compression';
 import { clientsToEvict } from './replies/output-limits';
 
 const SLICE_MS = 1;
@@ -71,6 +72,7 @@ export class PeriodicWork {
     const mayRemove = node.throttle.level === 'nobody' || !node.keyspace.walks.isAny;
     if (mayRemove && expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
     if (mayRemove && !this.isTimeUp()) node.memory.makeRoom(this.isTimeUp);
+    if (isTick) noteCompression(node);
     const isCompressed = node.keyspace.compression.run(this.isHalfTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
     if (!this.isTimeUp()) this.stream.producers.sweep(this.isTimeUp);

@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { CacheError, within, type World } from '../../base';
 import { addressText, peerCheckOf } from '../../net';
-import { LinkLine, OBSERVER, SAME_VERSION, Transfer } from '../../parts/replication';
+import { LinkLine, OBSERVER, SAME_VERSION, TAKES_STALE, Transfer } from '../../parts/replication';
 import { encodeCommand } from '../../resp';
 import type { NodeLogin } from '../login';
 
@@ -13,11 +13,17 @@ import type { NodeLogin } from '../login';
 const SILENCE_MS_MAX = 30_000;
 
 /** The bytes of an RDB. The node sends them only as fast as they are taken. */
-export async function* snapshotOf(world: World, source: NodeLogin, signal: AbortSignal): AsyncIterable<Uint8Array> {
+export async function* snapshotOf(
+  world: World,
+  source: NodeLogin,
+  signal: AbortSignal,
+  takesStale = false,
+): AsyncIterable<Uint8Array> {
   const node = new SyncConnection(world, source, signal);
   try {
     if (source.password !== '') await node.ask('AUTH', ...(source.username ? [source.username] : []), source.password);
     await node.ask('REPLCONF', 'capa', 'eof', 'capa', SAME_VERSION, 'capa', OBSERVER, 'rdb-only', '1');
+    if (takesStale) await node.ask('REPLCONF', 'capa', TAKES_STALE);
     const transfer = Transfer.of(await node.ask('SYNC'));
     if (transfer === null) throw new CacheError('PROTOCOL', `${node.name} did not announce a snapshot`);
     while (!transfer.isWhole) {

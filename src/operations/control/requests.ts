@@ -11,6 +11,7 @@ export interface Reads {
   TOP(): config.TopRow[];
   SETTINGS(): Readonly<Record<string, number>>;
   EVENTS(count: number): config.EventRow[];
+  'COMMON AWAIT'(): number;
   'COMMON LIST'(): Record<'kind' | 'name' | 'value', string>[];
   'CONFIG LIST'(): config.ConfigListRow[];
   'DATABASES LIST'(): config.DatabaseListRow[];
@@ -19,9 +20,11 @@ export interface Reads {
   'FAILOVER LIST'(): config.FailoverListRow[];
   'FAILOVER REPORTS'(count: number): config.FailoverReportRow[];
   'GROUP LIST'(): config.GroupListRow[];
+  'MACHINE LIST'(): config.MachineListRow[];
   'MOVE LIST'(): config.MoveListReply;
   'MOVE REPORTS'(count: number): config.MoveReportRow[];
   'NODE LIST'(): config.NodeListRow[];
+  'NODE REPORT'(reporter: 'MACHINE', host: string, json: string): number;
   'PROXY LIST'(): config.ProxyListRow[];
   'SHAPE GET'(): config.ShapeReply;
   'SHAPE PLAN'(groups: number, option: 'MAXMEMORY', bytes: number): config.RebalancePlanReply;
@@ -32,6 +35,8 @@ export interface Reads {
 
 export interface Changes {
   SET: [name: string, value: number];
+  'CLUSTER RECOVER': [...words: string[]];
+  'COMMON SET': [kind: 'setting' | 'proxy-setting', name: string, value: string];
   'COMMON UNSET': [kind: 'setting', name: string];
   'CONFIG ADD': [id: number, peerAddress: string, address: string, ...options: Word[]];
   'CONFIG LEADER': [id: number];
@@ -47,8 +52,10 @@ export interface Changes {
   'GROUP ADD': [group: number, host: string, port: number, ...options: Word[]];
   'GROUP CREATE': [group: number];
   'GROUP DELETE': [group: number];
+  'GROUP FAILOVER': [group: number, ...options: Word[]];
   'GROUP REMOVE': [group: number, member: string];
   'GROUP SWITCH': [group: number, ...options: Word[]];
+  'MACHINE SET': [host: string, ...options: Word[]];
   'MOVE CANCEL': [move: number | 'ALL'];
   'NODE ADMIT': [member: string];
   'PROXY DEREGISTER': [proxy: string];

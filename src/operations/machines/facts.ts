@@ -1,41 +1,76 @@
 /**
- * Facts: what a machine reads from the config servers in each round.
+ * Facts: what a machine reads from the config servers in each round, and cachectl before it changes machines or their shape.
  */
 import { addressOf } from '../../net';
-import type { ConfigClient } from '../../operations';
-import type { User } from '../../parts/acl';
+import type { MachineListRow, NodeListRow } from '../../nodes/config';
 import { memberProblem } from '../../parts/views';
-import type { ClusterView } from '../../slots';
-import { applicationUserOf } from '../ctl/url';
-import type { Layout, PlacedMember } from './placement';
+import { clusterCan, type ClusterView } from '../../slots';
+import type { ConfigClient } from '../control/client';
+import type { GroupSize, Layout, PlacedMember } from './layout';
 
-export interface Facts extends Pick<Layout, 'groups' | 'replicas' | 'isMoving' | 'members' | 'configs' | 'proxies'> {
+export interface Facts extends Omit<Layout, 'hosts' | 'lost'> {
   readonly view: ClusterView;
   readonly isFormed: boolean;
   /** The addresses that may not join until they are admitted again. */
   readonly removed: readonly string[];
-  /** The user of the applications; null if it does not exist yet. */
-  readonly user: User | null;
-  /** Each machine that has a daemon in the cluster. */
+  /** It is empty until all config servers know machines. */
+  readonly machines: readonly MachineListRow[];
+  /** Each machine that is listed or has a daemon in the cluster, unless it is gone. */
   readonly hosts: readonly string[];
 }
 
-/** @param initial the shape to assume if the cluster has none */
-export async function readFacts(control: ConfigClient, initial: Pick<Layout, 'groups' | 'replicas'>): Promise<Facts> {
+type Counts = Pick<Layout, 'groups' | 'replicas' | 'configCount'>;
+
+/** @param initial what to assume if the cluster does not say */
+export async function readFacts(
+  control: ConfigClient,
+  initial: Counts = { groups: 1, replicas: 0, configCount: 1 },
+): Promise<Facts> {
   const view = await control.view();
   const shape = await control.read('SHAPE GET');
   const rows = new Map((await control.read('NODE LIST')).map((row) => [row.id, row]));
-  const configs = (await control.read('CONFIG LIST')).map(({ health, id, 'peer-address': address }) => ({
+  const configs = (await control.read('CONFIG LIST')).map(({ health, id, role, 'peer-address': address }) => ({
     host: addressOf(address).host,
     id,
     isUp: health !== 'down',
+    votes: role === 'leader' || role === 'voter',
   }));
   // The workers of a proxy are listed as `host:port/number`.
   const proxies = (await control.read('PROXY LIST')).map(({ id }) => ({
     host: addressOf(id.split('/')[0]).host,
     address: id,
   }));
-  const members = view.groups.flatMap((group) =>
+  const machines = clusterCan(view, 'machines') ? await control.read('MACHINE LIST') : [];
+  const namesOf = (...states: string[]): string[] =>
+    machines.filter(({ state }) => states.includes(state)).map(({ host }) => host);
+  const gone = namesOf('replaced', 'removed');
+  const members = membersIn(view, rows);
+  const masters = members.filter(({ isMaster, state }) => isMaster && state === 'fit');
+  const groups = shape.groups ?? initial.groups;
+  const hosts = new Set([...members, ...configs, ...proxies, ...machines].map(({ host }) => host));
+  return {
+    view,
+    isFormed: shape.formed === 'yes',
+    groups,
+    replicas: shape.replicas ?? initial.replicas,
+    configCount: shape.configs ?? initial.configCount,
+    isMoving:
+      shape['needs-rebalance'] === 'yes' || view.leftovers.length > 0 || view.groups.some(({ id }) => id > groups),
+    mayEvict: view.settings['move-may-evict'] === 1,
+    members,
+    sizes: new Map(masters.flatMap(({ id }) => sizeIn(rows.get(id)!))),
+    configs,
+    proxies,
+    removed: shape.removed.map(({ id }) => id),
+    machines,
+    draining: namesOf('draining'),
+    gone,
+    hosts: [...hosts].filter((host) => !gone.includes(host)),
+  };
+}
+
+function membersIn(view: ClusterView, rows: ReadonlyMap<string, NodeListRow>): PlacedMember[] {
+  return view.groups.flatMap((group) =>
     group.members.map(({ host, id, role }): PlacedMember => {
       const row = rows.get(id);
       const isFit = row !== undefined && group.state === 'serving' && memberProblem(row) === null;
@@ -43,19 +78,24 @@ export async function readFacts(control: ConfigClient, initial: Pick<Layout, 'gr
       return { id, host, group: group.id, isMaster: role === 'master', state };
     }),
   );
-  const groups = shape.groups ?? initial.groups;
-  return {
-    view,
-    isFormed: shape.formed === 'yes',
+}
+
+/** A master that has restarted may not have all its data yet. */
+function sizeIn(row: NodeListRow): [number, GroupSize][] {
+  const { duty, evicts, group, 'max-bytes': maxBytes, 'used-bytes': usedBytes } = row;
+  if (usedBytes == null || maxBytes == null || duty !== 'serve') return [];
+  return [[group, { usedBytes, maxBytes, evicts: evicts === 'yes' }]];
+}
+
+/** The layout as if all machines answered. Returns null if one of them is not listed, as in other setups. */
+export function wantedLayoutOf(facts: Facts): Layout | null {
+  const rows = facts.machines.filter(({ host }) => !facts.gone.includes(host));
+  if (rows.length === 0 || rows.some((row) => row['planned-bytes'] === null)) return null;
+  const hosts = rows.map(({ groups, host, zone, 'planned-bytes': bytes }) => ({
+    host,
+    zone: zone || host,
+    dataBytes: bytes!,
     groups,
-    replicas: shape.replicas ?? initial.replicas,
-    isMoving:
-      shape['needs-rebalance'] === 'yes' || view.leftovers.length > 0 || view.groups.some(({ id }) => id > groups),
-    members,
-    configs,
-    proxies,
-    removed: shape.removed.map(({ id }) => id),
-    user: applicationUserOf(view),
-    hosts: [...new Set([...members, ...configs, ...proxies].map(({ host }) => host))],
-  };
+  }));
+  return { ...facts, hosts, lost: [] };
 }

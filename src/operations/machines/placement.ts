@@ -1,52 +1,31 @@
 /**
- * Placement: which machine runs which daemon, and with how much memory. These are pure functions.
+ * Placement: which machine runs which daemon. These are pure functions.
  *
  * Each machine computes the same plan from the config servers' facts and the cards, and starts its own part. The config
  * servers admit no more members than the shape allows, so machines that disagree for a moment cannot overfill a group.
- * The plan has the first of these that is due:
+ * The daemons of a machine that is gone are always removed. Besides that, the plan has the first of these that is due:
  *
- *   1. A group that lacks members gets them from the machines with the least load.
- *   2. A machine without data nodes takes the place of a lost one. The lost one is removed, and rule 1 does the rest.
+ *   1. A group that lacks members gets them from the machines with the least load, where the data fit.
+ *   2. The members of a lost machine are removed, as far as rule 1 can replace them.
  *   3. A group with a member too many gives one up.
- *   4. A member moves to a machine with less load. The new one is added, and rule 3 does the rest, so no copy is missing
- *      in between.
+ *   4. A member leaves a machine that is drained, or moves to one with less load. The new one is added, and rule 3 does
+ *      the rest, so no copy is missing in between.
  *
- * A machine never has two members of one group. Rules 3 and 4 wait until everything is in sync.
+ * A machine never has two members of one group. Rule 3 waits until those that stay are in sync, and rule 4 until all are.
  */
-import { MIB } from '../../base';
-import type { ChangeRequest } from '../../operations';
-import { SLOT_COUNT } from '../../slots';
-import type { Card, ConfigSeat } from './cards';
-
-export type Host = Pick<Card, 'host' | 'zone' | 'dataBytes' | 'groups'>;
-
-export interface PlacedMember {
-  readonly id: string;
-  readonly host: string;
-  readonly group: number;
-  readonly isMaster: boolean;
-  readonly state: 'fit' | 'unfit' | 'down';
-}
-
-export interface Layout {
-  readonly groups: number;
-  readonly replicas: number;
-  readonly configCount: number;
-  /** Whether slots are moving, or are about to. */
-  readonly isMoving: boolean;
-  /** The machines that answer. */
-  readonly hosts: readonly Host[];
-  /** The machines that have been silent for `replace-after`. */
-  readonly lost: readonly string[];
-  readonly members: readonly PlacedMember[];
-  readonly configs: readonly (ConfigSeat & { readonly isUp: boolean })[];
-  readonly proxies: readonly { readonly host: string; readonly address: string }[];
-}
-
-export interface Seat {
-  readonly host: string;
-  readonly group: number;
-}
+import type { ChangeRequest } from '../control/requests';
+import {
+  groupsOf,
+  hostNamed,
+  loadOf,
+  membersOf,
+  on,
+  type Host,
+  type Layout,
+  type PlacedMember,
+  type Seat,
+} from './layout';
+import { holds, NODE_BYTES_MIN } from './memory';
 
 export interface Plan {
   /** All data nodes that should run, including the members. */
@@ -63,49 +42,82 @@ export interface Plan {
   readonly short: readonly number[];
 }
 
-/** With less, `maxmemory auto` finds next to no room for data. */
-export const NODE_BYTES_MIN = 256 * MIB;
 /** Machines of one type differ a little in their memory, which is no reason to move anything. */
 const TOLERANCE = 1.1;
 
 export function planOf(layout: Layout): Plan {
-  const { hosts, members } = layout;
-  const seats: Seat[] = members.map(({ group, host }) => ({ host, group }));
-  const short = fill(layout, seats);
+  const { members } = layout;
+  const { added, short } = without(layout, []);
+  const seats = [...members.map(({ group, host }) => ({ host, group })), ...added];
   const plan = {
     seats,
     short,
     held: heldSeats(layout, seats),
     arrival: null,
     newConfig: newConfigOf(layout),
-    changes: [],
+    changes: [...clearance(layout), ...configRemoval(layout)],
   };
-  if (seats.length > members.length) return plan;
-  const changes = replacement(layout);
+  if (added.length > 0) return plan;
+  const changes = [...replacement(layout), ...plan.changes];
   if (changes.length > 0) return { ...plan, changes };
-  const isCalm = members.every((member) => member.state === 'fit' && hosts.some(({ host }) => host === member.host));
-  if (!isCalm || layout.isMoving || short.length > 0) return plan;
-  const overfull = groupsOf(layout).find((group) => membersOf(members, group).length > layout.replicas + 1);
-  if (overfull !== undefined) return { ...plan, changes: [departure(layout, overfull)] };
-  const arrival = arrivalOf(layout);
+  const overfull = groupsOf(layout).filter((group) => membersOf(members, group).length > layout.replicas + 1);
+  if (overfull.length > 0)
+    return { ...plan, changes: overfull.flatMap((group) => departure(layout, group)).slice(0, 1) };
+  const isCalm = members.every((member) => isAtWork(layout, member));
+  const arrival = isCalm && !layout.isMoving && short.length === 0 ? arrivalOf(layout, members) : null;
   return arrival === null ? plan : { ...plan, arrival, seats: [...seats, arrival] };
 }
 
-/** Adds the missing seats. Returns the groups that stay short. */
-function fill(layout: Layout, seats: Seat[]): number[] {
-  return groupsOf(layout).filter((group) => {
+/** The seats that the groups would get without these machines and those that are gone, and the groups that stay short. */
+export function without(layout: Layout, names: readonly string[]): { added: Seat[]; short: number[] } {
+  const stays = ({ host }: Seat | Host): boolean => !names.includes(host) && !layout.gone.includes(host);
+  const rest = { ...layout, hosts: layout.hosts.filter(stays) };
+  const seats: Seat[] = layout.members.filter(stays);
+  const count = seats.length;
+  const short = groupsOf(layout).filter((group) => {
     while (membersOf(seats, group).length <= layout.replicas) {
-      const zones = membersOf(seats, group).map(({ host }) => hostNamed(layout, host)?.zone);
-      // A node that runs already keeps its seat, so that the plan does not change while nodes join one by one.
-      const best = leastBy(candidatesFor(layout, seats, group), (each) => [
-        Number(!each.groups.includes(group)),
-        Number(zones.includes(each.zone)),
-        loadOf(each, seats, 1),
-      ]);
+      const best = bestFor(rest, seats, group);
       if (best === undefined) return true;
       seats.push({ host: best.host, group });
     }
     return false;
+  });
+  return { added: seats.slice(count), short };
+}
+
+/** The seats when no member has a reason to move any more. All machines must be in `hosts`. */
+export function settled(layout: Layout, first: readonly Seat[]): Seat[] {
+  let seats = [...first];
+  for (;;) {
+    const overfull = groupsOf(layout).find((group) => membersOf(seats, group).length > layout.replicas + 1);
+    if (overfull === undefined) {
+      const arrival = arrivalOf(layout, seats);
+      if (arrival === null) return seats;
+      seats.push(arrival);
+    } else {
+      const { host } = leaverOf(layout, seats, overfull);
+      seats = seats.filter((seat) => seat.host !== host || seat.group !== overfull);
+    }
+  }
+}
+
+/** A node that runs already keeps its seat, so that the plan does not change while nodes join one by one. */
+function bestFor(layout: Layout, seats: readonly Seat[], group: number): Host | undefined {
+  const staying = membersOf(seats, group).filter(({ host }) => !layout.draining.includes(host));
+  const zones = staying.map(({ host }) => hostNamed(layout, host)?.zone);
+  return leastBy(candidatesFor(layout, seats, group), (each) => [
+    Number(!each.groups.includes(group)),
+    Number(zones.includes(each.zone)),
+    loadOf(each, seats, 1),
+  ]);
+}
+
+/** While slots move, the present sizes of the groups say nothing. `cachectl shape` has checked the later ones. */
+function candidatesFor(layout: Layout, seats: readonly Seat[], group: number): Host[] {
+  const barred = [...layout.draining, ...membersOf(seats, group).map(({ host }) => host)];
+  return layout.hosts.filter((each) => {
+    if (barred.includes(each.host) || loadOf(each, seats, 1) * NODE_BYTES_MIN > 1) return false;
+    return layout.isMoving || holds(layout, each, [...on(seats, each.host), { host: each.host, group }]);
   });
 }
 
@@ -125,58 +137,94 @@ function heldSeats(layout: Layout, seats: readonly Seat[]): Seat[] {
   });
 }
 
-function candidatesFor({ hosts }: Layout, seats: readonly Seat[], group: number): Host[] {
-  const taken = membersOf(seats, group).map(({ host }) => host);
-  return hosts.filter((each) => !taken.includes(each.host) && loadOf(each, seats, 1) * NODE_BYTES_MIN <= 1);
-}
-
+/** Config servers come one at a time, and only after those of machines that are gone have left. */
 function newConfigOf(layout: Layout): string | null {
-  const { configCount, configs, hosts } = layout;
-  if (configs.length >= configCount) return null;
-  const zones = configs.map(({ host }) => hostNamed(layout, host)?.zone);
-  const free = hosts.filter((each) => !configs.some(({ host }) => host === each.host));
-  return leastBy(free, ({ zone }) => [Number(zones.includes(zone))])?.host ?? null;
+  const { configCount, configs, draining, gone } = layout;
+  const staying = configs.filter(({ host }) => !draining.includes(host));
+  if (staying.length >= configCount || configs.some(({ host, votes }) => !votes || gone.includes(host))) return null;
+  const zones = staying.map(({ host }) => hostNamed(layout, host)?.zone);
+  return leastBy(freeForConfig(layout), ({ zone }) => [Number(zones.includes(zone))])?.host ?? null;
 }
 
-/** Only an empty machine can take all that the lost one had without taking memory from any group. */
-function replacement({ configs, hosts, lost, members, proxies }: Layout): ChangeRequest[] {
-  const isEmpty = (each: Host): boolean => !members.some(({ host }) => host === each.host);
-  const bytesMin = Math.min(...hosts.filter((each) => !isEmpty(each)).map(({ dataBytes }) => dataBytes));
-  if (!hosts.some((each) => isEmpty(each) && each.dataBytes * TOLERANCE >= bytesMin)) return [];
+function freeForConfig({ configs, draining, hosts }: Layout): Host[] {
+  return hosts.filter(({ host }) => on(configs, host).length === 0 && !draining.includes(host));
+}
+
+/** A config server that is down goes before its successor comes, and one that works after that. */
+function configRemoval(layout: Layout): ChangeRequest[] {
+  const { configs, draining, gone, lost } = layout;
+  const hasFree = freeForConfig(layout).length > 0;
+  const dead = configs.find(({ host, isUp }) => !isUp && (gone.includes(host) || (hasFree && lost.includes(host))));
+  const mayLeave =
+    configs.length > 1 && configs.every(({ isUp, votes }) => isUp && votes) && newConfigOf(layout) === null;
+  const leaving = dead ?? configs.find(({ host }) => mayLeave && [...gone, ...draining].includes(host));
+  return leaving === undefined ? [] : [['CONFIG REMOVE', leaving.id]];
+}
+
+/** A group without a master keeps all its members, because any of them may have the newest data. */
+function clearance({ gone, members, proxies, sizes }: Layout): ChangeRequest[] {
+  return gone.flatMap((name) => [
+    ...on(proxies, name).map(({ address }): ChangeRequest => ['PROXY DEREGISTER', address]),
+    ...on(members, name)
+      .filter(({ group }) => sizes.has(group))
+      .map(removalOf),
+  ]);
+}
+
+/** A lost machine stays a finding for the operator, unless an empty one takes its place. */
+function replacement(layout: Layout): ChangeRequest[] {
+  const { configs, lost, members, sizes } = layout;
+  if (members.some(({ group }) => !sizes.has(group))) return [];
   for (const name of lost) {
-    const on = <Item extends { readonly host: string }>(all: readonly Item[]): Item[] =>
-      all.filter(({ host }) => host === name);
-    const isGone = on(members).every((each) => each.state === 'down' && !each.isMaster);
-    if (!isGone || on(configs).some(({ isUp }) => isUp) || on(members).length + on(configs).length === 0) continue;
+    const own = on(members, name);
+    if (own.some(({ isMaster, state }) => isMaster || state !== 'down') || on(configs, name).some(({ isUp }) => isUp))
+      continue;
+    const { added, short } = without({ ...layout, isMoving: false }, [name]);
+    const replaced = own.filter(({ group }) => !short.includes(group));
+    if (replaced.length === 0) continue;
+    const hasHeir = replaced.length === own.length && added.some(({ host }) => on(members, host).length === 0);
     return [
-      ...on(members).map(({ group, id }): ChangeRequest => ['GROUP REMOVE', group, id]),
-      ...on(configs).map(({ id }): ChangeRequest => ['CONFIG REMOVE', id]),
-      ...on(proxies).map(({ address }): ChangeRequest => ['PROXY DEREGISTER', address]),
+      ...replaced.map(removalOf),
+      ...(hasHeir ? [['MACHINE SET', name, 'STATE', 'replaced'] as ChangeRequest] : []),
     ];
   }
   return [];
 }
 
-function departure(layout: Layout, group: number): ChangeRequest {
-  const { host } = leaverOf(layout, layout.members, group);
-  const { id, isMaster } = membersOf(layout.members, group).find((member) => member.host === host)!;
+function departure(layout: Layout, group: number): ChangeRequest[] {
+  const all = membersOf(layout.members, group);
+  const working = all.filter((member) => isAtWork(layout, member));
+  if (working.length === all.length) return on(all, leaverOf(layout, layout.members, group).host).map(removalOf);
+  const isComplete = layout.sizes.has(group) && working.length > layout.replicas;
+  return all.filter(({ state }) => isComplete && state === 'down').map(removalOf);
+}
+
+function isAtWork(layout: Layout, { host, state }: PlacedMember): boolean {
+  return state === 'fit' && hostNamed(layout, host) !== undefined;
+}
+
+function removalOf({ group, id, isMaster }: PlacedMember): ChangeRequest {
   return isMaster ? ['GROUP SWITCH', group] : ['GROUP REMOVE', group, id];
 }
 
-/** The machine that gives its member up: one that shares its zone with another, and then the one with the most load. */
+/** The machine that gives its member up: one that is drained, one that shares its zone, and then the one with the most load. */
 function leaverOf(layout: Layout, seats: readonly Seat[], group: number): Host {
   const all = membersOf(seats, group).map(({ host }) => hostNamed(layout, host)!);
   const master = membersOf(layout.members, group).find(({ isMaster }) => isMaster);
   return leastBy(all, (each) => [
+    Number(!layout.draining.includes(each.host)),
     -all.filter(({ zone }) => zone === each.zone).length,
     -loadOf(each, seats),
     Number(each.host === master?.host),
   ])!;
 }
 
-/** Each move lowers the higher load of the two machines, so the moves come to an end. */
-function arrivalOf(layout: Layout): Seat | null {
-  const { members } = layout;
+/** Each move empties a machine, or lowers the higher load of the two. So the moves come to an end. */
+function arrivalOf(layout: Layout, members: readonly Seat[]): Seat | null {
+  for (const { group } of members.filter(({ host }) => layout.draining.includes(host))) {
+    const best = bestFor(layout, members, group);
+    if (best !== undefined) return { host: best.host, group };
+  }
   for (const group of groupsOf(layout)) {
     const gains = candidatesFor(layout, members, group).filter((each) => {
       const seats = [...members, { host: each.host, group }];
@@ -188,56 +236,12 @@ function arrivalOf(layout: Layout): Seat | null {
   return null;
 }
 
-/**
- * The `memory-limit` of a data node. A replica must hold all that its master holds, so the fullest machine of a group
- * decides for all its members.
- * @param currentBytes the limit that the node has; null for a new one
- * @param slotCount the slots for which the group has keys
- */
-export function limitOf(
-  layout: Layout,
-  plan: Plan,
-  group: number,
-  currentBytes: number | null,
-  slotCount: number,
-): number {
-  if (group > layout.groups) return currentBytes ?? NODE_BYTES_MIN;
-  // The groups that stay need the memory of those that go before they can take their keys.
-  const staying = plan.seats.filter((seat) => seat.group <= layout.groups);
-  const shares = membersOf(staying, group).map(({ host }) => {
-    const known = hostNamed(layout, host);
-    return known === undefined ? (currentBytes ?? Infinity) : 1 / loadOf(known, staying);
-  });
-  const shareBytes = Math.min(...shares);
-  if (shareBytes === Infinity) return NODE_BYTES_MIN;
-  // A group gives its memory to the new groups as its slots leave, and not before.
-  const keptBytes = layout.isMoving ? (shareBytes * slotCount * layout.groups) / SLOT_COUNT : 0;
-  return MIB * Math.round(Math.max(shareBytes, Math.min(currentBytes ?? 0, keptBytes)) / MIB);
-}
-
-/** Data nodes for each byte. */
-function loadOf({ dataBytes, host }: Host, seats: readonly Seat[], added = 0): number {
-  return (seats.filter((seat) => seat.host === host).length + added) / dataBytes;
-}
-
-function membersOf<Item extends Seat>(seats: readonly Item[], group: number): Item[] {
-  return seats.filter((seat) => seat.group === group);
-}
-
-function groupsOf({ groups }: Layout): number[] {
-  return Array.from({ length: groups }, (_, i) => i + 1);
-}
-
-function hostNamed({ hosts }: Layout, name: string): Host | undefined {
-  return hosts.find(({ host }) => host === name);
-}
-
 /** The first cost that differs decides, and at last the name, so that all machines choose the same. */
 function leastBy(hosts: readonly Host[], costsOf: (host: Host) => readonly number[]): Host | undefined {
-  const compare = (one: Host, other: Host): number => {
-    const others = costsOf(other);
-    const differences = costsOf(one).map((cost, i) => cost - others[i]);
-    return differences.find((each) => each !== 0) ?? (one.host < other.host ? -1 : 1);
-  };
-  return [...hosts].sort(compare).at(0);
+  const rated = hosts.map((host) => ({ host, costs: costsOf(host) }));
+  rated.sort((one, other) => {
+    const differences = one.costs.map((cost, i) => cost - other.costs[i]);
+    return differences.find((each) => each !== 0) ?? (one.host.host < other.host.host ? -1 : 1);
+  });
+  return rated.at(0)?.host;
 }

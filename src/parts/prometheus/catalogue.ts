@@ -114,6 +114,8 @@ export const CATALOGUE = {
       'factor',
     ),
     longest_turn_seconds: gauge('seconds', 'The longest iteration of the event loop so far.'),
+    disk_free_bytes: gauge('bytes', 'The room that is left on the disk of a node that keeps files.'),
+    disk_size_bytes: gauge('bytes', 'The size of that disk.'),
     compressed_keys: gauge('count', 'Keys whose values are compressed.'),
     compression_saved_bytes: gauge('bytes', 'What value-compression saves, after the memory of its dictionaries.'),
     compression_cpu_seconds_total: counter('seconds', 'The time spent on compressing values and on reading them.'),

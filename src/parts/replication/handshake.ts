@@ -48,6 +48,8 @@ export type HandshakeEnd =
 
 /** The capability that stands for `isObserver`. */
 export const OBSERVER = 'slotcache-observer';
+/** With this capability, a client that wants only the snapshot gets it from a node without a master or a role too. */
+export const TAKES_STALE = 'slotcache-stale';
 
 /** Errors in reply to PING that only ask for authentication: the master is alive. */
 const ALIVE = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];

@@ -10,7 +10,7 @@ export { commandsToUndoFlush } from './slot-flush';
 export { Feeds, type BacklogExtension } from './feeds';
 export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET } from './history';
-export { OBSERVER, type Introduction } from './handshake';
+export { OBSERVER, TAKES_STALE, type Introduction } from './handshake';
 export { type Connect } from './link-attempt';
 export { LinkLine, STREAM_PIECE_BYTES } from './link-attempt';
 export { MasterLink, type LinkState, type LinkUser } from './master-link';

@@ -55,6 +55,8 @@ export class ReplicaFeed {
   isObserver = false;
   /** It wants a snapshot without the stream after it. */
   wantsOnlySnapshot = false;
+  /** @internal It accepts a snapshot that may lack the last writes. */
+  takesStale = false;
   /** What the snapshot is to contain. */
   wantsKeys = true;
   wantsFunctions = true;

@@ -51,6 +51,8 @@ export class Inventory {
   readonly runId: string;
   /** The code of each library by its name; null if the server has not listed them. */
   readonly libraries: ReadonlyMap<string, string> | null;
+  /** The versions of the entries over which a client has written its own. Only a cache-server tells. */
+  readonly overwritten: readonly number[];
   private readonly settings: ReadonlyMap<string, string>;
 
   static questions(names: readonly CommonName[]): string[][] {
@@ -61,6 +63,7 @@ export class Inventory {
   /** Takes the replies to the questions in RESP2, with strings as texts or Buffers. Any of them may be an error. */
   constructor([info, list, ...settings]: readonly unknown[]) {
     this.runId = infoField(textOf(info), 'run_id') ?? '';
+    this.overwritten = infoField(textOf(info), 'slotcache_overwritten')?.split(' ').map(Number) ?? [];
     this.libraries = Array.isArray(list) ? new Map(list.map(nameAndCodeOf)) : null;
     this.settings = new Map(settings.flatMap(pairsOf));
   }

@@ -16,6 +16,7 @@ export {
 } from './common-values';
 export { ConfigConnection, type Connect, type Words } from './config-connection';
 export { expectationOf } from './expectation';
+export { KeptSettings } from './kept-settings';
 export { Lease } from './lease';
 export {
   dutyWord,
@@ -63,5 +64,8 @@ export {
   readSelfReport,
   REPORT_ANSWER,
   REPORT_EVERY_MS,
+  type MachineReport,
   type SelfReport,
+  type SettingFault,
+  type Trouble,
 } from './self-report';

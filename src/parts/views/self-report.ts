@@ -1,5 +1,5 @@
 /**
- * What a proxy or a config server tells the leader about itself once a second (NODE REPORT), as JSON. A data node has such
+ * What a proxy, a config server or a machine tells the leader about itself once a second (NODE REPORT), as JSON. A data node has such
  * facts in its INFO. The leader turns both into the findings of STATUS.
  */
 import { CacheError, JsonFields } from '../../base';
@@ -11,6 +11,7 @@ export const REPORT_EVERY_MS = 1000;
 
 const ITEMS_MAX = 64;
 const TEXT_CHARS_MAX = 300;
+const SENTENCES_CHARS_MAX = 1500;
 
 export interface SelfReport {
   /** The data nodes that it has been unable to use for a while, each with the last error. */
@@ -23,6 +24,27 @@ export interface SelfReport {
   readonly certificateEnd: string;
   /** A proxy lists these only while the leader asks for them. The text of a key has one character for each byte. */
   readonly hotKeys: readonly { readonly key: string; readonly group: number; readonly requests: number }[];
+  readonly settingFault?: SettingFault;
+  /** The settings of the cluster for which its flags or its file have other values. */
+  readonly overridden?: readonly string[];
+  readonly machine?: MachineReport;
+}
+
+/** A setting or library of the cluster that a daemon has refused. */
+export type SettingFault = Readonly<Record<'kind' | 'name' | 'reason', string>>;
+
+/** A finding that only a machine can make. `id` is the address of a daemon, the name of a machine, or '' for the cluster. */
+export type Trouble = Readonly<Record<'kind' | 'id' | 'problem' | 'remedy', string>>;
+
+export interface MachineReport {
+  readonly version: string;
+  readonly zone: string;
+  /** The address under which its proxy registers. */
+  readonly proxy: string;
+  /** The memory for all its data nodes. */
+  readonly dataBytes: number;
+  readonly troubles: readonly Trouble[];
+  readonly notes: readonly string[];
 }
 
 export const NOTHING_TO_REPORT: SelfReport = {
@@ -52,11 +74,34 @@ export function readSelfReport(text: string): SelfReport | null {
         .items('hotKeys')
         .slice(0, ITEMS_MAX)
         .map((each) => ({ key: each.text('key'), group: each.number('group'), requests: each.number('requests') })),
+      ...(report.has('settingFault') && {
+        settingFault: textsOf(report.fields('settingFault'), 'kind', 'name', 'reason'),
+      }),
+      ...(report.has('overridden') && { overridden: report.texts('overridden').slice(0, ITEMS_MAX) }),
+      ...(report.has('machine') && { machine: readMachineReport(report.fields('machine')) }),
     };
   } catch (error) {
     if (error instanceof CacheError) return null;
     throw error;
   }
+}
+
+function readMachineReport(fields: JsonFields): MachineReport {
+  const troubles = fields.items('troubles').slice(0, ITEMS_MAX);
+  return {
+    ...textsOf(fields, 'version', 'zone', 'proxy'),
+    dataBytes: fields.number('dataBytes'),
+    troubles: troubles.map((each) => textsOf(each, 'kind', 'id', 'problem', 'remedy')),
+    notes: fields.texts('notes').slice(0, ITEMS_MAX).map(sentencesOf),
+  };
+}
+
+function textsOf<Name extends string>(fields: JsonFields, ...names: Name[]): Record<Name, string> {
+  return Object.fromEntries(names.map((name) => [name, sentencesOf(fields.text(name))])) as Record<Name, string>;
+}
+
+function sentencesOf(text: string): string {
+  return printable(text.slice(0, SENTENCES_CHARS_MAX));
 }
 
 /** The value of `certificateEnd` for a node with these listeners. */

@@ -44,4 +44,4 @@ export { PROXY_DEFAULTS, SERVER_DEFAULTS } from './node-settings';
 export { Installation } from './installation';
 export { tlsContextOf } from './node-tls';
 export { Nodes } from './nodes';
-export { readState, writeState } from './state-files';
+export { readEnd, readState, writeState } from './state-files';

@@ -3,13 +3,13 @@
  */
 import { connect, createServer } from 'node:net';
 import { CacheError, type Timers } from '../../base';
-import { addressOf, Client, type ClientEvents, type TcpAddress } from '../../net';
+import { addressOf, Client, type Address, type ClientEvents } from '../../net';
 import { settingOf } from './node-settings';
 import { tlsContextOf } from './node-tls';
 import type { NodeSpec } from './protocol';
 
 /** A daemon of a cluster. `tls` is that of any of its nodes. */
-export type NodeAddress = TcpAddress & { readonly tls: NodeSpec['tls'] };
+export type NodeAddress = Address & { readonly tls: NodeSpec['tls'] };
 
 const CONNECT_MS_MAX = 1000;
 const REPLY_MS_MAX = 10_000;
@@ -66,10 +66,10 @@ export function logins(passwords: readonly string[]): string[][] {
 
 export function connectTo(
   timers: Timers,
-  { host, port, tls }: NodeAddress,
+  { tls, ...address }: NodeAddress,
   events: ClientEvents = {},
 ): Promise<Client> {
-  return Client.connect({ host, port }, timers, events, {}, tlsContextOf(tls));
+  return Client.connect(address, timers, events, {}, tlsContextOf(tls));
 }
 
 async function ask(

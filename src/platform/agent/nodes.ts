@@ -31,6 +31,11 @@ export class Nodes implements NodeHost {
 
   /** Adopts the nodes that run, and starts those that should. */
   start(): void {
+    this.adopt();
+    this.byId.forEach((node) => node.resume());
+  }
+
+  adopt(): void {
     const { files, timers } = this.world;
     files.makeDirectory(this.folder);
     files.syncDirectory(this.installation.directory);
@@ -39,7 +44,6 @@ export class Nodes implements NodeHost {
       if (node !== null) this.byId.set(id, node);
     }
     this.faults.start();
-    this.byId.forEach((node) => node.resume());
     this.cancelTimers = [
       timers.every(POLL_MS, () => this.byId.forEach((node) => this.inBackground(node, node.inspect()))),
       timers.every(SYNC_BACKENDS_MS, () => this.byId.forEach((node) => this.repairBackends(node))),

@@ -46,6 +46,7 @@ interface NodeRecord {
 
 const RESTART_IDS_MAX = 32;
 const REPORTED_ENDS_MAX = 10;
+const FAILURE_SHOWN_MS = 3000;
 
 export class SupervisedNode {
   current: NodeProcess | null = null;
@@ -54,6 +55,9 @@ export class SupervisedNode {
   private readonly logPath: string;
   /** The status of the current process. It may come a moment after /proc has shown the end. */
   private exitStatus = Promise.resolve(UNKNOWN_STATUS);
+  private failure: { readonly text: string; readonly atMs: number } | null = null;
+  /** The size of the log when the current process was started. */
+  private logOffset = 0;
   private isReleased = false;
   private cancelStart = (): void => {};
 
@@ -92,6 +96,14 @@ export class SupervisedNode {
     const idle = !shouldRun ? 'stopped' : isCrashLoop(endsAtMs) ? 'crashloop' : 'restarting';
     const state = run === null ? idle : run.isUp ? 'running' : 'starting';
     return { id: spec.id, state, pid: run?.pid ?? 0, restarts, ends };
+  }
+
+  /** Why the last process has crashed or could not start; null once another one has run for a while. */
+  get lastError(): string | null {
+    const { current, failure, world } = this;
+    if (current?.record.isUp === true && world.clock.monotonicMs() - (failure?.atMs ?? 0) > FAILURE_SHOWN_MS)
+      return null;
+    return failure?.text ?? null;
   }
 
   async ensure(spec: NodeSpec): Promise<void> {
@@ -168,10 +180,10 @@ export class SupervisedNode {
     if (this.current?.record.mustEnd === true) await this.current.stop();
     if (!this.record.shouldRun || isCrashLoop(this.record.endsAtMs)) return;
     const { id } = this.spec;
-    const logOffset = this.world.files.size(this.logPath) ?? 0;
     const current = this.current ?? (await this.start());
     await current.untilUp();
-    if (current.hasEnded) throw new Error(`${id} has ended: ${causeInLog(this.world.files, this.logPath, logOffset)}`);
+    if (current.hasEnded)
+      throw new Error(`${id} has ended: ${causeInLog(this.world.files, this.logPath, this.logOffset)}`);
     if (!current.record.isUp) throw new Error(`${id} has started, but accepts no connections`);
   }
 
@@ -181,6 +193,7 @@ export class SupervisedNode {
     assert(this.host.queues.isBusy(spec.id), 'a node is started only in its queue');
     this.cancelStart();
     try {
+      this.logOffset = this.world.files.size(this.logPath) ?? 0;
       // Otherwise the answer of another program would be taken for that of the node.
       for (const port of [spec.port, spec.metricsPort]) {
         const isTaken = await acceptsConnections(installation.address, port);
@@ -200,6 +213,7 @@ export class SupervisedNode {
       return this.supervise(run);
     } catch (error) {
       this.ended();
+      this.failure = { text: (error as Error).message, atMs: this.world.clock.monotonicMs() };
       throw new Error(`${spec.id} cannot start: ${(error as Error).message}`, { cause: error });
     }
   }
@@ -219,6 +233,12 @@ export class SupervisedNode {
 
   private noteEnd(end: ProcessEnd): void {
     this.world.log(end.cause === 'crash' ? 'warning' : 'notice', `Node ${this.spec.id} has ended ${endText(end)}`);
+    // After a signal, the warnings in the log are about something else.
+    const text = end.exitCode
+      ? causeInLog(this.world.files, this.logPath, this.logOffset)
+      : `it has ended ${endText(end)}`;
+    const isKnownCrash = end.cause === 'crash' && (end.exitCode ?? end.signal) !== null;
+    this.failure = isKnownCrash ? { text, atMs: this.world.clock.monotonicMs() } : null;
     this.record = { ...this.record, ends: [...(this.record.ends ?? []), end].slice(-REPORTED_ENDS_MAX) };
     this.host.changed();
   }
@@ -267,7 +287,12 @@ export class SupervisedNode {
     if (spec.kind === 'mirror') return changes.length > 0 ? this.storeEnd({}) : undefined;
     // An interrupted command may have set the new password already.
     const password = new Map(changes).get('requirepass') ?? current.record.password;
-    const address = { host: this.host.installation.address, port: spec.port, tls: this.spec.tls };
+    // The only port of a proxy may have a certificate that this program cannot check.
+    const path = settingOf(this.spec, 'port') === '0' ? settingOf(this.spec, 'unixsocket') : '';
+    const address = {
+      ...(path === '' ? { host: this.host.installation.address, port: spec.port } : { path }),
+      tls: this.spec.tls,
+    };
     await changeSettings(this.world.timers, address, [current.record.password, password], changes);
     current.record.password = password;
   }

@@ -56,6 +56,13 @@ export const CONTROL_WORDS = {
   'dualwrite verify': command('DUALWRITE VERIFY'),
   'dualwrite set-mode': command('DUALWRITE SET-MODE', 'force'),
   'dualwrite stop': command('DUALWRITE STOP', 'force'),
+  'machines list': command('MACHINE LIST'),
+  // These have several steps, of which this is the first.
+  'machines ok-to-stop': () => ['MACHINE', 'LIST'],
+  'machines add': () => ['MACHINE', 'LIST'],
+  'machines drain': () => ['MACHINE', 'LIST'],
+  'machines remove': () => ['MACHINE', 'LIST'],
+  'machines recover': () => ['STATUS'],
   'nodes list': command('NODE LIST'),
   'nodes admit': command('NODE ADMIT'),
   'nodes accept': command('NODE ACCEPT', 'force'),

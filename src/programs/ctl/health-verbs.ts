@@ -13,9 +13,11 @@ const INDENT = '    ';
 export const STATUS_VERB: Verb = read('status', '', 'a verdict, each problem with its remedy, and the leader', {
   async steps({ control, show }) {
     const status = await control.read('STATUS');
-    const { problems = [], verdict = NO_VERDICT, ...rest } = status;
-    const isBrief = problems.length === 0;
-    show(status, isBrief ? textOf({ verdict, ...status }) : `${healthText(status)}\n\n${textOf(rest)}`);
+    const { notes = [], problems = [], verdict = NO_VERDICT, ...rest } = status;
+    const isBrief = problems.length + notes.length === 0;
+    const advice =
+      notes.length === 0 ? '' : `\n\nnotes\n${notes.map((note) => wrapped(printable(note), '  ')).join('\n')}`;
+    show(status, isBrief ? textOf({ verdict, ...status }) : `${healthText(status)}${advice}\n\n${textOf(rest)}`);
   },
 });
 
@@ -34,7 +36,7 @@ export function healthText({ problems = [], verdict }: StatusReply): string {
   return problems.length === 0 ? head : [head, '', 'problems', ...problems.map(problemText)].join('\n');
 }
 
-function problemText(row: NonNullable<StatusReply['problems']>[number]): string {
+export function problemText(row: NonNullable<StatusReply['problems']>[number]): string {
   const { group, health, id, problem, remedy = '', role, severity = 'problem' } = row;
   const subject = [role === 'none' ? 'node' : role, id, group === null ? '' : `of group ${group}`];
   // Some texts have their remedy, because older versions of cachectl show no other field.

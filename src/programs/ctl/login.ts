@@ -19,7 +19,9 @@ export interface ConfigLogin extends TlsFlags {
   readonly servers: readonly TcpAddress[];
   readonly password: string;
   /** The proxy that takes a restore, without TLS, if the login is that of a machine of `slotcache node`. */
-  readonly proxy?: TcpAddress & { readonly password: string };
+  readonly proxy?: TcpAddress & { readonly password: string; readonly path?: string };
+  /** The directory of that machine. */
+  readonly directory?: string;
 }
 
 export function callerOptions(login: ConfigLogin, timeoutMs: number): CallerOptions {

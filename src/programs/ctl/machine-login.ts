@@ -28,11 +28,17 @@ export interface MachineLogin {
   /** The file of the authorities, relative to the directory. */
   readonly authorities: string;
   /** The proxy of this machine, with the password of its admin user, and as applications see it. */
-  readonly proxy: Access;
-  readonly application: Access;
+  readonly proxy: Access & { readonly path?: string };
+  /** `port` equals `tlsPort` if there is no plain one. */
+  readonly application: Access & { readonly tlsPort?: number };
+  /** What the machine knows while the config servers do not answer. */
+  readonly outage?: string;
+  readonly isRecovering?: true;
 }
 
 const FILE = 'cachectl.json';
+/** A file with this name asks the machine to recover the cluster. */
+export const RECOVERY_REQUEST = 'recover';
 export const USUAL_DIRECTORY = '/var/lib/slotcache';
 export const SERVICE_SETTINGS = '/etc/slotcache/node.conf';
 
@@ -72,7 +78,7 @@ function readLogin(directory: string): MachineLogin & ConfigLogin {
   const path = join(directory, FILE);
   try {
     const login = JSON.parse(readFileSync(path, 'utf8')) as MachineLogin;
-    return { ...login, tls: true, cacert: join(directory, login.authorities) };
+    return { ...login, directory, tls: true, cacert: join(directory, login.authorities) };
   } catch (error) {
     // The message of the parser could quote a password.
     const reason = error instanceof SyntaxError ? 'it is damaged' : systemReason(error);

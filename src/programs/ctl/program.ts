@@ -9,7 +9,7 @@
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { Caller, type CallerOptions } from '../../operations/control/caller';
 import { ConfigClient, type Plain } from '../../operations/control/client';
-import { Refusal } from '../../operations/control/refusal';
+import { isRefusal, Refusal } from '../../operations/control/refusal';
 import { CONTROL_WORDS } from '../../platform/api';
 import { decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../../base';
 import { joinAddresses, joinOptionAddresses } from './addresses';
@@ -53,6 +53,7 @@ const PARENTS: Readonly<Record<string, string>> = {
   databases: 'databases, and how their keys are placed',
   moves: 'slots on their way to another group',
   strays: 'keys in slots of other groups',
+  machines: 'the machines, and which of them may stop',
   nodes: 'data nodes, and their health',
   proxies: 'proxies that follow the view',
   users: 'users of the proxies',
@@ -107,9 +108,10 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     .showHelpAfterError('(cachectl --help says more)');
   addCommonOptions(program);
   for (const verb of VERBS)
-    addCommand(program, verb, (args, options, common) =>
-      perform(terminal, verb, args, options, options['standalone'] === undefined ? withMachineLogin(common) : common),
-    );
+    addCommand(program, verb, (args, options, given) => {
+      const common = options['standalone'] === undefined ? withMachineLogin(given) : given;
+      return perform(terminal, verb, args, options, common).catch((error: unknown) => explainOutage(error, common));
+    });
   for (const verb of PLATFORM_VERBS)
     addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
   addCommand(program, COMPRESSION_VERB, async ([source], options, common) =>
@@ -126,12 +128,16 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     });
   program
     .command('url')
-    .description('on a machine of slotcache node: wait until the cluster serves, and print the URL for applications')
+    .description(
+      'on a machine of slotcache node: wait until the cluster serves, and print the URL for applications; with --tls, that of the TLS port',
+    )
     .option('--only', 'end all other passwords of the user default, such as that of a former secret')
     .action(async ({ only }: { only?: boolean }, command: Command) => {
       const common = command.optsWithGlobals<CommonOptions>();
       const limitMs = (common.timeout ?? LONG_TIMEOUT_SECONDS) * 1000;
-      const url = await (await import('./url')).awaitUrl(common.nodeDir, limitMs, only === true);
+      const url = await (
+        await import('./url')
+      ).awaitUrl(common.nodeDir, limitMs, { isOnly: only === true, wantsTls: common.tls === true });
       outputOf(terminal, common).show({ url }, url);
     });
   program
@@ -217,6 +223,14 @@ function withMachineLogin(common: CommonOptions): CommonOptions {
   return hasOwn && !nodeDir ? common : { ...common, ...findMachineLogin(nodeDir || undefined) };
 }
 
+/** A machine of `slotcache node` knows more than that nobody answers. */
+function explainOutage(error: unknown, { directory }: CommonOptions): never {
+  if (directory === undefined || !isRefusal(error, 'unreachable')) throw error;
+  const { outage = "Check that 'slotcache node' runs on this machine and on the others." } =
+    findMachineLogin(directory)!;
+  throw new Failure(EXIT.unreachable, `${error.message}\n${outage}`);
+}
+
 /** An error of usage repeats the wrong words. Near a URL, any of them may be a part of a password that lacks its quotes. */
 function withoutPasswords(error: string, args: readonly string[]): string {
   const mayHaveOne = args.some((word) => /^(import$|compression$|dualwrite$|rediss?(\+sentinel)?:)/i.test(word));
@@ -281,6 +295,7 @@ async function perform(
     return verb.steps(
       {
         ...outputOf(terminal, common),
+        args,
         control,
         pipes: terminal.pipes,
         redraw: terminal.redraw,
@@ -298,7 +313,7 @@ async function perform(
       : null;
   try {
     const answer = await control.send(words, verb.kind === 'read' ? 'always' : 'with-id');
-    show(terminal, verb.name === 'settings get' && args.length > 0 ? settingOf(answer, args[0]) : answer, common, verb);
+    show(terminal, answer, common, verb);
   } finally {
     endProgress?.();
   }
@@ -359,12 +374,6 @@ function show(terminal: Terminal, answer: Plain, { json }: CommonOptions, verb?:
   const isVersion = verb !== undefined && verb.kind !== 'read' && typeof answer === 'number';
   const text = json === true ? JSON.stringify(answer) : isVersion ? `done: version ${answer}` : textOf(answer);
   terminal.out(`${text}\n`);
-}
-
-function settingOf(answer: Plain, name: string): Plain {
-  const found = typeof answer === 'object' && answer !== null && !Array.isArray(answer) && Object.hasOwn(answer, name);
-  if (!found) throw new Failure(EXIT.refused, `there is no setting '${name}'`);
-  return (answer as { readonly [name: string]: Plain })[name];
 }
 
 function adminOptions(common: CommonOptions, timeoutSeconds: number): AdminOptions {

@@ -17,17 +17,17 @@ import { findMachineLogin, type MachineLogin } from './machine-login';
 const POLL_MS = 250;
 const CALL_MS_MAX = 5000;
 
-/**
- * Waits until the cluster has formed, and the proxy of this machine serves.
- * @param isOnly whether all other passwords of the applications end
- */
-export async function awaitUrl(directory: string | undefined, limitMs: number, isOnly: boolean): Promise<string> {
+/** `isOnly`: all other passwords of the applications end. */
+type Wishes = Readonly<Record<'isOnly' | 'wantsTls', boolean>>;
+
+/** Waits until the cluster has formed, and the proxy of this machine serves. */
+export async function awaitUrl(directory: string | undefined, limitMs: number, wishes: Wishes): Promise<string> {
   const endMs = performance.now() + limitMs;
   let reason = "no 'slotcache node' runs on this machine, or it waits for its peers; its log says for which";
   while (performance.now() < endMs) {
     try {
       const login = findMachineLogin(directory);
-      const url = login === null ? null : await readUrl(login, isOnly);
+      const url = login === null ? null : await readUrl(login, wishes);
       if (url !== null) return url;
       if (login !== null) reason = "the cluster does not serve yet; 'cachectl status' says why";
     } catch (error) {
@@ -43,11 +43,19 @@ export async function awaitUrl(directory: string | undefined, limitMs: number, i
 
 async function readUrl(
   login: NonNullable<ReturnType<typeof findMachineLogin>>,
-  isOnly: boolean,
+  { isOnly, wantsTls }: Wishes,
 ): Promise<string | null> {
   const control = new ConfigClient((words, retry) => Caller.send(callerOptions(login, CALL_MS_MAX), words, retry));
+  if (wantsTls && !login.application.tlsPort)
+    throw new Failure(EXIT.refused, 'the proxy of this machine has no tls-port');
   // The user must get its rights from a machine first.
-  if (isOnly && applicationUserOf(await control.view()) !== null)
+  const before = isOnly ? applicationUserOf(await control.view()) : null;
+  if (before?.accepts(login.application.password) === false)
+    throw new Failure(
+      EXIT.refused,
+      "the user default is off or has a password of your own; change it with 'cachectl users set'",
+    );
+  if (before !== null)
     await control.change('USER SET', 'default', 'resetpass', passwordRule(login.application.password));
   const view = await control.view();
   const user = applicationUserOf(view);
@@ -56,13 +64,15 @@ async function readUrl(
     view.groups.every(({ state }) => state === 'serving') &&
     (await control.read('NODE LIST')).every((row) => row.role !== 'master' || memberProblem(row) === null) &&
     (await control.read('PROXY LIST')).some((row) => row.id.split('/')[0] === own && row['lease-left-ms'] > 0);
-  return user !== null && isServing ? urlOf(login, user) : null;
+  return user !== null && isServing ? urlOf(login, user, wantsTls) : null;
 }
 
 /** The URL has no password if the operator has given the user another one. */
-export function urlOf({ application }: MachineLogin, user: User): string {
+export function urlOf({ application }: MachineLogin, user: User, wantsTls = false): string {
+  const { host, tlsPort } = application;
+  const port = wantsTls ? tlsPort! : application.port;
   const login = user.accepts(application.password) ? `default:${application.password}@` : '';
-  return `redis://${login}${addressText(application)}`;
+  return `${port === tlsPort ? 'rediss' : 'redis'}://${login}${addressText({ host, port })}`;
 }
 
 /** Returns null until a machine has created the user. */

@@ -59,6 +59,8 @@ export function valuesOf(options: VerbOptions): Partial<Record<string, string>> 
 
 /** What a verb with several steps can do. */
 export interface VerbContext {
+  /** The arguments as they were typed. */
+  readonly args: readonly string[];
   readonly control: ConfigClient;
   /** Prints a result: `text`, or `value` if JSON is wanted. */
   show(this: void, value: unknown, text: string): void;

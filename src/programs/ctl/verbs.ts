@@ -6,8 +6,10 @@ import { DATABASE_VERBS } from './database-verbs';
 import { DUMP_VERBS } from './dump/verbs';
 import { CHECK_VERB, STATUS_VERB } from './health-verbs';
 import { IMPORT_VERB, setMode, START_VERB, stopDualWrite, VERIFY_VERB } from './import/verbs';
+import { MACHINE_VERBS } from './machine-verbs';
 import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
+import { SETTING_VERBS } from './setting-verbs';
 import { SHAPE_VERB } from './shape/verb';
 import { TOP_VERB } from './top';
 import { change, long, read, type Verb } from './verb';
@@ -46,6 +48,7 @@ export const VERBS: readonly Verb[] = [
     options: [FORCE],
   }),
   SHAPE_VERB,
+  ...MACHINE_VERBS,
   ...MOVE_VERBS,
   ...DATABASE_VERBS,
   read('slots rules', '', 'prefixes whose keys stay in one slot', {
@@ -57,8 +60,12 @@ export const VERBS: readonly Verb[] = [
   read('users list', '', 'the users of the proxies'),
   change('users set', '<name> <rules...>', 'create or change a user, with the rules of ACL SETUSER after --'),
   change('users delete', '<name>', 'delete a user and close its clients'),
-  read('common list', '', 'the settings and function libraries that all servers get'),
-  change('common unset', '<kind> <name>', 'forget a setting or a library; the servers keep what they have'),
+  read('common list', '', 'the settings and function libraries that all servers and proxies get'),
+  change(
+    'common unset',
+    '<kind> <name>',
+    'forget a setting, proxy-setting or library; the daemons keep what they have until they restart',
+  ),
   IMPORT_VERB,
   read('dualwrite show', '', 'mode, lag, and the last verification'),
   START_VERB,
@@ -83,8 +90,7 @@ export const VERBS: readonly Verb[] = [
   read('events', '[count]', 'the last changes, newest first', {
     options: [['--follow', 'show them oldest first, then new ones until interrupted']],
   }),
-  read('settings get', '[name]', 'settings of the cluster'),
-  change('settings set', '<name> <value>', 'change a setting of the cluster'),
+  ...SETTING_VERBS,
   read('configs list', '', 'the config servers'),
   long('configs add', '<id> <peer-address> <address>', 'add a config server: it receives the log, then it votes', {
     options: [['--zone <zone>', 'zone of the server']],

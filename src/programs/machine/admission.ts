@@ -3,7 +3,7 @@
  *
  * A new machine writes nothing until it has met a machine of a running cluster, or all peers of a new one. If two machines
  * disagree, neither knows which is wrong. So a machine gives up only if more of the others contradict it than agree with it.
- * A machine that has a record is never stopped by a new one.
+ * A machine that has a record is never stopped by a new one. Once a cluster runs, `--peers` only says where to find it.
  */
 import type { Card, NoCard } from './cards';
 import { acceptedOf, fingerprintOf, type Keys } from './credentials';
@@ -29,10 +29,15 @@ export function admit(site: Site, cards: readonly Card[], missing: readonly NoCa
 function admitNew(site: Site, cards: readonly Card[], missing: readonly NoCard[]): MachineRecord | string {
   const { host, key, options } = site;
   const { peers, port } = options;
+  const member = cards
+    .filter(({ cluster }) => cluster !== '')
+    .sort((a, b) => b.generation - a.generation)
+    .at(0);
   const objectionOf = (card: Card): string | null => {
-    if (String(card.peers) !== String(peers))
-      return `has --peers ${String(card.peers)}; give all machines the same, also those that come later`;
-    const isOtherShape = card.cluster === '' && peers.includes(host) && card.founding !== foundingOf(site);
+    if (member !== undefined)
+      return ['', member.cluster].includes(card.cluster) ? null : `is in another cluster than ${member.host}`;
+    if (String(card.peers) !== String(peers)) return `has --peers ${String(card.peers)}; give all machines the same`;
+    const isOtherShape = peers.includes(host) && card.founding !== foundingOf(site);
     return isOtherShape ? `has ${card.founding}; give all machines the same` : null;
   };
   const agreeing = cards.filter((card) => objectionOf(card) === null);
@@ -42,10 +47,19 @@ function admitNew(site: Site, cards: readonly Card[], missing: readonly NoCard[]
   ];
   if (objections.length > agreeing.length) refuse(`the machine ${objections[0]}`);
   const own = { host, peers, port, keys: { used: key, other: null } };
-  const member = agreeing.find(({ cluster }) => cluster !== '');
-  if (member !== undefined) return { ...own, cluster: member.cluster, configs: member.configs };
-  if (peers.includes(host) && agreeing.length === peers.length - 1)
-    return { ...own, cluster: '', configs: peers.map((peer, place) => ({ host: peer, id: place + 1 })) };
+  if (member !== undefined) {
+    const { cluster, configs, crossCertificates, fitsWorkers, generation, uses } = member;
+    // While the secret changes, the daemons of the others may not accept this one, or not be trusted by it.
+    if (uses.some((each) => each !== fingerprintOf(key))) return `${member.host} is changing its secret`;
+    return { ...own, peers: member.peers, cluster, configs, crossCertificates, fitsWorkers, generation };
+  }
+  if (peers.includes(host) && agreeing.filter((card) => peers.includes(card.host)).length === peers.length - 1)
+    return {
+      ...own,
+      fitsWorkers: true,
+      cluster: '',
+      configs: peers.map((peer, place) => ({ host: peer, id: place + 1 })),
+    };
   const reasons = [
     ...objections,
     ...missing.filter(({ isForeign }) => !isForeign).map((each) => `${each.host} ${each.reason}`),
@@ -53,7 +67,7 @@ function admitNew(site: Site, cards: readonly Card[], missing: readonly NoCard[]
   const list = reasons.map((reason) => `; ${reason}`).join('');
   return peers.includes(host)
     ? `A new cluster waits for all its peers${list}`
-    : `This machine is ${host}, and waits for the cluster to form. If it is one of the peers, say so with --host${list}`;
+    : `This machine is ${host}, and finds no cluster yet. --peers must name a machine that runs. If this is one of the peers, say so with --host${list}`;
 }
 
 function admitKnown({ key, options }: Site, record: MachineRecord, cards: readonly Card[]): MachineRecord {
@@ -64,14 +78,15 @@ function admitKnown({ key, options }: Site, record: MachineRecord, cards: readon
       `'${options.dir}' belongs to the cluster ${record.cluster}, but ${strangers[0].host} is in the cluster ` +
         `${strangers[0].cluster}. To join that one, give an empty --dir`,
     );
-  if (acceptedOf(record.keys).includes(key)) return record;
-  const witnesses = formed.filter(({ accepts }) => accepts.includes(fingerprintOf(key)));
-  if (witnesses.length === 0)
-    refuse(
-      `the secret in '${options['secret-file']}' is not that of the cluster in '${options.dir}'. Put the right one ` +
-        'there. To change the secret, replace the file while the machines run',
-    );
-  // The others may have finished the change without this machine.
-  const isOver = witnesses.some(({ accepts }) => !accepts.includes(fingerprintOf(record.keys.used)));
-  return { ...record, keys: isOver ? { used: key, other: null } : { used: record.keys.used, other: key } };
+  return { ...record, keys: keysAfterAbsence(record.keys, key, formed) };
+}
+
+/**
+ * The others may have changed the secret without this machine. Otherwise it goes on with its former keys, and a new secret
+ * in its file begins a rotation as usual.
+ */
+export function keysAfterAbsence(keys: Keys, wanted: string, cards: readonly Card[]): Keys {
+  const isOver = ({ accepts, cluster }: Card): boolean =>
+    cluster !== '' && accepts.includes(fingerprintOf(wanted)) && !accepts.includes(fingerprintOf(keys.used));
+  return cards.some(isOver) ? { used: wanted, other: null } : keys;
 }

@@ -1,8 +1,8 @@
 /**
  * Cards: what the machines tell each other about themselves. Each serves its own as JSON over HTTPS, and polls the others.
  *
- * The config servers know the daemons, but not the machines. And a machine must find out whether it has the right secret
- * and the right peers before there is a cluster to ask. Machines of different versions read each other's cards, so fields
+ * A machine must find out whether it has the right secret and the right peers before there is a cluster to ask, and
+ * where the config servers are if it reaches none. Machines of different versions read each other's cards, so fields
  * may only be added.
  */
 import { timingSafeEqual } from 'node:crypto';
@@ -10,27 +10,21 @@ import { once } from 'node:events';
 import { Agent, createServer, type Server } from 'node:https';
 import { JsonFields, KIB } from '../../base';
 import { httpRequest } from '../../net';
+import type { ConfigSeat, Host } from '../../operations/machines/layout';
 import type { NodeTls } from '../../platform/agent';
 import { acceptedOf, cardTokenOf, tlsOf, type Keys } from './credentials';
 
-export interface ConfigSeat {
-  readonly host: string;
-  readonly id: number;
-}
-
-export interface Card {
-  readonly host: string;
-  readonly zone: string;
+export interface Card extends Host {
   readonly peers: readonly string[];
   /** The shape that its flags give a new cluster, as a text. */
   readonly founding: string;
   /** The id of the cluster; '' until the machine has seen that it has formed. */
   readonly cluster: string;
   readonly configs: readonly ConfigSeat[];
-  /** The memory for all its data nodes. */
-  readonly dataBytes: number;
-  /** The groups for which it runs a data node. */
-  readonly groups: readonly number[];
+  /** These three are those of its record. */
+  readonly generation: number;
+  readonly fitsWorkers: boolean;
+  readonly crossCertificates: readonly string[];
   /** The fingerprints of the keys that any of its daemons may use, and of those that all of them accept. */
   readonly uses: readonly string[];
   readonly accepts: readonly string[];
@@ -46,11 +40,14 @@ export interface NoCard {
 const ANSWER_MS_MAX = 3000;
 const CARD_BYTES_MAX = 64 * KIB;
 const CONNECTIONS_MAX = 1024;
+const CALLERS_MAX = 16;
 const OTHER_SECRET = 'has another secret; copy the same --secret-file to all machines';
 const OTHER_NAME = 'has another name for itself; give all machines the same --peers';
 
 export class Cards {
   tls: NodeTls;
+  /** The machines that have asked for this card. A machine that has lost its disk finds its cluster through them. */
+  readonly callers = new Set<string>();
   private readonly agent = new Agent({ keepAlive: true });
   private server: Server | null = null;
 
@@ -62,9 +59,9 @@ export class Cards {
     this.tls = tlsOf(keys, host);
   }
 
-  useKeys(keys: Keys): void {
+  useKeys(keys: Keys, crossCertificates?: readonly string[]): void {
     this.keys = keys;
-    this.tls = tlsOf(keys, this.host);
+    this.tls = tlsOf(keys, this.host, crossCertificates);
     this.server?.setSecureContext({ cert: this.tls.certificate, key: this.tls.key });
   }
 
@@ -73,8 +70,10 @@ export class Cards {
     const { certificate: cert, key } = this.tls;
     const options = { cert, key, handshakeTimeout: ANSWER_MS_MAX };
     this.server = createServer(options, (request, response) => {
-      if (this.admits(request.headers.authorization ?? '')) response.end(JSON.stringify(own()));
-      else response.writeHead(403, { connection: 'close' }).end();
+      const { authorization = '', from } = request.headers;
+      if (!this.admits(authorization)) return void response.writeHead(403, { connection: 'close' }).end();
+      if (from !== undefined && this.callers.size < CALLERS_MAX) this.callers.add(from);
+      response.end(JSON.stringify(own()));
     });
     this.server.maxConnections = CONNECTIONS_MAX;
     await once(this.server.listen(this.port, address ?? undefined), 'listening');
@@ -100,7 +99,7 @@ export class Cards {
       const { body, status } = await httpRequest(new URL(`https://${host}:${this.port}`), {
         agent: this.agent,
         ca: this.tls.authorities,
-        headers: { authorization: acceptedOf(this.keys).map(cardTokenOf).join(' ') },
+        headers: { authorization: acceptedOf(this.keys).map(cardTokenOf).join(' '), from: this.host },
         signal: AbortSignal.timeout(ANSWER_MS_MAX),
         bytesMax: CARD_BYTES_MAX,
       });
@@ -108,7 +107,7 @@ export class Cards {
     } catch (error) {
       const { code = '', message } = error as NodeJS.ErrnoException;
       if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return { host, isForeign: true, reason: OTHER_NAME };
-      if (code === 'UNABLE_TO_VERIFY_LEAF_SIGNATURE') return { host, isForeign: true, reason: OTHER_SECRET };
+      if (/^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)/.test(code)) return { host, isForeign: true, reason: OTHER_SECRET };
       return { host, isForeign: false, reason: `does not answer at port ${this.port} (${code || message})` };
     }
   }
@@ -129,6 +128,9 @@ function parseCard(text: string): Omit<Card, 'host'> {
     founding: fields.text('founding'),
     cluster: fields.text('cluster'),
     configs: fields.items('configs').map((seat) => ({ host: seat.text('host'), id: seat.number('id') })),
+    generation: fields.has('generation') ? fields.number('generation') : 0,
+    fitsWorkers: fields.any('fitsWorkers') === true,
+    crossCertificates: fields.has('crossCertificates') ? fields.texts('crossCertificates') : [],
     dataBytes: fields.number('dataBytes'),
     groups: fields.numbers('groups'),
     uses: fields.texts('uses'),

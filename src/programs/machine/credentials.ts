@@ -21,6 +21,8 @@ export interface Keys {
 
 const SECRET_CHARS_MIN = 16;
 const KEY_BYTES = 32;
+/** Java follows no longer chain by default. */
+const CROSS_CERTIFICATES_MAX = 5;
 /** From the year 2020 to the year 9000. */
 const VALIDITY = { fromMs: Date.UTC(2020, 0), untilMs: Date.UTC(9000, 0) };
 
@@ -60,13 +62,23 @@ export function secretsOf({ other, used }: Keys): ClusterSecrets {
   };
 }
 
+/**
+ * Lets the former authority sign the next one. Daemons present these certificates after their own, so an application that
+ * trusts only a former authority can still connect. They give nobody access. The newest comes first.
+ */
+export function crossSigned(before: readonly string[], formerKey: string, key: string): string[] {
+  const { pem } = signCertificate(authorityOf(key), authorityOf(formerKey), { ...VALIDITY, names: null });
+  return [pem, ...before].slice(0, CROSS_CERTIFICATES_MAX);
+}
+
 /** Each call makes a new certificate. */
-export function tlsOf(keys: Keys, host: string): NodeTls {
+export function tlsOf(keys: Keys, host: string, crossCertificates: readonly string[] = []): NodeTls {
   const holder = { subject: 'slotcache node', key: newKey() };
   const authorities = acceptedOf(keys).map(authorityOf);
   return {
     key: holder.key,
-    certificate: signCertificate(holder, authorities[0], { ...VALIDITY, names: [host] }).pem,
+    certificate:
+      signCertificate(holder, authorities[0], { ...VALIDITY, names: [host] }).pem + crossCertificates.join(''),
     authorities: authorities.map((each) => signCertificate(each, each, { ...VALIDITY, names: null }).pem).join(''),
   };
 }

@@ -1,123 +1,82 @@
 /**
  * Daemons: the config server, the data nodes and the proxy of this machine, with their settings.
  *
- * The supervision is that of cache-agent. So a daemon that crashes is started again, the end of a data node is attested to
- * the config servers, and daemons that outlive this program are adopted by its next run.
- *
  * The folder of a daemon is the record that it should run. Nothing else lists the daemons of a machine.
  */
-import { realpathSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { MIB, replaceFile, sum, type World } from '../../base';
 import {
-  loadSettings,
-  parseCommandLine,
-  replaceFile,
-  settingsFromDisk,
-  within,
-  type Settings,
-  type World,
-} from '../../base';
-import { logIn } from '../../operations/login';
-import {
-  Installation,
   loginDirectivesOf,
-  Nodes,
   PROXY_DEFAULTS,
   SERVER_DEFAULTS,
   TLS_RELOAD_SECONDS,
-  tlsContextOf,
   type NodeSpec,
   type NodeTls,
 } from '../../platform/agent';
-import { nodeFlags } from '../daemon/node-flags';
-import type { ConfigSeat } from './cards';
-import { internalPasswordOf, secretsOf, type Keys } from './credentials';
-import { DAEMON_KINDS, lineText, refuse, type DaemonKind, type MachineOptions } from './settings';
+import { secretsOf } from './credentials';
+import type { Supervision } from './processes';
+import type { MachineRecord } from './record';
+import { lineText, type DaemonKind } from './settings';
 import type { Site } from './site';
 
 /** What all daemons of the machine must know. */
-export interface Common {
-  readonly keys: Keys;
-  readonly tls: NodeTls;
-  readonly configs: readonly ConfigSeat[];
+type Common = MachineRecord & { readonly tls: NodeTls };
+type Directives = Readonly<Record<string, string | number>>;
+
+export interface DaemonFault {
+  readonly id: string;
+  readonly group: number | null;
+  readonly port: number;
+  readonly error: string;
 }
 
-type Directives = Readonly<Record<string, string | number>>;
+/** An attempt to give a daemon its spec. */
+interface Attempt {
+  readonly spec: NodeSpec;
+  readonly atMs: number;
+  isDone: boolean;
+  error: string | null;
+}
 
 export const AUTHORITIES_FILE = 'authorities.pem';
 const CONFIG = 'config';
 const PROXY = 'proxy';
 const GROUP = /^group-(\d+)$/;
 const RETRY_MS = 15_000;
-const REPLY_MS_MAX = 10_000;
-
-/** The machine sets these, and the cluster would not work with other values. */
-const OWN_SETTINGS =
-  /^(port|bind|dir|daemonize|logfile|supervised|metrics-(port|bind)|groups?|id|join|peers|peer-port|replicas|zone|admin-user|cluster-clients|config-servers|(replica|slave)of|(primary|master)user|server-username|announce(-host)?|(replica|slave)-announce-.*|tls-(config|servers|peers|replication|ca-cert-.*)|(requirepass|(primary|master)auth|cluster-secret|config-password|server-password).*)$/;
-/** Only the proxy may have a TLS port and a certificate of the user. */
-const OWN_TLS_SETTINGS = /^tls-(port|cert-file|key-file.*|auth-clients|auto-reload-interval)$/;
-
-const TABLES = {
-  config: async () => ({ settings: (await import('../../nodes/config')).configSettings(), directives: {} }),
-  proxy: async () => ({ settings: (await import('../../nodes/proxy')).proxySettings(), directives: {} }),
-  async server() {
-    const { SERVER_DIRECTIVES, serverSettings } = await import('../../nodes/server');
-    return { settings: serverSettings(), directives: SERVER_DIRECTIVES };
-  },
-} satisfies Record<DaemonKind, unknown>;
-
-/** Reads the user's lines as each daemon will. @throws CacheError BAD_SETTING */
-export async function checkLines(lines: MachineOptions['lines']): Promise<void> {
-  for (const kind of DAEMON_KINDS.filter((each) => lines[each].length > 0)) {
-    const { directives, settings: typed } = await TABLES[kind]();
-    const settings = typed as unknown as Settings;
-    const assignments = lines[kind].map(([name, ...words]) => [name, words] as const);
-    loadSettings(settings, { ...parseCommandLine([]), assignments }, settingsFromDisk, { directives });
-    const isOwn = (name: string): boolean =>
-      OWN_SETTINGS.test(name) || (kind !== 'proxy' && OWN_TLS_SETTINGS.test(name));
-    const own = Object.keys(settings.table).find((name) => isOwn(name) && settings.sourceOf(name) !== 'default');
-    if (own !== undefined)
-      refuse(`--${kind} ${own}: 'slotcache node' sets that itself. See its --help, or run the daemons separately`);
-  }
-}
-
-function installationOf(world: World, { bind, localAddress, metricsAddress, options }: Site): Installation {
-  // npm starts a program through a link.
-  const own = { nodePath: process.execPath, nodeFlags: nodeFlags(), programs: dirname(realpathSync(process.argv[1])) };
-  const addresses = `bind ${bind ?? '* -::*'}\nmetrics-bind ${metricsAddress}\n`;
-  const laterLines = ({ kind }: NodeSpec): string =>
-    addresses + options.lines[kind as DaemonKind].map(lineText).join('');
-  return new Installation(world, localAddress, options.dir, own, null, laterLines);
-}
+/** The other half of the cores is for the data nodes. */
+const CORES_PER_WORKER = 2;
+const WORKER_BYTES_MIN = 256 * MIB;
 
 export class Daemons {
-  private readonly nodes: Nodes;
   /** The directives that are particular to each daemon that should run, by its id. */
   private readonly wanted = new Map<string, Directives>([[PROXY, {}]]);
-  /** The last attempt to give a daemon its spec. */
-  private readonly attempts = new Map<string, { spec: string; atMs: number; state: 'open' | 'done' | 'failed' }>();
-  private authorities = '';
+  private readonly attempts = new Map<string, Attempt>();
+  private common: Common | null = null;
   private isStopping = false;
 
   constructor(
     private readonly world: World,
     private readonly site: Site,
+    private readonly processes: Supervision,
   ) {
-    this.nodes = new Nodes(world, installationOf(world, site), () => undefined);
+    const { bind, metricsAddress, options } = site;
+    processes.laterLines = (spec) => {
+      const kind = spec.kind as DaemonKind;
+      const lines = [...options.lines[kind], ...(this.common?.startLines?.[kind] ?? [])];
+      return `bind ${bind ?? '* -::*'}\nmetrics-bind ${metricsAddress}\n${lines.map(lineText).join('')}`;
+    };
   }
 
   /** Finds the daemons of earlier runs. */
   load(): void {
-    this.nodes.start();
-    for (const [id, { spec }] of this.nodes.byId) {
-      const { chargeBytes, settings } = spec;
-      if (GROUP.test(id)) this.wantGroup(Number(settings['group'][0]), chargeBytes);
+    for (const { chargeBytes, id, settings } of this.processes.load()) {
+      if (GROUP.test(id)) this.wantGroup(groupOf(id)!, chargeBytes);
       if (id === CONFIG) this.wantConfig(settings['join'] === undefined ? null : Number(settings['id'][0]));
     }
   }
 
   get groups(): number[] {
-    return [...this.wanted.keys()].flatMap((id) => (GROUP.test(id) ? Number(GROUP.exec(id)![1]) : []));
+    return [...this.wanted.keys()].flatMap((id) => groupOf(id) ?? []);
   }
 
   get hasConfig(): boolean {
@@ -125,12 +84,24 @@ export class Daemons {
   }
 
   get isProxyUp(): boolean {
-    return this.nodes.byId.get(PROXY)?.status.state === 'running';
+    return this.processes.stateOf(PROXY).state === 'running';
   }
 
   /** Whether each daemon runs with what `apply` has last given it. */
   get isApplied(): boolean {
-    return [...this.wanted.keys()].every((id) => this.attempts.get(id)?.state === 'done');
+    return [...this.wanted.keys()].every((id) => this.attempts.get(id)?.isDone);
+  }
+
+  get faults(): DaemonFault[] {
+    return [...this.attempts].flatMap(([id, attempt]) => {
+      const error = this.processes.stateOf(id).error ?? attempt.error;
+      return error === null ? [] : { id, group: groupOf(id), port: attempt.spec.port, error };
+    });
+  }
+
+  /** The limits of all data nodes together. */
+  get promisedBytes(): number {
+    return sum(this.groups, (group) => this.limitOf(group)!);
   }
 
   limitOf(group: number): number | null {
@@ -146,34 +117,44 @@ export class Daemons {
     this.wanted.set(CONFIG, id === null ? {} : { id, join: 'yes' });
   }
 
+  async wantProxy(isWanted: boolean): Promise<void> {
+    if (isWanted) this.wanted.set(PROXY, {});
+    if (isWanted || !this.wanted.has(PROXY)) return;
+    this.forget(PROXY);
+    await this.processes.stop(PROXY);
+  }
+
   /** Starts the wanted daemons, and changes the settings of those that run. It does not wait for them. */
   apply(common: Common): void {
-    const { clock, files, log } = this.world;
+    const { clock, files } = this.world;
     if (this.isStopping) return;
-    if (this.authorities !== common.tls.authorities) {
+    if (this.common?.tls.authorities !== common.tls.authorities)
       replaceFile(files, join(this.site.options.dir, AUTHORITIES_FILE), common.tls.authorities);
-      this.authorities = common.tls.authorities;
-    }
+    this.common = common;
+    // A sole founder that lost its log would found a second cluster beside the config servers that have joined it.
+    if (common.peers.length === 1 && common.configs.length > 1 && this.hasConfig && !this.isJoiner) this.wantConfig(1);
     for (const [id, own] of this.wanted) {
       const spec = this.specOf(id, own, common);
       const last = this.attempts.get(id);
-      const isBroken = last?.state === 'failed' || this.nodes.byId.get(id)?.status.state === 'crashloop';
-      const isDue = last?.spec !== JSON.stringify(spec) || (isBroken && clock.monotonicMs() - last.atMs > RETRY_MS);
-      if (!isDue) continue;
-      const attempt: NonNullable<typeof last> = {
-        spec: JSON.stringify(spec),
-        atMs: clock.monotonicMs(),
-        state: 'open',
-      };
+      if (last !== undefined && JSON.stringify(last.spec) === JSON.stringify(spec)) {
+        const isBroken = last.error !== null || this.processes.stateOf(id).state === 'crashloop';
+        if (!isBroken || clock.monotonicMs() - last.atMs <= RETRY_MS) continue;
+      }
+      const attempt: Attempt = { spec, atMs: clock.monotonicMs(), isDone: false, error: null };
       this.attempts.set(id, attempt);
-      this.ensure(spec, common.keys).then(
-        () => (attempt.state = 'done'),
-        (error: Error) => {
-          attempt.state = 'failed';
-          if (!this.isStopping)
-            log('warning', `${error.message} (see ${this.nodes.installation.directoryOf(id)}/node.log)`);
-        },
+      this.processes.ensure(spec).then(
+        () => (attempt.isDone = true),
+        (error: Error) => (attempt.error = error.message),
       );
+    }
+  }
+
+  /** A daemon whose folder the operator has removed begins afresh, as on a new machine. */
+  async dropErased(): Promise<void> {
+    for (const id of [...this.attempts.keys()].filter((each) => this.processes.stateOf(each).state === 'no-folder')) {
+      this.world.log('warning', `The folder of ${id} is gone, so it begins afresh`);
+      await this.processes.retire(id, this.keptNameOf(id));
+      this.forget(id);
     }
   }
 
@@ -181,57 +162,44 @@ export class Daemons {
     return this.retire(`group-${group}`);
   }
 
-  retireConfig(): Promise<void> {
-    return this.retire(CONFIG);
+  async retireConfig(): Promise<void> {
+    if (this.hasConfig) await this.retire(CONFIG);
   }
 
   /** The proxy goes first, because its clients need the others. A master needs a config server to hand its role over. */
   async stop(): Promise<void> {
     this.isStopping = true;
-    const ids = [...this.nodes.byId.keys(), ...this.wanted.keys()];
-    for (const stage of [[PROXY], ids.filter((id) => GROUP.test(id)), [CONFIG]])
-      await Promise.all([...new Set(stage)].map((id) => this.stopNode(id)));
-    this.nodes.release();
-  }
-
-  /** A stop is recorded first, which fails on a full disk. The daemon must end all the same. */
-  private async stopNode(id: string): Promise<void> {
-    await this.nodes.stop(id).catch(async (error: Error) => {
-      this.world.log('warning', error.message);
-      const node = this.nodes.byId.get(id);
-      await node?.current?.stop();
-      node?.release();
-    });
+    for (const stage of [[PROXY], this.groups.map((group) => `group-${group}`), [CONFIG]])
+      await Promise.all(stage.map((id) => this.processes.stop(id)));
+    this.processes.release();
   }
 
   /** The folder is kept under another name, because it may have the only copy of writes that a failover has lost. */
   private async retire(id: string): Promise<void> {
-    const { clock, files, log } = this.world;
-    await this.nodes.stop(id);
-    this.nodes.byId.get(id)?.release();
-    this.nodes.byId.delete(id);
-    this.wanted.delete(id);
-    this.attempts.delete(id);
-    const kept = join(this.site.options.dir, `former-${id}-${Math.floor(clock.wallMs())}`);
-    files.rename(this.nodes.installation.directoryOf(id), kept);
-    log('notice', `The cluster no longer needs ${id} on this machine. Its files are in ${kept}, which you may delete`);
-  }
-
-  private async ensure(spec: NodeSpec, keys: Keys): Promise<void> {
-    await this.nodes.ensure(spec);
-    if (spec.kind !== 'config') return;
-    // Of a config server, the supervision changes only the file.
-    const { timers } = this.world;
-    const login = { host: this.site.localAddress, port: spec.port, password: internalPasswordOf(keys.used) };
-    const client = await logIn(timers, { ...login, tls: tlsContextOf(spec.tls) }, { limitMs: REPLY_MS_MAX });
-    const words = Object.entries(loginDirectivesOf(secretsOf(keys), 'config')).flat();
-    await within(timers, REPLY_MS_MAX, spec.id, client.command('CONFIG', 'SET', ...words)).finally(() =>
-      client.close(),
+    const kept = this.keptNameOf(id);
+    await this.processes.retire(id, kept);
+    this.forget(id);
+    this.world.log(
+      'notice',
+      `The cluster no longer needs ${id} on this machine. Its files are in ${kept}, which you may delete`,
     );
   }
 
+  private keptNameOf(id: string): string {
+    return join(this.site.options.dir, `former-${id}-${Math.floor(this.world.clock.wallMs())}`);
+  }
+
+  private forget(id: string): void {
+    this.wanted.delete(id);
+    this.attempts.delete(id);
+  }
+
+  private get isJoiner(): boolean {
+    return this.wanted.get(CONFIG)?.['join'] !== undefined;
+  }
+
   private specOf(id: string, own: Directives, common: Common): NodeSpec {
-    const { options, ports, zone } = this.site;
+    const { options, plainPort, ports, tlsPort, zone } = this.site;
     const kind = GROUP.test(id) ? 'server' : (id as DaemonKind);
     const port = kind === 'server' ? ports.ofGroup(Number(own['group'])) : ports[kind];
     const all: Directives = {
@@ -248,7 +216,7 @@ export class Daemons {
     return {
       id,
       kind,
-      port,
+      port: kind === 'proxy' ? plainPort || tlsPort : port,
       metricsPort: ports.metricsOf(port),
       release: '',
       chargeBytes: Number(own['memory-limit'] ?? 0),
@@ -257,18 +225,20 @@ export class Daemons {
     };
   }
 
-  private defaultsOf(kind: DaemonKind, { configs }: Common): Directives {
-    const { host, options, ports, proxyBytes } = this.site;
+  private defaultsOf(kind: DaemonKind, { configs, fitsWorkers, peers, shape }: Common): Directives {
+    const { cores, host, options, plainPort, ports, proxyBytes, proxySocket, tlsPort } = this.site;
+    const workers = Math.floor(Math.min(cores / CORES_PER_WORKER, proxyBytes / WORKER_BYTES_MIN));
+    const known = this.isJoiner ? configs.map((seat) => `${seat.id}@${seat.host}`) : peers;
     const follower = { 'config-servers': configs.map((seat) => `${seat.host}:${ports.config}`).join(' ') };
     const clients = options['cluster-clients'] && { 'cluster-clients': 'yes' };
     switch (kind) {
       case 'config':
         return {
-          peers: options.peers.map((peer) => `${peer}:${ports.peer}`).join(' '),
+          peers: known.map((peer) => `${peer}:${ports.peer}`).join(' '),
           'peer-port': ports.peer,
           'announce-host': host,
-          groups: options.groups,
-          replicas: options.replicas,
+          groups: (shape ?? options).groups,
+          replicas: (shape ?? options).replicas,
           ...clients,
         };
       case 'server':
@@ -284,7 +254,9 @@ export class Daemons {
         return {
           ...follower,
           ...PROXY_DEFAULTS,
-          announce: `${host}:${ports.proxy}`,
+          ...(fitsWorkers === true && workers > 1 && { workers }),
+          ...(proxySocket !== null && { port: 0, unixsocket: proxySocket }),
+          announce: `${host}:${plainPort || tlsPort}`,
           'memory-limit': proxyBytes,
           'tls-config': 'yes',
           'tls-servers': 'yes',
@@ -294,4 +266,8 @@ export class Daemons {
         };
     }
   }
+}
+
+function groupOf(id: string): number | null {
+  return GROUP.test(id) ? Number(GROUP.exec(id)![1]) : null;
 }

@@ -2,94 +2,134 @@
  * Machine: the process of `slotcache node`. It runs the daemons that the cluster needs on this machine.
  *
  * No machine leads the others. In each round a machine reads the facts of the config servers and the cards of the other
- * machines, computes the plan (placement.ts), and does its own part. A round depends on nothing but those and the record,
+ * machines, computes the plan (operations/machines), and does its own part. A round depends on nothing but those and the record,
  * so the process may end anywhere. Without facts it changes nothing, and keeps its daemons running.
  *
  * The facts are several reads, and other programs change the cluster too. So whatever removes something is done only if
  * two rounds in a row have found it necessary.
  */
-import { mkdirSync } from 'node:fs';
-import { formatMemory, pause, sleep, type World } from '../../base';
-import { Caller } from '../../operations/control/caller';
-import type { ChangeRequest, ConfigClient } from '../../operations';
+import { join } from 'node:path';
+import { pause, sleep, VERSION, type World } from '../../base';
+import type { Caller, ChangeRequest, ConfigClient } from '../../operations';
+import { capacityAdvice } from '../../operations/machines/capacity';
+import { readFacts, wantedLayoutOf, type Facts } from '../../operations/machines/facts';
+import { on, type Layout } from '../../operations/machines/layout';
+import { holds, limitOf, SAME_SIZE } from '../../operations/machines/memory';
+import { planOf, type Plan } from '../../operations/machines/placement';
 import { commandRulesOf } from '../../parts/acl';
-import { adminPasswordOf, TLS_RELOAD_SECONDS, tlsContextOf } from '../../platform/agent';
-import { writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
-import { passwordRule, urlOf } from '../ctl/url';
-import { admit, firstKeysOf, foundingOf } from './admission';
-import { Cards, type Card } from './cards';
+import { NOTHING_TO_REPORT, REPORT_EVERY_MS, type SelfReport } from '../../parts/views';
+import { adminPasswordOf, TLS_RELOAD_SECONDS, type NodeTls } from '../../platform/agent';
+import { clusterCan } from '../../slots';
+import { RECOVERY_REQUEST, writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
+import { applicationUserOf, passwordRule, urlOf } from '../ctl/url';
+import { admit, firstKeysOf, foundingOf, keysAfterAbsence } from './admission';
+import type { Card, Cards, NoCard } from './cards';
 import {
   acceptedOf,
   applicationPasswordOf,
+  crossSigned,
   fingerprintOf,
   internalPasswordOf,
-  readKey,
   type Keys,
 } from './credentials';
 import { AUTHORITIES_FILE, Daemons } from './daemons';
-import { readFacts, type Facts } from './facts';
-import { limitOf, NODE_BYTES_MIN, planOf, type Layout, type Plan } from './placement';
+import { startLinesOf } from './lines';
+import type { Supervision } from './processes';
 import { writeRecord, type MachineRecord } from './record';
+import { laterGeneration, newGeneration, recoverySteps } from './recovery';
 import { nextKeys } from './rotation';
+import {
+  daemonTrouble,
+  memoryTroubles,
+  outageText,
+  placementNotes,
+  placementTroubles,
+  replicaTroubles,
+} from './self-check';
 import type { Site } from './site';
+import { Troubles } from './troubles';
+
+type Connection = Pick<Caller, 'close' | 'control'>;
+
+/** What a machine needs besides its `World`. */
+export interface Surroundings {
+  readonly cards: Pick<Cards, keyof Cards>;
+  readonly processes: Supervision;
+  /** Creates the directory, and makes it the working directory. */
+  enter(): void;
+  /** Reads the secret file. @throws CacheError BAD_SETTING */
+  readKey(): string;
+  connect(login: MachineLogin, tls: NodeTls): Connection;
+  /** Is called when applications can connect, and after a change of the secret. */
+  printUrl(url: string): void;
+}
 
 const CALM_ROUND_MS = 2000;
 const BUSY_ROUND_MS = 500;
-const CALL_MS_MAX = 10_000;
 /** After this time a daemon has read its new certificates, and a connection that was being opened has logged in. */
 const KEYS_SETTLE_MS = 1000 * TLS_RELOAD_SECONDS + 1500;
-/** A usual start or election is over before the first warning. */
-const WARN_AFTER_MS = 3000;
-const WARN_AGAIN_MS = 60_000;
+/** A sole peer waits so long before it founds a cluster, because one that it has founded before would ask for its card. */
+const SOLE_FOUNDER_LOOKS = 10;
 /** The ids of added config servers lie between those of the founders and those that a leader assigns. */
 const FIRST_ADDED_ID = 1000;
 const ADDED_IDS = 90_000;
 
 export class Machine {
-  private readonly cards: Cards;
+  private readonly cards: Surroundings['cards'];
   private readonly daemons: Daemons;
+  private readonly troubles: Troubles;
   private readonly ended = new AbortController();
   private record: MachineRecord | null = null;
   /** The keys that all daemons of this machine have had for a while. */
   private settledKeys: Keys;
   private keysAppliedMs = Infinity;
-  private caller: { readonly basis: string; readonly caller: Caller } | null = null;
+  /** Reports have a connection of their own, so that they do not wait behind a long change. */
+  private connections: { readonly basis: string; readonly rounds: Connection; readonly reports: Connection } | null =
+    null;
   private login = '';
   private printedUrl = '';
   private addedConfigId: number | null = null;
   private readonly silentSinceMs = new Map<string, number>();
-  /** What the last round and this one have found necessary, and the troubles that they have met. */
+  /** What the last round and this one have found necessary. */
   private lastIntents = new Set<string>();
   private intents = new Set<string>();
-  private readonly troubles = new Map<string, { warnAtMs: number; isPresent: boolean }>();
   private isBusy = true;
+  /** The facts of the last round; null if it has got none. Then `outage` says what this machine knows. */
+  private facts: Facts | null = null;
+  private outage = '';
+  /** It is null until a round has looked for all troubles. */
+  private notes: readonly string[] | null = null;
+  /** These two take long to compute, so that is done only when their basis changes. */
+  private advice = { basis: '', text: null as string | null };
+  private startLinesBasis = '';
 
-  /** @param printUrl is called when applications can connect, and after a change of the secret */
   constructor(
     private readonly world: World,
     private readonly site: Site,
-    private readonly printUrl: (url: string) => void,
+    private readonly surroundings: Surroundings,
   ) {
     this.settledKeys = firstKeysOf(site);
-    this.cards = new Cards(site.host, site.ports.card, this.settledKeys);
-    this.daemons = new Daemons(world, site);
+    this.cards = surroundings.cards;
+    this.daemons = new Daemons(world, site, surroundings.processes);
+    this.troubles = new Troubles(world);
   }
 
   /** Resolves after `stop`, when all daemons have ended. Rejects with BAD_SETTING if the machine does not fit the others. */
   async run(): Promise<void> {
     const { cards, daemons, site, world } = this;
-    const record = await this.awaitAdmission();
-    if (record === null) return cards.close();
-    mkdirSync(site.options.dir, { recursive: true });
-    // cachectl finds the directory of a running machine in this way.
-    process.chdir(site.options.dir);
+    const admission = await this.awaitAdmission();
+    if (admission === null) return cards.close();
+    this.surroundings.enter();
     const unlock = world.files.lock(site.options.dir);
-    this.store(record);
-    this.settledKeys = record.keys;
+    this.record = site.record;
+    this.store(admission.record);
+    cards.useKeys(this.record!.keys, this.record!.crossCertificates);
+    this.settledKeys = this.record!.keys;
     daemons.load();
-    this.ended.signal.addEventListener('abort', () => this.caller?.caller.close());
+    await this.followGeneration(admission.cards);
     const stopped = new Promise((resolve) => this.ended.signal.addEventListener('abort', resolve));
-    if (!this.ended.signal.aborted) await Promise.race([this.playRounds(), stopped]);
+    if (!this.ended.signal.aborted) await Promise.race([this.playRounds(), this.sendReports(), stopped]);
+    this.disconnect();
     await daemons.stop();
     cards.close();
     unlock();
@@ -100,27 +140,37 @@ export class Machine {
   }
 
   /** The first look comes before the own card is served, so a machine with wrong flags disturbs no other. */
-  private async awaitAdmission(): Promise<MachineRecord | null> {
+  private async awaitAdmission(): Promise<{ record: MachineRecord; cards: readonly Card[] } | null> {
     const { cards, site, world } = this;
-    const hosts = [...site.options.peers, ...(site.record?.configs.map(({ host }) => host) ?? [])];
     for (let looks = 0; !this.ended.signal.aborted; looks++) {
-      const found = await cards.read(hosts);
+      const found = await cards.read(this.knownHosts);
       const outcome = admit(site, found.cards, found.missing);
       if (looks === 0) await cards.serve(site.bind, () => this.card);
-      if (typeof outcome !== 'string') return outcome;
-      this.trouble('admission', outcome);
+      if (typeof outcome === 'string') this.troubles.note({ kind: 'admission', id: '', problem: outcome, remedy: '' });
+      else if (outcome.cluster !== '' || outcome.peers.length > 1 || looks >= SOLE_FOUNDER_LOOKS)
+        return { record: outcome, cards: found.cards };
+      this.troubles.sweep();
       await sleep(world.timers, BUSY_ROUND_MS);
     }
     return null;
   }
 
+  private get knownHosts(): string[] {
+    const { configs = [], hosts = [] } = this.record ?? this.site.record ?? {};
+    return [...this.site.options.peers, ...configs.map(({ host }) => host), ...hosts, ...this.cards.callers];
+  }
+
   private get card(): Card {
     const { settledKeys, site } = this;
-    const { cluster = '', configs = [], keys = settledKeys } = this.record ?? site.record ?? {};
+    const record = this.record ?? site.record;
+    const { cluster = '', configs = [], keys = settledKeys, peers = site.options.peers } = record ?? {};
     return {
       host: site.host,
       zone: site.zone,
-      peers: site.options.peers,
+      peers,
+      generation: record?.generation ?? 0,
+      fitsWorkers: record?.fitsWorkers === true,
+      crossCertificates: record?.crossCertificates ?? [],
       founding: foundingOf(site),
       cluster,
       configs,
@@ -134,55 +184,154 @@ export class Machine {
   }
 
   private async playRounds(): Promise<void> {
-    const { signal } = this.ended;
-    while (!signal.aborted) {
+    const { daemons, site, troubles } = this;
+    while (!this.ended.signal.aborted) {
       this.lastIntents = this.intents;
       this.intents = new Set();
       this.isBusy = false;
-      await this.round().catch((error: Error) => this.trouble('round', error.message.replace(/\s*\n\s*/g, ' ')));
-      for (const [subject, trouble] of this.troubles) {
-        if (!trouble.isPresent) this.troubles.delete(subject);
-        trouble.isPresent = false;
-      }
+      await this.round().catch(({ message }: Error) => {
+        const problem = `${site.host} cannot do its part: ${message.replace(/\s*\n\s*/g, ' ').replace(/\.?$/, '.')}`;
+        troubles.note(
+          { kind: 'machine-stuck', id: site.host, problem, remedy: 'Mend the other problems first.' },
+          true,
+        );
+      });
+      for (const fault of daemons.faults) troubles.note(daemonTrouble(site, this.facts, fault));
+      troubles.sweep();
       const isBusy = this.isBusy || this.printedUrl === '' || this.intents.size > 0;
       await pause(this.world.timers, isBusy ? BUSY_ROUND_MS : CALM_ROUND_MS);
     }
   }
 
+  /** An older leader refuses reports, and one that misses them says so. */
+  private async sendReports(): Promise<void> {
+    const { dataBytes, host, plainPort, tlsPort, zone } = this.site;
+    const own = { version: VERSION, zone, proxy: `${host}:${plainPort || tlsPort}`, dataBytes };
+    while (!this.ended.signal.aborted) {
+      const troubles = this.troubles.reported;
+      const report: SelfReport = { ...NOTHING_TO_REPORT, machine: { ...own, troubles, notes: this.notes ?? [] } };
+      if (this.notes !== null || troubles.length > 0)
+        await this.connected.reports.control
+          .read('NODE REPORT', 'MACHINE', host, JSON.stringify(report))
+          .catch(() => 0);
+      await pause(this.world.timers, REPORT_EVERY_MS);
+    }
+  }
+
   private async round(): Promise<void> {
-    const { site } = this;
+    const { daemons, site } = this;
+    await daemons.dropErased();
+    await this.takeRecoveryRequest();
     this.applyRecord();
-    const facts = await readFacts(this.control, site.options).catch(async (error: unknown) => {
-      await this.findConfigs();
+    const facts = await this.readFacts().catch(async (error: unknown) => {
+      await this.searchCluster();
       throw error;
     });
-    const { cluster, configs } = this.record!;
-    if (![facts.view.cluster, ''].includes(cluster))
-      throw new Error(`The config servers have lost the cluster ${cluster}. See 'cachectl status'`);
-    const seats = facts.configs.map(({ host, id }) => ({ host, id }));
-    // A config server that has lost its disk leaves the list for a moment.
-    const isListed = seats.length >= configs.length || this.isConfirmed(['configs', seats]);
-    this.store({ cluster: facts.isFormed ? facts.view.cluster : '', configs: isListed ? seats : configs });
-    const { cards } = await this.cards.read(facts.hosts);
-    const all = [...cards.filter((card) => card.cluster === '' || card.cluster === facts.view.cluster), this.card];
+    const { cluster, isRecovering = false } = this.record!;
+    const { cards, missing } = await this.cards.read(isRecovering ? [...this.knownHosts, ...facts.hosts] : facts.hosts);
+    if (await this.followGeneration(cards)) return;
+    const all = [...cards.filter((card) => ['', cluster || facts.view.cluster].includes(card.cluster)), this.card];
+    if (isRecovering) return this.recover(facts, all);
+    await this.remember(facts);
     const layout = this.layoutOf(facts, all);
+    if (this.ended.signal.aborted) return;
     // Without the cards of all founders, the machines would place the first groups differently.
-    if (this.ended.signal.aborted || (!facts.isFormed && layout.hosts.length < layout.configCount)) return;
+    if (!facts.isFormed && layout.hosts.length < this.record!.peers.length) return;
     const plan = planOf(layout);
     await this.placeDaemons(facts, layout, plan);
+    await this.enlist(facts, layout);
     await this.keepUser(facts);
-    await this.followSecret(facts, all);
+    if (!facts.gone.includes(site.host)) await this.followSecret(facts, all);
     this.applyRecord();
+    this.review(facts, layout, plan, missing);
     await this.changeCluster(facts, layout, plan);
   }
 
-  /** The config servers may all have been replaced while this machine was away. */
-  private async findConfigs(): Promise<void> {
-    const { cluster, configs, peers } = this.record!;
-    const { cards } = await this.cards.read([...peers, ...configs.map(({ host }) => host)]);
-    const named = cards.flatMap((card) => (card.cluster === cluster ? card.configs : []));
-    const added = named.find((seat) => ![this.site, ...configs].some(({ host }) => host === seat.host));
+  private async readFacts(): Promise<Facts> {
+    const { cluster, isRecovering, peers, shape = this.site.options } = this.record!;
+    this.facts = null;
+    const facts = await readFacts(this.control, { ...shape, configCount: peers.length });
+    if (isRecovering !== true && ![facts.view.cluster, ''].includes(cluster))
+      throw new Error(`the config servers have lost the cluster ${cluster}`);
+    this.facts = facts;
+    this.outage = '';
+    return facts;
+  }
+
+  private async remember(facts: Facts): Promise<void> {
+    const { groups, hosts, isFormed, replicas, view } = facts;
+    const { configs } = this.record!;
+    const seats = facts.configs.map(({ host, id }) => ({ host, id }));
+    // A config server that has lost its disk leaves the list for a moment.
+    const isListed = seats.length >= configs.length || this.isConfirmed(['configs', seats]);
+    const shape = { groups, replicas };
+    this.store({
+      cluster: isFormed ? view.cluster : '',
+      configs: isListed ? seats : configs,
+      hosts: [...hosts].sort(),
+      shape,
+    });
+    const basis = JSON.stringify([view.common, view.proxySettings]);
+    if (basis !== this.startLinesBasis) this.store({ startLines: await startLinesOf(view) });
+    this.startLinesBasis = basis;
+  }
+
+  /** While this machine was away, the others may have replaced all config servers, recovered, or changed the secret. */
+  private async searchCluster(): Promise<void> {
+    const { daemons, site } = this;
+    const { cluster, configs, hosts = [], keys } = this.record!;
+    const { cards, missing } = await this.cards.read(this.knownHosts);
+    const absent = missing.filter(({ host }) => hosts.includes(host));
+    const faults = daemons.faults.map((fault) => daemonTrouble(site, null, fault).problem);
+    const foreign = absent.find(({ isForeign }) => isForeign);
+    const cause = foreign
+      ? `${foreign.host} ${foreign.reason}.`
+      : outageText(
+          site,
+          daemons.groups,
+          absent.map(({ host }) => host),
+        );
+    this.outage = [cause, ...faults].join('\n');
+    if (await this.followGeneration(cards)) return;
+    const isAlike = (card: Card): boolean => card.cluster === cluster && card.generation === this.card.generation;
+    const named = cards.filter(isAlike).flatMap((card) => card.configs);
+    const added = named.find((seat) => ![site, ...configs].some(({ host }) => host === seat.host));
     if (added !== undefined) this.store({ configs: [...configs, added] });
+    const wanted = this.wantedKey();
+    if (wanted !== null && foreign && !acceptedOf(keys).includes(wanted))
+      this.store({ keys: { ...keys, other: wanted } });
+    else if (wanted !== null && this.settledKeys === keys) this.store({ keys: keysAfterAbsence(keys, wanted, cards) });
+    this.applyRecord();
+  }
+
+  private async takeRecoveryRequest(): Promise<void> {
+    const { clock, files, log } = this.world;
+    const path = join(this.site.options.dir, RECOVERY_REQUEST);
+    if (files.size(path) === null) return;
+    log('warning', 'This machine founds new config servers, as cachectl has requested');
+    await this.daemons.retireConfig();
+    this.store(newGeneration(this.record!, clock.wallMs()));
+    this.applyRecord();
+    files.remove(path);
+    files.syncDirectory(this.site.options.dir);
+  }
+
+  /** Returns whether another machine has recovered the cluster. */
+  private async followGeneration(cards: readonly Card[]): Promise<boolean> {
+    const later = laterGeneration(this.record!, cards);
+    if (later === null) return false;
+    this.world.log('warning', `${later.peers![0]} has recovered the cluster, and this machine follows`);
+    await this.daemons.retireConfig();
+    this.store(later);
+    this.isBusy = true;
+    return true;
+  }
+
+  private async recover(facts: Facts, cards: readonly Card[]): Promise<void> {
+    const steps = await recoverySteps(this.control, facts, cards, this.site.ports);
+    this.isBusy = true;
+    if (steps === null) return this.store({ isRecovering: false });
+    for (const request of steps) await this.change(request);
   }
 
   private layoutOf(facts: Facts, cards: readonly Card[]): Layout {
@@ -195,9 +344,13 @@ export class Machine {
     const afterMs = 1000 * options['replace-after'] || Infinity;
     return {
       ...facts,
-      configCount: options.peers.length,
-      // The others know this machine only when its proxy has registered.
-      hosts: cards.filter(({ host }) => facts.hosts.includes(host)),
+      // The others know this machine only when it is listed, or its proxy has registered.
+      hosts: cards
+        .filter(({ host }) => facts.hosts.includes(host))
+        .map((card) => ({
+          ...card,
+          dataBytes: on(facts.machines, card.host).at(0)?.['planned-bytes'] ?? card.dataBytes,
+        })),
       lost: silent.filter((host) => nowMs - silentSinceMs.get(host)! >= afterMs),
     };
   }
@@ -210,26 +363,84 @@ export class Machine {
       .map(({ group }) => group);
     for (const group of own) {
       const slotCount = view.slotsOf(group).length + view.leftoversOf(group).length;
-      daemons.wantGroup(group, limitOf(layout, plan, group, daemons.limitOf(group), slotCount));
+      daemons.wantGroup(
+        group,
+        limitOf(layout, plan.seats, { host: site.host, group }, daemons.limitOf(group), slotCount),
+      );
     }
     for (const group of daemons.groups.filter((each) => !own.includes(each)))
       if (facts.isFormed && this.isConfirmed(['retire', group])) await daemons.retireGroup(group);
     this.isBusy ||= plan.seats.length > facts.members.length || facts.isMoving;
-    if (plan.short.length > 0)
-      this.trouble(
-        'short',
-        `Group ${plan.short[0]} lacks a machine. Each member needs another one, with ${formatMemory(NODE_BYTES_MIN)} to spare. ` +
-          "Add a machine, or make the shape smaller with 'cachectl shape'",
-      );
     if (this.record!.configs.some(({ host }) => host === site.host)) {
       this.addedConfigId = null;
     } else if (plan.newConfig !== site.host || this.addedConfigId === null) {
       // A config server that was removed must not return with its log.
-      if (daemons.hasConfig) await daemons.retireConfig();
+      if (daemons.hasConfig && (await this.isRaftBehind(facts))) return;
+      await daemons.retireConfig();
       const isChosen = plan.newConfig === site.host && this.isConfirmed(['config']);
       this.addedConfigId = isChosen ? FIRST_ADDED_ID + (view.version % ADDED_IDS) : null;
       if (isChosen) daemons.wantConfig(this.addedConfigId);
     }
+  }
+
+  /** Raft may still need the vote of a config server that has left the list. */
+  private async isRaftBehind({ configs }: Facts): Promise<boolean> {
+    const { voters } = await this.control.read('STATUS');
+    return voters.some((voter) => !configs.some(({ id }) => id === voter));
+  }
+
+  /** Keeps the entry of this machine in the cluster's list. Less memory is recorded only if that takes no room away, or all have less. */
+  private async enlist({ machines, view }: Facts, layout: Layout): Promise<void> {
+    const { dataBytes, host } = this.site;
+    const { state = '', 'planned-bytes': plannedBytes = null } = on(machines, host).at(0) ?? {};
+    const isRemoved = state === 'removed' && this.record!.isListed === true;
+    await this.daemons.wantProxy(!isRemoved);
+    if (!clusterCan(view, 'machines')) return;
+    if (isRemoved) {
+      const remedy = `Stop its service, or let it return with 'cachectl machines add ${host}'.`;
+      return this.troubles.note({
+        kind: 'removed',
+        id: host,
+        problem: `${host} was removed from the cluster.`,
+        remedy,
+      });
+    }
+    if (state !== 'active' && state !== 'draining') {
+      const memory = plannedBytes === null ? ['MEMORY', dataBytes] : [];
+      return this.change(['MACHINE SET', host, 'STATE', 'active', ...memory]);
+    }
+    this.store({ isListed: true });
+    if (plannedBytes === dataBytes) return;
+    const haveAllShrunk = machines.every(
+      (row) => row.state !== 'active' || SAME_SIZE * (row['data-bytes'] ?? Infinity) < (row['planned-bytes'] ?? 0),
+    );
+    const isKnown = on(layout.members, host).every(({ group }) => layout.sizes.has(group));
+    const fits = isKnown && haveAllShrunk && holds(layout, this.card, layout.members);
+    if (dataBytes > (plannedBytes ?? 0) || this.daemons.promisedBytes <= dataBytes || fits)
+      await this.change(['MACHINE SET', host, 'MEMORY', dataBytes]);
+  }
+
+  /** Notes what is wrong. The first machine speaks for the whole cluster too. */
+  private review(facts: Facts, layout: Layout, plan: Plan, missing: readonly NoCard[]): void {
+    const { daemons, site, troubles } = this;
+    for (const trouble of memoryTroubles(site, layout, daemons.promisedBytes)) troubles.note(trouble);
+    for (const { host: id, reason } of missing.filter(({ host }) => on(facts.machines, host).at(0)?.release)) {
+      const remedy = `Open port ${site.ports.card} between all machines.`;
+      troubles.note({ kind: 'machine-unreachable', id, problem: `For ${site.host}, ${id} ${reason}.`, remedy }, true);
+    }
+    this.notes = [];
+    if (!this.isFirstOf(layout)) return;
+    for (const trouble of placementTroubles(layout, plan)) troubles.note(trouble);
+    for (const trouble of replicaTroubles(site, this.record!, layout)) troubles.note(trouble);
+    const isCalm = !facts.isMoving && plan.seats.length === facts.members.length && missing.length === 0;
+    const wanted = isCalm ? wantedLayoutOf(facts) : null;
+    const basis = JSON.stringify([wanted?.hosts, facts.groups, facts.replicas, facts.draining]);
+    if (basis !== this.advice.basis) this.advice = { basis, text: wanted && capacityAdvice(wanted) };
+    this.notes = placementNotes(layout).concat(this.advice.text ?? []);
+  }
+
+  private isFirstOf({ hosts }: Layout): boolean {
+    return hosts.map(({ host }) => host).sort()[0] === this.site.host;
   }
 
   private async changeCluster(facts: Facts, layout: Layout, plan: Plan): Promise<void> {
@@ -253,8 +464,7 @@ export class Machine {
         'ZONE',
         zone,
       ]);
-    const isFirst = layout.hosts.every((other) => other.host >= host);
-    if (isFirst && plan.changes.length > 0 && this.isConfirmed([facts.view.version, plan.changes]))
+    if (this.isFirstOf(layout) && plan.changes.length > 0 && this.isConfirmed([facts.view.version, plan.changes]))
       for (const request of plan.changes) await this.change(request);
   }
 
@@ -264,8 +474,9 @@ export class Machine {
     this.world.log('notice', `Changed the cluster: ${request.join(' ')}`);
   }
 
-  private async keepUser({ isFormed, members, user }: Facts): Promise<void> {
+  private async keepUser({ isFormed, members, view }: Facts): Promise<void> {
     if (!isFormed) return;
+    const user = applicationUserOf(view);
     const { keys } = this.record!;
     if (user === null) {
       const rules = [
@@ -283,31 +494,53 @@ export class Machine {
     const isServing = this.daemons.isProxyUp && members.every(({ isMaster, state }) => !isMaster || state === 'fit');
     if (url !== this.printedUrl && isServing) {
       this.printedUrl = url;
-      this.printUrl(url);
+      this.surroundings.printUrl(url);
     }
   }
 
-  private async followSecret({ hosts, user, view }: Facts, cards: readonly Card[]): Promise<void> {
-    const { keys } = this.record!;
-    let wanted: string;
+  /** Returns null if the secret file is unusable. */
+  private wantedKey(): string | null {
     try {
-      wanted = readKey(this.site.options['secret-file']);
+      return this.surroundings.readKey();
     } catch (error) {
-      return this.trouble('secret', `The secret stays as it is: ${(error as Error).message}`);
+      const { host: id, options } = this.site;
+      const problem = `${id} could not start again: ${(error as Error).message}.`;
+      this.troubles.note({
+        kind: 'secret-file',
+        id,
+        problem,
+        remedy: `Copy the secret to ${options['secret-file']} there.`,
+      });
+      return null;
     }
-    const next = nextKeys(keys, wanted, [...new Set([this.site.host, ...hosts])], cards);
+  }
+
+  private async followSecret({ hosts, view }: Facts, cards: readonly Card[]): Promise<void> {
+    const { keys } = this.record!;
+    const wanted = this.wantedKey();
+    const next = wanted === null ? null : nextKeys(keys, wanted, [...new Set([this.site.host, ...hosts])], cards);
     if (next === null) return;
     this.isBusy = true;
+    const wait = (what: string, remedy: string): void =>
+      this.troubles.note({
+        kind: 'secret-waits',
+        id: '',
+        problem: `The change of the secret waits for ${what}.`,
+        remedy,
+      });
     if ('waitsFor' in next)
-      return this.trouble('secret', `The change of the secret waits for ${next.waitsFor.join(', ')}`);
+      return wait(
+        next.waitsFor.join(', '),
+        'Give all machines the same secret file. The change then takes some seconds.',
+      );
     if (next.used !== keys.used) {
       // The password of the other Redis is encrypted with that of the config servers.
-      if (view.dualWrite !== null)
-        return this.trouble('secret', 'The change of the secret waits for the end of the import');
+      if (view.dualWrite !== null) return wait('the end of the import', "See 'cachectl dualwrite show'.");
       // The former password of the applications stays valid until the operator ends it.
-      if (user?.accepts(applicationPasswordOf(keys.used)) === true)
+      if (applicationUserOf(view)?.accepts(applicationPasswordOf(keys.used)) === true)
         await this.control.change('USER SET', 'default', passwordRule(applicationPasswordOf(next.used)));
     }
+    if (next.other !== null) wait(this.site.host, 'Wait a moment.');
     this.store({ keys: next });
     const step =
       next.other === null
@@ -323,8 +556,9 @@ export class Machine {
     const { cards, daemons, site, world } = this;
     const { configs, keys, peers } = this.record!;
     const seat = configs.find(({ host }) => host === site.host);
-    if (seat !== undefined && !daemons.hasConfig) daemons.wantConfig(peers.includes(site.host) ? null : seat.id);
-    daemons.apply({ keys, tls: cards.tls, configs });
+    const areFounders = String(configs.map(({ host }) => host).sort()) === String(peers);
+    if (seat !== undefined && !daemons.hasConfig) daemons.wantConfig(areFounders ? null : seat.id);
+    daemons.apply({ ...this.record!, tls: cards.tls });
     const nowMs = world.clock.monotonicMs();
     this.keysAppliedMs = daemons.isApplied ? Math.min(this.keysAppliedMs, nowMs) : Infinity;
     if (nowMs - this.keysAppliedMs >= KEYS_SETTLE_MS) this.settledKeys = keys;
@@ -338,16 +572,18 @@ export class Machine {
     const before = this.record;
     const record = { ...before!, ...changes };
     if (JSON.stringify(record) === JSON.stringify(before)) return;
+    if (before !== null && record.keys.used !== before.keys.used)
+      record.crossCertificates = crossSigned(before.crossCertificates ?? [], before.keys.used, record.keys.used);
     writeRecord(this.world.files, this.site.options.dir, record);
     this.record = record;
     if (record.keys === before?.keys) return;
-    this.cards.useKeys(record.keys);
+    this.cards.useKeys(record.keys, record.crossCertificates);
     this.keysAppliedMs = Infinity;
   }
 
   private get machineLogin(): MachineLogin {
-    const { configs, keys } = this.record!;
-    const { host, localAddress, ports } = this.site;
+    const { configs, isRecovering, keys } = this.record!;
+    const { host, localAddress, plainPort, ports, proxySocket, tlsPort } = this.site;
     const password = internalPasswordOf(keys.used);
     const others = configs.map((seat) => seat.host).filter((other) => other !== host);
     const servers = others.length < configs.length ? [localAddress, ...others] : others;
@@ -355,22 +591,39 @@ export class Machine {
       servers: servers.map((server) => ({ host: server, port: ports.config })),
       password,
       authorities: AUTHORITIES_FILE,
-      proxy: { host: localAddress, port: ports.proxy, password: adminPasswordOf(password) },
-      application: { host, port: ports.proxy, password: applicationPasswordOf(keys.used) },
+      proxy: {
+        host: localAddress,
+        port: ports.proxy,
+        password: adminPasswordOf(password),
+        ...(proxySocket !== null && { path: proxySocket }),
+      },
+      application: { host, port: plainPort || tlsPort, tlsPort, password: applicationPasswordOf(keys.used) },
+      ...(this.outage !== '' && { outage: this.outage }),
+      ...(isRecovering === true && { isRecovering }),
     };
   }
 
   private get control(): ConfigClient {
-    const { password, servers } = this.machineLogin;
-    const basis = JSON.stringify([servers, this.cards.tls]);
-    if (this.caller?.basis !== basis) {
-      this.caller?.caller.close();
-      const tls = tlsContextOf(this.cards.tls);
-      const logins = servers.map((server) => ({ ...server, password, tls, name: `${server.host}:${server.port}` }));
-      const options = { timers: this.world.timers, servers: logins, timeoutMs: CALL_MS_MAX, asksOnce: true };
-      this.caller = { basis, caller: new Caller(options) };
+    return this.connected.rounds.control;
+  }
+
+  private get connected(): NonNullable<Machine['connections']> {
+    const { cards, machineLogin: login, surroundings } = this;
+    const basis = JSON.stringify([login.servers, cards.tls]);
+    if (this.connections?.basis !== basis) {
+      this.disconnect();
+      this.connections = {
+        basis,
+        rounds: surroundings.connect(login, cards.tls),
+        reports: surroundings.connect(login, cards.tls),
+      };
     }
-    return this.caller.caller.control;
+    return this.connections;
+  }
+
+  private disconnect(): void {
+    this.connections?.rounds.close();
+    this.connections?.reports.close();
   }
 
   /** Notes what this round finds necessary. Returns whether the last one did too. */
@@ -378,13 +631,5 @@ export class Machine {
     const text = JSON.stringify(intent);
     this.intents.add(text);
     return this.lastIntents.has(text);
-  }
-
-  /** Logs a trouble if it lasts, and then only from time to time. */
-  private trouble(subject: string, text: string): void {
-    const nowMs = this.world.clock.monotonicMs();
-    const { warnAtMs } = this.troubles.get(subject) ?? { warnAtMs: nowMs + WARN_AFTER_MS };
-    if (nowMs >= warnAtMs) this.world.log('warning', text);
-    this.troubles.set(subject, { isPresent: true, warnAtMs: nowMs >= warnAtMs ? nowMs + WARN_AGAIN_MS : warnAtMs });
   }
 }

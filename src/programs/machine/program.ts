@@ -2,19 +2,36 @@
  * machine: `slotcache node`, the one command that makes a machine a part of a production cluster.
  *
  * site.ts examines this machine, and admission.ts compares it with the others. `Machine` then runs the `Daemons` that
- * placement.ts gives it. All credentials come from one secret (credentials.ts), which rotation.ts changes under load.
+ * the plan gives it. All credentials come from one secret (credentials.ts), which rotation.ts changes under load.
  */
-import { CacheError, parseCommandLine, realTimers, realWorld, VERSION, withoutCredentials } from '../../base';
+import { mkdirSync } from 'node:fs';
+import {
+  CacheError,
+  parseCommandLine,
+  realTimers,
+  realWorld,
+  VERSION,
+  withoutCredentials,
+  type World,
+} from '../../base';
+import { Caller } from '../../operations/control/caller';
+import { tlsContextOf } from '../../platform/agent';
 import { settingsHelp } from '../daemon/help';
 import { trimWhenIdle } from '../daemon/idle-memory';
 import { makeLog } from '../daemon/log';
-import { Machine } from './machine';
+import { firstKeysOf } from './admission';
+import { Cards } from './cards';
+import { readKey } from './credentials';
+import { Machine, type Surroundings } from './machine';
+import { Processes } from './processes';
 import { machineSettings, readOptions, type MachineOptions } from './settings';
-import { checkPorts, examineSite } from './site';
+import { checkPorts, examineSite, type Site } from './site';
 import { installService } from './systemd';
 
 export const DESCRIPTION =
   'Runs the config server, the data nodes and the proxy of one machine. The same line on each machine gives a cluster.';
+
+const CALL_MS_MAX = 10_000;
 
 const USAGE = `Usage: slotcache node --peers a,b,c --secret-file FILE [--dir DIRECTORY] [--name value ...]
        slotcache node install --peers a,b,c ...      the same as a service of systemd
@@ -58,12 +75,9 @@ async function serve(options: MachineOptions): Promise<void> {
   process.stdout.on('error', () => undefined);
   process.on('SIGHUP', () => undefined);
   const log = makeLog(null, { values: options, roleMark: () => 'M', usesOutput: () => true });
-  // More people may read the journal than may use the cache.
-  const isJournal = process.env['JOURNAL_STREAM'] !== undefined && !process.stdout.isTTY;
   trimWhenIdle(realTimers);
-  const machine = new Machine(realWorld({ log }), site, (url) =>
-    log('notice', `Ready: ${isJournal ? `${withoutCredentials(url)} ('cachectl url' shows the password)` : url}`),
-  );
+  const world = realWorld({ log });
+  const machine = new Machine(world, site, surroundingsOf(world, site));
   for (const signal of ['SIGTERM', 'SIGINT'] as const)
     process.on(signal, () => {
       log('notice', `Received ${signal}. The daemons hand their work over, and end`);
@@ -72,4 +86,25 @@ async function serve(options: MachineOptions): Promise<void> {
   log('notice', `slotcache node ${site.host} is starting, version=${VERSION}, pid=${process.pid}, dir=${options.dir}`);
   await machine.run();
   log('notice', 'All daemons have ended');
+}
+
+function surroundingsOf(world: World, site: Site): Surroundings {
+  const { dir, 'secret-file': secretFile } = site.options;
+  return {
+    cards: new Cards(site.host, site.ports.card, firstKeysOf(site)),
+    processes: new Processes(world, site),
+    enter() {
+      mkdirSync(dir, { recursive: true });
+      // cachectl finds the directory of a running machine in this way.
+      process.chdir(dir);
+    },
+    readKey: () => readKey(secretFile),
+    connect({ password, servers }, tls) {
+      const access = { password, tls: tlsContextOf(tls) };
+      const logins = servers.map((server) => ({ ...server, ...access, name: `${server.host}:${server.port}` }));
+      return new Caller({ timers: world.timers, servers: logins, timeoutMs: CALL_MS_MAX, asksOnce: true });
+    },
+    // More people may read a log than may use the cache.
+    printUrl: (url) => world.log('notice', `Ready: ${withoutCredentials(url)} ('cachectl url' shows the password)`),
+  };
 }

@@ -3,12 +3,14 @@
  */
 import { join } from 'node:path';
 import type { Files } from '../../base';
+import type { ConfigSeat } from '../../operations/machines/layout';
 import { readState, writeState } from '../../platform/agent';
-import type { ConfigSeat } from './cards';
 import type { Keys } from './credentials';
+import type { StartLines } from './lines';
 
 export interface MachineRecord {
   readonly host: string;
+  /** The machines that have founded the config servers. */
   readonly peers: readonly string[];
   readonly port: number;
   readonly keys: Keys;
@@ -16,6 +18,19 @@ export interface MachineRecord {
   readonly cluster: string;
   /** The config servers, as they were last seen. */
   readonly configs: readonly ConfigSeat[];
+  /** Version 0.3.0 has none of the other fields. These three are as they were last seen too. */
+  readonly hosts?: readonly string[];
+  readonly shape?: Readonly<Record<'groups' | 'replicas', number>>;
+  readonly startLines?: StartLines;
+  /** Whether the cluster has listed the machine with this directory. */
+  readonly isListed?: boolean;
+  /** Whether the proxy gets workers for its cores, as in all clusters that were founded after 0.3.0. */
+  readonly fitsWorkers?: boolean;
+  /** See credentials.ts. */
+  readonly crossCertificates?: readonly string[];
+  /** See recovery.ts. */
+  readonly generation?: number;
+  readonly isRecovering?: boolean;
 }
 
 const FILE = 'machine.json';

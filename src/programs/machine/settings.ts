@@ -35,7 +35,7 @@ const nameFault = (name: string): string | null =>
   NAME.test(name) ? null : `${shownWord(name)} is neither a host name nor an IPv4 address; give it without a port`;
 
 function peersFault(peers: readonly string[]): string | null {
-  if (peers.length === 2) return 'two machines have no majority when one fails: name three';
+  if (peers.length === 2) return 'two machines have no majority when one fails: name three, or one that runs';
   if (peers.length > PEERS_MAX) return 'name three or five machines; further ones join with the same line';
   if (new Set(peers.map((peer) => peer.toLowerCase())).size < peers.length) return 'a machine is named twice';
   return peers.map(nameFault).find((fault) => fault !== null) ?? null;
@@ -46,7 +46,7 @@ const { loglevel, 'log-format': logFormat } = daemonSettings();
 const table = {
   peers: commaList([], {
     check: peersFault,
-    does: 'The first three or five machines, which run the config servers. The same on all machines, also on later ones.',
+    does: 'The first one, three or five machines; the same on all of them. A later machine names any that run.',
   }),
   'secret-file': text('', {
     does: 'File with the secret of the cluster. A change of it is followed without a restart.',
@@ -83,7 +83,7 @@ const table = {
     does: 'Memory for all daemons together. 0: the limit of the container or unit, or three quarters of the machine.',
   }),
   'replace-after': integer(60, {
-    does: 'Seconds after which a machine without data nodes takes the place of a silent one; 0 for never.',
+    does: 'Seconds after which the daemons of a silent machine are rebuilt on the others; 0 for never.',
   }),
   loglevel,
   'log-format': logFormat,
@@ -92,6 +92,8 @@ const table = {
 export const machineSettings = (): Settings<typeof table> => new Settings(table);
 
 export type MachineOptions = Settings<typeof table>['values'] & {
+  /** Whether the flags say `--replicas 0`. */
+  readonly wantsNoReplicas: boolean;
   /** What the user adds to the configuration of each kind of daemon. */
   readonly lines: Readonly<Record<DaemonKind, readonly Line[]>>;
 };
@@ -112,6 +114,8 @@ export function readOptions(commandLine: CommandLine): MachineOptions {
   const directives = Object.fromEntries(DAEMON_KINDS.map((kind) => [kind, directiveFor(kind)]));
   for (const [name] of commandLine.assignments)
     if (name.startsWith('maxmemory')) refuse(`--${name} is a setting of the data nodes: write --server ${name} …`);
+  if (commandLine.assignments.filter(([name]) => name.toLowerCase() === 'peers').length > 1)
+    refuse('--peers is given twice: name all in one list, as in --peers a,b,c');
   loadSettings(settings, commandLine, settingsFromDisk, { directives });
   const { values } = settings;
   const { peers } = values;
@@ -127,6 +131,7 @@ export function readOptions(commandLine: CommandLine): MachineOptions {
     dir: resolve(values.dir),
     'secret-file': resolve(values['secret-file']),
     replicas,
+    wantsNoReplicas: values.replicas === 0,
     lines,
   };
 }

@@ -6,18 +6,18 @@ import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
-import { hostname, networkInterfaces, totalmem } from 'node:os';
+import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { formatMemory, GIB, memoryLimitBytes, MIB, realFiles, systemReason } from '../../base';
 import { isLoopback } from '../../net';
+import { NODE_BYTES_MIN } from '../../operations/machines/memory';
 import { freePort, portOwner } from '../local/ports';
 import { readKey } from './credentials';
-import { checkLines } from './daemons';
-import { NODE_BYTES_MIN } from './placement';
+import { checkLines, type Entrance } from './lines';
 import { readRecord, type MachineRecord } from './record';
 import { portsOf, refuse, type MachineOptions, type Ports } from './settings';
 
-export interface Site {
+export interface Site extends Entrance {
   readonly options: MachineOptions;
   readonly ports: Ports;
   readonly host: string;
@@ -27,6 +27,11 @@ export interface Site {
   /** The address at which programs of this machine reach its daemons. */
   readonly localAddress: string;
   readonly metricsAddress: string;
+  /** The files that the user's settings name. */
+  readonly files: readonly string[];
+  /** Where programs of this machine reach a proxy without a plain port; else null. */
+  readonly proxySocket: string | null;
+  readonly cores: number;
   readonly proxyBytes: number;
   readonly dataBytes: number;
   /** The key of the secret file, and the record, at the start. */
@@ -36,6 +41,7 @@ export interface Site {
 
 const LOOPBACK = '127.0.0.1';
 const ZONE_CHARS_MAX = 64;
+const SOCKET_PATH_BYTES_MAX = 103;
 /** The rest of a machine is left to its system, and to the cache of the append-only files. */
 const MACHINE_SHARE = 3 / 4;
 /** This program and a config server. */
@@ -49,7 +55,8 @@ const FILES_OF_OTHERS = ['dump.rdb', 'appendonlydir', 'raft', 'nodes'];
 /** @throws CacheError BAD_SETTING, FILE_FAILED */
 export async function examineSite(options: MachineOptions): Promise<Site> {
   const key = readKey(options['secret-file']);
-  await checkLines(options.lines);
+  const ports = portsOf(options.port);
+  const given = await checkLines(options.lines, ports);
   checkDirectory(options.dir);
   const record = readRecord(realFiles, options.dir);
   const localAddresses = await Promise.all(options.peers.map(localAddressOf));
@@ -61,18 +68,29 @@ export async function examineSite(options: MachineOptions): Promise<Site> {
   const isShared = localPeers.some((peer) => peer !== host);
   const bind = options.bind || (isShared || isLoopback(host) || host === 'localhost' ? address : null);
   const localAddress = bind === null || bind === '0.0.0.0' ? LOOPBACK : bind;
+  const sharers = isShared ? Math.max(2, localPeers.length) : 1;
   return {
     options,
-    ports: portsOf(options.port),
+    ports,
+    ...given,
+    proxySocket: given.plainPort === 0 ? socketOf(options) : null,
+    cores: availableParallelism() / sharers,
     host,
     zone: options.zone || host.slice(0, ZONE_CHARS_MAX),
     bind,
     localAddress,
     metricsAddress: options['metrics-bind'] || (isLoopback(localAddress) ? localAddress : LOOPBACK),
-    ...divideMemory(options, isShared ? Math.max(2, localPeers.length) : 1, record === null),
+    ...divideMemory(options, sharers, record === null),
     key,
     record,
   };
+}
+
+function socketOf({ dir, lines }: MachineOptions): string {
+  const path = lines.proxy.find(([name]) => name === 'unixsocket')?.[1] ?? join(dir, 'nodes/proxy/socket');
+  if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
+    refuse(`'${path}' is too long for a socket: give a shorter --dir`);
+  return path;
 }
 
 function checkDirectory(directory: string): void {
@@ -93,8 +111,8 @@ function checkRecord({ dir, peers, port }: MachineOptions, host: string, record:
     refuse(`'${dir}' has '${found}' of another program. Give an empty --dir; 'cachectl restore' loads RDB files later`);
   }
   const remedy = 'For another cluster or machine, give an empty --dir';
-  if (String(record.peers) !== String(peers))
-    refuse(`'${dir}' belongs to a cluster with --peers ${String(record.peers)}, which never change. ${remedy}`);
+  if (record.cluster === '' && String(record.peers) !== String(peers))
+    refuse(`'${dir}' belongs to a cluster with --peers ${String(record.peers)}, which has not formed yet. ${remedy}`);
   if (record.host !== host) refuse(`'${dir}' belongs to the machine ${record.host}, and this is ${host}. ${remedy}`);
   if (record.port !== port) refuse(`'${dir}' belongs to a cluster with --port ${record.port}. ${remedy}`);
 }
@@ -161,11 +179,11 @@ function divideMemory(
 }
 
 /** Daemons that an earlier run has left behind may keep their ports, because they are adopted. @throws CacheError BAD_SETTING */
-export async function checkPorts({ bind, metricsAddress, options, ports }: Site): Promise<void> {
+export async function checkPorts({ bind, metricsAddress, options, ports, tlsPort }: Site): Promise<void> {
   const groups = Array.from({ length: options.groups }, (_, i) => ports.ofGroup(i + 1));
   const ofDaemons = [ports.proxy, ports.config, ...groups];
   const all = [
-    ...[ports.card, ports.peer, ...ofDaemons].map((port) => [bind ?? '0.0.0.0', port] as const),
+    ...[ports.card, ports.peer, ...ofDaemons, tlsPort || ports.proxy].map((port) => [bind ?? '0.0.0.0', port] as const),
     ...ofDaemons.map((port) => [metricsAddress, ports.metricsOf(port)] as const),
   ];
   for (const [address, port] of all) {

@@ -29,7 +29,7 @@ const USER = 'slotcache';
 const SERVICE = 'slotcache.service';
 const UNIT_PATH = `/etc/systemd/system/${SERVICE}`;
 const OWN_FILE =
-  /^(lost\+found|nodes|(machine\.json|cachectl\.json|password|authorities\.pem)(\.new)?|former-.+|slotcache\.lock\..+)$/;
+  /^(lost\+found|nodes|(machine\.json|cachectl\.json|password|recover|authorities\.pem)(\.new)?|former-.+|slotcache\.lock\..+)$/;
 const OTHERS_MAY_ENTER = 0o001;
 
 export async function installService(commandLine: CommandLine, options: MachineOptions): Promise<void> {
@@ -40,7 +40,7 @@ export async function installService(commandLine: CommandLine, options: MachineO
     refuse("this machine has no systemd; run the line without 'install'");
   const program = realpathSync(process.argv[1]);
   const { dir, 'secret-file': secretFile } = options;
-  for (const path of [process.execPath, program, secretFile, dir]) checkReachable(path);
+  for (const path of [process.execPath, program, secretFile, dir, SERVICE_SETTINGS]) checkReachable(path);
   const site = await examineSite(options);
   checkOnlyOwnFiles(options);
   if (!existsSync(UNIT_PATH)) await checkPorts(site);
@@ -48,10 +48,18 @@ export async function installService(commandLine: CommandLine, options: MachineO
 
   if (spawnSync('id', [USER]).status !== 0) run('useradd', '--system', '--user-group', '--no-create-home', USER);
   const group = Number(run('id', '-g', USER));
+  for (const path of site.files) {
+    if (spawnSync('runuser', ['-u', USER, '--', 'test', '-r', path]).status === 1)
+      refuse(
+        `the user ${USER} cannot read ${path}. Run 'chgrp ${USER} ${path}; chmod g+r ${path}', and check its folders`,
+      );
+  }
   mkdirSync(dir, { recursive: true });
   chmodSync(dir, 0o700);
   run('chown', '-R', `${USER}:`, dir);
-  mkdirSync(dirname(SERVICE_SETTINGS), { recursive: true });
+  // The umask of root must not keep the service out.
+  if (mkdirSync(dirname(SERVICE_SETTINGS), { recursive: true }) !== undefined)
+    chmodSync(dirname(SERVICE_SETTINGS), 0o755);
   const flags = commandLine.assignments.filter(([name]) => !/^(dir|secret-file)$/i.test(name));
   const lines = [['dir', [dir]] as const, ['secret-file', [secretFile]] as const, ...flags];
   const settings = lines.map(([name, words]) => lineText([name, ...words])).join('');

@@ -23,7 +23,7 @@ import { HASH_LIMIT } from '../tables/tables';
 import { Converter } from './converter';
 import { HotValues, type HotValueOwner } from './hot-values';
 
-/** An RDB has this auxiliary field if its node compressed values, so that they may not fit otherwise. */
+/** An RDB has this auxiliary field if its node compressed values, so that they may not fit otherwise. It is a note too. */
 export const COMPRESSED_FIELD = 'slotcache-compressed';
 
 /** The queue and the hot values may each have this share of the data, but no more than that share of the limit. */
@@ -57,15 +57,17 @@ export class Compression implements HotValueOwner {
   isActive = false;
   /** Whether `catchUp` must be called after this command. */
   isBehind = false;
+  /** Whether the data come from a node that compresses, or from its files. */
+  isInherited = false;
   /** The time that was spent on anything but reads. */
   workMs = 0;
   readonly converter: Converter;
 
   private hot: HotValues | null = null;
   private host: CompressionHost | null = null;
+  private isWanted = false;
+  /** Whether it is wanted or inherited. */
   private isOn = false;
-  /** It equals `isOn`, except while data are loaded that another node had compressed. */
-  private takesNew = false;
   private limitBytes = Infinity;
   private budgetBytes = PLAIN_BYTES_MIN;
   /** Three entries for each key: database, slot and hash. */
@@ -95,7 +97,7 @@ export class Compression implements HotValueOwner {
 
   /** `kept` means that it is off, but that the values would not fit if they were plain. */
   get state(): 'on' | 'off' | 'expanding' | 'kept' {
-    if (this.takesNew) return 'on';
+    if (this.isOn) return this.isWanted || this.fitsPlain ? 'on' : 'kept';
     if (this.keyspace.records.compressed.count === 0) return 'off';
     return this.fitsPlain ? 'expanding' : 'kept';
   }
@@ -119,20 +121,21 @@ export class Compression implements HotValueOwner {
     this.keyspace.records.compressed.clockMs = host.clockMs;
   }
 
-  turn(isOn: boolean): void {
+  turn(isWanted: boolean): void {
+    const isOn = isWanted || this.isInherited;
+    this.isWanted = isWanted;
     if (isOn === this.isOn) return;
-    this.isOn = this.takesNew = isOn;
+    this.isOn = isOn;
     this.hot ??= new HotValues(this);
     this.activate();
     if (isOn) this.beginSweep();
     else this.sweep = null;
   }
 
-  /** Compresses new values until the next tick, even if compression is off. Only a keyspace with a limit does so. */
-  force(): void {
-    if (this.host === null || this.takesNew) return;
-    this.takesNew = true;
-    this.activate();
+  /** Compresses even if that is not wanted here. Only a keyspace with a limit does so. */
+  inherit(isInherited: boolean): void {
+    this.isInherited = isInherited && this.host !== null;
+    this.turn(this.isWanted);
   }
 
   // ── within a command: each is about the key that the database has looked up last ─────────────────────────────
@@ -142,7 +145,7 @@ export class Compression implements HotValueOwner {
   }
 
   added(database: Database, record: Address): void {
-    if (this.takesNew) this.enqueue(database, record);
+    if (this.isOn) this.enqueue(database, record);
   }
 
   /** The record has taken the place of one with this form and size. `isEdit` says whether it has kept its bytes. */
@@ -155,7 +158,7 @@ export class Compression implements HotValueOwner {
     } else if (form === FORM_WAITING) {
       records.setForm(record, form);
       this.countQueued(records.sizeOf(record) - bytes);
-    } else if (this.takesNew || form === FORM_COMPRESSED) {
+    } else if (this.isOn || form === FORM_COMPRESSED) {
       this.enqueue(database, record);
     }
   }
@@ -231,7 +234,6 @@ export class Compression implements HotValueOwner {
   tick(): void {
     if (!this.isActive) return;
     const { eviction, nowMs } = this.keyspace;
-    this.takesNew = this.isOn;
     if (this.state === 'off' && !this.isBusy) return this.deactivate();
     this.measure();
     this.rested = this.resting;
@@ -291,7 +293,7 @@ export class Compression implements HotValueOwner {
     return this.keyspace.eviction.usedBytes;
   }
 
-  private get fitsPlain(): boolean {
+  get fitsPlain(): boolean {
     return this.usedBytes + this.keyspace.records.compressed.savedBytes <= this.limitBytes * AMPLE_SHARE;
   }
 
@@ -342,7 +344,7 @@ export class Compression implements HotValueOwner {
   private convert(database: Database, slot: number, hash: number): void {
     const { converter, found } = this;
     const { records } = this.keyspace;
-    const expands = !this.takesNew && this.fitsPlain;
+    const expands = !this.isOn && this.fitsPlain;
     const isHeld = this.hot?.isHeld(database, hash) === true;
     try {
       for (let i = database.keys.collectHash(slot, hash >>> 0, found) - 1; i >= 0; i--) {
@@ -437,7 +439,7 @@ export class Compression implements HotValueOwner {
     return hashes.filter((_, i) =>
       records.isCompressed(found[i])
         ? state === 'expanding' || this.isOutdated(found[i])
-        : state === 'on' && this.isWorthTrying(database) && this.mayCompress(found[i]),
+        : this.isOn && this.isWorthTrying(database) && this.mayCompress(found[i]),
     );
   }
 }

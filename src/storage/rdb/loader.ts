@@ -218,7 +218,7 @@ export class RdbLoader {
   }
 
   private followCompression(): void {
-    if (!this.isTrial && this.aux.has(COMPRESSED_FIELD)) this.keyspace.compression.force();
+    if (!this.isTrial && this.aux.has(COMPRESSED_FIELD)) this.keyspace.compression.inherit(true);
   }
 
   private compress(): void {

@@ -14,7 +14,8 @@ import { fixedWord } from '../journal';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
 import { NO_EXPIRY, TYPE_STRING } from '../memory/records';
-import { noteOf, SWEEP_MARK } from '../notes';
+import { COMPRESSED_FIELD } from '../compression/compression';
+import { CHANGES_MARK, noteOf, SWEEP_MARK } from '../notes';
 import { beginCommand, beginPart, writeNumber, writeSet } from './command-words';
 import { PartFormat, type LargeValue, type SnapshotFormat } from './format';
 
@@ -39,7 +40,8 @@ export class CommandFormat extends PartFormat implements SnapshotFormat {
   }
 
   begin(out: Output): void {
-    for (const [name, text] of this.aux) if (name === SWEEP_MARK) writeCommand(out, noteOf(name, text));
+    for (const [name, text] of this.aux)
+      if ([SWEEP_MARK, CHANGES_MARK, COMPRESSED_FIELD].includes(name)) writeCommand(out, noteOf(name, text));
     for (const library of this.functions) {
       beginCommand(out, 3, FUNCTION);
       out.constant(LOAD);

@@ -2,7 +2,7 @@
  * Settings and libraries that are given to all servers, with restarts, failovers and outages, on virtual time.
  */
 import { expect, test } from 'vitest';
-import { ConfigState } from '../../../src/nodes/config';
+import { ConfigState, type StatusReply } from '../../../src/nodes/config';
 import { play, SLOT, type VirtualStage } from '../moves/virtual-stage';
 import { rounds } from '../../rounds';
 import { send } from '../../sim/real-nodes/script';
@@ -111,6 +111,61 @@ slowTest('a direct change at all owners is adopted, and one at a single master i
     await stage.runFor(11_000);
     expect(await callMasters(stage)).toEqual([2]);
     expect(await stage.tell(stage.masterOf(1), 'FCALL p 0')).toEqual([7]);
+  }),
+);
+
+slowTest.each(['a switch', 'a dead master', 'a dead leader'])('%s takes no direct change back', (event) =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    await stage.move(SLOT, 2);
+    await stage.viaProxy(load(1), load(1, 'gone', 'g'), `CONFIG SET ${EVENTS} Ex`);
+    await stage.runFor(6000);
+    for (const group of [1, 2])
+      await stage.tell(stage.masterOf(group), load(2), 'FUNCTION DELETE gone', `CONFIG SET ${EVENTS} Eg`, 'WAIT 1 0');
+    if (event === 'a switch') await stage.ask('GROUP', 'SWITCH', 1);
+    else (event === 'a dead master' ? stage.masterOf(1) : stage.leader!).kill();
+    await stage.runFor(16_000);
+    await stage.recover();
+    expect([await callMasters(stage), eventsAt(stage)]).toEqual([[2], ['gE']]);
+    expect(await stage.viaProxy('FCALL g 1 {t}a')).toEqual([NOT_FOUND]);
+  }),
+);
+
+slowTest('a proxy gets the settings of the cluster after a restart too, and status names what is not met', () =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    await stage.ask('COMMON', 'SET', 'proxy-setting', 'drain-timeout', 2000);
+    stage.proxies[0].kill();
+    await stage.recover();
+    expect(stage.proxies.map(({ node }) => node.settings.values['drain-timeout'])).toEqual([2000, 2000]);
+    await stage.ask('COMMON', 'SET', 'proxy-setting', 'workers', 2);
+    await stage.ask('COMMON', 'SET', 'setting', 'hz', 'many');
+    await stage.tell(stage.membersOf(1, 'replica')[0], 'CONFIG SET maxmemory-policy allkeys-lru');
+    await stage.runFor(4000);
+    const { notes, problems } = (await stage.ask('STATUS')) as StatusReply;
+    expect(new Set(problems!.map(({ health }) => health))).toEqual(
+      new Set(['restart-pending', 'setting-refused', 'settings-differ']),
+    );
+    expect(notes).toEqual([expect.stringContaining("drain-timeout is '2000' for the cluster")]);
+  }),
+);
+
+slowTest('a switch evicts nothing: a small replica is refused, and one without the setting compresses', () =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    const [master, [replica]] = [stage.masterOf(1), stage.membersOf(1, 'replica')];
+    await stage.tell(master, 'CONFIG SET maxmemory 3mb maxmemory-policy allkeys-lru value-compression yes');
+    await stage.tell(replica, 'CONFIG SET maxmemory 100kb maxmemory-policy allkeys-lru');
+    const write = (from: number) =>
+      stage.viaProxy(
+        ...Array.from({ length: 4000 }, (_, i) => `SET {t}${from + i} ${`name:${i},`.padEnd(1000, 'some-text')}`),
+      );
+    await write(0);
+    await stage.runFor(1000);
+    await expect(stage.ask('GROUP', 'SWITCH', 1)).rejects.toThrow('could keep only 100 KiB');
+    await stage.tell(replica, 'CONFIG SET maxmemory 3mb');
+    await stage.runFor(1000);
+    await stage.ask('GROUP', 'SWITCH', 1);
+    await stage.runFor(2000);
+    await write(4000);
+    expect(await stage.tell(replica, 'DBSIZE')).toEqual([8000]);
   }),
 );
 

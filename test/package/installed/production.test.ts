@@ -74,6 +74,7 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
 
   await follow(section('Set up'));
   expect(await placesOf(a)).toEqual(['a,b,c']);
+  await redis('SET greeting hello');
   expect(await redis("CONFIG GET '*pass*' '*auth*'")).not.toMatch(/[0-9a-f]{32}/);
   expect(await redis('CONFIG SET server-password wrong')).toMatch(/^NOPERM/);
   expect(await a.run('redis-cli -h b -p 7001 PING 2>&1 || true')).not.toMatch(/PONG|NOAUTH/);
@@ -107,6 +108,7 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
   onTestFinished(() => writer.stop());
   await follow(section('Settings'));
   expect(await redis('CONFIG GET maxmemory-policy')).toContain('allkeys-s3fifo');
+  await a.run(UNTIL_HEALTHY);
   await follow(section('Add groups'));
   expect(await placesOf(a)).toEqual(['a,b,c', 'a,b,c']);
   await boot('d');
@@ -147,10 +149,17 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
   await a.run('cachectl dump /tmp/dump\ncachectl restore --flush /tmp/dump');
   await expectAllKeys();
 
-  await Promise.all(['b', 'c'].map(boot));
-  for (const name of ['b', 'c']) await setUpAgain(name);
+  const [takeOut, takeBack] = section('Take a machine out');
+  await follow([takeOut]);
+  await a.run(`${UNTIL_HEALTHY}\ntest $(cachectl configs | grep -cw c) = 0`);
+  expect(await placesOf(a)).toEqual([1, 2].map(() => `${zones.all[3].host},a,b`));
+  await Promise.all(['b', 'd'].map(boot));
+  await a.run("until cachectl status 2>&1 | grep 'machines recover'; do sleep 1; done");
   await follow(section('If most machines'));
-  await a.run(UNTIL_HEALTHY);
+  await expectAllKeys();
+  await setUpAgain('b');
+  await follow([takeBack]);
+  await a.run(`${UNTIL_HEALTHY}\ncachectl restore --flush /root/rescue.dump`);
   await expectAllKeys();
   expect([...untried]).toEqual([]);
 });
@@ -176,13 +185,13 @@ test
     URL=$(cachectl --node-dir 1 url)
     redis-cli -u $URL SET greeting hello
     ${UNTIL_HEALTHY}
-    for i in 1 2 3; do until grep -q "Ready: \${URL%@*}@127.0.0.$i:6380" /project/trial-$i.log; do sleep 0.2; done; done`);
+    for i in 1 2 3; do until grep -q "Ready: .*127.0.0.$i:6380" /project/trial-$i.log; do sleep 0.2; done; done`);
 
     const refusal = (flags: string): Promise<string> => machine.run(`slotcache node ${flags} && exit 1\ntest ! -e 5`);
     const fourth = '--host 127.0.0.4 --dir 5';
     expect(await refusal(`$PEERS --secret-file other ${fourth}`)).toContain('127.0.0.1 has another secret');
-    expect(await refusal(`$PEERS,127.0.0.4 --secret-file secret ${fourth}`)).toContain(
-      'has --peers 127.0.0.1,127.0.0.2,127.0.0.3',
+    expect(await machine.run('cat /project/trial-*.log')).not.toContain(
+      new URL(await machine.run('echo $URL')).password,
     );
     expect(await refusal('$PEERS --secret-file secret --host 127.0.0.1 --dir 5')).toMatch(
       /port 6389 is in use by .*slotcache node/,
@@ -209,9 +218,28 @@ test
     until cachectl configs | grep -q 127.0.0.4; do sleep 1; done
     ${UNTIL_HEALTHY}`);
     expect(await placesOf(machine)).toEqual(['127.0.0.1,127.0.0.3,127.0.0.4']);
-    expect(await refusal('$PEERS --secret-file other --host 127.0.0.2 --dir 2')).toContain(
-      'is not that of the cluster',
-    );
+
+    // A damaged replica is reported with its own error, and the remedy works as it is printed.
+    const found = await machine.run(`kill -STOP $(pids 4/nodes/group-1)
+    for file in 4/nodes/group-1/appendonlydir/*.rdb; do printf damaged! | dd of=$file bs=1 seek=20 conv=notrunc; done
+    kill -9 $(pids 4/nodes/group-1)
+    until cachectl status | grep -B1 'rm -r' | grep -A1 '[.]rdb'; do sleep 1; done`);
+    await machine.run(`${/'(rm -r .*?)'/.exec(found)![1]}\n${UNTIL_HEALTHY}`);
+
+    // Adopted daemons get new flags, here for TLS alone. A new secret must still reach that proxy.
+    const overTls = await machine.run(`
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=cache -keyout key.pem -out cert.pem 2>&1
+    kill -9 $(cat 4.pid); wait $(cat 4.pid) || true
+    until cachectl status | grep unsupervised; do sleep 1; done
+    PEERS="$PEERS --proxy port 0 --proxy tls-port 6381 --proxy tls-cert-file $PWD/cert.pem --proxy tls-key-file $PWD/key.pem --proxy workers 2"
+    start 4
+    until FORMER=$(cachectl --node-dir 4 url | grep ^rediss); do sleep 1; done
+    cp other secret
+    until grep 'accepts only one secret' /project/trial-4.log; do sleep 1; done
+    ${UNTIL_HEALTHY}
+    redis-cli -h 127.0.0.4 -p 6380 PING || true
+    for url in $FORMER $(cachectl --node-dir 4 url); do redis-cli --no-auth-warning --cacert cert.pem -u $url GET greeting; done`);
+    expect(overTls).toMatch(/Connection refused\nhello\nhello$/);
   },
 );
 

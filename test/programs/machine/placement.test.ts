@@ -1,7 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GIB, MIB } from '../../../src/base';
-import { limitOf, planOf, type Host, type Layout, type PlacedMember } from '../../../src/programs/machine/placement';
+import { capacityAdvice, capacityOf, whyShapeFails } from '../../../src/operations/machines/capacity';
+import type { Host, Layout, PlacedMember } from '../../../src/operations/machines/layout';
+import { limitOf, roomIn } from '../../../src/operations/machines/memory';
+import { planOf } from '../../../src/operations/machines/placement';
+
+/** Groups that have so many GiB each, and are full. */
+const sizesOf = (...gibs: number[]): Layout['sizes'] =>
+  new Map(gibs.map((gib, i) => [i + 1, { usedBytes: gib * GIB, maxBytes: gib * GIB, evicts: true }]));
 
 const hostOf = (host: string, more: Partial<Host> = {}): Host => ({
   host,
@@ -28,8 +35,12 @@ function layoutOf(hosts: string, places: readonly string[], more: Partial<Layout
     isMoving: false,
     hosts: hosts.split('').map((host) => hostOf(host)),
     lost: [],
+    draining: [],
+    gone: [],
+    mayEvict: false,
+    sizes: sizesOf(...places.map(() => 0)),
     members: places.flatMap((each, i) => each.split('').map((host, k) => memberOf(host, i + 1, { isMaster: k === 0 }))),
-    configs: ['a', 'b', 'c'].map((host, i) => ({ host, id: i + 1, isUp: hosts.includes(host) })),
+    configs: ['a', 'b', 'c'].map((host, i) => ({ host, id: i + 1, isUp: hosts.includes(host), votes: true })),
     proxies: [],
     ...more,
   };
@@ -95,7 +106,7 @@ test('with any zones and sizes, the moves end, and take no zone and no memory fr
       const zonesOf = (layout: Layout, group: number): number =>
         new Set(placesOf(layout, group).map((name) => hosts.find(({ host }) => host === name)!.zone)).size;
       const leastLimitOf = (layout: Layout): number =>
-        Math.min(...ids.map((id) => limitOf(layout, planOf(layout), id, null, 0)));
+        Math.min(...ids.map((id) => limitOf(layout, planOf(layout).seats, { host: '', group: id }, null, 0)));
       for (const id of ids) expect(zonesOf(grown, id)).toBeGreaterThanOrEqual(zonesOf(founded, id));
       expect(leastLimitOf(grown)).toBeGreaterThanOrEqual(leastLimitOf(founded));
     }),
@@ -120,7 +131,7 @@ test('nothing moves for a small difference in memory, during a move of slots, or
   ).toBeNull();
 });
 
-test('a lost machine is replaced only by an empty one of its size, and only if the config servers miss it too', () => {
+test('a lost machine is replaced only where its data fit, and only if the config servers miss it too', () => {
   const withC = (more: Partial<PlacedMember>): PlacedMember[] => [
     memberOf('a', 1, { isMaster: true }),
     memberOf('b', 1),
@@ -128,14 +139,16 @@ test('a lost machine is replaced only by an empty one of its size, and only if t
   ];
   const layout = layoutOf('abd', ['abc'], {
     lost: ['c'],
+    sizes: sizesOf(4),
     members: withC({ state: 'down' }),
     proxies: [{ host: 'c', address: 'c:6380' }],
   });
   expect(planOf(layout).changes).toEqual([
     ['GROUP REMOVE', 1, 'c:7001'],
+    ['MACHINE SET', 'c', 'STATE', 'replaced'],
     ['CONFIG REMOVE', 3],
-    ['PROXY DEREGISTER', 'c:6380'],
   ]);
+  expect(planOf({ ...layout, gone: ['c'], lost: [] }).changes).toContainEqual(['PROXY DEREGISTER', 'c:6380']);
   const [a, b] = layout.hosts;
   const others: Partial<Layout>[] = [
     { lost: [] },
@@ -145,7 +158,8 @@ test('a lost machine is replaced only by an empty one of its size, and only if t
     { members: withC({ state: 'down', isMaster: true }) },
     { configs: layout.configs.map((each) => ({ ...each, isUp: true })) },
   ];
-  for (const other of others) expect(planOf({ ...layout, ...other }).changes).toEqual([]);
+  for (const other of others)
+    expect(planOf({ ...layout, ...other }).changes.filter(([name]) => name !== 'CONFIG REMOVE')).toEqual([]);
   const after = planOf(layoutOf('abd', ['ab'], { configs: layout.configs.slice(0, 2) }));
   expect([after.seats.at(-1), after.newConfig]).toEqual([{ host: 'd', group: 1 }, 'd']);
 });
@@ -157,7 +171,7 @@ test('a group for which no machine has room is reported', () => {
 
 test('the memory of a group is that of its fullest machine, and follows its slots', () => {
   const limitIn = (layout: Layout, group: number, currentGib: number | null, slots = 512): number =>
-    limitOf(layout, planOf(layout), group, currentGib && currentGib * GIB, slots) / GIB;
+    limitOf(layout, planOf(layout).seats, { host: 'a', group }, currentGib && currentGib * GIB, slots) / GIB;
   const calm = layoutOf('abcd', ['abc', 'bcd']);
   expect(limitIn(calm, 1, 6)).toBe(3);
   const growing = layoutOf('abc', ['abc', 'bca'], { isMoving: true });
@@ -167,4 +181,33 @@ test('the memory of a group is that of its fullest machine, and follows its slot
   expect([limitIn(shrinking, 1, 3), limitIn(shrinking, 2, 3)]).toEqual([6, 3]);
   // The silent machine may be the smallest.
   expect(limitIn(layoutOf('ab', ['abc']), 1, 2)).toBe(2);
+});
+
+test('no limit falls below the data, unless the operator accepts evictions', () => {
+  const hosts = [hostOf('a'), hostOf('b'), hostOf('c', { dataBytes: GIB })];
+  const layout = layoutOf('', ['abc'], { hosts, sizes: sizesOf(2) });
+  const roomAt = (host: string, more: Partial<Layout> = {}): number =>
+    roomIn(limitOf({ ...layout, ...more }, layout.members, { host, group: 1 }, 6 * GIB, 1024));
+  for (const { host } of hosts) expect(roomAt(host)).toBeGreaterThanOrEqual(2 * GIB);
+  expect([roomAt('a', { sizes: new Map() }), roomAt('a', { mayEvict: true })]).toEqual([roomIn(6 * GIB), roomIn(GIB)]);
+});
+
+test('a drained machine gives up each member after its successor has come', () => {
+  const drained = settle(layoutOf('abcd', ['abc', 'bad'], { draining: ['a'] }), (layout) => {
+    for (const group of [1, 2]) expect(placesOf(layout, group).length).toBeGreaterThan(2);
+  });
+  expect([countOn(drained, 'a'), planOf(drained).newConfig]).toEqual([0, 'd']);
+});
+
+test('idle memory is named with the shape that uses it, and a shape that does not fit is refused', () => {
+  const [three, five] = ['abc', 'abcde'].map((hosts) => layoutOf(hosts, ['abc']));
+  expect([capacityAdvice(three), capacityAdvice(five)]).toEqual([null, expect.stringContaining('--groups 5')]);
+  expect(capacityOf(five, { groups: 5, replicas: 2 }) / capacityOf(three)).toBeGreaterThan(1.5);
+  const large = three.hosts.map((host) => ({ ...host, dataBytes: 46 * GIB }));
+  expect(capacityAdvice({ ...three, hosts: large })).toContain('--groups 2');
+  expect(whyShapeFails(three, { groups: 1, replicas: 3 })).toContain('need 4 machines');
+  expect(whyShapeFails(three, { groups: 30, replicas: 2 })).toContain('no room');
+  const sizes = sizesOf(capacityOf(three) / GIB);
+  expect(whyShapeFails({ ...three, sizes }, { groups: 5, replicas: 2 })).toContain('move-may-evict');
+  expect(whyShapeFails({ ...five, sizes }, { groups: 5, replicas: 2 })).toBeNull();
 });

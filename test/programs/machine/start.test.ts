@@ -11,6 +11,7 @@ import { admit, foundingOf } from '../../../src/programs/machine/admission';
 import { Cards, type Card } from '../../../src/programs/machine/cards';
 import {
   applicationPasswordOf,
+  crossSigned,
   fingerprintOf,
   internalPasswordOf,
   readKey,
@@ -50,7 +51,8 @@ async function siteOf(
   dir = mkdtempSync(join(folder, 'dir-')),
 ): Promise<Site> {
   if (record !== null) writeRecord(realFiles, dir, record);
-  const line = `--peers ${String(PEERS)} --host ${PEERS[0]} --memory-limit 4gb ${flags}`.trim().split(' ');
+  const peers = flags.startsWith('--peers') ? '' : `--peers ${String(PEERS)}`;
+  const line = `${peers} --host ${PEERS[0]} --memory-limit 4gb ${flags}`.trim().split(' ');
   return examineSite(readOptions(parseCommandLine(['--dir', dir, '--secret-file', secretFile, ...line])));
 }
 
@@ -63,6 +65,9 @@ function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
     founding: foundingOf(site),
     cluster: '',
     configs: [],
+    generation: 0,
+    fitsWorkers: false,
+    crossCertificates: [],
     dataBytes: 1,
     groups: [],
   };
@@ -125,6 +130,11 @@ test.each([
   ['--peers a,b', 'two machines have no majority'],
   ['--peers a,b,A', 'named twice'],
   ['--peers a:6390,b,c', 'without a port'],
+  ['--peers a --peers b', 'given twice'],
+  ['--proxy tls-port 6381 --proxy tls-cert-file /no/such/file', 'cannot be read'],
+  ['--proxy tls-port 6381 --proxy tls-cert-file cert.pem', 'absolute path'],
+  ['--proxy tls-port 6381', 'tls-cert-file'],
+  ['--proxy port 0', 'needs --proxy tls-port'],
   ['--replicas 3', '3 replicas need 4 machines'],
   ['--memory-limit 500mb', 'need 640mb of memory'],
   ['--groups 20', 'of memory, but have 4gb'],
@@ -142,7 +152,9 @@ test.each([
 });
 
 test('the directory of another cluster, machine or program is refused', async () => {
-  await expect(siteOf('', { ...RECORD, peers: ['a', 'b', 'c'] })).rejects.toThrow('a cluster with --peers a,b,c');
+  await expect(siteOf('', { ...RECORD, cluster: '', peers: ['a', 'b', 'c'] })).rejects.toThrow(
+    'a cluster with --peers a,b,c',
+  );
   await expect(siteOf('', { ...RECORD, host: PEERS[1] })).rejects.toThrow('belongs to the machine 127.0.0.2');
   await expect(siteOf('--port 7380', RECORD)).rejects.toThrow('a cluster with --port 6380');
   const dir = mkdtempSync(join(folder, 'dir-'));
@@ -166,13 +178,13 @@ test('a new machine waits for all peers, and gives up only if most contradict it
   expect(admit(site, [{ ...b, cluster: 'one', founding: '--groups 2' }], [])).toMatchObject({ cluster: 'one' });
 });
 
-test('a machine starts with another secret than its own only if the others know that one', async () => {
+test('a machine with a new secret starts with its former one, unless the others have left that', async () => {
   const site = await siteOf('', { ...RECORD, keys: { used: OTHER_KEY, other: null } });
   const accepting = (...keys: string[]): Card[] => [
     cardOf(site, PEERS[1], { cluster: 'one', accepts: keys.map(fingerprintOf) }),
   ];
-  expect(() => admit(site, accepting(OTHER_KEY), [])).toThrow('is not that of the cluster');
-  expect(admit(site, accepting(OTHER_KEY, KEY), [])).toMatchObject({ keys: { used: OTHER_KEY, other: KEY } });
+  expect(admit(site, accepting(OTHER_KEY), [])).toMatchObject({ keys: { used: OTHER_KEY } });
+  expect(admit(site, accepting(OTHER_KEY, KEY), [])).toMatchObject({ keys: { used: OTHER_KEY } });
   expect(admit(site, accepting(KEY), [])).toMatchObject({ keys: { used: KEY, other: null } });
 });
 
@@ -193,4 +205,13 @@ test('a card is given only to a machine with the secret, and only under its own 
   const trusting = open('b', OTHER_KEY);
   trusting.tls = served.tls;
   expect(await reasonFor(trusting, '127.0.0.1')).toContain('another secret');
+
+  // After two changes of the secret, a client that trusts any of the three authorities can connect.
+  const last = 'cd'.repeat(32);
+  served.useKeys({ used: last, other: null }, crossSigned(crossSigned([], KEY, OTHER_KEY), OTHER_KEY, last));
+  for (const used of [KEY, OTHER_KEY, last]) {
+    const client = Object.assign(open('b', last), { tls: tlsOf({ used, other: null }, 'b') });
+    expect((await client.read(['127.0.0.1'])).cards).toEqual([card]);
+  }
+  expect(await reasonFor(open('b', 'ef'.repeat(32)), '127.0.0.1')).toContain('another secret');
 });

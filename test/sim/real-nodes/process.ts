@@ -28,6 +28,7 @@ export class Process<Node extends RealNode = RealNode> {
   node!: Node;
   host!: Host;
   disk = new SimulatedDisk(new Random(1));
+  hostName = HOST;
   isReady = false;
   /** Called when a run has loaded its files, and when it has ended. */
   onReady: () => void = () => undefined;
@@ -53,7 +54,7 @@ export class Process<Node extends RealNode = RealNode> {
   }
 
   get address(): string {
-    return `${HOST}:${this.port}`;
+    return `${this.hostName}:${this.port}`;
   }
 
   start(): void {
@@ -61,7 +62,7 @@ export class Process<Node extends RealNode = RealNode> {
     const { network, random, time } = cluster;
     // The machine has power again, so it resets the connections of the former run.
     if (this.ended.length > 0) this.host.isPowered = true;
-    this.host = network.newHost(this.port, HOST, this.clockRate);
+    this.host = network.newHost(this.port, this.hostName, this.clockRate);
     const { machine } = this;
     const { clock, timers } = machine;
     machine.jumpWall(this.aheadMs + 1_700_000_000_000 + Math.floor(time.nowMs) - clock.wallMs());
@@ -165,7 +166,7 @@ export interface GroupLayout {
 }
 
 /** INFO would ask the operating system for these, which takes a tenth of the time of a simulation (measured). */
-const FIXED_GAUGE = {
+export const FIXED_GAUGE = {
   memory: () => ({ residentBytes: 1, heapUsedBytes: 1, heapTotalBytes: 1, machineBytes: 1 }),
   heap: () => ({ heapUsedBytes: 1, heapTotalBytes: 1 }),
   cpu: () => ({ userMicroseconds: 0, systemMicroseconds: 0 }),

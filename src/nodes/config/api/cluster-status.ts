@@ -5,7 +5,7 @@
  * it alone knows the leases.
  */
 import type { NodeId } from '../../../raft';
-import type { MirrorReport } from '../../../parts/views';
+import type { MirrorReport, SettingFault } from '../../../parts/views';
 import type { Figures, Observation } from '../control-host';
 import type { FormingDriver } from '../forming/driver';
 import type { Reports } from '../health/reports';
@@ -33,6 +33,7 @@ export interface ClusterStatus {
   readonly followers: Iterable<Follower>;
   readonly health: (memberId: string) => Figures;
   /** @internal */ readonly observation?: (memberId: string) => Observation | undefined;
+  /** @internal */ readonly settingFault?: (memberId: string) => SettingFault | null;
   /** @internal */ readonly reports?: Reports;
   /** The lease of a proxy or data node, by its run id. */
   readonly lease: (runId: string) => Figures;

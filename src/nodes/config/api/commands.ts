@@ -36,6 +36,8 @@ import { DATABASE_COMMANDS } from '../databases/commands';
 import { COMMON_COMMANDS } from '../common/commands';
 import { DUAL_WRITE_COMMANDS } from '../dual-write/commands';
 import { FORMING_COMMANDS } from '../forming/commands';
+import { REPORTERS } from '../health/reports';
+import { MACHINE_COMMANDS } from '../machines/commands';
 import { changeMoves, MOVE_COMMANDS } from '../moves/commands';
 import { RECOVER_COMMAND } from '../recovery/request';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
@@ -157,6 +159,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ state }) => value(state.view.ranges().map(([from, to, group]) => ({ from, to, group }))),
   },
   ...FORMING_COMMANDS,
+  ...MACHINE_COMMANDS,
   ...MOVE_COMMANDS,
   ...DATABASE_COMMANDS,
   ...PROXY_RULE_COMMANDS,
@@ -186,14 +189,14 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run: ({ args }) => withInteger(args[1], 0, (busyMs) => ({ kind: 'busy', runId: args[0], busyMs })),
   },
   'NODE REPORT': {
-    usage: 'PROXY|CONFIG id json',
-    does: 'Tells the leader what fails for a proxy (by its run id) or a config server. They send it once a second.',
+    usage: 'PROXY|CONFIG|MACHINE id json',
+    does: 'Tells the leader what fails for a proxy (by its run id), a config server or a machine. They send it once a second.',
     isRead: true,
     patienceMs: LEASE_PATIENCE_MS,
     run({ args: [kind, id, text] }) {
-      const reporter = kind.toUpperCase();
+      const reporter = REPORTERS.find((each) => each === kind.toUpperCase());
       const report = readSelfReport(text);
-      if (report === null || (reporter !== 'PROXY' && reporter !== 'CONFIG')) return error('ERR this is not a report');
+      if (report === null || reporter === undefined) return error('ERR this is not a report');
       return operate({ does: 'report', reporter, id, report });
     },
   },

@@ -6,6 +6,8 @@
  */
 import { clusterCan, type Group } from '../../../slots';
 import { findingsOf, verdictOf } from '../health/findings';
+import { machineNotes } from '../health/machine-findings';
+import { overrideNotes } from '../health/wanted-findings';
 import { movesOf, weightOf } from '../moves/records';
 import type { FailoverReport, RunningFailover } from '../state/records';
 import type { ReplyValue, ClusterStatus } from './cluster-status';
@@ -117,6 +119,7 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
   const { view } = state;
   const groupsIn = (each: Group['state']): number => view.groups.filter((group) => group.state === each).length;
   const problems = findingsOf(state, status);
+  const notes = [...new Set([...machineNotes(state, status), ...overrideNotes(state, status)])];
   return {
     verdict: verdictOf(problems),
     'cluster-id': state.clusterId,
@@ -137,6 +140,7 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
     proxies: state.proxies.size,
     'automatic-failover': onOff(!state.isPaused(ALL_GROUPS)),
     problems,
+    ...(notes.length > 0 && { notes }),
     followers: Array.from(status.followers, ({ name, version }) => [name, version]),
   };
 }

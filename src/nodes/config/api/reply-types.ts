@@ -3,6 +3,7 @@
  */
 import type { DatabaseMode } from '../../../slots';
 import type { MemberRow, MirrorReport, Verification } from '../../../parts/views';
+import type { MachineState } from '../machines/records';
 import type { FailoverKind } from '../state/records';
 
 type Numbers<Name extends string> = Readonly<Record<Name, number>>;
@@ -18,6 +19,8 @@ export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'member
     level?: number;
     'level-waits-for'?: readonly string[];
     problems?: readonly (GroupProblem & Partial<Finding>)[];
+    /** Advice that does not change the verdict. It is missing if there is none. */
+    notes?: readonly string[];
     voters: readonly number[];
     learners: readonly number[];
     'automatic-failover': 'on' | 'off';
@@ -60,7 +63,22 @@ export type GroupListRow = Numbers<'id' | 'epoch' | 'slots' | 'weight'> &
 /** A row of NODE LIST. */
 export type NodeListRow = MemberRow &
   Texts<'zone' | 'run-id' | 'reported-role' | 'stream'> &
-  Numbers<'offset' | 'priority'>;
+  Numbers<'offset' | 'priority'> &
+  Readonly<{ 'used-bytes'?: number | null; 'max-bytes'?: number | null; evicts?: 'yes'; duty?: string }>;
+
+/** A row of MACHINE LIST. `state` is '' for a host that is not listed as a machine of `slotcache node`. */
+export type MachineListRow = Texts<'host' | 'zone' | 'release' | 'obstacle'> &
+  Readonly<{
+    state: MachineState | '';
+    health: 'up' | 'unsupervised' | 'down';
+    groups: readonly number[];
+    masters: readonly number[];
+    config: number | null;
+    'may-stop': 'yes' | 'no';
+    /** The memory for data nodes that it has now, and that on which the cluster counts. */
+    'data-bytes': number | null;
+    'planned-bytes': number | null;
+  }>;
 
 /** A row of STRAYS LIST and STRAYS MOVE. */
 export type StrayRow = Numbers<'group' | 'keys'> & Texts<'state' | 'problem'>;
@@ -193,6 +211,8 @@ export type MoveReportRow = MoveRow &
 export type ShapeReply = Readonly<{
   groups: number | null;
   replicas: number | null;
+  /** How many config servers the machines of `slotcache node` run. It is missing in other setups. */
+  configs?: number;
   /** Whether slots have owners. */
   formed: 'yes' | 'no';
   /** It is present from a SHAPE SET that adds groups until SHAPE BALANCED. */

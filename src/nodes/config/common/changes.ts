@@ -7,6 +7,9 @@ import type { ConfigCommand } from '../state/records';
 import { refuse, type StateParts } from '../state/state-parts';
 
 export type SetCommon = Extract<ConfigCommand, { does: 'set-common' }>;
+type SetProxySetting = Extract<ConfigCommand, { does: 'set-proxy-setting' }>;
+
+export const PROXY_SETTING = 'proxy-setting';
 
 /** The libraries are in each snapshot of the state, and count as their JSON there. */
 const LIBRARIES_BYTES_MAX = 2 * 1024 * 1024;
@@ -47,7 +50,21 @@ export function setCommon(state: StateParts, command: SetCommon): Partial<StateP
   return { view: view.with({ common }), libraries };
 }
 
-export function commonCommandText({ content, kind, name }: SetCommon): string {
+export function setProxySetting({ view }: StateParts, { content, name }: SetProxySetting): Partial<StateParts> {
+  const proxySettings = view.proxySettings.filter((entry) => entry.name !== name);
+  if (content !== null) {
+    if (!mayBeCommon({ kind: 'setting', name })) refuse('a setting with this name cannot be kept for all proxies');
+    if (content.length > COMMON_BYTES_MAX.setting) refuse(`a setting has at most ${COMMON_BYTES_MAX.setting} bytes`);
+    if (proxySettings.length >= COMMON_ENTRIES_MAX) refuse(`a cluster keeps at most ${COMMON_ENTRIES_MAX} settings`);
+    proxySettings.push({ name, value: content, version: view.version + 1 });
+  }
+  return { view: view.with({ proxySettings }) };
+}
+
+export function commonCommandText(command: SetCommon | SetProxySetting): string {
+  const { content, name } = command;
+  const kind = command.does === 'set-common' ? command.kind : PROXY_SETTING;
   if (content === null) return `COMMON UNSET ${kind} ${name}`;
-  return `COMMON SET ${kind} ${name} ${JSON.stringify(entryValueOf({ kind, name, content }).slice(0, 100))}`;
+  const value = kind === PROXY_SETTING ? content : entryValueOf({ kind, name, content });
+  return `COMMON SET ${kind} ${name} ${JSON.stringify(value.slice(0, 100))}`;
 }

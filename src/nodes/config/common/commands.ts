@@ -5,25 +5,26 @@ import { COMMON_KINDS } from '../../../slots';
 import type { Declaration } from '../api/commands';
 import { error, operate, propose, refusalText, value, type ConfigReply } from '../api/config-reply';
 import type { ConfigState } from '../state/state';
-import { changesNothing, type SetCommon } from './changes';
+import { changesNothing, PROXY_SETTING, type SetCommon } from './changes';
 
 export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
   'COMMON LIST': {
     usage: '',
-    does: 'The settings and libraries that all servers get. The value of a library is its digest; empty if it is deleted.',
+    does: 'The settings and libraries that all servers get, and the settings of all proxies. The value of a library is its digest; empty if it is deleted.',
     isRead: true,
-    run: ({ state }) => value(state.view.common.map((entry) => ({ ...entry }))),
+    run: ({ state: { view } }) =>
+      value([...view.common, ...view.proxySettings].map((entry) => ({ kind: PROXY_SETTING, ...entry }))),
   },
   'COMMON SET': {
-    usage: 'setting|library name content [NEW] [CLUSTER id]',
-    does: 'Keeps what a server has accepted from a proxy, for all servers. NEW: only if that name is not kept yet. CLUSTER: only in this cluster.',
+    usage: 'setting|library|proxy-setting name content [NEW] [CLUSTER id]',
+    does: 'Keeps a value for all servers or proxies, without checking it. NEW: only if that name is not kept yet. CLUSTER: only in this cluster.',
     run: ({ args: [kind, name, content], options, state }) =>
       (options.get('CLUSTER') ?? state.clusterId) === state.clusterId
         ? request(state, kind, { name, content, ...(options.has('NEW') && { unchangedSince: 0 }) })
         : error('ERR these config servers belong to another cluster'),
   },
   'COMMON UNSET': {
-    usage: 'setting|library name',
+    usage: 'setting|library|proxy-setting name',
     does: 'Forgets a setting or library. The servers keep what they have.',
     run: ({ args: [kind, name], state }) => request(state, kind, { name, content: null }),
   },
@@ -36,8 +37,10 @@ export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
 };
 
 function request(state: ConfigState, word: string, fields: Omit<SetCommon, 'does' | 'kind'>): ConfigReply {
+  if (word.toLowerCase() === PROXY_SETTING)
+    return propose({ does: 'set-proxy-setting', name: fields.name, content: fields.content });
   const kind = COMMON_KINDS.find((each) => each === word.toLowerCase());
-  if (kind === undefined) return error(`ERR the kind is ${COMMON_KINDS.join(' or ')}`);
+  if (kind === undefined) return error(`ERR the kind is ${COMMON_KINDS.join(', ')} or ${PROXY_SETTING}`);
   return proposeIfNeeded(state, { does: 'set-common', kind, ...fields });
 }
 

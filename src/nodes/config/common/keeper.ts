@@ -8,13 +8,21 @@
  * Servers are also changed without the config servers: by an operator, an older proxy, or a mirror. So the masters are
  * compared in regular rounds:
  * - What has changed alike at all masters that own slots is adopted. So is a library without an entry that they all have.
+ *   Settings are not replicated, so a master that is new since the last round need not have the change.
  * - Any other change of an entry is undone if the next round still finds it.
  * - Nothing is removed because it has no entry.
  *
  * A cluster without entries and libraries has no rounds.
  */
 import { clusterCan, routesOutside } from '../../../slots';
-import { commonEntryOf, commonKeyOf, entryValueOf, type CommonName, type CommonValue } from '../../../parts/views';
+import {
+  commonEntryOf,
+  commonKeyOf,
+  entryValueOf,
+  type CommonName,
+  type CommonValue,
+  type SettingFault,
+} from '../../../parts/views';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from '../failover/monitor';
 import { contentOf } from './changes';
@@ -28,6 +36,8 @@ export class CommonKeeper implements ControlPart {
   private suppliers = new Map<string, Supplier>();
   /** The changes that the last round has found and not adopted. */
   private strays = new Set<string>();
+  /** The owners of slots in the last round, with their tenures. */
+  private lastOwners = new Map<Supplier, string>();
   private cancelRounds: (() => void) | null = null;
 
   constructor(
@@ -47,6 +57,7 @@ export class CommonKeeper implements ControlPart {
     for (const supplier of this.suppliers.values()) supplier.stop();
     this.suppliers.clear();
     this.strays.clear();
+    this.lastOwners.clear();
   }
 
   leadershipChanged(): void {
@@ -74,6 +85,10 @@ export class CommonKeeper implements ControlPart {
   awaitSupply(memberId: string | null, done: () => void): void {
     const isAwaited = (each: Supplier): boolean => (memberId === null ? each.isReachable : each.member.id === memberId);
     this.visit([...this.suppliers.values()].filter(isAwaited), done);
+  }
+
+  faultOf(memberId: string): SettingFault | null {
+    return this.suppliers.get(memberId)?.fault ?? null;
   }
 
   private visit(suppliers: readonly Supplier[], done: () => void): void {
@@ -104,22 +119,30 @@ export class CommonKeeper implements ControlPart {
     const { state, world } = this.host;
     const { view } = state;
     const owners = masters.filter(({ group }) => view.slotsOf(group.id).length > 0);
-    const adoptIfAlike = (name: CommonName): boolean => {
-      const [content = null, ...others] = owners.map(({ inventory }) => inventory?.contentOf(name) ?? null);
+    const adoptIfAlike = (name: CommonName, witnesses = owners): boolean => {
+      const [content = null, ...others] = witnesses.map(({ inventory }) => inventory?.contentOf(name) ?? null);
       return content !== null && others.every((each) => each === content) && this.adopt({ ...name, content }, version);
     };
     for (const library of owners.at(0)?.inventory?.libraryValues ?? [])
       if (commonEntryOf(view, library) === null) adoptIfAlike(library);
+    const former = [...this.lastOwners.keys()];
+    const lasting = owners.filter((each) => former.length === 0 || this.lastOwners.get(each) === each.tenure);
+    this.lastOwners = new Map(owners.map((each) => [each, each.tenure]));
     const before = this.strays;
     this.strays = new Set();
     for (const entry of view.common) {
-      if (owners.every((owner) => owner.hasChanged(entry)) && adoptIfAlike(entry)) continue;
+      const isSetting = entry.kind === 'setting';
+      const changed = [...owners, ...(isSetting ? former : [])].filter((each) => each.hasChanged(entry));
+      if ((isSetting ? lasting : owners).every((each) => changed.includes(each)) && adoptIfAlike(entry, changed))
+        continue;
       if (contentOf(state, entry) === null) {
         const copies = masters.map(({ inventory }) => ({ ...entry, content: inventory?.contentOf(entry) ?? '' }));
         const original = copies.find((copy) => entryValueOf(copy) === entry.value);
         if (original !== undefined) this.adopt(original, version);
         continue;
       }
+      // A master that could not be read may have the same change.
+      if (owners.some(({ group, inventory }) => inventory === null || group.state !== 'serving')) continue;
       if (entry.kind === 'library' && routesOutside(view.dualWrite)) continue;
       for (const master of masters.filter((each) => each.hasChanged(entry))) {
         const stray = `${master.member.id} ${entry.version}`;

@@ -3,11 +3,18 @@
  *
  * A *visit* reads what the server has, and sends what it lacks. It has connections of its own, because a write may have
  * to wait, and the pings of the monitor must not. Each version of an entry is given once to a process in an epoch. What
- * differs after that was changed on purpose, and keeper.ts decides about it.
+ * differs after that was changed on purpose, and keeper.ts decides about it. So was what the server lists as overwritten.
  */
 import { backOffMs } from '../../../base';
 import { routesOutside, type CommonEntry, type Group, type Member } from '../../../slots';
-import { commandToGive, commonKeyOf, expectationOf, Inventory, type CommonValue } from '../../../parts/views';
+import {
+  commandToGive,
+  commonKeyOf,
+  expectationOf,
+  Inventory,
+  type CommonValue,
+  type SettingFault,
+} from '../../../parts/views';
 import { printable } from '../api/config-reply';
 import { askServer } from '../ask-server';
 import type { ControlHost, LinkReply, ServerDialer } from '../control-host';
@@ -28,14 +35,16 @@ export class Supplier {
   /** The entries that the server has got, and how it showed them then: it may write a value in its own way. */
   private readonly given = new Map<string, { readonly version: number; readonly shown: string | null }>();
   /** The process and the epoch for which `given` holds. */
-  private tenure = '';
+  tenure = '';
+  /** The versions that are to be given although a client has overwritten them. */
+  private readonly reset = new Set<number>();
   private occasion = '';
   private readonly waiting = new Set<() => void>();
   private isVisiting = false;
   private isDue = false;
   private isStopped = false;
   private failures = 0;
-  private lastRefusal = '';
+  private refusal: (CommonEntry & SettingFault) | null = null;
   private cancelRetry: (() => void) | null = null;
 
   constructor(
@@ -51,6 +60,12 @@ export class Supplier {
 
   get isReachable(): boolean {
     return this.monitor.status(this.member.id).isReachable;
+  }
+
+  /** An entry that the server has refused, if that is still wanted. */
+  get fault(): SettingFault | null {
+    const { host, refusal } = this;
+    return host.state.view.common.some(({ version }) => version === refusal?.version) ? refusal : null;
   }
 
   stop(): void {
@@ -80,6 +95,8 @@ export class Supplier {
 
   /** Whether the server had this entry, and has something else. */
   hasChanged(entry: CommonEntry): boolean {
+    // A server shows `maxmemory auto` as a number, which follows its memory limit.
+    if (entry.name === 'maxmemory' && entry.value === 'auto') return false;
     const given = this.given.get(commonKeyOf(entry));
     const found = this.inventory?.contentOf(entry) ?? null;
     return given?.version === entry.version && found !== null && found !== given.shown;
@@ -87,6 +104,7 @@ export class Supplier {
 
   giveAgain(entry: CommonEntry): void {
     this.given.delete(commonKeyOf(entry));
+    this.reset.add(entry.version);
     this.visitSoon();
   }
 
@@ -136,6 +154,7 @@ export class Supplier {
     const due = this.dueEntries(inventory, takesLibraries);
     if (due.length === 0) {
       this.inventory = inventory;
+      this.refusal = null;
       return done(isComplete);
     }
     // A function may have gone from one library to another, and the old version of the first is in its way.
@@ -149,6 +168,7 @@ export class Supplier {
       this.inventory = after;
       for (const [i, entry] of due.entries()) {
         const shown = entry.kind === 'setting' ? after.contentOf(entry) : entry.content;
+        this.reset.delete(entry.version);
         if (!(outcomes[i] instanceof Error)) this.given.set(commonKeyOf(entry), { version: entry.version, shown });
       }
       this.noteRefusal(due, outcomes);
@@ -157,7 +177,7 @@ export class Supplier {
   }
 
   private get isConflict(): boolean {
-    return this.lastRefusal.endsWith('already exists');
+    return this.refusal?.reason.endsWith('already exists') === true;
   }
 
   /** Returns the entries that must be sent, and counts the others as given. */
@@ -175,7 +195,9 @@ export class Supplier {
         this.given.set(key, known.get(key)!);
       } else if (entry.kind === 'setting' || takesLibraries) {
         const isMirrored = entry.kind === 'library' && routesOutside(state.view.dualWrite);
-        if (content !== null && !isMirrored && content !== inventory.contentOf(entry)) due.push({ ...entry, content });
+        const isNewer = inventory.overwritten.includes(entry.version) && !this.reset.has(entry.version);
+        if (content !== null && !isMirrored && !isNewer && content !== inventory.contentOf(entry))
+          due.push({ ...entry, content });
         else this.given.set(key, { version: entry.version, shown: content });
       }
     }
@@ -184,10 +206,10 @@ export class Supplier {
 
   private noteRefusal(due: readonly Due[], outcomes: Replies): void {
     const at = outcomes.findIndex((outcome) => outcome instanceof Error && !isPassingError(outcome));
-    const refusal = at < 0 ? '' : `${commonKeyOf(due[at])}: ${printable((outcomes[at] as Error).message)}`;
-    if (refusal !== '' && refusal !== this.lastRefusal)
-      this.host.world.log('warning', `${this.member.id} refuses the ${refusal}`);
-    this.lastRefusal = refusal;
+    const refusal = at < 0 ? null : { ...due[at], reason: printable((outcomes[at] as Error).message) };
+    if (refusal !== null && refusal.reason !== this.refusal?.reason)
+      this.host.world.log('warning', `${this.member.id} refuses the ${commonKeyOf(refusal)}: ${refusal.reason}`);
+    this.refusal = refusal;
   }
 
   private ask(commands: readonly string[][], done: (replies: Replies | null) => void): void {

@@ -116,7 +116,7 @@ export class FailoverDriver implements FailoverDriverPart {
     private readonly leases: LeaseManager,
     private readonly watch: GroupWatch,
   ) {
-    this.requests = new FailoverRequests(host, watch);
+    this.requests = new FailoverRequests(host, watch, monitor);
     monitor.listeners.push((memberId) => this.memberChanged(memberId));
     leases.onCaughtUp = () => this.stepAll();
   }

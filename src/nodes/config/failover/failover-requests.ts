@@ -7,9 +7,12 @@
  */
 import { isFailpointOn } from '../../../base';
 import { isRestarted, switchTarget } from '../../../failover';
+import { bytesText } from '../../../parts/documents';
 import type { Group } from '../../../slots';
 import type { ControlHost, SwitchOutcome } from '../control-host';
 import type { GroupWatch } from './group-watch';
+import type { NodeInfo } from './info-reader';
+import type { Monitor } from './monitor';
 import type { FailoverKind, FailoverReport } from '../state/records';
 
 type Plan = { readonly group: Group; readonly target: string } | { readonly refusal: string };
@@ -20,6 +23,7 @@ export class FailoverRequests {
   constructor(
     private readonly host: ControlHost,
     private readonly watch: GroupWatch,
+    private readonly monitor: Monitor,
   ) {}
 
   /** The group and target for a request, or the reason why it is refused. */
@@ -46,7 +50,10 @@ export class FailoverRequests {
       return { refusal: `${master.id} does not answer; GROUP FAILOVER does not need its answer` };
     }
     const choices = evidence.replicas.filter((replica) => target === '' || replica.id === target);
-    const chosen = switchTarget(evidence, choices, target !== '');
+    const lackOf = (member: string) => whyTooSmall(this.monitor.info(member), this.monitor.info(master.id));
+    const large = choices.filter((replica) => lackOf(replica.id) === null);
+    if (large.length === 0) return { refusal: `${choices[0].id} ${lackOf(choices[0].id)}; raise its maxmemory first` };
+    const chosen = switchTarget(evidence, large, target !== '');
     if (chosen === null) {
       const refusal =
         target === ''
@@ -90,6 +97,15 @@ export class FailoverRequests {
   failAll(code: string, message: string): void {
     for (const group of this.waiting.keys()) this.settle(group, { isDone: false, code, message });
   }
+}
+
+/** Why a replica would evict keys or refuse writes as soon as it is promoted, as the rest of a sentence; else null. */
+export function whyTooSmall(replica: NodeInfo | null, master: NodeInfo | null | undefined): string | null {
+  if (replica === null || master == null) return null;
+  const { maxBytes, usedBytes } = replica.memory;
+  // The members of a full cache are all a little above their limit at times.
+  if (maxBytes === 0 || maxBytes >= Math.min(usedBytes, master.memory.maxBytes || Infinity)) return null;
+  return `has ${bytesText(usedBytes)} of data, but as a master it could keep only ${bytesText(maxBytes)}`;
 }
 
 /** Whether the group has a new master, which may be a new process of the former one. */

@@ -55,6 +55,13 @@ export interface NodeInfo {
   readonly replicaLags?: readonly number[] | null;
   /** Whether its policy also evicts keys that have no expiry. */
   readonly evictsAnyKey?: boolean;
+  /** @internal */ readonly policy?: string;
+  /** Its `value-compression`, and what compression saves. An older version does not say. @internal */
+  readonly compression?: { readonly setting: string; readonly savedBytes: number };
+  /** The settings of the cluster for which its flags or its file have other values. @internal */
+  readonly overridden?: readonly string[];
+  /** The free bytes of its disk, if they are few. @internal */
+  readonly lowDiskBytes?: number;
   /** `maxBytes` is 0 without a limit. `hasVictims`: there are keys that its policy may evict. */
   readonly memory: {
     readonly usedBytes: number;
@@ -142,6 +149,7 @@ export function readInfo(text: string): NodeInfo | null {
     memory,
     work: workOf((name) => number(name, 0)),
     ...faultsOf(word),
+    ...settingsOf(word),
   };
 }
 
@@ -171,7 +179,23 @@ function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
     failedSave: Object.entries(SAVES).find(([field]) => word(field) === 'err')?.[1] ?? '',
     certificateEnd: word('slotcache_certificate_end'),
   };
-  return Object.fromEntries(Object.entries(faults).filter(([, text]) => text !== ''));
+  const lowDiskBytes = wholeNumber(word('slotcache_low_disk_bytes'), -1);
+  return {
+    ...Object.fromEntries(Object.entries(faults).filter(([, text]) => text !== '')),
+    ...(lowDiskBytes >= 0 && { lowDiskBytes }),
+  };
+}
+
+function settingsOf(word: (name: string) => string): Partial<NodeInfo> {
+  const setting = word('slotcache_value_compression');
+  const savedBytes = wholeNumber(word('slotcache_compression_saved_bytes'), 0);
+  return {
+    policy: word('maxmemory_policy'),
+    ...(setting !== '' && {
+      compression: { setting, savedBytes },
+      overridden: word('slotcache_overridden').split(' '),
+    }),
+  };
 }
 
 function replicaLagsOf(text: string): number[] {

@@ -372,6 +372,7 @@ export class Monitor implements MonitorPart {
       link: report === undefined || report.role === 'master' ? '' : link,
       'used-bytes': fresh?.memory.usedBytes ?? null,
       'max-bytes': fresh?.memory.maxBytes ?? null,
+      ...(fresh?.evictsAnyKey === true && { evicts: 'yes' }),
       priority: report?.priority ?? -1,
       duty: info?.duty ?? '',
       'replication-error': info?.replicationError ?? '',

@@ -55,6 +55,8 @@ function whyNotPromoted({ master }: GroupEvidence, best: Copy | undefined, succe
 function lossOf({ members }: ConfigState, { lastSeen, master }: GroupEvidence, copy: Copy): string {
   const { gap } = members.get(copy.memberId)!;
   const bytes = knownLossBytes(lastSeen ?? gap?.goal ?? null, copy);
+  if (lastSeen?.stream === copy.stream && copy.offset >= lastSeen.offset)
+    return 'no write that the config servers have seen, but any that the master took after its last answer';
   const amount = bytes > 0 ? `at least ${bytes} bytes of writes` : 'an unknown number of writes';
   if (copy.memberId === master.id || gap === undefined) return amount;
   return `${amount}, among them all since ${timeText(gap.sinceMs)}`;

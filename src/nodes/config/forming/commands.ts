@@ -8,6 +8,7 @@ import type { Declaration } from '../api/commands';
 import { error, integer, operate, printable, propose, value, withInteger, type ConfigReply } from '../api/config-reply';
 import type { ShapeReply } from '../api/reply-types';
 import type { Typed } from '../api/usage';
+import { wantedConfigCount } from '../machines/records';
 import type { StateParts } from '../state/state-parts';
 import { isFormed } from './changes';
 
@@ -75,6 +76,7 @@ function describeShape(state: StateParts, { forming }: ClusterStatus): ShapeRepl
   return {
     groups: shape?.groups ?? null,
     replicas: shape?.replicas ?? null,
+    ...(state.machines && { configs: wantedConfigCount(state)! }),
     formed: isFormed(state.view) ? 'yes' : 'no',
     ...(shape?.needsRebalance && { 'needs-rebalance': 'yes' }),
     waiting: forming?.waiting() ?? [],

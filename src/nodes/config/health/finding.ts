@@ -6,6 +6,8 @@ import type { Finding } from '../api/reply-types';
 export type Subject = Pick<Finding, 'group' | 'id' | 'role'>;
 export type MakeFinding = (kind: string, problem: string, remedy: string) => Finding;
 
+export const CLUSTER: Subject = { group: null, id: '', role: 'cluster' };
+
 export function about(subject: Subject): Record<Finding['severity'], MakeFinding> {
   const maker =
     (severity: Finding['severity']): MakeFinding =>

@@ -12,16 +12,17 @@ import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding, Verdict } from '../api/reply-types';
 import type { ConfigState } from '../state/state';
 import { ALL_GROUPS } from '../state/state-parts';
-import { about, certificateFinding, type Subject } from './finding';
+import { about, certificateFinding, CLUSTER, type Subject } from './finding';
+import { withMachines } from './machine-findings';
 import { couldTakeOver, memberFindings } from './member-findings';
 import { SILENT_MS_MAX } from './reports';
+import { wantedFindings } from './wanted-findings';
 
 const DATA_NODE_LOGIN = { password: 'server-password', tls: 'tls-servers' };
 const OUTAGE_REMEDIES: Readonly<Record<string, string>> = {
   'no-master': 'Start the missing members.',
   'no-quorum': 'Start them, or check their masterauth and network.',
 };
-const CLUSTER: Subject = { group: null, id: '', role: 'cluster' };
 
 /** The critical ones come first, and among them those that have a `command`. */
 export function findingsOf(state: ConfigState, status: ClusterStatus): Finding[] {
@@ -30,10 +31,11 @@ export function findingsOf(state: ConfigState, status: ClusterStatus): Finding[]
     ...clusterFindings(state, status),
     ...proxyFindings(state, status),
     ...configFindings(state, status),
+    ...wantedFindings(state, status),
   ];
   const rankOf = ({ command, severity }: Finding): number =>
     severity === 'warning' ? 2 : Number(command === undefined);
-  return all.sort((a, b) => rankOf(a) - rankOf(b));
+  return withMachines(state, status, all).sort((a, b) => rankOf(a) - rankOf(b));
 }
 
 export function verdictOf(findings: readonly Finding[]): Verdict {
@@ -57,12 +59,16 @@ function* groupFindings(state: ConfigState, status: ClusterStatus, group: Group)
   if (!hasSlots || master === null || group.state !== 'serving' || known !== null) return;
   const replicas = members.filter((member) => member !== master);
   if (replicas.length === 0 && state.shape?.replicas !== 0)
-    yield warning('no-failover', 'The group has no replica.', `Start another data node with 'group ${id}'.`);
-  else if (replicas.length > 0 && !replicas.some((each) => couldTakeOver(state, status, each.id)))
+    yield warning(
+      'no-failover',
+      'The group has no replica.',
+      state.machines ? 'Mend the other problems.' : `Start another data node with 'group ${id}'.`,
+    );
+  else if (replicas.length > 0 && !replicas.some((each) => couldTakeOver(state, status, group, each.id)))
     yield warning(
       'no-failover',
       'No replica could replace it now.',
-      'Bring a replica in sync, and give it a replica-priority above 0.',
+      state.machines ? 'Mend the other problems.' : 'Bring a replica in sync, and give it a replica-priority above 0.',
     );
   if (state.isPaused(id) && !state.isPaused(ALL_GROUPS))
     yield warning('failover-paused', 'Its automatic failover is paused.', `Run 'cachectl failover resume ${id}'.`);
@@ -91,7 +97,7 @@ function* clusterFindings(state: ConfigState, status: ClusterStatus): Iterable<F
     yield about({ group, id, role: 'none' }).warning(
       'waiting',
       `It does not join: ${reason}.`,
-      'Remove that cause, or stop the node.',
+      state.machines ? 'Wait, and mend the other problems.' : 'Remove that cause, or stop the node.',
     );
   if (state.view.dualWrite?.phase !== 'running') return;
   const problem = status.mirror?.()?.problem ?? 'no cache-mirror is running';

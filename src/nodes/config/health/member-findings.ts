@@ -2,10 +2,11 @@
  * The findings about one data node, from what the monitor has observed. Redis and Valkey get all that their INFO permits.
  */
 import { diagnoseAny } from '../../../net';
-import { percentText } from '../../../parts/documents';
+import { bytesText, percentText } from '../../../parts/documents';
 import type { Group, Member } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding } from '../api/reply-types';
+import { whyTooSmall } from '../failover/failover-requests';
 import type { NodeInfo } from '../failover/info-reader';
 import type { ConfigState } from '../state/state';
 import { about, certificateFinding, type MakeFinding, type Subject } from './finding';
@@ -41,6 +42,12 @@ export function* memberFindings(
   if (health === 'disk-error') yield outage(health, problem, MORE_DISK);
   else if (info.failedSave !== undefined)
     yield warning('saves-fail', `Its last ${info.failedSave} has failed.`, MORE_DISK);
+  else if (info.lowDiskBytes !== undefined)
+    yield warning(
+      'disk-low',
+      `Its disk has only ${bytesText(info.lowDiskBytes)} left.`,
+      'Make room there, or enlarge it.',
+    );
   if (health === 'no-lease') {
     const found = info.configError === undefined ? null : diagnoseAny(info.configError, CONFIG_LOGIN);
     if (found === null) yield outage(health, problem, 'Check its config-servers, config-password and network.');
@@ -54,6 +61,8 @@ export function* memberFindings(
   } else if (role === 'master') {
     yield* masterFindings(subject, info, outage, doing);
   } else {
+    const lack = whyTooSmall(info, status.observation?.(group.master!.id)?.info);
+    if (lack !== null) yield warning('small-replica', `It ${lack}.`, 'Give it the maxmemory of its master.');
     yield* replicaFindings(subject, info, state.members.get(id)?.gap !== undefined, doing);
   }
 }
@@ -102,10 +111,11 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doi
   }
 }
 
-/** Whether an automatic failover could promote this replica now. */
-export function couldTakeOver(state: ConfigState, status: ClusterStatus, id: string): boolean {
+/** Whether an automatic failover could promote this replica now, and would keep the data. */
+export function couldTakeOver(state: ConfigState, status: ClusterStatus, group: Group, id: string): boolean {
   const { health, info } = status.observation?.(id) ?? {};
   // A replica that is busy for a moment still has a fresh INFO. Under load, all replicas of a group can be so at once.
   if ((health !== 'up' && health !== 'busy') || info == null || state.members.get(id)?.gap !== undefined) return false;
+  if (whyTooSmall(info, status.observation?.(group.master!.id)?.info) !== null) return false;
   return info.report.isLinkUp && !info.report.isSyncing && info.report.priority > 0;
 }

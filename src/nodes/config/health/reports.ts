@@ -1,9 +1,15 @@
 /**
  * Reports: sends what this config server knows about itself to the leader, and on the leader keeps the last report of each
- * proxy and config server (parts/views/self-report.ts). They are in memory only, because the next leader gets its own within
+ * proxy, config server and machine (parts/views/self-report.ts). They are in memory only, because the next leader gets its own within
  * a second.
  */
-import { NOTHING_TO_REPORT, REPORT_ANSWER, REPORT_EVERY_MS, type SelfReport } from '../../../parts/views';
+import {
+  NOTHING_TO_REPORT,
+  REPORT_ANSWER,
+  REPORT_EVERY_MS,
+  type MachineReport,
+  type SelfReport,
+} from '../../../parts/views';
 import type { NodeId } from '../../../raft';
 import { clusterCan } from '../../../slots';
 import type { ControlPart } from '../control-host';
@@ -15,7 +21,8 @@ export const SILENT_MS_MAX = 3000;
 const ALIVE_MS_MAX = 1000;
 const HOT_KEYS_WANTED_MS = 10_000;
 
-export type Reporter = 'PROXY' | 'CONFIG';
+export const REPORTERS = ['PROXY', 'CONFIG', 'MACHINE'] as const;
+export type Reporter = (typeof REPORTERS)[number];
 
 export class Reports implements ControlPart {
   private readonly reports = new Map<string, { readonly report: SelfReport; readonly atMs: number }>();
@@ -39,11 +46,12 @@ export class Reports implements ControlPart {
   /** Returns the bits of REPORT_ANSWER. */
   take(reporter: Reporter, id: string, report: SelfReport): number {
     const { nowMs, plane } = this;
-    const isKnown =
-      reporter === 'PROXY'
-        ? [...plane.state.proxies.values()].some(({ runId }) => runId === id)
-        : plane.state.configs.some((config) => String(config.id) === id);
-    if (isKnown) this.reports.set(`${reporter} ${id}`, { report, atMs: nowMs });
+    const isKnown = {
+      PROXY: () => [...plane.state.proxies.values()].some(({ runId }) => runId === id),
+      CONFIG: () => plane.state.configs.some((config) => String(config.id) === id),
+      MACHINE: () => plane.state.machines?.some(({ host }) => host === id),
+    };
+    if (isKnown[reporter]()) this.reports.set(`${reporter} ${id}`, { report, atMs: nowMs });
     const wantsHotKeys = nowMs - this.hotKeysWantedMs < HOT_KEYS_WANTED_MS;
     return (this.isOutdone(report) ? REPORT_ANSWER.isOutdone : 0) | (wantsHotKeys ? REPORT_ANSWER.wantsHotKeys : 0);
   }
@@ -55,6 +63,10 @@ export class Reports implements ControlPart {
 
   ofConfig(id: NodeId): SelfReport | null {
     return id === this.plane.id ? this.own() : this.fresh(`CONFIG ${id}`);
+  }
+
+  ofMachine(host: string): MachineReport | null {
+    return this.fresh(`MACHINE ${host}`)?.machine ?? null;
   }
 
   /** The proxies send their hot keys for a while after this call. */

@@ -246,13 +246,21 @@ function relayBlocker(context: MoveContext, via: string): string {
   return duty === 'stranger' ? '' : `the relay ${via} must be a cache-server with config-servers that is in no group`;
 }
 
-function sizeBlocker({ host, monitor }: MoveContext, { bytes, target }: QueuedMove): string {
-  const memory = monitor.info(host.state.view.group(target)!.master!.id)?.memory;
+function sizeBlocker({ host, monitor }: MoveContext, move: QueuedMove): string {
+  const { source, target } = move;
+  const [from, to] = [source, target].map((group) => monitor.info(host.state.view.group(group)!.master!.id));
+  const memory = to?.memory;
   if (memory === undefined || memory.maxBytes === 0) return '';
   if (memory.evicts && host.state.settings['move-may-evict'] === 1) return '';
-  const wayOn = memory.evicts
-    ? "; raise its maxmemory, or let it evict with 'cachectl settings set move-may-evict 1'"
-    : '';
+  // Values travel plain, and stay so at a target that does not compress.
+  const savedBytes = to?.compression?.setting === 'yes' ? 0 : (from?.compression?.savedBytes ?? 0);
+  const bytes = move.bytes * (1 + savedBytes / (from?.memory.usedBytes || 1));
+  const wayOn =
+    savedBytes > 0
+      ? "; it does not compress, so run 'cachectl settings set value-compression yes'"
+      : memory.evicts
+        ? "; raise its maxmemory, or let it evict with 'cachectl settings set move-may-evict 1'"
+        : '';
   const room = Math.max(0, FULL_SHARE * memory.maxBytes - memory.usedBytes);
   const megabytes = (count: number): string => `${(count / MIB).toFixed(1)} MB`;
   return room > 0 && bytes <= room

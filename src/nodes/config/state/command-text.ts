@@ -8,6 +8,7 @@ import { parseSlots, type ClusterView, type SlotMove } from '../../../slots';
 import { databaseCommandText, isDatabaseCommand } from '../databases/records';
 import { commonCommandText } from '../common/changes';
 import { formingCommandText, isFormingCommand } from '../forming/records';
+import { machineCommandText } from '../machines/records';
 import { isMoveCommand, type MoveCommand } from '../moves/records';
 import type { ConfigCommand } from './records';
 
@@ -47,6 +48,9 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return ['SLOTS SET-RULES', ...command.rules].join(' ') + forceWord(command.force);
     case 'set-dual-write':
       return `DUALWRITE ${command.text}`;
+    case 'set-machine':
+      return machineCommandText(command);
+    case 'set-proxy-setting':
     case 'set-common':
       return commonCommandText(command);
     case 'set-user':

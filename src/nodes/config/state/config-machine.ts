@@ -66,6 +66,8 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   'set-slot-rules': true,
   'set-user': true,
   'set-common': true,
+  'set-proxy-setting': true,
+  'set-machine': true,
   'set-dual-write': true,
   'register-worker': true,
   'name-cluster': true,

@@ -14,7 +14,7 @@ import type { ConfigCommand } from './records';
 import type { StateParts } from './state-parts';
 
 /** The highest level that this version knows. */
-export const LEVEL = 2;
+export const LEVEL = 3;
 
 /**
  * The author of the event that names a new cluster. It marks the cluster as one that gets the new defaults with its
@@ -27,6 +27,8 @@ const COMMAND_LEVELS: Partial<Record<ConfigCommand['does'], number>> = {
   'set-common': 1,
   recover: 1,
   'note-member': CAPABILITY_LEVELS['in-sync'],
+  'set-machine': CAPABILITY_LEVELS.machines,
+  'set-proxy-setting': CAPABILITY_LEVELS.machines,
 };
 const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['busy-limit-ms', 1],

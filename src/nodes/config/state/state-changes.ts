@@ -14,9 +14,10 @@ import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '..
 import { clusterCan, ClusterView, spread, type GroupParts } from '../../../slots';
 import { checkAgainstModeChanges, viewChangedBy } from '../databases/changes';
 import { isDatabaseCommand, type DatabaseCommand } from '../databases/records';
-import { setCommon } from '../common/changes';
+import { setCommon, setProxySetting } from '../common/changes';
 import { formingChangedBy, withFormerMembers } from '../forming/changes';
 import { isFormingCommand, type FormingCommand } from '../forming/records';
+import { setMachine } from '../machines/records';
 import { checkAgainstMoves, movesChangedBy, withoutDivisions, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
@@ -35,6 +36,7 @@ import { noteMember, withForkOf, withGaps } from './sync-changes';
 
 type Changes = Partial<StateParts>;
 type Command<Does extends ConfigCommand['does']> = Extract<ConfigCommand, { does: Does }>;
+type WantedCommand = Command<'set-common' | 'set-proxy-setting' | 'set-machine'>;
 
 const PROXIES_MAX = 10_000;
 const CONFIGS_MAX = 64;
@@ -47,6 +49,8 @@ const CONFIG_ID_MAX = 4294967295;
  */
 export function changedBy(state: StateParts, command: ConfigCommand, atMs: number): Changes {
   if (command.does === 'set-common') return setCommon(state, command);
+  if (command.does === 'set-proxy-setting') return setProxySetting(state, command);
+  if (command.does === 'set-machine') return setMachine(state, command);
   if (isFormingCommand(command)) return formingChangedBy(state, command, (each, step) => changedBy(each, step, atMs));
   if (isDatabaseCommand(command)) {
     const view = viewChangedBy(state, command);
@@ -68,7 +72,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
 
 function directChangesBy(
   state: StateParts,
-  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | FormingCommand | Command<'set-common'>>,
+  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | FormingCommand | WantedCommand>,
   atMs: number,
 ): Changes {
   const { view } = state;

@@ -12,6 +12,7 @@ import { ClusterView } from '../../../slots';
 import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings';
 import { knownLevel } from './levels';
 import { readFormerMember, readShape } from '../forming/records';
+import { readMachine } from '../machines/records';
 import { readMoveState } from '../moves/json';
 import type { CandidateRecord, FailoverKind, FailoverReport, MemberRecord, RunningFailover } from './records';
 import type { ConfigEvent, StateParts } from './state-parts';
@@ -46,6 +47,8 @@ export function stateJson(state: StateParts): object {
     libraries: state.libraries,
     shape: state.shape,
     formerMembers: state.formerMembers,
+    machines: state.machines,
+    configCount: state.configCount,
   };
 }
 
@@ -97,6 +100,8 @@ export function readState(text: string, initial: StateParts): StateParts {
       : undefined,
     shape: fields.has('shape') ? readShape(fields.fields('shape')) : undefined,
     formerMembers: fields.has('formerMembers') ? fields.items('formerMembers').map(readFormerMember) : undefined,
+    machines: fields.has('machines') ? fields.items('machines').map(readMachine) : undefined,
+    configCount: fields.has('configCount') ? fields.number('configCount') : undefined,
     moves: fields.has('moves') ? readMoveState(fields.fields('moves')) : undefined,
   };
 }

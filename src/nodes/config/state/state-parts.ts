@@ -9,6 +9,7 @@ import { CacheError, isFailpointOn } from '../../../base';
 import type { ReplicationHistory } from '../../../failover';
 import { clusterCan, ClusterView, type Group } from '../../../slots';
 import type { FormerMember, Shape } from '../forming/records';
+import type { MachineEntry } from '../machines/records';
 import type { MoveState } from '../moves/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
 import type { ConfigMember, FailoverReport, ForkPoint, MemberRecord, ProxyRecord, RunningFailover } from './records';
@@ -66,6 +67,9 @@ export interface StateParts {
   readonly shape?: Shape | undefined;
   /** The last removed cache-servers that have not returned, oldest first. Level 1. */
   readonly formerMembers?: readonly FormerMember[] | undefined;
+  /** The machines of `slotcache node`, and how many config servers they should run. Level 3. @internal */
+  readonly machines?: readonly MachineEntry[] | undefined;
+  /** @internal */ readonly configCount?: number | undefined;
 }
 
 /** Limits for remembered events, reports, and requests. */

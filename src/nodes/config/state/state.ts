@@ -68,6 +68,8 @@ export class ConfigState implements StateParts {
   readonly libraries: StateParts['libraries'];
   readonly shape: StateParts['shape'];
   readonly formerMembers: StateParts['formerMembers'];
+  /** @internal */ readonly machines: StateParts['machines'];
+  /** @internal */ readonly configCount: StateParts['configCount'];
 
   constructor(parts: StateParts) {
     this.view = parts.view;
@@ -88,6 +90,8 @@ export class ConfigState implements StateParts {
     this.libraries = parts.libraries;
     this.shape = parts.shape;
     this.formerMembers = parts.formerMembers;
+    this.machines = parts.machines;
+    this.configCount = parts.configCount;
   }
 
   /**

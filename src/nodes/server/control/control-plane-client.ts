@@ -17,12 +17,13 @@
  * and then becomes a replica, which discards them. Writes of clients run, and are acknowledged, only under a lease
  * (LeaseGuard).
  */
-import { decodeUtf8, everyUnlessCalm, isFailpointOn } from '../../../base';
+import { everyUnlessCalm, isFailpointOn } from '../../../base';
 import { addressOf, networkOf, type ReplyHandler } from '../../../net';
 import type { Reply } from '../../../resp';
 import { GROUP_NONE, hasMasterRestarted, type ClusterView } from '../../../slots';
 import {
   connectAsSet,
+  KeptSettings,
   expectationOf,
   readServerAnswer,
   ViewLink,
@@ -106,7 +107,10 @@ export class ControlPlaneClient implements ViewFollower {
   private deferred: (() => void) | null = null;
   private readonly runDeferred = (): void => this.deferred?.();
 
+  private readonly kept: KeptSettings<DataNode['settings']['table']>;
+
   constructor(private readonly node: DataNode) {
+    this.kept = new KeptSettings(node.settings);
     this.guard = new LeaseGuard(node);
     this.writeFreeze = new WriteFreeze(node, this.guard);
     this.identity = new Identity(node);
@@ -115,6 +119,11 @@ export class ControlPlaneClient implements ViewFollower {
     this.rollback = new Rollback(node);
     this.groupLease = new GroupLease(node, this.guard);
     this.connect = connectAsSet(node.settings.values, networkOf(node.world));
+  }
+
+  /** The settings of the cluster for which the flags or the file have other values. @internal */
+  get overridden(): string[] {
+    return this.kept.overridden(this.newestView?.common.map(({ name }) => name));
   }
 
   /** Called before the node listens. @throws CacheError FILE_FAILED */
@@ -338,9 +347,7 @@ export class ControlPlaneClient implements ViewFollower {
     const state = view.group(this.group)?.state ?? 'serving';
     this.viewVersion = Math.max(this.viewVersion, version);
     // The leader sends these settings too, but keys may expire as soon as this node has a role.
-    if (this.newestView === null)
-      for (const { kind, name, value } of view.common)
-        if (kind === 'setting') this.node.settings.change([name, decodeUtf8(value)], false);
+    if (this.newestView === null) this.kept.apply(view.common.filter(({ kind }) => kind === 'setting'));
     const before = this.newestView?.group(this.group) ?? null;
     if (version > this.knownVersion()) this.newestView = view;
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();

@@ -6,6 +6,7 @@ import type { Fields } from '../../../parts/metrics';
 import { SERVER_CAPABILITIES } from '../../../slots';
 import { certificateEndOf, dutyWord } from '../../../parts/views';
 import type { DataNode } from '../data-node';
+import { lowDiskBytes } from '../persistence/disk-space';
 import { oneLine } from '../replication/info';
 
 /** A node without config servers has none of these fields, so that it looks like a Redis. */
@@ -43,6 +44,9 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_link_error: replication.isReplica ? oneLine(replication.replicaRole.linkFailure) : '',
     slotcache_config_error: oneLine(controlPlane.configFailure),
     slotcache_certificate_end: certificateEndOf(node.serverSockets),
+    slotcache_value_compression: values['value-compression'] ? 'yes' : 'no',
+    slotcache_overridden: controlPlane.overridden.join(' '),
+    slotcache_low_disk_bytes: lowDiskBytes(node) ?? '',
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',
     last_demotion_discarded_bytes: lastDemotion?.discardedBytes ?? 0,

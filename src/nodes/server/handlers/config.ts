@@ -8,6 +8,7 @@ import { changeFailed, rewriteSettingsFile } from '../../../base';
 import { NO_KEYS } from '../../../parts/call';
 import type { Handlers, server } from '../../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../../net';
+import { noteSettingChange } from '../control/direct-changes';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { withoutIgnored } from '../settings/directives';
 
@@ -45,8 +46,9 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
     const listener = changedListenerSetting(call.node, pairs);
     if (listener !== undefined) return changeListeners(call, listener, pairs, mayChangeProtected);
     const error = settings.change(pairs, mayChangeProtected, LISTENER_SETTINGS);
-    if (error === null) call.reply.ok();
-    else call.reply.error(error);
+    if (error !== null) return call.reply.error(error);
+    noteSettingChange(call, pairs);
+    call.reply.ok();
   },
 };
 

@@ -83,6 +83,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE EXPECT'(call) {
     if (!call.session.authenticated) return call.reply.error(NO_AUTH);
     call.session.isDirect = false;
+    call.session.isOfDaemon = true;
     const identity = call.node.controlPlane?.identity;
     const mismatch = identity?.mismatch(call.shortText(2), Number(call.shortText(3)), call.shortText(4));
     if (mismatch === null) return call.reply.ok();

@@ -15,6 +15,7 @@ import {
   releaseOfVersion,
   SAME_VERSION,
   STREAM_LEVEL,
+  TAKES_STALE,
 } from '../../../parts/replication';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { replyRole } from '../replication/info';
@@ -104,7 +105,8 @@ function reasonAgainstSyncs({ controlPlane, replication }: NodeCall['node']): st
 /** Whether a client may become a replica now; false after the error reply. */
 function mayBecomeReplica({ node, reply, session }: NodeCall): boolean {
   const feed = session.ensureFeed();
-  let error = reasonAgainstSyncs(node);
+  const isRescue = feed.takesStale && feed.wantsOnlySnapshot && !node.persistence.isSuspended;
+  let error = isRescue ? null : reasonAgainstSyncs(node);
   // Replies that are still in our own output would follow the beginning of the replication stream. Those that the socket
   // has accepted leave before it, even if a TLS socket reports them as unsent.
   if (session.out.length > 0) error ??= SYNC_WITH_PENDING_OUTPUT;
@@ -148,6 +150,7 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     if (call.is(value, 'eof')) feed.knowsEndMark = true;
     else if (call.is(value, 'psync2')) feed.knowsPsync2 = true;
     else if (call.is(value, OBSERVER)) feed.isObserver = true;
+    else if (call.is(value, TAKES_STALE)) feed.takesStale = true;
     else if (call.is(value, SAME_VERSION)) feed.release ??= EARLIER_SLOTCACHE;
     else if (call.is(value, STREAM_LEVEL)) feed.release = NEWEST_RELEASE;
   } else if (call.is(i, 'version')) {

@@ -1,7 +1,15 @@
-/** Connects the compression of the keyspace (storage/compression) with the settings and the reports of a node. */
+/**
+ * Connects the compression of the keyspace (storage/compression) with the settings and the reports of a node.
+ *
+ * Data that fit only compressed must stay so in a process that lacks the setting. So a master notes in its snapshots and in
+ * its journal whether it compresses, and whoever reads those *inherits* that. A replica does what its master does. A master
+ * keeps what it has inherited until the values fit plain, or `value-compression` is given.
+ */
 import { fixed, type Fields } from '../../../parts/metrics';
 import type { Sample } from '../../../parts/prometheus';
+import { COMPRESSED_FIELD } from '../../../storage';
 import type { DataNode } from '../data-node';
+import { writeNote } from '../moves/notes';
 import { dataLimitBytes } from '../settings/memory-limit';
 
 export function bindCompression({ keyspace, memory, settings, world }: DataNode): void {
@@ -13,6 +21,25 @@ export function bindCompression({ keyspace, memory, settings, world }: DataNode)
   compression.turn(settings.values['value-compression']);
   settings.onChange('value-compression', (isOn) => compression.turn(isOn));
   settings.onChange('maxmemory', () => compression.measure());
+}
+
+/** The masters whose journal says that they compress. */
+const noted = new WeakSet<DataNode>();
+
+/** Must be called several times a second, between commands. */
+export function noteCompression(node: DataNode): void {
+  const { controlPlane, journal, persistence, settings } = node;
+  const { compression } = node.keyspace;
+  if (node.isReplica) return void noted.delete(node);
+  if (persistence.isLoading || node.isKeyspaceFrozen || controlPlane?.isPending === true) return;
+  if (compression.isInherited) {
+    noted.add(node);
+    if (compression.fitsPlain || settings.sourceOf('value-compression') !== 'default') compression.inherit(false);
+  }
+  if (compression.isActive === noted.has(node)) return;
+  if (compression.isActive) noted.add(node);
+  else noted.delete(node);
+  writeNote(journal, journal.selectedDatabase, COMPRESSED_FIELD, compression.isActive ? '1' : '0');
 }
 
 export function* compressionSamples({ keyspace }: DataNode): Iterable<Sample> {

@@ -14,14 +14,22 @@
  *
  * A command from a file or from the master is never refused, because the data would differ from then on.
  */
-import { MemoryAccount, MIB, sum, tightBytesOf, type AccountOwner, type BufferPool, type Output } from '../../../base';
+import {
+  DATA_FACTOR,
+  MemoryAccount,
+  MIB,
+  sum,
+  tightBytesOf,
+  type AccountOwner,
+  type BufferPool,
+  type Output,
+} from '../../../base';
 import { FLAG_DENYOOM, FLAG_READONLY, FLAG_RUNS_SCRIPT, LimitReached, type CommandSpec } from '../../../commands';
 import { ClientMemory, clientParts } from '../../../parts/sessions';
 import type { ReceivedCommand } from '../../../resp';
 import { SEGMENT_BYTES } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { NO_ROOM_FOR_REPLY, NO_ROOM_FOR_WRITE, OUT_OF_MEMORY } from '../error-replies';
-import { DATA_FACTOR } from '../settings/memory-limit';
 
 /** How long one write may evict keys. Later writes continue if memory is still over the limit. */
 const EVICTION_MS_MAX = 0.5;

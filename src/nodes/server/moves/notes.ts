@@ -2,7 +2,16 @@
  * Writes notes (storage/notes.ts) to the journal, and applies those of a file, a master or a move.
  */
 import { Bytes } from '../../../base';
-import { CONSUMER_ACTIVE, CONSUMER_SEEN, noteOf, SWEEP_MARK, TYPE_STREAM, type Journal } from '../../../storage';
+import {
+  CHANGES_MARK,
+  COMPRESSED_FIELD,
+  CONSUMER_ACTIVE,
+  CONSUMER_SEEN,
+  noteOf,
+  SWEEP_MARK,
+  TYPE_STREAM,
+  type Journal,
+} from '../../../storage';
 import type { NodeCall } from '../node-call';
 
 export function writeNote(journal: Journal, database: number, name: string, text: string): void {
@@ -18,6 +27,8 @@ export function takeNote(call: NodeCall): void {
   const [name, ...words] = call.arg(1).toLatin1().split(' ');
   call.reply.ok();
   if (name === SWEEP_MARK) node.persistence.sweepMark = words.join(' ');
+  else if (name === CHANGES_MARK) node.persistence.changesMark = words.join(' ');
+  else if (name === COMPRESSED_FIELD) node.keyspace.compression.inherit(words[0] === '1');
   else if (name === CONSUMER_ACTIVE && words.length === 4) setTime(call, words, 'setActive');
   else if (name === CONSUMER_SEEN && words.length === 4) setTime(call, words, 'setSeen');
   else return;

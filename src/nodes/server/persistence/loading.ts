@@ -10,7 +10,15 @@
  */
 import { CacheError, type ReadableFile } from '../../../base';
 import { isStreamId, STREAM_LIMITS } from '../../../parts/replication';
-import { AofLoader, RdbLoader, SWEEP_MARK, type AofPart, type Keyspace, type StreamPosition } from '../../../storage';
+import {
+  AofLoader,
+  CHANGES_MARK,
+  RdbLoader,
+  SWEEP_MARK,
+  type AofPart,
+  type Keyspace,
+  type StreamPosition,
+} from '../../../storage';
 import type { ReceivedCommand } from '../../../resp';
 import { libraryName, type Libraries } from '../scripts/library-codes';
 import { isNotUnderstood, Replayer, type ReplayHost } from '../replay';
@@ -41,7 +49,7 @@ export interface LoadingProgress {
 /** What loading uses of the node. */
 export interface LoadingHost extends ReplayHost {
   readonly settings: ServerSettings;
-  readonly persistence: { functions: Libraries; sweepMark?: string | null };
+  readonly persistence: { functions: Libraries; sweepMark?: string | null; changesMark?: string };
 }
 
 export class Loading implements LoadingProgress {
@@ -274,6 +282,7 @@ export class Loading implements LoadingProgress {
     this.addLibraries(loader.functions);
     this.streamPosition = positionOf(loader.aux);
     this.node.persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
+    this.node.persistence.changesMark = loader.aux.get(CHANGES_MARK) ?? '';
     this.node.keyspace.keepsEmptyRoots = keepsEmptyRoots(loader.aux);
     const tailId = loader.aux.get(TAIL_FIELD) ?? '';
     if (this.tailIds.includes(tailId)) {

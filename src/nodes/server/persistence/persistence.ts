@@ -39,6 +39,8 @@ export class Persistence {
   lastKeysExpired = 0;
   /** The libraries of functions that snapshots contain; see ../scripts/library-codes.ts. */
   functions: readonly Uint8Array[] = [];
+  /** @internal See control/direct-changes.ts. */
+  changesMark = '';
   /** How long it took to begin the last snapshot, and the number of snapshots since the start. */
   lastBeginMicroseconds = 0;
   snapshots = 0;
@@ -348,6 +350,7 @@ export class Persistence {
   resumeEmpty(): string | null {
     this.dropData();
     this.sweepMark = null;
+    this.changesMark = '';
     const failure = this.node.world.files.size(this.savePath) === null ? null : this.saves.save();
     this.resume();
     return failure;

@@ -10,7 +10,8 @@
  *   4. Pauses writes for good, so that no client gets OK for a write that no file has, and emits `shutdown`.
  *
  * If step 3 fails, the node continues to run, unless the shutdown is forced: the operator should decide whether to
- * lose data. A second request waits together with the first one, unless it is SHUTDOWN NOW. Log lines are Redis'.
+ * lose data. A member whose master has all its data loses none, and ends.
+ * A second request waits together with the first one, unless it is SHUTDOWN NOW. Log lines are Redis'.
  */
 import { isFailpointOn } from '../../../base';
 import type { ReplicaFeed } from '../../../parts/replication';
@@ -225,8 +226,9 @@ export class Shutdown {
 
   /** Stores the data as step 3 says. Returns whether the process may end. The log has the reasons of failures. */
   private saveAll(options: ShutdownOptions): boolean {
-    const { isForced = false } = options;
-    const { controlPlane, isReplica, persistence, world } = this.node;
+    const { controlPlane, isReplica, persistence, replication, world } = this.node;
+    const isForced =
+      options.isForced === true || (controlPlane !== null && isReplica && replication.replicaRole.isConnected);
     const { log } = world;
     const { appendonly } = this.node.settings.values;
     let isStored = appendonly ? persistence.appendOnly.state === 'on' : this.hasToSave(options);

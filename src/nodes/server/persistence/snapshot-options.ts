@@ -3,6 +3,7 @@
  */
 import { VERSION, type ProcessGauge, type World } from '../../../base';
 import {
+  CHANGES_MARK,
   COMPRESSED_FIELD,
   RDB_VERSION,
   SWEEP_MARK,
@@ -28,7 +29,11 @@ export interface SnapshotOrigin {
   readonly memory: { usedBytes(): number };
   readonly processGauge: ProcessGauge;
   readonly replication: { readonly streamPosition: StreamPosition | null; readonly isReplica?: boolean };
-  readonly persistence: { readonly functions: readonly Uint8Array[]; readonly sweepMark?: string | null };
+  readonly persistence: {
+    readonly functions: readonly Uint8Array[];
+    readonly sweepMark?: string | null;
+    readonly changesMark?: string;
+  };
 }
 
 /** The position of the data in the replication stream, by Redis' names. A replica can continue from there. */
@@ -49,7 +54,7 @@ function positionAux({ replication }: SnapshotOrigin): readonly (readonly [strin
 export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBase: boolean): SnapshotOptions {
   const { values } = node.settings;
   const followsValkey = node.replication.isReplica === true && node.keyspace?.keepsEmptyRoots === true;
-  const { sweepMark } = node.persistence;
+  const { changesMark, sweepMark } = node.persistence;
   return {
     kind,
     compresses: values['rdbcompression'],
@@ -64,6 +69,7 @@ export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBas
       ['used-mem', String(node.memory.usedBytes())],
       ...positionAux(node),
       ...(sweepMark == null ? [] : [[SWEEP_MARK, sweepMark] as const]),
+      ...(changesMark ? [[CHANGES_MARK, changesMark] as const] : []),
       ...(followsValkey ? [[EMPTY_ROOTS_FIELD, '1'] as const] : []),
       ...(node.keyspace?.compression.isActive === true ? [[COMPRESSED_FIELD, '1'] as const] : []),
       ['aof-base', isBase ? '1' : '0'],

@@ -16,7 +16,7 @@
  * complete (Persistence.suspend).
  */
 import { CacheError, MemoryLimitReached, type ReadableFile, type WritableFile } from '../../../base';
-import { RdbFeed, RdbLoader, ShadowDatabases, SWEEP_MARK } from '../../../storage';
+import { CHANGES_MARK, RdbFeed, RdbLoader, ShadowDatabases, SWEEP_MARK } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { LoadingProgress } from '../persistence/loading';
 import { pathIn } from '../persistence/paths';
@@ -272,6 +272,7 @@ export class FullSyncLoader implements LoadingProgress {
     persistence.lastKeysExpired = loader.keysExpired;
     persistence.functions = loader.functions;
     persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
+    persistence.changesMark = loader.aux.get(CHANGES_MARK) ?? '';
     node.keyspace.keepsEmptyRoots = keepsEmptyRoots(loader.aux);
     node.skippedData.loaded(loader);
     node.changes += loader.keysLoaded;

@@ -8,14 +8,15 @@
  */
 import { totalmem } from 'node:os';
 import {
+  AUTO_BYTES_MAX,
   CacheError,
+  dataBytesIn,
   formatMemory,
-  GIB,
+  limitFor,
   memory,
   memoryLimitBytes,
   MIB,
   Settings,
-  tightBytesOf,
   UNSIGNED_LONG_MAX,
   yesNo,
   type Log,
@@ -25,18 +26,10 @@ import type { ServerSettings } from '.';
 
 /** The value of `maxmemory` between the parsing of `auto` and its replacement. A program may pass -1, which is an error. */
 const AUTO = Number.MIN_SAFE_INTEGER;
-/** The arena is planned with this factor for its gaps. With fewer gaps, compaction moves much and gains little. */
-export const DATA_FACTOR = 1.08;
-/** A node without data has this size once all its code has run (measured, Node 26). */
-const PROCESS_BYTES = 140 * MIB;
-const BUFFERS_BYTES_MAX = 256 * MIB;
-const BUFFERS_SHARE = 1 / 16;
 /** The share of the limit for the changes that wait for a replica. */
 export const REPLICAS_SHARE = 1 / 8;
 const REPLICAS_BYTES_MAX = 256 * MIB;
 const DATA_BYTES_MIN = 12 * MIB;
-/** The arena has at most 32 GiB, including its gaps. */
-const AUTO_BYTES_MAX = 24 * GIB;
 
 const size = memory(0, {
   max: UNSIGNED_LONG_MAX,
@@ -125,24 +118,6 @@ export function dataLimitBytes(values: Values, processBytes: number): number {
 
 function limitOf(values: Values): number | null {
   return values['memory-limit'] || memoryLimitBytes();
-}
-
-/** The largest `maxmemory` that fits, in whole MiB. */
-function dataBytesIn(limitBytes: number, values: Values): number {
-  const buffers = Math.max(values['repl-backlog-size'], Math.min(BUFFERS_BYTES_MAX, limitBytes * BUFFERS_SHARE));
-  const copies = values['repl-diskless-load'] === 'swapdb' ? 2 : 1;
-  return Math.max(
-    0,
-    Math.floor((tightBytesOf(limitBytes) - PROCESS_BYTES - buffers) / DATA_FACTOR / copies / MIB) * MIB,
-  );
-}
-
-/** The lowest limit into which so much data fit. Each step adds what is still missing. */
-function limitFor(dataBytes: number, values: Values): number {
-  let limitBytes = PROCESS_BYTES + values['repl-backlog-size'];
-  while (dataBytesIn(limitBytes, values) < dataBytes)
-    limitBytes += Math.max(MIB, (dataBytes - dataBytesIn(limitBytes, values)) / 2);
-  return limitBytes;
 }
 
 function replicaBytesIn(limitBytes: number): number {

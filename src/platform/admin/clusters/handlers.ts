@@ -17,7 +17,7 @@ import { clientEndpointsOf, CLUSTERS, endpointOf, entrancesOf, type ClusterRecor
 
 /** Commands that would make the config servers differ from the records, or that are not for operators. */
 const WITHHELD =
-  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE|SET)|DATABASES NOTE|COMMON SET|LEASE|PROXY REGISTER|NODE (ENDED|BUSY|REPORT)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
+  /^(GROUP (CREATE|DELETE|ADD|REMOVE)|CONFIG (ADD|REMOVE|SET)|DATABASES NOTE|COMMON SET|MACHINE SET|LEASE|PROXY REGISTER|NODE (ENDED|BUSY|REPORT)|ONCE|\w+ (SUBSCRIBE|ACK))\b/;
 /** What an operator may need to let a task or a drill end. */
 const DURING_TASKS =
   /^(MOVE|SET|FAILOVER|GROUP FAILOVER|NODE ACCEPT|CLUSTER RECOVER|DUALWRITE (SET-MODE|VERIFY|UPDATE)|DATABASES (SET|DIVIDE|FORGET)|USER)\b/;

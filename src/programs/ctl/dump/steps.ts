@@ -14,11 +14,12 @@ import {
   type Pieces,
   type World,
 } from '../../../base';
-import { addressOf, addressText } from '../../../net';
+import { addressOf } from '../../../net';
 import {
   backUp,
   badInput,
   checkRdb,
+  findSurvivors,
   hasKeys,
   layoutOf,
   loadRdb,
@@ -59,13 +60,24 @@ export async function dump(context: VerbContext, path: string | undefined, optio
   const save = path === undefined ? context.pipes?.write : (all: Pieces) => replaceFileLater(world.files, path, all);
   if (save === undefined)
     throw new Failure(EXIT.usage, 'name a file, or redirect the output (kubectl exec: without -t)');
-  const { standalone } = valuesOf(options);
+  const { standalone, survivor } = valuesOf(options);
   const login = await serverLogin(context, options);
   const loginAt = (member: string): NodeLogin => ({ ...checkedAddress(member), ...login });
+  const withoutConfigs = async () => {
+    const { members, view } =
+      survivor === undefined
+        ? { members: [standalone!], view: null }
+        : await findSurvivors({ ...operation, loginAt }, survivor);
+    const snapshots = members.map((member) => ({
+      member,
+      pieces: snapshotOf(world, loginAt(member), signal, view !== null),
+    }));
+    return { snapshots, view };
+  };
   const { snapshots, view } =
-    standalone === undefined
+    (standalone ?? survivor) === undefined
       ? await backUp({ ...operation, loginAt, prefersReplicas: false })
-      : { view: null, snapshots: [{ member: standalone, pieces: snapshotOf(world, loginAt(standalone), signal) }] };
+      : await withoutConfigs();
   async function* files(): AsyncIterable<Pieces> {
     yield [Buffer.from(JSON.stringify(view === null ? STANDALONE_LAYOUT : layoutOf(view)))];
     for await (const { member, pieces } of snapshots) {
@@ -80,7 +92,7 @@ export async function dump(context: VerbContext, path: string | undefined, optio
 async function serverLogin(context: VerbContext, options: VerbOptions): Promise<Omit<NodeLogin, 'host' | 'port'>> {
   const login = loginOf(context);
   const password = passwordOf(login, valuesOf(options).serverPasswordFile, 'CACHECTL_SERVER_PASSWORD_FILE');
-  if (options.standalone !== undefined) return { password, tls: tlsOf(login) };
+  if ((options.standalone ?? options.survivor) !== undefined) return { password, tls: tlsOf(login) };
   const facts = await context.control.read('DUALWRITE FACTS');
   return {
     username: facts['server-username'],
@@ -134,8 +146,9 @@ async function targetOf(context: VerbContext, options: VerbOptions): Promise<Res
   const login = loginOf(context);
   const password = passwordOf(login.proxy ?? login, proxyPasswordFile, 'CACHECTL_PROXY_PASSWORD_FILE');
   const access = { password, tls: login.proxy === undefined ? tlsOf(login) : null };
-  const named = standalone ?? proxy ?? (login.proxy && addressText(login.proxy));
-  const addresses = (named === undefined ? await registeredProxies(context) : [named]).map(checkedAddress);
+  const named = standalone ?? proxy;
+  const own = named === undefined ? login.proxy : checkedAddress(named);
+  const addresses = own === undefined ? (await registeredProxies(context)).map(checkedAddress) : [own];
   const operation = operationOf(context);
   const connect = () =>
     logIn(operation.world.timers, { ...addresses[0], ...access }, { protocol: 2, limitMs: context.timeoutMs }).catch(

@@ -16,6 +16,10 @@ export const DUMP_VERBS: readonly Verb[] = [
         '--server-password-file <file>',
         'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
       ],
+      [
+        '--survivor <address>',
+        'without config servers: find the groups through this data node; the last writes may be missing',
+      ],
       STANDALONE,
     ],
     steps: async (context, [path], options) => (await import('./steps')).dump(context, path, options).catch(fail),

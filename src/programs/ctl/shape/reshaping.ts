@@ -16,6 +16,9 @@ import type { MoveListReply, RebalancePlanReply, ShapeReply } from '../../../nod
 import { isRefusal, Refusal } from '../../../operations/control/refusal';
 import type { ChangeRequest } from '../../../operations/control/requests';
 import { refuseStrays } from '../../../operations/control/strays';
+import { capacityOf, whyShapeFails } from '../../../operations/machines/capacity';
+import { readFacts, wantedLayoutOf } from '../../../operations/machines/facts';
+import { bytesText } from '../../../parts/documents';
 import { whyDivided, type ClusterView } from '../../../slots';
 import type { MemberRow } from '../../../parts/views';
 import { EXIT, Failure } from '../failure';
@@ -128,6 +131,7 @@ export class Reshaping {
     const { list, shape, view, wanted } = facts;
     const { groups } = this.goal;
     if (isSame(shape, wanted)) return null;
+    const capacity = shape.configs === undefined ? '' : await this.checkMachines(wanted);
     if (this.needsDrain(view) && this.goal.sharesMemory !== true) await this.plan();
     await this.refuseStrays(facts);
     const addsGroup = groups !== shape.groups && view.group(groups) === null;
@@ -142,9 +146,20 @@ export class Reshaping {
     // Only the former shape tells which moves belong to a scale-in that is now taken back.
     await this.cancel(list, ({ from }) => from > (shape.groups ?? groups) && from <= groups);
     const replicas = wanted.replicas === null ? [] : ['REPLICAS', wanted.replicas];
-    await this.change(['SHAPE SET', groups, ...replicas], `recorded the shape: ${shapeText(wanted)}`);
+    await this.change(['SHAPE SET', groups, ...replicas], `recorded the shape: ${shapeText(wanted)}${capacity}`);
     this.lastShape = wanted;
     return CHANGED;
+  }
+
+  /** Refuses a shape that the machines cannot take. Returns the end of a sentence about the capacity. */
+  private async checkMachines({ replicas }: Shape): Promise<string> {
+    const layout = wantedLayoutOf(await readFacts(this.context.control));
+    if (layout === null) return '';
+    const wanted = { groups: this.goal.groups, replicas: replicas ?? layout.replicas };
+    const obstacle = whyShapeFails(layout, wanted);
+    if (obstacle !== null) throw new Failure(EXIT.refused, obstacle);
+    const [before, after] = [layout, wanted].map((shape) => capacityOf(layout, shape));
+    return `; the capacity ${before === 0 ? 'becomes' : `goes from ${bytesText(before)} to`} ${bytesText(after)}`;
   }
 
   private async followMoves({ list }: Facts): Promise<Outcome> {
@@ -213,11 +228,16 @@ export class Reshaping {
     return isDue ? this.change(['SHAPE BALANCED', this.goal.groups], 'each group has its share') : null;
   }
 
-  private removals({ members, wanted: { replicas } }: Facts): Removal[] {
+  private removals({ members, shape, wanted: { replicas } }: Facts): Removal[] {
     if (replicas === null) return [];
-    return this.wantedGroups.flatMap(
-      (id) => nextRemoval(members.get(id) ?? [], replicas, this.goal.usesOrdinals) ?? [],
-    );
+    return this.wantedGroups.flatMap((id): Removal | [] => {
+      const removal = nextRemoval(members.get(id) ?? [], replicas, this.goal.usesOrdinals);
+      if (removal === null || shape.configs === undefined) return removal ?? [];
+      // Machines choose by themselves, because they know which of them is lost, drained or full.
+      return shape.replicas === replicas && shape.groups === this.goal.groups
+        ? { obstacle: `group ${id} gives a member up` }
+        : [];
+    });
   }
 
   /** No move takes strays along, and they may be the only copy. */
@@ -280,7 +300,9 @@ function whyIncomplete({ members, shape, wanted }: Facts, groups: readonly numbe
   const waiting = shape.waiting.find(({ group }) => group === short);
   const cause = waiting
     ? `${waiting.id} does not join: ${waiting.reason}`
-    : `a cache-server with --group ${short} joins by itself`;
+    : shape.configs !== undefined
+      ? "the machines start them, or 'cachectl status' says why not"
+      : `a cache-server with --group ${short} joins by itself`;
   return `group ${short} has ${sizeOf(short)} of ${needed} members; ${cause}`;
 }
 

@@ -3,6 +3,9 @@
  */
 import { realTimers, SECOND_MS, shownWord, silentLog, sleep } from '../../../base';
 import { Caller } from '../../../operations/control/caller';
+import { capacityOf } from '../../../operations/machines/capacity';
+import { readFacts, wantedLayoutOf } from '../../../operations/machines/facts';
+import { bytesText } from '../../../parts/documents';
 import { GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../../slots';
 import { EXIT, Failure } from '../failure';
 import { callerOptions } from '../login';
@@ -29,7 +32,10 @@ export const SHAPE_VERB = change(
     async steps(context, _words, options) {
       if (Object.keys(options).length === 0) {
         const shape = await context.control.read('SHAPE GET');
-        return context.show(shape, textOf(shape));
+        const layout = shape.configs === undefined ? null : wantedLayoutOf(await readFacts(context.control));
+        if (layout === null) return context.show(shape, textOf(shape));
+        const bytes = capacityOf(layout);
+        return context.show({ ...shape, 'capacity-bytes': bytes }, textOf({ ...shape, capacity: bytesText(bytes) }));
       }
       if (context.login === null)
         throw new Failure(EXIT.usage, "cache-admin scales its clusters itself: use 'cachectl clusters set'");

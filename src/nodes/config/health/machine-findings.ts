@@ -1,0 +1,80 @@
+/**
+ * The findings about the machines of `slotcache node`: those that are missing, and what the others report.
+ *
+ * A cause is named once. A dead machine stands for its daemons, and what a machine says about a daemon replaces what the
+ * leader can only guess from outside.
+ */
+import type { ClusterStatus } from '../api/cluster-status';
+import type { Finding, MachineListRow } from '../api/reply-types';
+import { hostOf, isGone } from '../machines/records';
+import type { ConfigState } from '../state/state';
+import { about, CLUSTER } from './finding';
+import { SILENT_MS_MAX } from './reports';
+
+/** These kinds say only that a daemon is absent. */
+const ABSENCES = ['down', 'proxy-down', 'config-down', 'unobserved'];
+
+/** @param found the findings about the daemons */
+export function withMachines(state: ConfigState, status: ClusterStatus, found: readonly Finding[]): Finding[] {
+  let all = [...found];
+  const replace = (isMeant: (id: string) => boolean, finding: Finding): void => {
+    const absent = all.filter(({ health, id }) => ABSENCES.includes(health) && isMeant(id));
+    const severity = absent.some((each) => each.severity === 'critical') ? 'critical' : 'warning';
+    all = [...all.filter((each) => !absent.includes(each)), { ...finding, severity }];
+  };
+  for (const { host } of state.machines?.filter((each) => !isGone(each)) ?? []) {
+    const { warning } = about({ group: null, id: host, role: 'machine' });
+    const report = status.reports?.ofMachine(host) ?? null;
+    const start = `Run 'systemctl start slotcache' on ${host}`;
+    if (report === null && status.reports?.isNewLeader === true) {
+      all.push(warning('unobserved', 'It has not reported to the new leader yet.', 'Wait a moment.'));
+    } else if (livenessOf(state, status, host) === 'down') {
+      const remedy = `${start}. If it will not return, run 'cachectl machines remove ${host}'.`;
+      replace((id) => hostOf(id) === host, warning('machine-down', 'None of its daemons answers.', remedy));
+    } else if (report === null) {
+      const problem = "Daemons run there, but 'slotcache node' does not report, so nothing would start them again.";
+      all.push(warning('unsupervised', problem, `${start}, and read its log.`));
+    } else if (!isProxyAtWork(state, status, (each) => each === host)) {
+      const remedy = `If that lasts, read nodes/proxy/node.log in the directory of ${host}.`;
+      const subject = { group: null, id: report.proxy, role: 'proxy' };
+      const lack = about(subject).warning('proxy-down', `The machine ${host} has no proxy at work.`, remedy);
+      replace((id) => id.split('/')[0] === report.proxy, lack);
+    }
+    for (const { id, kind, problem, remedy } of report?.troubles ?? []) {
+      const absence = all.find((each) => each.id === id && ABSENCES.includes(each.health));
+      if (kind === 'daemon-fails' && absence !== undefined)
+        replace((each) => each === id, { ...absence, problem, remedy });
+      else all.push(about(id === '' ? CLUSTER : { group: null, id, role: 'machine' }).warning(kind, problem, remedy));
+    }
+  }
+  // Several machines see the same trouble, and two equal series would be invalid metrics.
+  const subjects = new Map(all.map((each) => [[each.health, each.id, each.group].join(), each]));
+  return state.machines === undefined ? all : [...subjects.values()];
+}
+
+/** What does not change the verdict, but is worth knowing. */
+export function machineNotes({ machines = [] }: ConfigState, { reports }: ClusterStatus): string[] {
+  return machines.flatMap(({ host, state }) =>
+    state === 'replaced'
+      ? `The machine ${host} was given up, and joins again if it returns. 'cachectl machines remove ${host}' ends that.`
+      : (reports?.ofMachine(host)?.notes ?? []),
+  );
+}
+
+export function livenessOf(state: ConfigState, status: ClusterStatus, host: string): MachineListRow['health'] {
+  const { observation, reports } = status;
+  if (reports?.ofMachine(host) != null) return 'up';
+  const answers =
+    [...state.members.keys()].some((id) => hostOf(id) === host && observation?.(id)?.info != null) ||
+    state.configs.some(({ address, id }) => hostOf(address) === host && reports?.isConnected(id)) ||
+    isProxyAtWork(state, status, (each) => each === host);
+  if (!answers) return 'down';
+  return state.machines?.some((each) => each.host === host) === true ? 'unsupervised' : 'up';
+}
+
+export function isProxyAtWork(state: ConfigState, status: ClusterStatus, isMeant: (host: string) => boolean): boolean {
+  return [...state.proxies.values()].some(({ address, runId }) => {
+    const renewedMsAgo = isMeant(hostOf(address)) ? Number(status.lease(runId)['renewed-ms-ago']) : -1;
+    return renewedMsAgo >= 0 && renewedMsAgo <= SILENT_MS_MAX && status.reports?.ofProxy(runId) != null;
+  });
+}

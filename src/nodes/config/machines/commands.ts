@@ -1,0 +1,91 @@
+/**
+ * The commands for machines. api/commands.ts adds them to its table. The list has the hosts of any cluster, so that other
+ * setups can ask whether one may stop too.
+ */
+import type { Group } from '../../../slots';
+import type { ClusterStatus } from '../api/cluster-status';
+import type { Declaration } from '../api/commands';
+import { error, propose, value, withInteger } from '../api/config-reply';
+import type { MachineListRow } from '../api/reply-types';
+import { isProxyAtWork, livenessOf } from '../health/machine-findings';
+import { couldTakeOver } from '../health/member-findings';
+import type { ConfigState } from '../state/state';
+import { allHosts, hostOf, MACHINE_STATES } from './records';
+
+export const MACHINE_COMMANDS: Readonly<Record<string, Declaration>> = {
+  'MACHINE LIST': {
+    usage: '',
+    does: 'The machines: what is wanted of each, what it runs, and whether it may stop now.',
+    isRead: true,
+    run: ({ state, status }) => value(allHosts(state).map((host) => describeMachine(state, status, host))),
+  },
+  'MACHINE SET': {
+    usage: `host [STATE ${MACHINE_STATES.join('|')}] [MEMORY bytes]`,
+    does: 'Records what is wanted of a machine of slotcache node, and its memory for data nodes. Only cachectl checks whether the data fit.',
+    run({ args: [host], options }) {
+      const state = MACHINE_STATES.find((each) => each === options.get('STATE')?.toLowerCase());
+      if (options.has('STATE') && state === undefined) return error(`ERR the states are ${MACHINE_STATES.join(', ')}`);
+      const command = { does: 'set-machine', host, ...(state && { state }) } as const;
+      const memory = options.get('MEMORY');
+      if (memory === undefined) return propose(command);
+      return withInteger(memory, 1, (dataBytes) => propose({ ...command, dataBytes }));
+    },
+  },
+};
+
+function describeMachine(state: ConfigState, status: ClusterStatus, host: string): MachineListRow {
+  const entry = state.machines?.find((each) => each.host === host);
+  const report = status.reports?.ofMachine(host);
+  const groups = state.view.groups.filter(({ members }) => members.some((member) => member.host === host));
+  const obstacle = [
+    ...groups.map((group) => whyGroupNeeds(state, status, group, host)),
+    whyConfigsNeed(state, status, host),
+    whyProxiesNeed(state, status, host),
+  ].find((each) => each !== null);
+  return {
+    host,
+    state: entry?.state ?? '',
+    health: livenessOf(state, status, host),
+    groups: groups.map(({ id }) => id),
+    masters: groups.filter(({ master }) => master?.host === host).map(({ id }) => id),
+    config: state.configs.find(({ address }) => hostOf(address) === host)?.id ?? null,
+    'may-stop': obstacle === undefined ? 'yes' : 'no',
+    obstacle: obstacle ?? '',
+    release: report?.version ?? '',
+    zone: report?.zone ?? '',
+    'data-bytes': report?.dataBytes ?? null,
+    'planned-bytes': entry?.dataBytes || null,
+  };
+}
+
+/** A working member may stop only while all others work, so that a rolling restart takes one copy away at a time. */
+function whyGroupNeeds(state: ConfigState, status: ClusterStatus, group: Group, host: string): string | null {
+  const { id, master, members } = group;
+  const infoOf = (memberId: string) => status.observation?.(memberId)?.info ?? null;
+  const others = members.filter((member) => member.host !== host);
+  if (members.every((member) => member.host !== host || infoOf(member.id) === null)) return null;
+  if (group.state !== 'serving') return `group ${id} is ${group.state}`;
+  if (others.length === 0) return `it has the only copy of group ${id}`;
+  const lagging = others.find((each) => infoOf(each.id) === null || state.members.get(each.id)?.gap !== undefined);
+  if (lagging !== undefined) return `${lagging.id} of group ${id} is down or not in sync`;
+  if (master!.host === host && !others.some((each) => couldTakeOver(state, status, group, each.id)))
+    return `no replica could take group ${id} over`;
+  const needed = infoOf(master!.id)?.replicasNeeded ?? 0;
+  return others.length > needed ? null : `group ${id} would lack the replicas that its writes need`;
+}
+
+function whyConfigsNeed({ configs }: ConfigState, { reports, voters }: ClusterStatus, host: string): string | null {
+  const left = configs.filter(({ address, id }) => hostOf(address) !== host && voters.includes(id));
+  const hasMajority = 2 * left.filter(({ id }) => reports?.isConnected(id)).length > voters.length;
+  return hasMajority ? null : 'the other config servers would have no majority';
+}
+
+/** A proxy that has not survived its restart shows a mistake, which must not be repeated on the next machine. */
+function whyProxiesNeed(state: ConfigState, status: ClusterStatus, host: string): string | null {
+  if (!isProxyAtWork(state, status, (each) => each === host)) return null;
+  if (!isProxyAtWork(state, status, (each) => each !== host)) return 'it has the only proxy that works';
+  const lacking = state.machines?.find(
+    (machine) => machine.state === 'active' && !isProxyAtWork(state, status, (each) => each === machine.host),
+  );
+  return lacking === undefined ? null : `the proxy of ${lacking.host} does not work`;
+}

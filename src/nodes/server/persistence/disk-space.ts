@@ -1,0 +1,49 @@
+/**
+ * The room on the disk of a data node, for its metrics and for the warning of the config servers.
+ */
+import { CacheError, GIB } from '../../../base';
+import type { Sample } from '../../../parts/prometheus';
+import type { DataNode } from '../data-node';
+
+const MEASURE_EVERY_MS = 2000;
+const RESERVE_SHARE = 0.1;
+const RESERVE_BYTES_MAX = GIB;
+
+type Space = Readonly<Record<'freeBytes' | 'totalBytes', number>> | null;
+
+const measured = new WeakMap<DataNode, { readonly atMs: number; readonly space: Space }>();
+
+/** Returns the free bytes if they are too few for the next snapshot and a reserve; else null. */
+export function lowDiskBytes(node: DataNode): number | null {
+  const space = spaceOf(node);
+  if (space === null) return null;
+  const reserveBytes = Math.min(RESERVE_BYTES_MAX, RESERVE_SHARE * space.totalBytes);
+  const snapshotBytes = node.persistence.isSnapshotRunning ? 0 : node.memory.usedBytes();
+  return space.freeBytes < reserveBytes + snapshotBytes ? space.freeBytes : null;
+}
+
+export function* diskSamples(node: DataNode): Iterable<Sample> {
+  const space = spaceOf(node);
+  if (space === null) return;
+  yield ['slotcache_server_disk_free_bytes', space.freeBytes];
+  yield ['slotcache_server_disk_size_bytes', space.totalBytes];
+}
+
+function spaceOf(node: DataNode): Space {
+  const atMs = node.world.clock.monotonicMs();
+  if (atMs - (measured.get(node)?.atMs ?? -Infinity) > MEASURE_EVERY_MS)
+    measured.set(node, { atMs, space: measure(node) });
+  return measured.get(node)!.space;
+}
+
+function measure({ persistence, settings, world: { files } }: DataNode): Space {
+  const { dir } = settings.values;
+  try {
+    const totalBytes = persistence.keepsFiles ? (files.totalBytes?.(dir) ?? 0) : 0;
+    return totalBytes === 0 ? null : { totalBytes, freeBytes: files.freeBytes!(dir) };
+  } catch (error) {
+    // The next write reports a directory that is gone.
+    if (error instanceof CacheError) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * The verbs for machines. Each checks its change first, and then only records what is wanted. The machines do the rest, so a
+ * verb that waits may be interrupted.
+ */
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { realTimers, shownWord, sleep } from '../../base';
+import type { MachineListRow } from '../../nodes/config';
+import type { ConfigClient } from '../../operations';
+import { isRefusal } from '../../operations/control/refusal';
+import { lackOf, orEvict } from '../../operations/machines/capacity';
+import { readFacts, wantedLayoutOf } from '../../operations/machines/facts';
+import { on } from '../../operations/machines/layout';
+import { holds } from '../../operations/machines/memory';
+import { without } from '../../operations/machines/placement';
+import { bytesText } from '../../parts/documents';
+import { EXIT, Failure } from './failure';
+import { findMachineLogin, RECOVERY_REQUEST } from './machine-login';
+import { textOf } from './present';
+import { change, progressOf, read, type Verb, type VerbContext, type VerbOptions } from './verb';
+
+const POLL_MS = 500;
+/** A round of a machine takes this long at most while the others are silent. */
+const TAKEN_MS_MAX = 60_000;
+
+export const MACHINE_VERBS: readonly Verb[] = [
+  read('machines list', '', 'what each machine runs, its memory, and whether it may stop', {
+    async steps({ control, show }) {
+      const rows = await control.read('MACHINE LIST');
+      const shown = rows.map(({ 'data-bytes': bytes, 'planned-bytes': _planned, obstacle, ...row }) => ({
+        ...row,
+        memory: bytes && bytesText(bytes),
+        obstacle,
+      }));
+      show(rows, textOf(shown));
+    },
+  }),
+  read('machines ok-to-stop', '[host]', 'whether the cluster serves without that machine, or this one: code 0 or 1', {
+    async steps({ args, control, login, show }) {
+      const name = args.at(0) ?? (login?.directory && findMachineLogin(login.directory)!.application.host);
+      if (!name) throw new Failure(EXIT.usage, "name a host of 'cachectl machines'");
+      const row = rowOf(await control.read('MACHINE LIST'), name);
+      if (row['may-stop'] === 'no') throw new Failure(EXIT.refused, `${row.host} must not stop now: ${row.obstacle}`);
+      show(row, `${row.host} may stop`);
+    },
+  }),
+  change('machines drain', '<host>', 'move its data nodes and its config server to the other machines, and wait', {
+    options: [['--force', 'even if only two machines stay, which have no majority when one fails']],
+    async steps(context, _words, { force }) {
+      const host = await drainMachine(context.control, context.args[0], force === true);
+      await untilEmpty(context, host);
+      context.show({ host }, `${host} runs only its proxy; 'cachectl machines remove ${host}' ends that too`);
+    },
+  }),
+  change('machines remove', '<host>', 'take a machine out that is drained, or will not return', {
+    async steps({ args, control, show }) {
+      const host = await removeMachine(control, args[0]);
+      show({ host }, `${host} is removed`);
+    },
+  }),
+  change(
+    'machines add',
+    '<host>',
+    'use a known machine as it is now: end its drain or removal, or accept that it has less memory',
+    {
+      async steps({ args, control, show }) {
+        const host = await addMachine(control, args[0]);
+        show({ host }, `${host} is active`);
+      },
+    },
+  ),
+  change('machines recover', '', 'on a surviving machine: continue the cluster without the lost majority', {
+    options: [['--force', 'the silent machines are off; writes that only they have are lost']],
+    steps: (context, _words, options) => recover(context, options),
+  }),
+];
+
+function rowOf(rows: readonly MachineListRow[], name: string): MachineListRow {
+  const row = rows.find(({ host }) => host.toLowerCase() === name.toLowerCase());
+  return row ?? refuse(`there is no machine ${shownWord(name)}, only ${rows.map(({ host }) => host).join(', ')}`);
+}
+
+async function factsAbout(control: ConfigClient, name: string) {
+  const facts = await readFacts(control);
+  if (facts.machines.every(({ state }) => state === ''))
+    refuse("this needs a cluster of 'slotcache node', with this version on all machines");
+  return { facts, row: rowOf(facts.machines, name) };
+}
+
+/** These three return the name as the cluster writes it. */
+export async function drainMachine(control: ConfigClient, name: string, isForced: boolean): Promise<string> {
+  const { facts, row } = await factsAbout(control, name);
+  const { host } = row;
+  if (row.health === 'down') refuse(`${host} is down. Start it, or run 'cachectl machines remove ${host}'`);
+  if (facts.gone.includes(host)) refuse(`${host} is ${row.state} already`);
+  const wanted = wantedLayoutOf(facts) ?? refuse('all machines must run this version first');
+  const draining = [...new Set([...facts.draining, host])];
+  const hosts = wanted.hosts.filter((each) => on(facts.machines, each.host)[0].health !== 'down');
+  const layout = { ...wanted, hosts, draining, isMoving: false };
+  const stuck = without(layout, draining).short.at(0);
+  if (stuck !== undefined) refuse(`${host} cannot be drained. ${Object.values(lackOf(layout, stuck)).join(' ')}`);
+  if (hosts.filter((each) => !draining.includes(each.host)).length === 2 && !isForced)
+    refuse('two machines would stay, which have no majority when one fails. Add one first; --force does it anyway');
+  await control.change('MACHINE SET', host, 'STATE', 'draining');
+  return host;
+}
+
+export async function removeMachine(control: ConfigClient, name: string): Promise<string> {
+  const { row } = await factsAbout(control, name);
+  const { host } = row;
+  if (row.health !== 'down' && !isEmpty(row)) refuse(`${host} is at work; run 'cachectl machines drain ${host}' first`);
+  await control.change('MACHINE SET', host, 'STATE', 'removed');
+  return host;
+}
+
+export async function addMachine(control: ConfigClient, name: string): Promise<string> {
+  const { facts, row } = await factsAbout(control, name);
+  const { host, 'data-bytes': dataBytes } = row;
+  const layout = { ...facts, hosts: [], lost: [] };
+  const hasShrunk = dataBytes !== null && dataBytes < (row['planned-bytes'] ?? 0);
+  const takesMemory = hasShrunk && row.state === 'active';
+  if (takesMemory && !holds(layout, { ...row, dataBytes }, facts.members))
+    refuse(`the data of ${host} do not fit into ${bytesText(dataBytes)}. Give it more memory${orEvict(layout)}`);
+  await control.change('MACHINE SET', host, 'STATE', 'active', ...(takesMemory ? ['MEMORY', dataBytes] : []));
+  return host;
+}
+
+function isEmpty({ config, groups }: MachineListRow): boolean {
+  return config === null && groups.length === 0;
+}
+
+async function untilEmpty(context: VerbContext, host: string): Promise<void> {
+  const sayProgress = progressOf(context);
+  for (;;) {
+    try {
+      const row = rowOf(await context.control.read('MACHINE LIST'), host);
+      if (isEmpty(row)) return;
+      if (row.state !== 'draining') refuse(`${host} is ${row.state} now`);
+      const { id = '', problem = '' } = (await context.control.read('STATUS')).problems?.at(0) ?? {};
+      sayProgress(`waiting: ${row.groups.length} data nodes are left. ${problem && `${id}: ${problem}`}`);
+    } catch (error) {
+      // The leader may be the config server that leaves.
+      if (!isRefusal(error, 'unreachable')) throw error;
+    }
+    await sleep(realTimers, POLL_MS);
+  }
+}
+
+async function recover(context: VerbContext, { force }: VerbOptions): Promise<void> {
+  const directory = context.login?.directory ?? refuse("run this on a surviving machine of 'slotcache node'");
+  const path = join(directory, RECOVERY_REQUEST);
+  const login = () => findMachineLogin(directory)!;
+  if (login().isRecovering !== true) {
+    const status = await context.control.read('STATUS').catch((error: unknown) => {
+      if (!isRefusal(error, 'unreachable')) throw error;
+    });
+    if (status !== undefined && status.groups > 0) refuse("the config servers have a majority; see 'cachectl status'");
+    if (force !== true)
+      refuse('writes that only the silent machines have would be lost. Make sure that they are off, and add --force');
+    writeFileSync(path, '');
+  }
+  for (let waitedMs = 0; existsSync(path); waitedMs += POLL_MS) {
+    await sleep(realTimers, POLL_MS);
+    if (waitedMs < TAKEN_MS_MAX) continue;
+    rmSync(path, { force: true });
+    refuse("'slotcache node' does not run on this machine; start it, and repeat this");
+  }
+  context.say("waiting until the surviving data nodes serve; the log of 'slotcache node' has the steps");
+  while (login().isRecovering === true) await sleep(realTimers, POLL_MS);
+  const { host } = login().application;
+  context.show({ host }, `recovered. New machines join with --peers ${host}; 'cachectl status' says what is missing`);
+}
+
+function refuse(message: string): never {
+  throw new Failure(EXIT.refused, message);
+}

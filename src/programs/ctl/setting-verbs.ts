@@ -1,0 +1,127 @@
+/**
+ * `cachectl settings`: the settings of the cluster itself, and those of all its data nodes or proxies.
+ *
+ * A value for daemons is checked here, with their own tables. The config servers keep it, and each daemon gets it at once
+ * and after each start. The platform has such values in the spec of a cluster, so there this verb changes the spec.
+ */
+import { decodeUtf8, encodeUtf8, realTimers, shownWord, sleep } from '../../base';
+import type { ConfigClient } from '../../operations';
+import { REPORT_EVERY_MS } from '../../parts/views';
+import { api } from '../../platform/api';
+import { isKeepable, TABLES } from './daemon-settings';
+import { EXIT, Failure } from './failure';
+import { problemText } from './health-verbs';
+import { planAndRun } from './platform/tasks';
+import { textOf } from './present';
+import { change, read, type Verb, type VerbContext, type VerbOptions } from './verb';
+
+const KINDS = { server: 'setting', proxy: 'proxy-setting' } as const;
+type Daemon = keyof typeof KINDS;
+
+export interface DaemonSetting {
+  readonly daemon: Daemon;
+  readonly name: string;
+  readonly value: string;
+}
+
+const CHOICES = [
+  ['--server', 'of the data nodes, if proxies have that name too'],
+  ['--proxy', 'of the proxies, if data nodes have that name too'],
+] as const;
+
+export const SETTING_VERBS: readonly Verb[] = [
+  read('settings get', '[name]', 'settings of the cluster; by its name also one that it keeps for its daemons', {
+    options: CHOICES,
+    async steps({ args, control, show }, _words, options) {
+      const all = await control.read('SETTINGS');
+      const name = args.at(0);
+      if (name === undefined) return show(all, textOf(all));
+      if (Object.hasOwn(all, name)) return show(all[name], String(all[name]));
+      const kinds: string[] = chosen(options).map((daemon) => KINDS[daemon]);
+      const kept = (await control.read('COMMON LIST')).find((row) => row.name === name && kinds.includes(row.kind));
+      if (kept === undefined) throw new Failure(EXIT.refused, `there is no setting '${name}' that the cluster keeps`);
+      show(decodeUtf8(kept.value), decodeUtf8(kept.value));
+    },
+  }),
+  change(
+    'settings set',
+    '<name> <value>',
+    'change a setting of the cluster, of all its data nodes or of all its proxies',
+    {
+      options: CHOICES,
+      async steps(context, words, options) {
+        const { args, control, show } = context;
+        const isOwn = Object.hasOwn(await control.read('SETTINGS'), args[0].toLowerCase());
+        const setting = isOwn ? null : await daemonSettingOf(args[0], args[1], chosen(options));
+        if (setting !== null) return setForDaemons(context, setting);
+        if (!isOwn && !/^\d+$/.test(args[1]))
+          throw new Failure(EXIT.refused, `there is no setting ${shownWord(args[0])}`);
+        const version = await control.send(words, 'with-id');
+        show(version, `done: version ${textOf(version)}`);
+      },
+    },
+  ),
+];
+
+function chosen(options: VerbOptions): Daemon[] {
+  const all = Object.keys(KINDS) as Daemon[];
+  return all.some((daemon) => options[daemon]) ? all.filter((daemon) => options[daemon]) : all;
+}
+
+/** Returns the value as CONFIG SET takes it, or null if none of these daemons has that name. */
+export async function daemonSettingOf(
+  given: string,
+  text: string,
+  daemons: readonly Daemon[],
+): Promise<DaemonSetting | null> {
+  const tables = await Promise.all(daemons.map(async (daemon) => ({ daemon, ...(await TABLES[daemon]()) })));
+  const [found, other] = tables.filter(({ settings }) => settings.canonicalName(given) !== null);
+  if (found === undefined) return null;
+  const { daemon, settings } = found;
+  const name = settings.canonicalName(given)!;
+  if (!isKeepable(name))
+    throw new Failure(
+      EXIT.refused,
+      `${name} is a secret, or belongs to one machine or its files; give it by flags or files`,
+    );
+  if (other !== undefined)
+    throw new Failure(EXIT.usage, `data nodes and proxies both have ${name}; add either --server or --proxy`);
+  const reason = settings.set(name, [text], 'line');
+  if (reason !== null) throw new Failure(EXIT.refused, `${name}: ${reason}`);
+  return { daemon, name, value: settings.getText(name)! };
+}
+
+/** Returns the version of the view that has the setting. */
+export async function keepSetting(control: ConfigClient, { daemon, name, value }: DaemonSetting): Promise<number> {
+  const view = await control.view();
+  const small = view.groups.find(({ members }) => members.length > 0 && members.length <= Number(value));
+  if (/^(write-quorum|min-replicas-to-write)$/.test(name) && small !== undefined)
+    throw new Failure(
+      EXIT.refused,
+      `group ${small.id} has ${small.members.length - 1} replicas, and would take no writes`,
+    );
+  const content = encodeUtf8(value);
+  // A repetition changes nothing, but it must reach a member at which the setting was changed directly.
+  if (daemon === 'server' && view.common.some((entry) => entry.name === name && entry.value === content))
+    await control.change('COMMON UNSET', 'setting', name);
+  await control.change('COMMON SET', KINDS[daemon], name, content);
+  return control.read('COMMON AWAIT');
+}
+
+async function setForDaemons(context: VerbContext, setting: DaemonSetting): Promise<void> {
+  const { control, managed, show } = context;
+  const { daemon, name, value } = setting;
+  if (managed !== undefined) {
+    const field =
+      name === 'maxmemory' || name === 'workers' ? { [name]: value } : { [`${KINDS[daemon]}s`]: { [name]: value } };
+    return planAndRun(managed.admin, api('POST /plans/set', { name: managed.name, ...field }), { yes: true });
+  }
+  const version = await keepSetting(control, setting);
+  if (daemon === 'proxy') await sleep(realTimers, 1.5 * REPORT_EVERY_MS);
+  const { problems = [] } = await control.read('STATUS');
+  const unmet = problems.filter(({ health }) => health === 'setting-refused' || health === 'restart-pending');
+  for (const problem of unmet) context.say(problemText(problem));
+  if (unmet.some(({ health }) => health === 'setting-refused'))
+    throw new Failure(EXIT.refused, 'the setting is kept, but not all daemons have all settings');
+  show(version, `done: version ${version}`);
+}

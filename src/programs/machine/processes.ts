@@ -1,0 +1,108 @@
+/**
+ * Processes: runs the daemons of this machine, with the supervision of cache-agent. So a daemon that crashes is started
+ * again, the end of a data node is attested to the config servers, and daemons that outlive this program are adopted by
+ * its next run. The simulation replaces this class.
+ */
+import { realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { within, type World } from '../../base';
+import { logIn } from '../../operations/login';
+import { Installation, Nodes, readEnd, tlsContextOf, type NodeSpec } from '../../platform/agent';
+import { nodeFlags } from '../daemon/node-flags';
+import type { Site } from './site';
+
+export type Supervision = Pick<Processes, keyof Processes>;
+
+export interface ProcessState {
+  readonly state: 'running' | 'waiting' | 'crashloop' | 'no-folder';
+  /** Why it has last ended by itself, if it does not run or has only just started again; else null. */
+  readonly error: string | null;
+}
+
+const REPLY_MS_MAX = 10_000;
+const LOGIN_SETTING = /^(requirepass|cluster-secret|server-password)/;
+
+export class Processes {
+  /** Returns the last lines of a daemon's configuration, which override its spec. */
+  laterLines: (spec: NodeSpec) => string = () => '';
+  private readonly nodes: Nodes;
+  private readonly adopted = new Set<string>();
+
+  constructor(
+    private readonly world: World,
+    { localAddress, options }: Site,
+  ) {
+    // npm starts a program through a link.
+    const own = {
+      nodePath: process.execPath,
+      nodeFlags: nodeFlags(),
+      programs: dirname(realpathSync(process.argv[1])),
+    };
+    const installation = new Installation(world, localAddress, options.dir, own, null, (spec) => this.laterLines(spec));
+    this.nodes = new Nodes(world, installation, () => undefined);
+  }
+
+  /** Finds the daemons of earlier runs, and starts none. */
+  load(): NodeSpec[] {
+    this.nodes.adopt();
+    for (const [id, node] of this.nodes.byId) if (node.current !== null) this.adopted.add(id);
+    return Array.from(this.nodes.byId.values(), ({ spec }) => spec);
+  }
+
+  stateOf(id: string): ProcessState {
+    const node = this.nodes.byId.get(id);
+    if (node === undefined) return { state: 'waiting', error: null };
+    const { state } = node.status;
+    if (state !== 'stopped' && this.world.files.list(node.directory).length === 0)
+      return { state: 'no-folder', error: null };
+    return { state: state === 'running' || state === 'crashloop' ? state : 'waiting', error: node.lastError };
+  }
+
+  async ensure(spec: NodeSpec): Promise<void> {
+    const { files, log, timers } = this.world;
+    const { id, kind, port, settings, tls } = spec;
+    const { installation } = this.nodes;
+    const isAdopted = this.adopted.delete(id);
+    if (
+      isAdopted &&
+      !String(readEnd(files, join(installation.directoryOf(id), 'node.conf'))).endsWith(this.laterLines(spec))
+    ) {
+      log('notice', `Node ${id} runs with former settings, and is started again`);
+      await this.nodes.stop(id);
+    }
+    await this.nodes.ensure(spec);
+    if (kind !== 'config') return;
+    // Of a config server, the supervision changes only the file.
+    const login = { host: installation.address, port, password: settings['requirepass'][0], tls: tlsContextOf(tls) };
+    const client = await logIn(timers, login, { limitMs: REPLY_MS_MAX });
+    const words = Object.entries(settings).flatMap(([name, [value]]) =>
+      LOGIN_SETTING.test(name) ? [name, value] : [],
+    );
+    await within(timers, REPLY_MS_MAX, id, client.command('CONFIG', 'SET', ...words)).finally(() => client.close());
+  }
+
+  /** A stop is recorded first, which fails on a full disk. The daemon must end all the same. */
+  async stop(id: string): Promise<void> {
+    await this.nodes.stop(id).catch(async (error: Error) => {
+      this.world.log('warning', error.message);
+      const node = this.nodes.byId.get(id);
+      await node?.current?.stop();
+      node?.release();
+    });
+  }
+
+  /** Stops a daemon for good, and renames its folder if it has one. */
+  async retire(id: string, keptAs: string): Promise<void> {
+    const { files } = this.world;
+    await this.stop(id);
+    this.nodes.byId.get(id)?.release();
+    this.nodes.byId.delete(id);
+    this.adopted.delete(id);
+    const directory = this.nodes.installation.directoryOf(id);
+    if (files.list(directory).length > 0) files.rename(directory, keptAs);
+  }
+
+  release(): void {
+    this.nodes.release();
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * The differences between what is wanted and what a machine can do, in words for the operator. These are pure functions.
+ */
+import { join } from 'node:path';
+import { lackOf, orEvict } from '../../operations/machines/capacity';
+import type { Facts } from '../../operations/machines/facts';
+import { hostNamed, on, type Layout } from '../../operations/machines/layout';
+import { holds, SAME_SIZE } from '../../operations/machines/memory';
+import { without, type Plan } from '../../operations/machines/placement';
+import { bytesText } from '../../parts/documents';
+import type { Trouble } from '../../parts/views';
+import type { DaemonFault } from './daemons';
+import type { MachineRecord } from './record';
+import type { Site } from './site';
+
+/** The members that find no place. */
+export function* placementTroubles(layout: Layout, plan: Plan): Iterable<Trouble> {
+  const { configs, draining, members } = layout;
+  if (plan.short.length > 0) yield { kind: 'few-members', id: '', ...lackOf(layout, plan.short[0]) };
+  for (const id of draining.filter(
+    (host) => hostNamed(layout, host) && on([...members, ...configs], host).length > 0,
+  )) {
+    const stuck = without(layout, [id]).short.at(0);
+    const { problem, remedy } =
+      stuck === undefined
+        ? { problem: 'Its daemons move to other machines.', remedy: 'Wait, and mend the other problems.' }
+        : lackOf(layout, stuck);
+    yield { kind: 'draining', id, problem, remedy: `${remedy} 'cachectl machines add ${id}' ends the drain.` };
+  }
+}
+
+/** A cluster that has grown from one machine has no replicas, although nobody has chosen that. */
+export function* replicaTroubles(
+  { options }: Site,
+  record: MachineRecord,
+  { draining, groups, hosts, replicas }: Layout,
+): Iterable<Trouble> {
+  // In a cluster of version 0.3.0, `cachectl shape` has been enough to choose it.
+  const isChosen = options.wantsNoReplicas || (record.fitsWorkers !== true && record.peers.length > 1);
+  if (replicas > 0 || hosts.length - draining.length < 3 || isChosen) return;
+  const remedy = `Run 'cachectl shape --groups ${groups} --replicas 2'. Add a machine if that does not fit. If you want no copies, give all machines --replicas 0.`;
+  yield {
+    kind: 'no-failover',
+    id: '',
+    problem: 'No group has a replica, so a lost machine takes its keys along.',
+    remedy,
+  };
+}
+
+/** A lost machine is one finding already, so what else there is to say about it is a note. */
+export function placementNotes(layout: Layout): string[] {
+  const { configs, draining, lost, members } = layout;
+  const empty = draining.filter((host) => on([...members, ...configs], host).length === 0);
+  const kept = lost.flatMap((host) => {
+    const { short } = without({ ...layout, isMoving: false }, [host]);
+    const stuck = on(members, host).find(({ group }) => short.includes(group));
+    if (stuck === undefined) return [];
+    const { problem, remedy } = lackOf(layout, stuck.group);
+    return `The copies of ${host} are not rebuilt. ${problem} ${remedy}`;
+  });
+  return [
+    ...kept,
+    ...empty.map((host) => `${host} runs only its proxy. 'cachectl machines remove ${host}' ends that too.`),
+  ];
+}
+
+/** @param promisedBytes the limits of all data nodes of this machine */
+export function* memoryTroubles(
+  { dataBytes, host: id }: Site,
+  layout: Layout,
+  promisedBytes: number,
+): Iterable<Trouble> {
+  const planned = hostNamed(layout, id);
+  if (planned === undefined || promisedBytes <= SAME_SIZE * dataBytes) return;
+  const hasShrunk = planned.dataBytes > SAME_SIZE * dataBytes;
+  // While slots move, the groups that give and those that take both have room for them.
+  if (layout.isMoving && !hasShrunk) return;
+  const problem = `${id} has ${bytesText(dataBytes)} for data nodes, but they keep limits of ${bytesText(promisedBytes)}, so that no key is evicted. It may run out of memory.`;
+  const accept = `let the cluster shrink with 'cachectl machines add ${id}'`;
+  const fits = holds(layout, { ...planned, dataBytes }, layout.members);
+  const other = !hasShrunk ? orEvict(layout) : fits ? `, or ${accept}` : `${orEvict(layout)} and then ${accept}`;
+  yield { kind: 'machine-small', id, problem, remedy: `Give it more memory (see --memory-limit)${other}.` };
+}
+
+/** A folder may be given up only while the cluster has what is in it. */
+export function daemonTrouble({ host, options }: Site, facts: Facts | null, fault: DaemonFault): Trouble {
+  const { error, group, id, port } = fault;
+  const folder = join(options.dir, 'nodes', id);
+  const hasCopy =
+    id === 'config'
+      ? on(facts?.configs ?? [], host).some(({ isUp }) => !isUp)
+      : on(facts?.members ?? [], host).some(
+          (each) => each.group === group && !each.isMaster && facts!.sizes.has(group),
+        );
+  const afresh = ` If its files are damaged, run 'rm -r ${/^[\w./-]+$/.test(folder) ? folder : JSON.stringify(folder)}' there: the other machines have its data.`;
+  return {
+    kind: 'daemon-fails',
+    id: `${host}:${port}`,
+    problem: `The daemon ${id} of ${host} fails: ${error.replace(/\.?$/, '.')}`,
+    remedy: `Remove that cause on ${host}; the log is ${folder}/node.log.${hasCopy ? afresh : ''}`,
+  };
+}
+
+/** What cachectl shows on this machine while the config servers do not answer. */
+export function outageText({ host, ports }: Site, groups: readonly number[], silent: readonly string[]): string {
+  const data = groups.length === 0 ? 'no data node' : `data nodes of group ${groups.join(', ')}`;
+  if (silent.length === 0) return `All machines answer. ${host} has ${data}.`;
+  return (
+    `These machines do not answer: ${silent.join(', ')}. ${host} has ${data}.\nStart them. If they are lost for good, ` +
+    "'cachectl machines recover --force' continues with the data of the others." +
+    (groups.length === 0
+      ? ''
+      : `\n'cachectl dump FILE --survivor ${host}:${ports.ofGroup(groups[0])}' saves those first.`)
+  );
+}
