@@ -106,11 +106,14 @@ describe('the output', () => {
   });
 
   test('is the value alone for a single setting', async () => {
-    await serve(0, () => ({ 'down-after-ms': 1000, 'lease-ms': 800 }));
+    await serve(0, ([name]) =>
+      name === 'COMMON' ? [{ kind: 'setting', name: 'hz', value: '20' }] : { 'down-after-ms': 1000, 'lease-ms': 800 },
+    );
     expect((await run('settings', 'get', 'lease-ms')).stdout).toBe('800\n');
+    expect((await run('settings', 'get', 'hz')).stdout).toBe('20\n');
     expect(await run('settings', 'get', 'lease')).toMatchObject({
       code: 1,
-      stderr: "cachectl: there is no setting 'lease'\n",
+      stderr: "cachectl: there is no setting 'lease' that the cluster keeps\n",
     });
   });
 });

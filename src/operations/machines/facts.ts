@@ -43,7 +43,10 @@ export async function readFacts(
   const machines = clusterCan(view, 'machines') ? await control.read('MACHINE LIST') : [];
   const namesOf = (...states: string[]): string[] =>
     machines.filter(({ state }) => states.includes(state)).map(({ host }) => host);
-  const gone = namesOf('replaced', 'removed');
+  // A machine that was removed while it was down may return with the only copy of a group, which must then move.
+  const returned = machines.filter((row) => row.state === 'removed' && row.health === 'up' && row.masters.length > 0);
+  const draining = [...namesOf('draining'), ...returned.map(({ host }) => host)];
+  const gone = namesOf('replaced', 'removed').filter((host) => !draining.includes(host));
   const members = membersIn(view, rows);
   const masters = members.filter(({ isMaster, state }) => isMaster && state === 'fit');
   const groups = shape.groups ?? initial.groups;
@@ -63,7 +66,7 @@ export async function readFacts(
     proxies,
     removed: shape.removed.map(({ id }) => id),
     machines,
-    draining: namesOf('draining'),
+    draining,
     gone,
     hosts: [...hosts].filter((host) => !gone.includes(host)),
   };

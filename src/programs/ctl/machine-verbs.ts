@@ -165,8 +165,11 @@ async function recover(context: VerbContext, { force }: VerbOptions): Promise<vo
     rmSync(path, { force: true });
     refuse("'slotcache node' does not run on this machine; start it, and repeat this");
   }
-  context.say("waiting until the surviving data nodes serve; the log of 'slotcache node' has the steps");
-  while (login().isRecovering === true) await sleep(realTimers, POLL_MS);
+  const sayProgress = progressOf(context);
+  while (login().isRecovering === true) {
+    sayProgress(`waiting: ${login().outage ?? 'the surviving data nodes do not serve yet'}`);
+    await sleep(realTimers, POLL_MS);
+  }
   const { host } = login().application;
   context.show({ host }, `recovered. New machines join with --peers ${host}; 'cachectl status' says what is missing`);
 }

@@ -4,7 +4,7 @@
  * A value for daemons is checked here, with their own tables. The config servers keep it, and each daemon gets it at once
  * and after each start. The platform has such values in the spec of a cluster, so there this verb changes the spec.
  */
-import { decodeUtf8, encodeUtf8, realTimers, shownWord, sleep } from '../../base';
+import { decodeUtf8, encodeUtf8, realTimers, sleep } from '../../base';
 import type { ConfigClient } from '../../operations';
 import { REPORT_EVERY_MS } from '../../parts/views';
 import { api } from '../../platform/api';
@@ -51,11 +51,9 @@ export const SETTING_VERBS: readonly Verb[] = [
       options: CHOICES,
       async steps(context, words, options) {
         const { args, control, show } = context;
-        const isOwn = Object.hasOwn(await control.read('SETTINGS'), args[0].toLowerCase());
+        const isOwn = Object.hasOwn((await import('../../nodes/config')).CLUSTER_SETTINGS, args[0].toLowerCase());
         const setting = isOwn ? null : await daemonSettingOf(args[0], args[1], chosen(options));
         if (setting !== null) return setForDaemons(context, setting);
-        if (!isOwn && !/^\d+$/.test(args[1]))
-          throw new Failure(EXIT.refused, `there is no setting ${shownWord(args[0])}`);
         const version = await control.send(words, 'with-id');
         show(version, `done: version ${textOf(version)}`);
       },

@@ -191,6 +191,7 @@ export class Machine {
       this.isBusy = false;
       await this.round().catch(({ message }: Error) => {
         const problem = `${site.host} cannot do its part: ${message.replace(/\s*\n\s*/g, ' ').replace(/\.?$/, '.')}`;
+        if (this.record!.isRecovering === true) this.outage = problem;
         troubles.note(
           { kind: 'machine-stuck', id: site.host, problem, remedy: 'Mend the other problems first.' },
           true,

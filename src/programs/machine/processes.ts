@@ -53,7 +53,8 @@ export class Processes {
     const node = this.nodes.byId.get(id);
     if (node === undefined) return { state: 'waiting', error: null };
     const { state } = node.status;
-    if (state !== 'stopped' && this.world.files.list(node.directory).length === 0)
+    // A process that still runs may have the only copy of its data.
+    if (node.current === null && state !== 'stopped' && this.world.files.list(node.directory).length === 0)
       return { state: 'no-folder', error: null };
     return { state: state === 'running' || state === 'crashloop' ? state : 'waiting', error: node.lastError };
   }

@@ -62,12 +62,13 @@ describe.each(['admin', 'agents', 'state'])('with crashes of the %s', (victim) =
     crashes++;
     await forgetClusters();
     if (victim !== 'admin') testbed.launch('admin');
+    let lastAttempt: unknown;
     await until('no orphan is left', async () => {
       await untilAllPoll(testbed);
       const orphans = await testbed.call('GET /orphans');
-      for (const { name } of orphans) await testbed.attempt(`clusters adopt ${name} --yes`);
+      for (const { name } of orphans) lastAttempt = await testbed.attempt(`clusters adopt ${name} --yes`);
       return orphans.length === 0;
-    });
+    }).catch((error: Error) => expect.unreachable(`${error.message}: ${JSON.stringify(lastAttempt)}`));
     for (const { id, kind } of await testbed.call('GET /tasks'))
       if (kind === 'delete') await testbed.call('POST /tasks/{id}/retry', { id });
   }

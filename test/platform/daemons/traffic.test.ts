@@ -54,7 +54,8 @@ function migrationWhen(what: string, isSo: (migration: Admin.Migration) => boole
 }
 
 test('hot keys and busy slots are those of all workers', async () => {
-  await testbed.cachectl('clusters set shop --yes --proxy-setting hot-key-rate=100 local-cache=bounded');
+  await testbed.cachectl('clusters set shop --yes --proxy-setting hot-key-rate=100');
+  await testbed.cachectl('--cluster shop settings set local-cache bounded');
   const stopping = new AbortController();
   const load = (async () => {
     while (!stopping.signal.aborted) {

@@ -30,7 +30,7 @@ import {
   describeReports,
   describeStatus,
 } from './descriptions';
-import { isMoveSetting, type ClusterSettingName } from '../state/cluster-settings';
+import { CLUSTER_SETTING_NAMES, isMoveSetting, type ClusterSettingName } from '../state/cluster-settings';
 import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status';
 import { DATABASE_COMMANDS } from '../databases/commands';
 import { COMMON_COMMANDS } from '../common/commands';
@@ -265,6 +265,8 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
     run({ args }) {
       // The state checks the name.
       const name = args[0].toLowerCase() as ClusterSettingName;
+      if (!CLUSTER_SETTING_NAMES.includes(name) && Number.isNaN(integer(args[1])))
+        return error(`REFUSED there is no setting '${printable(name)}'`);
       const change = isMoveSetting(name) ? changeMoves : propose;
       return withInteger(args[1], 0, (number) => change({ does: 'set', name, value: number }));
     },
