@@ -188,12 +188,14 @@ describe.skipIf(lacksHelm)('as Argo CD renders it', () => {
   const render = (values: object) => new Rendering({ auth: OPTIONS.auth, ...values }, args);
 
   /** Runs the first hook beside the record of a release, with a cachectl that prints its words. */
-  function beforeSync(record: Record<string, string>, values: object): string {
+  function beforeSync(record: Record<string, string>, values: object, shape = record): string {
     const job = render(values)
       .all('Job')
       .find(({ metadata }) => metadata.annotations!['helm.sh/hook'] === 'pre-upgrade')!;
     const mount = makeFolder();
-    for (const [name, text] of Object.entries({ ...record, cachectl: '#!/bin/sh\necho "$@"' }))
+    const reply = JSON.stringify({ groups: Number(shape.groups), replicas: Number(shape.replicas) });
+    const cachectl = `#!/bin/sh\nif [ "$*" = 'shape --json' ]; then echo '${reply}'; else echo "$@"; fi`;
+    for (const [name, text] of Object.entries({ ...record, cachectl }))
       writeFileSync(join(mount, name), text, { mode: 0o755 });
     const words = job.spec.template.spec.containers[0].args.map((word) =>
       word.replaceAll('$$', '$').replace('"/record"', `"${mount}"`),
@@ -217,6 +219,7 @@ describe.skipIf(lacksHelm)('as Argo CD renders it', () => {
     const { data } = render({}).all('ConfigMap')[0];
     expect([beforeSync({}, {}), beforeSync(data, { proxies: 3 })]).toEqual(['0', '0']);
     expect(beforeSync(data, { groups: 1 })).toMatch(/^0 shape --groups 1 .* --prepare$/);
+    expect(beforeSync(data, {}, { ...data, groups: '1' })).toContain(`0 shape --groups ${data.groups} `);
     for (const change of [{ standalone: true }, { nameOverride: 'other' }, { tls: OPTIONS.tls, groups: 1 }])
       expect(beforeSync(data, change)).toMatch(/^1 \S+ cannot change from .*Keep the value/);
   });
