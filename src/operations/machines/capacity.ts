@@ -5,8 +5,8 @@
 import { sum } from '../../base';
 import { bytesText } from '../../parts/documents';
 import { GROUPS_MAX } from '../../slots';
-import { groupsOf, hostNamed, loadOf, membersOf, type Layout } from './layout';
-import { keptBytesOf, needOf, NODE_BYTES_MIN, roomIn } from './memory';
+import { groupsOf, hostNamed, loadOf, membersOf, type Host, type Layout } from './layout';
+import { holds, keptBytesOf, needOf, NODE_BYTES_MIN, roomIn } from './memory';
 import { settled, without } from './placement';
 
 export type Shape = Pick<Layout, 'groups' | 'replicas'>;
@@ -83,7 +83,14 @@ export function lackOf(layout: Layout, group: number): { problem: string; remedy
   };
 }
 
-export function orEvict(layout: Layout): string {
+/** What helps a machine that is too small, besides more memory. Fewer keys do not if even empty nodes would not fit. */
+export function orLighten(layout: Layout, host: Host, nextStep = ''): string {
+  return holds({ ...layout, sizes: new Map() }, host, layout.members)
+    ? `${orEvict(layout)}${nextStep}`
+    : `, or empty it with 'cachectl machines drain ${host.host}'`;
+}
+
+function orEvict(layout: Layout): string {
   const helps = !layout.mayEvict && groupsOf(layout).some((group) => layout.sizes.get(group)?.evicts);
   return helps ? ", or accept evictions with 'cachectl settings set move-may-evict 1'" : ', or delete keys';
 }

@@ -8,7 +8,7 @@ import { realTimers, shownWord, sleep } from '../../base';
 import type { MachineListRow } from '../../nodes/config';
 import type { ConfigClient } from '../../operations';
 import { isRefusal } from '../../operations/control/refusal';
-import { lackOf, orEvict } from '../../operations/machines/capacity';
+import { lackOf, orLighten } from '../../operations/machines/capacity';
 import { readFacts, wantedLayoutOf } from '../../operations/machines/facts';
 import { on } from '../../operations/machines/layout';
 import { holds } from '../../operations/machines/memory';
@@ -26,7 +26,7 @@ const TAKEN_MS_MAX = 60_000;
 export const MACHINE_VERBS: readonly Verb[] = [
   read('machines list', '', 'what each machine runs, its memory, and whether it may stop', {
     async steps({ control, show }) {
-      const rows = await control.read('MACHINE LIST');
+      const rows = await listOf(control);
       const shown = rows.map(({ 'data-bytes': bytes, 'planned-bytes': _planned, obstacle, ...row }) => ({
         ...row,
         memory: bytes && bytesText(bytes),
@@ -39,7 +39,7 @@ export const MACHINE_VERBS: readonly Verb[] = [
     async steps({ args, control, login, show }) {
       const name = args.at(0) ?? (login?.directory && findMachineLogin(login.directory)!.application.host);
       if (!name) throw new Failure(EXIT.usage, "name a host of 'cachectl machines'");
-      const row = rowOf(await control.read('MACHINE LIST'), name);
+      const row = rowOf(await listOf(control), name);
       if (row['may-stop'] === 'no') throw new Failure(EXIT.refused, `${row.host} must not stop now: ${row.obstacle}`);
       show(row, `${row.host} may stop`);
     },
@@ -74,6 +74,13 @@ export const MACHINE_VERBS: readonly Verb[] = [
     steps: (context, _words, options) => recover(context, options),
   }),
 ];
+
+function listOf(control: ConfigClient): Promise<readonly MachineListRow[]> {
+  return control.read('MACHINE LIST').catch((error: unknown) => {
+    if (!isRefusal(error, 'unknown-command')) throw error;
+    return refuse("the leading config server is too old for this; during the upgrade, wait for 'cachectl check'");
+  });
+}
 
 function rowOf(rows: readonly MachineListRow[], name: string): MachineListRow {
   const row = rows.find(({ host }) => host.toLowerCase() === name.toLowerCase());
@@ -120,7 +127,9 @@ export async function addMachine(control: ConfigClient, name: string): Promise<s
   const hasShrunk = dataBytes !== null && dataBytes < (row['planned-bytes'] ?? 0);
   const takesMemory = hasShrunk && row.state === 'active';
   if (takesMemory && !holds(layout, { ...row, dataBytes }, facts.members))
-    refuse(`the data of ${host} do not fit into ${bytesText(dataBytes)}. Give it more memory${orEvict(layout)}`);
+    refuse(
+      `the data of ${host} do not fit into ${bytesText(dataBytes)}. Give it more memory${orLighten(layout, { ...row, dataBytes })}`,
+    );
   await control.change('MACHINE SET', host, 'STATE', 'active', ...(takesMemory ? ['MEMORY', dataBytes] : []));
   return host;
 }

@@ -6,6 +6,7 @@
  */
 import { decodeUtf8, encodeUtf8, realTimers, sleep } from '../../base';
 import type { ConfigClient } from '../../operations';
+import { bytesText } from '../../parts/documents';
 import { REPORT_EVERY_MS } from '../../parts/views';
 import { api } from '../../platform/api';
 import { isKeepable, TABLES } from './daemon-settings';
@@ -98,12 +99,23 @@ export async function keepSetting(control: ConfigClient, { daemon, name, value }
       EXIT.refused,
       `group ${small.id} has ${small.members.length - 1} replicas, and would take no writes`,
     );
+  if (daemon === 'server' && name === 'maxmemory' && view.settings['move-may-evict'] !== 1)
+    await refuseLimitBelowData(control, Number(value));
   const content = encodeUtf8(value);
   // A repetition changes nothing, but it must reach a member at which the setting was changed directly.
   if (daemon === 'server' && view.common.some((entry) => entry.name === name && entry.value === content))
     await control.change('COMMON UNSET', 'setting', name);
   await control.change('COMMON SET', KINDS[daemon], name, content);
   return control.read('COMMON AWAIT');
+}
+
+async function refuseLimitBelowData(control: ConfigClient, limitBytes: number): Promise<void> {
+  for (const { id, 'max-bytes': maxBytes, 'used-bytes': usedBytes } of await control.read('NODE LIST'))
+    if (limitBytes > 0 && limitBytes < Math.min(usedBytes ?? 0, maxBytes || Infinity))
+      throw new Failure(
+        EXIT.refused,
+        `${id} has ${bytesText(usedBytes!)} of data, which would not fit. To accept that, run 'cachectl settings set move-may-evict 1' first`,
+      );
 }
 
 async function setForDaemons(context: VerbContext, setting: DaemonSetting): Promise<void> {

@@ -11,6 +11,7 @@
 import { join } from 'node:path';
 import { pause, sleep, VERSION, type World } from '../../base';
 import type { Caller, ChangeRequest, ConfigClient } from '../../operations';
+import { isRefusal } from '../../operations/control/refusal';
 import { capacityAdvice } from '../../operations/machines/capacity';
 import { readFacts, wantedLayoutOf, type Facts } from '../../operations/machines/facts';
 import { on, type Layout } from '../../operations/machines/layout';
@@ -126,6 +127,8 @@ export class Machine {
     cards.useKeys(this.record!.keys, this.record!.crossCertificates);
     this.settledKeys = this.record!.keys;
     daemons.load();
+    // The proxy of a new machine waits for the settings of the cluster, because it takes some only at its start.
+    if (site.record === null && admission.record.cluster !== '') await daemons.wantProxy(false);
     await this.followGeneration(admission.cards);
     const stopped = new Promise((resolve) => this.ended.signal.addEventListener('abort', resolve));
     if (!this.ended.signal.aborted) await Promise.race([this.playRounds(), this.sendReports(), stopped]);
@@ -450,7 +453,7 @@ export class Machine {
     for (const { group } of plan.seats.filter((seat) => seat.host === host)) {
       const id = `${host}:${ports.ofGroup(group)}`;
       if (plan.arrival?.host === host && plan.arrival.group === group) {
-        if (daemons.isApplied) await this.change(['GROUP ADD', group, host, ports.ofGroup(group), 'ZONE', zone]);
+        if (daemons.isApplied) await this.joinGroup(facts, group);
       } else if (facts.removed.includes(id) && this.isConfirmed(['admit', id])) {
         await this.change(['NODE ADMIT', id]);
       }
@@ -467,6 +470,17 @@ export class Machine {
       ]);
     if (this.isFirstOf(layout) && plan.changes.length > 0 && this.isConfirmed([facts.view.version, plan.changes]))
       for (const request of plan.changes) await this.change(request);
+  }
+
+  /** A machine that returns may have old data, which the leader will not overwrite. They are put aside while the group serves. */
+  private async joinGroup({ sizes }: Facts, group: number): Promise<void> {
+    const { host, ports, zone } = this.site;
+    try {
+      await this.change(['GROUP ADD', group, host, ports.ofGroup(group), 'ZONE', zone]);
+    } catch (error) {
+      if (!isRefusal(error, 'unsafe') || !sizes.has(group)) throw error;
+      if (this.isConfirmed(['afresh', group])) await this.daemons.retireGroup(group);
+    }
   }
 
   private async change(request: ChangeRequest): Promise<void> {

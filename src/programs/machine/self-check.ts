@@ -2,7 +2,7 @@
  * The differences between what is wanted and what a machine can do, in words for the operator. These are pure functions.
  */
 import { join } from 'node:path';
-import { lackOf, orEvict } from '../../operations/machines/capacity';
+import { lackOf, orLighten } from '../../operations/machines/capacity';
 import type { Facts } from '../../operations/machines/facts';
 import { hostNamed, on, type Layout } from '../../operations/machines/layout';
 import { holds, SAME_SIZE } from '../../operations/machines/memory';
@@ -78,7 +78,8 @@ export function* memoryTroubles(
   const problem = `${id} has ${bytesText(dataBytes)} for data nodes, but they keep limits of ${bytesText(promisedBytes)}, so that no key is evicted. It may run out of memory.`;
   const accept = `let the cluster shrink with 'cachectl machines add ${id}'`;
   const fits = holds(layout, { ...planned, dataBytes }, layout.members);
-  const other = !hasShrunk ? orEvict(layout) : fits ? `, or ${accept}` : `${orEvict(layout)} and then ${accept}`;
+  const relief = orLighten(layout, { ...planned, dataBytes }, hasShrunk ? ` and then ${accept}` : '');
+  const other = hasShrunk && fits ? `, or ${accept}` : relief;
   yield { kind: 'machine-small', id, problem, remedy: `Give it more memory (see --memory-limit)${other}.` };
 }
 

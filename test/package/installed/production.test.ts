@@ -214,7 +214,7 @@ test
       { attested: 'yes', outcome: 'promoted' },
     ]);
 
-    await machine.run(`start 4; kill -9 $(cat 2.pid) $(pids 2/nodes/*)
+    await machine.run(`mkdir 4; mount -t tmpfs -o size=20m tmpfs 4; start 4; kill -9 $(cat 2.pid) $(pids 2/nodes/*)
     until cachectl configs | grep -q 127.0.0.4; do sleep 1; done
     ${UNTIL_HEALTHY}`);
     expect(await placesOf(machine)).toEqual(['127.0.0.1,127.0.0.3,127.0.0.4']);
@@ -240,6 +240,19 @@ test
     redis-cli -h 127.0.0.4 -p 6380 PING || true
     for url in $FORMER $(cachectl --node-dir 4 url); do redis-cli --no-auth-warning --cacert cert.pem -u $url GET greeting; done`);
     expect(overTls).toMatch(/Connection refused\nhello\nhello$/);
+
+    expect(await machine.run('! cachectl settings set maxmemory 10')).toContain('would not fit');
+    await machine.run(`rm secret
+    until cachectl machines ok-to-stop 127.0.0.1 2>&1 | grep 'could not start again'; do sleep 1; done
+    cp other secret`);
+
+    // A disk is reported before it is full, and its master stops when it is.
+    await machine.run(`until cachectl groups switch 1 --to 127.0.0.4:7001; do sleep 1; done
+    head -c 19000000 /dev/zero >4/ballast
+    until cachectl status | grep disk-low; do sleep 1; done
+    head -c 9000000 /dev/zero >>4/ballast || true
+    until cachectl groups | grep '4:7001 replica'; do redis-cli -u $URL SET filler $(openssl rand -hex 9000) || true; sleep 1; done
+    kill $(cat 4.pid); wait $(cat 4.pid)`);
   },
 );
 

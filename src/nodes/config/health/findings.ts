@@ -96,7 +96,8 @@ function* clusterFindings(state: ConfigState, status: ClusterStatus): Iterable<F
   for (const { group, id, reason } of status.forming?.waiting() ?? [])
     yield about({ group, id, role: 'none' }).warning(
       'waiting',
-      `It does not join: ${reason}.`,
+      // Machines add their own members, so the advice after the semicolon is not for them.
+      `It does not join: ${state.machines ? reason.split(';')[0] : reason}.`,
       state.machines ? 'Wait, and mend the other problems.' : 'Remove that cause, or stop the node.',
     );
   if (state.view.dualWrite?.phase !== 'running') return;

@@ -41,6 +41,7 @@ function describeMachine(state: ConfigState, status: ClusterStatus, host: string
     ...groups.map((group) => whyGroupNeeds(state, status, group, host)),
     whyConfigsNeed(state, status, host),
     whyProxiesNeed(state, status, host),
+    report?.troubles.find(({ kind }) => kind === 'secret-file')?.problem ?? null,
   ].find((each) => each !== null);
   return {
     host,
@@ -87,5 +88,5 @@ function whyProxiesNeed(state: ConfigState, status: ClusterStatus, host: string)
   const lacking = state.machines?.find(
     (machine) => machine.state === 'active' && !isProxyAtWork(state, status, (each) => each === machine.host),
   );
-  return lacking === undefined ? null : `the proxy of ${lacking.host} does not work`;
+  return lacking === undefined ? null : `the proxy of ${lacking.host} does not work; mend or remove that machine`;
 }
