@@ -38,8 +38,10 @@ export async function survey(platform: Platform, orphan: Orphan, by: string): Pr
       .pollOf(host)
       ?.copies?.some((each) => each.cluster === name && compareRevisions(each.revision, copy.revision) > 0);
   const witness = store.all(HOSTS).find((host) => host.business === business && isAhead(host.name));
+  // The hosts learn the end of a deletion one by one, and no copy has that last change.
+  const isDeleted = contents.open?.plan.kind === 'delete' && orphan.nodes.length === 0;
   const objections = [
-    ...(witness ? [`host ${witness.name} has seen a later change than the newest copy has`] : []),
+    ...(witness && !isDeleted ? [`host ${witness.name} has seen a later change than the newest copy has`] : []),
     ...(await contradictionsOf(platform, contents)),
   ];
   return { ...contents, warnings: [], objections, source: 'copy' };

@@ -85,6 +85,19 @@ describe('an empty admin', () => {
     expect([store.get(TASKS, 'open')!.state, woken]).toEqual([state, ['open']]);
   });
 
+  test('adopts a deletion whose end the keeper has missed', async () => {
+    const site = new Site();
+    beginTask(site, 'delete');
+    await site.poll();
+    site.time.run(30_000);
+    await site.change({}, [site.hosts[0]]);
+    await emptyAdmin(site);
+    await expect(site.adopt()).rejects.toThrow('host a1 has seen a later change');
+    for (const { specs } of site.hosts) specs.length = 0;
+    await site.poll();
+    expect(await site.adopt()).toMatchObject({ task: 'open', objections: [] });
+  });
+
   test('objects to the copy of a keeper that has missed a change', async () => {
     const site = new Site();
     await site.poll();
