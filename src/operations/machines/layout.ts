@@ -75,3 +75,8 @@ export function hostNamed({ hosts }: Layout, name: string): Host | undefined {
 export function loadOf({ dataBytes, host }: Host, seats: readonly Seat[], added = 0): number {
   return (on(seats, host).length + added) / dataBytes;
 }
+
+/** This machine does what must be done only once. */
+export function firstHostOf({ hosts }: Layout): string | undefined {
+  return hosts.map(({ host }) => host).sort()[0];
+}

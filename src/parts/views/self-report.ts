@@ -18,7 +18,7 @@ export interface SelfReport {
   readonly unreachable: readonly { readonly id: string; readonly reason: string }[];
   /** The last error that its clients keep getting; else ''. */
   readonly clientError: string;
-  /** The address of a client that it keeps refusing, and why; else ''. */
+  /** Why it keeps refusing a client; else ''. A config server puts the client's address first. */
   readonly refusal: string;
   /** When its certificate ends, if that is soon; else ''. */
   readonly certificateEnd: string;

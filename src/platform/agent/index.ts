@@ -45,3 +45,4 @@ export { Installation } from './installation';
 export { tlsContextOf } from './node-tls';
 export { Nodes } from './nodes';
 export { readEnd, readState, writeState } from './state-files';
+export { readMemory } from './metrics/system';

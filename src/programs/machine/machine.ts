@@ -12,41 +12,28 @@ import { join } from 'node:path';
 import { pause, sleep, VERSION, type World } from '../../base';
 import type { Caller, ChangeRequest, ConfigClient } from '../../operations';
 import { isRefusal } from '../../operations/control/refusal';
-import { capacityAdvice } from '../../operations/machines/capacity';
-import { readFacts, wantedLayoutOf, type Facts } from '../../operations/machines/facts';
-import { on, type Layout } from '../../operations/machines/layout';
+import { readFacts, type Facts } from '../../operations/machines/facts';
+import { firstHostOf, on, type Layout } from '../../operations/machines/layout';
 import { holds, limitOf, SAME_SIZE } from '../../operations/machines/memory';
 import { planOf, type Plan } from '../../operations/machines/placement';
 import { commandRulesOf } from '../../parts/acl';
 import { NOTHING_TO_REPORT, REPORT_EVERY_MS, type SelfReport } from '../../parts/views';
-import { adminPasswordOf, TLS_RELOAD_SECONDS, type NodeTls } from '../../platform/agent';
+import { TLS_RELOAD_SECONDS, type NodeTls } from '../../platform/agent';
 import { clusterCan } from '../../slots';
 import { RECOVERY_REQUEST, writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
 import { applicationUserOf, passwordRule, urlOf } from '../ctl/url';
 import { admit, firstKeysOf, foundingOf, keysAfterAbsence } from './admission';
-import type { Card, Cards, NoCard } from './cards';
-import {
-  acceptedOf,
-  applicationPasswordOf,
-  crossSigned,
-  fingerprintOf,
-  internalPasswordOf,
-  type Keys,
-} from './credentials';
-import { AUTHORITIES_FILE, Daemons } from './daemons';
+import type { Card, Cards } from './cards';
+import { acceptedOf, applicationPasswordOf, crossSigned, fingerprintOf, type Keys } from './credentials';
+import { Daemons } from './daemons';
 import { startLinesOf } from './lines';
+import { loginOf } from './login';
 import type { Supervision } from './processes';
 import { writeRecord, type MachineRecord } from './record';
 import { laterGeneration, newGeneration, recoverySteps } from './recovery';
+import { Review } from './review';
 import { nextKeys } from './rotation';
-import {
-  daemonTrouble,
-  memoryTroubles,
-  outageText,
-  placementNotes,
-  placementTroubles,
-  replicaTroubles,
-} from './self-check';
+import { daemonTrouble, outageText } from './self-check';
 import type { Site } from './site';
 import { Troubles } from './troubles';
 
@@ -60,6 +47,7 @@ export interface Surroundings {
   enter(): void;
   /** Reads the secret file. @throws CacheError BAD_SETTING */
   readKey(): string;
+  readMemory(): { totalBytes: number; availableBytes: number };
   connect(login: MachineLogin, tls: NodeTls): Connection;
   /** Is called when applications can connect, and after a change of the secret. */
   printUrl(url: string): void;
@@ -79,6 +67,7 @@ export class Machine {
   private readonly cards: Surroundings['cards'];
   private readonly daemons: Daemons;
   private readonly troubles: Troubles;
+  private readonly review: Review;
   private readonly ended = new AbortController();
   private record: MachineRecord | null = null;
   /** The keys that all daemons of this machine have had for a while. */
@@ -98,10 +87,7 @@ export class Machine {
   /** The facts of the last round; null if it has got none. Then `outage` says what this machine knows. */
   private facts: Facts | null = null;
   private outage = '';
-  /** It is null until a round has looked for all troubles. */
-  private notes: readonly string[] | null = null;
-  /** These two take long to compute, so that is done only when their basis changes. */
-  private advice = { basis: '', text: null as string | null };
+  /** The lines take long to compute, so that is done only when their basis changes. */
   private startLinesBasis = '';
 
   constructor(
@@ -113,6 +99,7 @@ export class Machine {
     this.cards = surroundings.cards;
     this.daemons = new Daemons(world, site, surroundings.processes);
     this.troubles = new Troubles(world);
+    this.review = new Review(site, this.troubles);
   }
 
   /** Resolves after `stop`, when all daemons have ended. Rejects with BAD_SETTING if the machine does not fit the others. */
@@ -213,8 +200,9 @@ export class Machine {
     const own = { version: VERSION, zone, proxy: `${host}:${plainPort || tlsPort}`, dataBytes };
     while (!this.ended.signal.aborted) {
       const troubles = this.troubles.reported;
-      const report: SelfReport = { ...NOTHING_TO_REPORT, machine: { ...own, troubles, notes: this.notes ?? [] } };
-      if (this.notes !== null || troubles.length > 0)
+      const { notes } = this.review;
+      const report: SelfReport = { ...NOTHING_TO_REPORT, machine: { ...own, troubles, notes: notes ?? [] } };
+      if (notes !== null || troubles.length > 0)
         await this.connected.reports.control
           .read('NODE REPORT', 'MACHINE', host, JSON.stringify(report))
           .catch(() => 0);
@@ -247,7 +235,8 @@ export class Machine {
     await this.keepUser(facts);
     if (!facts.gone.includes(site.host)) await this.followSecret(facts, all);
     this.applyRecord();
-    this.review(facts, layout, plan, missing);
+    this.review.ofMemory(layout, daemons.promisedBytes, this.surroundings.readMemory());
+    this.review.ofCluster(facts, layout, plan, this.record!, missing);
     await this.changeCluster(facts, layout, plan);
   }
 
@@ -424,29 +413,6 @@ export class Machine {
       await this.change(['MACHINE SET', host, 'MEMORY', dataBytes]);
   }
 
-  /** Notes what is wrong. The first machine speaks for the whole cluster too. */
-  private review(facts: Facts, layout: Layout, plan: Plan, missing: readonly NoCard[]): void {
-    const { daemons, site, troubles } = this;
-    for (const trouble of memoryTroubles(site, layout, daemons.promisedBytes)) troubles.note(trouble);
-    for (const { host: id, reason } of missing.filter(({ host }) => on(facts.machines, host).at(0)?.release)) {
-      const remedy = `Open port ${site.ports.card} between all machines.`;
-      troubles.note({ kind: 'machine-unreachable', id, problem: `For ${site.host}, ${id} ${reason}.`, remedy }, true);
-    }
-    this.notes = [];
-    if (!this.isFirstOf(layout)) return;
-    for (const trouble of placementTroubles(layout, plan)) troubles.note(trouble);
-    for (const trouble of replicaTroubles(site, this.record!, layout)) troubles.note(trouble);
-    const isCalm = !facts.isMoving && plan.seats.length === facts.members.length && missing.length === 0;
-    const wanted = isCalm ? wantedLayoutOf(facts) : null;
-    const basis = JSON.stringify([wanted?.hosts, facts.groups, facts.replicas, facts.draining]);
-    if (basis !== this.advice.basis) this.advice = { basis, text: wanted && capacityAdvice(wanted) };
-    this.notes = placementNotes(layout).concat(this.advice.text ?? []);
-  }
-
-  private isFirstOf({ hosts }: Layout): boolean {
-    return hosts.map(({ host }) => host).sort()[0] === this.site.host;
-  }
-
   private async changeCluster(facts: Facts, layout: Layout, plan: Plan): Promise<void> {
     const { addedConfigId, daemons } = this;
     const { host, ports, zone } = this.site;
@@ -468,7 +434,7 @@ export class Machine {
         'ZONE',
         zone,
       ]);
-    if (this.isFirstOf(layout) && plan.changes.length > 0 && this.isConfirmed([facts.view.version, plan.changes]))
+    if (firstHostOf(layout) === host && plan.changes.length > 0 && this.isConfirmed([facts.view.version, plan.changes]))
       for (const request of plan.changes) await this.change(request);
   }
 
@@ -597,25 +563,7 @@ export class Machine {
   }
 
   private get machineLogin(): MachineLogin {
-    const { configs, isRecovering, keys } = this.record!;
-    const { host, localAddress, plainPort, ports, proxySocket, tlsPort } = this.site;
-    const password = internalPasswordOf(keys.used);
-    const others = configs.map((seat) => seat.host).filter((other) => other !== host);
-    const servers = others.length < configs.length ? [localAddress, ...others] : others;
-    return {
-      servers: servers.map((server) => ({ host: server, port: ports.config })),
-      password,
-      authorities: AUTHORITIES_FILE,
-      proxy: {
-        host: localAddress,
-        port: ports.proxy,
-        password: adminPasswordOf(password),
-        ...(proxySocket !== null && { path: proxySocket }),
-      },
-      application: { host, port: plainPort || tlsPort, tlsPort, password: applicationPasswordOf(keys.used) },
-      ...(this.outage !== '' && { outage: this.outage }),
-      ...(isRecovering === true && { isRecovering }),
-    };
+    return loginOf(this.site, this.record!, this.outage);
   }
 
   private get control(): ConfigClient {

@@ -15,7 +15,7 @@ import {
   type World,
 } from '../../base';
 import { Caller } from '../../operations/control/caller';
-import { tlsContextOf } from '../../platform/agent';
+import { readMemory, tlsContextOf } from '../../platform/agent';
 import { settingsHelp } from '../daemon/help';
 import { trimWhenIdle } from '../daemon/idle-memory';
 import { makeLog } from '../daemon/log';
@@ -105,6 +105,7 @@ function surroundingsOf(world: World, site: Site): Surroundings {
       return new Caller({ timers: world.timers, servers: logins, timeoutMs: CALL_MS_MAX, asksOnce: true });
     },
     // More people may read a log than may use the cache.
+    readMemory,
     printUrl: (url) => world.log('notice', `Ready: ${withoutCredentials(url)} ('cachectl url' shows the password)`),
   };
 }

@@ -187,6 +187,17 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
       };
     },
   },
+  'an application has a wrong password': {
+    finding: /^warning proxy login-refused: .*ACL LOG/,
+    async make({ cluster, proxy }) {
+      const client = await cluster.connect(proxy);
+      const trying = setInterval(() => void client.command('AUTH', 'wrong').catch(() => undefined), 500).unref();
+      return () => {
+        clearInterval(trying);
+        return client.close();
+      };
+    },
+  },
   'the master wants more replicas than there are': {
     finding: /^critical proxy clients-fail: .*NOREPLICAS/,
     async make({ cluster, master, proxy }) {

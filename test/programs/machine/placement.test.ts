@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GIB, MIB } from '../../../src/base';
-import { capacityAdvice, capacityOf, whyShapeFails } from '../../../src/operations/machines/capacity';
+import { capacityAdvice, capacityOf, orLighten, whyShapeFails } from '../../../src/operations/machines/capacity';
 import type { Host, Layout, PlacedMember } from '../../../src/operations/machines/layout';
 import { limitOf, roomIn } from '../../../src/operations/machines/memory';
 import { planOf } from '../../../src/operations/machines/placement';
@@ -210,4 +210,10 @@ test('idle memory is named with the shape that uses it, and a shape that does no
   const sizes = sizesOf(capacityOf(three) / GIB);
   expect(whyShapeFails({ ...three, sizes }, { groups: 5, replicas: 2 })).toContain('move-may-evict');
   expect(whyShapeFails({ ...five, sizes }, { groups: 5, replicas: 2 })).toBeNull();
+});
+
+test('a machine that is too small even for empty nodes is to be drained', () => {
+  const layout = layoutOf('abc', ['abc', 'bca'], { sizes: sizesOf(2, 2) });
+  expect(orLighten(layout, hostOf('a', { dataBytes: GIB }))).toContain('move-may-evict');
+  expect(orLighten(layout, hostOf('a', { dataBytes: 300 * MIB }))).toContain('machines drain a');
 });

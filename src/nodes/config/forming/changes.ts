@@ -64,17 +64,30 @@ export function joinBlocker(state: StateParts, id: string, group: number, ahead 
   const present = view.group(group);
   const size = (present?.members.length ?? 0) + ahead;
   if (shape !== undefined && group > shape.groups)
-    return `the shape of the cluster ends with group ${shape.groups}; 'cachectl shape --groups ${group}' extends it`;
+    return advised(
+      state,
+      `the shape of the cluster ends with group ${shape.groups}`,
+      `'cachectl shape --groups ${group}' extends it`,
+    );
   if (shape?.replicas != null && size > shape.replicas)
-    return `group ${group} is complete; remove a member, or run 'cachectl shape --groups ${shape.groups} --replicas ${size}'`;
+    return advised(
+      state,
+      `group ${group} is complete`,
+      `remove a member, or run 'cachectl shape --groups ${shape.groups} --replicas ${size}'`,
+    );
   if (size >= GROUP_MEMBERS_MAX) return `group ${group} has ${size} members, which is the most`;
   if (formerMembers.some((each) => each.id === id && each.group === group && !each.mayReturn))
-    return `it was removed from group ${group}; 'cachectl nodes admit ${id}' lets it join again`;
+    return advised(state, `it was removed from group ${group}`, `'cachectl nodes admit ${id}' lets it join again`);
   if (present?.master == null) return null;
   if (present.engine === 'redis') return `group ${group} is of stock servers; choose another group`;
   return present.state === 'serving' || isRepairable(state, group)
     ? null
     : `group ${group} is ${present.state}; that must be over first`;
+}
+
+/** Machines add their own members, so their operator gets only the cause. */
+export function advised({ machines }: StateParts, cause: string, remedy: string): string {
+  return machines === undefined ? `${cause}; ${remedy}` : cause;
 }
 
 /** Records the cache-servers that a command has removed, and forgets those that it has added. */

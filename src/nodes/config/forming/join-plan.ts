@@ -12,7 +12,7 @@ import type { JoinAnswer } from '../../../parts/views';
 import type { NodeInfo } from '../failover/info-reader';
 import { whyUnfitForClients } from '../state/cluster-clients';
 import type { StateParts } from '../state/state-parts';
-import { isFormed, joinBlocker } from './changes';
+import { advised, isFormed, joinBlocker } from './changes';
 import type { FormingCommand, InitialCluster, Joiner } from './records';
 
 /** A node that asks to join. */
@@ -110,10 +110,8 @@ function answerAboutData(state: StateParts, candidate: Candidate, role: 'master'
     if (former !== undefined) return { order: 'set-aside', reason };
   }
   const force = role === 'replica' ? `, or let 'cachectl groups add ${group} ${id} --force' replace them` : '';
-  return waitFor(
-    `it has keys that the cluster would not keep; ${EMPTY_IT}${force}. ` +
-      "To keep them, run it without config-servers and use 'cachectl import'",
-  );
+  const remedy = `${EMPTY_IT}${force}. To keep them, run it without config-servers and use 'cachectl import'`;
+  return waitFor(advised(state, 'it has keys that the cluster would not keep', remedy));
 }
 
 /** Returns the reason if the cluster cannot form yet. */

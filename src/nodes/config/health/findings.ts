@@ -96,8 +96,7 @@ function* clusterFindings(state: ConfigState, status: ClusterStatus): Iterable<F
   for (const { group, id, reason } of status.forming?.waiting() ?? [])
     yield about({ group, id, role: 'none' }).warning(
       'waiting',
-      // Machines add their own members, so the advice after the semicolon is not for them.
-      `It does not join: ${state.machines ? reason.split(';')[0] : reason}.`,
+      `It does not join: ${reason}.`,
       state.machines ? 'Wait, and mend the other problems.' : 'Remove that cause, or stop the node.',
     );
   if (state.view.dualWrite?.phase !== 'running') return;
@@ -134,6 +133,12 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
       yield critical('unreachable', `It cannot use ${nodesText(faults)}: ${cause}.`, remedy);
     }
     if (report.certificateEnd !== '') yield certificateFinding(subject, report.certificateEnd);
+    if (report.refusal !== '')
+      yield warning(
+        'login-refused',
+        `It keeps refusing a client: ${report.refusal}.`,
+        'Correct the password of that application. ACL LOG at this proxy shows its address.',
+      );
     if (report.clientError !== '') failing.push(address);
     clientError ||= report.clientError;
   }

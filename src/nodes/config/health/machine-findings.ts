@@ -17,12 +17,14 @@ const ABSENCES = ['down', 'proxy-down', 'config-down', 'unobserved'];
 /** @param found the findings about the daemons */
 export function withMachines(state: ConfigState, status: ClusterStatus, found: readonly Finding[]): Finding[] {
   let all = [...found];
+  if (state.machines === undefined) return all;
+  const proxyHosts = proxyHostsOf(state, status);
   const replace = (isMeant: (id: string) => boolean, finding: Finding): void => {
     const absent = all.filter(({ health, id }) => ABSENCES.includes(health) && isMeant(id));
     const severity = absent.some((each) => each.severity === 'critical') ? 'critical' : 'warning';
     all = [...all.filter((each) => !absent.includes(each)), { ...finding, severity }];
   };
-  for (const { host } of state.machines?.filter((each) => !isGone(each)) ?? []) {
+  for (const { host } of state.machines.filter((each) => !isGone(each))) {
     const { warning } = about({ group: null, id: host, role: 'machine' });
     const report = status.reports?.ofMachine(host) ?? null;
     const start = `Run 'systemctl start slotcache' on ${host}`;
@@ -34,7 +36,7 @@ export function withMachines(state: ConfigState, status: ClusterStatus, found: r
     } else if (report === null) {
       const problem = "Daemons run there, but 'slotcache node' does not report, so nothing would start them again.";
       all.push(warning('unsupervised', problem, `${start}, and read its log.`));
-    } else if (!isProxyAtWork(state, status, (each) => each === host)) {
+    } else if (!proxyHosts.has(host)) {
       const remedy = `If that lasts, read nodes/proxy/node.log in the directory of ${host}.`;
       const subject = { group: null, id: report.proxy, role: 'proxy' };
       const lack = about(subject).warning('proxy-down', `The machine ${host} has no proxy at work.`, remedy);
@@ -49,7 +51,7 @@ export function withMachines(state: ConfigState, status: ClusterStatus, found: r
   }
   // Several machines see the same trouble, and two equal series would be invalid metrics.
   const subjects = new Map(all.map((each) => [[each.health, each.id, each.group].join(), each]));
-  return state.machines === undefined ? all : [...subjects.values()];
+  return [...subjects.values()];
 }
 
 /** What does not change the verdict, but is worth knowing. */
@@ -67,14 +69,16 @@ export function livenessOf(state: ConfigState, status: ClusterStatus, host: stri
   const answers =
     [...state.members.keys()].some((id) => hostOf(id) === host && observation?.(id)?.info != null) ||
     state.configs.some(({ address, id }) => hostOf(address) === host && reports?.isConnected(id)) ||
-    isProxyAtWork(state, status, (each) => each === host);
+    proxyHostsOf(state, status).has(host);
   if (!answers) return 'down';
   return state.machines?.some((each) => each.host === host) === true ? 'unsupervised' : 'up';
 }
 
-export function isProxyAtWork(state: ConfigState, status: ClusterStatus, isMeant: (host: string) => boolean): boolean {
-  return [...state.proxies.values()].some(({ address, runId }) => {
-    const renewedMsAgo = isMeant(hostOf(address)) ? Number(status.lease(runId)['renewed-ms-ago']) : -1;
+/** The hosts on which a proxy is at work. */
+export function proxyHostsOf(state: ConfigState, status: ClusterStatus): Set<string> {
+  const working = [...state.proxies.values()].filter(({ runId }) => {
+    const renewedMsAgo = Number(status.lease(runId)['renewed-ms-ago']);
     return renewedMsAgo >= 0 && renewedMsAgo <= SILENT_MS_MAX && status.reports?.ofProxy(runId) != null;
   });
+  return new Set(working.map(({ address }) => hostOf(address)));
 }

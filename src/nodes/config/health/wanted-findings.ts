@@ -23,7 +23,7 @@ const COMPARED: Readonly<Record<string, (info: NodeInfo) => string | undefined>>
 };
 const NAMED_MAX = 3;
 
-const { warning } = about(CLUSTER);
+const { critical, warning } = about(CLUSTER);
 
 export function* wantedFindings(state: ConfigState, status: ClusterStatus): Iterable<Finding> {
   if (!isFormed(state.view)) return;
@@ -48,7 +48,7 @@ function* machineSettingFindings(state: ConfigState, { observation }: ClusterSta
     yield warning('no-spare-replica', 'Writes need all machines, and would stop if one were lost.', remedy);
   }
   if (userLineOf(state.view, 'default') !== '' && !users.some((line) => User.parse(line).isEnabled))
-    yield warning(
+    yield critical(
       'no-user',
       'All users are off, so no application can log in.',
       "Run 'cachectl users set default on'.",

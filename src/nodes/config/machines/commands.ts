@@ -7,7 +7,7 @@ import type { ClusterStatus } from '../api/cluster-status';
 import type { Declaration } from '../api/commands';
 import { error, propose, value, withInteger } from '../api/config-reply';
 import type { MachineListRow } from '../api/reply-types';
-import { isProxyAtWork, livenessOf } from '../health/machine-findings';
+import { livenessOf, proxyHostsOf } from '../health/machine-findings';
 import { couldTakeOver } from '../health/member-findings';
 import type { ConfigState } from '../state/state';
 import { allHosts, hostOf, MACHINE_STATES } from './records';
@@ -40,7 +40,7 @@ function describeMachine(state: ConfigState, status: ClusterStatus, host: string
   const obstacle = [
     ...groups.map((group) => whyGroupNeeds(state, status, group, host)),
     whyConfigsNeed(state, status, host),
-    whyProxiesNeed(state, status, host),
+    whyProxiesNeed(state, proxyHostsOf(state, status), host),
     report?.troubles.find(({ kind }) => kind === 'secret-file')?.problem ?? null,
   ].find((each) => each !== null);
   return {
@@ -82,11 +82,9 @@ function whyConfigsNeed({ configs }: ConfigState, { reports, voters }: ClusterSt
 }
 
 /** A proxy that has not survived its restart shows a mistake, which must not be repeated on the next machine. */
-function whyProxiesNeed(state: ConfigState, status: ClusterStatus, host: string): string | null {
-  if (!isProxyAtWork(state, status, (each) => each === host)) return null;
-  if (!isProxyAtWork(state, status, (each) => each !== host)) return 'it has the only proxy that works';
-  const lacking = state.machines?.find(
-    (machine) => machine.state === 'active' && !isProxyAtWork(state, status, (each) => each === machine.host),
-  );
+function whyProxiesNeed({ machines }: ConfigState, proxyHosts: ReadonlySet<string>, host: string): string | null {
+  if (!proxyHosts.has(host)) return null;
+  if (proxyHosts.size === 1) return 'it has the only proxy that works';
+  const lacking = machines?.find((machine) => machine.state === 'active' && !proxyHosts.has(machine.host));
   return lacking === undefined ? null : `the proxy of ${lacking.host} does not work; mend or remove that machine`;
 }

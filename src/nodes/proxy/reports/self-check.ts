@@ -19,6 +19,8 @@ const FAILURES = ['CLUSTERDOWN', 'UNKNOWNOUTCOME', 'OOM', 'READONLY', 'MISCONF',
 const ERROR_PAUSE_MS_MAX = 6500;
 /** An ordinary failover may cause a shorter series. */
 const ERROR_SERIES_MS_MIN = 1500;
+/** Refused logins in so many of the last seconds come from a program, and not from a person who has mistyped. */
+const REFUSALS = { seconds: 4, ofSeconds: 10 };
 const HOT_KEYS_MAX = 20;
 const SETTINGS = { password: 'server-password', tls: 'tls-servers' };
 
@@ -31,6 +33,8 @@ export class SelfCheck {
   private isOutdone: boolean | null = null;
   private wantsHotKeys = false;
   private readonly errorCounts = new Map<string, number>();
+  /** The count of refused logins at each of the last ticks. */
+  private refusalCounts: number[] = [];
   private errors = { firstMs: -Infinity, lastMs: -Infinity, text: '' };
 
   constructor(private readonly node: ProxyNode) {}
@@ -66,6 +70,7 @@ export class SelfCheck {
       ...NOTHING_TO_REPORT,
       unreachable: lasting.map(({ failure, id }) => ({ id, reason: failure })),
       clientError: this.lastingError(),
+      refusal: this.lastingRefusal(),
       certificateEnd: certificateEndOf(this.node.serverSockets),
       hotKeys: this.wantsHotKeys ? this.hotKeys() : [],
     };
@@ -103,6 +108,12 @@ export class SelfCheck {
       for (const code of FAILURES) note(`${source} ${code}`, byCode.get(code) ?? 0, lastTexts.get(code) ?? code);
     const { firstMs, lastMs, text } = this.errors;
     return nowMs - lastMs <= ERROR_PAUSE_MS_MAX && lastMs - firstMs >= ERROR_SERIES_MS_MIN ? text : '';
+  }
+
+  private lastingRefusal(): string {
+    const counts = [...this.refusalCounts.slice(-REFUSALS.ofSeconds), this.node.statistics.deniedAuthentications];
+    this.refusalCounts = counts;
+    return new Set(counts).size > REFUSALS.seconds ? 'wrong user or password' : '';
   }
 
   private hotKeys(): SelfReport['hotKeys'] {

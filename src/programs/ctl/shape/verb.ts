@@ -39,7 +39,9 @@ export const SHAPE_VERB = change(
       }
       if (context.login === null)
         throw new Failure(EXIT.usage, "cache-admin scales its clusters itself: use 'cachectl clusters set'");
-      const goal = { ...(await goalOf(options)), sharesMemory: context.login.proxy !== undefined };
+      const keepsGroups = options.groups === undefined && options.replicas !== undefined;
+      const groups = keepsGroups ? (await context.control.read('SHAPE GET')).groups : null;
+      const goal = { ...(await goalOf(options, groups)), sharesMemory: context.login.proxy !== undefined };
       const time = { nowMs: () => performance.now(), sleep: (ms: number) => sleep(realTimers, ms) };
       // All rounds share a connection, which saves TLS handshakes and stays with a config server that answers.
       const caller = new Caller(callerOptions(context.login, context.timeoutMs));
@@ -51,8 +53,8 @@ export const SHAPE_VERB = change(
   },
 );
 
-async function goalOf(options: VerbOptions): Promise<Goal> {
-  const { groups, maxmemory, memoryLimit, replicas, timeLimit } = valuesOf(options);
+async function goalOf(options: VerbOptions, presentGroups: number | null): Promise<Goal> {
+  const { groups = presentGroups?.toString(), maxmemory, memoryLimit, replicas, timeLimit } = valuesOf(options);
   if (groups === undefined) throw new Failure(EXIT.usage, '--groups is missing');
   if (maxmemory === undefined && memoryLimit !== undefined)
     throw new Failure(EXIT.usage, '--memory-limit needs --maxmemory');

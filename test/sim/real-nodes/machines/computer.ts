@@ -48,6 +48,7 @@ export class Computer {
   /** What the operator has put on the machine. `key` is null without a secret file. */
   flags: string[] = [];
   isCardBlocked = false;
+  hasGreedyProgram = false;
   isPowered = true;
   disk = new SimulatedDisk(new Random(1), { directories: [DIRECTORY] });
   readonly folders = new Map<string, Folder>();
@@ -87,6 +88,7 @@ export class Computer {
       enter: () => undefined,
       readKey: () => this.key ?? missingFile(),
       connect: (login) => connect(host, login),
+      readMemory: () => ({ totalBytes: this.dataBytes, availableBytes: this.hasGreedyProgram ? 0 : this.dataBytes }),
       printUrl: () => undefined,
     });
     const ended = machine.run().then(

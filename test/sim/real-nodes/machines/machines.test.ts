@@ -4,6 +4,7 @@ import { simulateMachines, type Story } from './machines';
 test.each<[string, Story]>([
   ['machine-small', { founders: 3, groups: 1, fill: 0.7, events: ['less memory', 'a restart', 'a new secret'] }],
   ['machine-down', { founders: 1, groups: 1, fill: 0.1, events: ['a new machine', 'a new machine', 'a lost machine'] }],
+  ['machine-memory-low', { founders: 3, groups: 1, fill: 0.1, events: ['a greedy program'] }],
   ['recoveries', { founders: 3, groups: 2, fill: 0.4, events: ['a setting', 'a lost majority', 'a drain'] }],
 ])('an operator meets %s, follows the remedies, and loses no key', async (probe, story) => {
   const { fault, probes } = await simulateMachines(1, story);

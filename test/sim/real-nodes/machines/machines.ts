@@ -43,6 +43,10 @@ const EVENTS = {
     await operator.mend();
     computer.isCardBlocked = false;
   },
+  'a greedy program'({ operator }, computer) {
+    computer.hasGreedyProgram = true;
+    return operator.sleep(2 * NOTICE_MS);
+  },
   'a lost secret file': (_, computer) => (computer.key = null),
   async 'a new secret'({ operator, pick }, forgotten) {
     operator.key = operator.newKey();

@@ -164,6 +164,7 @@ export class Operator {
       [/Add a machine/, () => this.buy()],
       [/Give it more memory/, () => Object.assign(subject!, { dataBytes: subject!.dataBytes + USUAL_BYTES }).restart()],
       [/same (--)?secret.file|Copy the secret/, () => all.forEach((each) => (each.key = this.key))],
+      [/Stop other programs/, () => (subject!.hasGreedyProgram = false)],
       [/Open port/, () => all.forEach((each) => (each.isCardBlocked = false))],
       [/'rm -r \S+\/([\w-]+)'/, ([, id]) => subject!.erase(id)],
     ];
