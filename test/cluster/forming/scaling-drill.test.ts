@@ -99,7 +99,7 @@ describe.skipIf(!hasOpenssl)('a cluster without an admin', () => {
     const progress = { isOver: false };
     const scale = async (): Promise<void> => {
       expect(await cachectl('shape --groups 2')).toMatch(/^0 .*512 slots/s);
-      expect(await cachectl('shape --replicas 0')).toMatch(/^0 .*done: 2 groups/s);
+      expect(await cachectl('shape --replicas 0')).toMatch(/^0 .*done: groups 2/s);
       expect(await cachectl('shape --groups 1 --prepare --maxmemory auto --memory-limit 1Gi')).toMatch(
         /^0 .*deleted group 2/s,
       );
