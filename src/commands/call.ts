@@ -66,6 +66,8 @@ export interface CallNode {
   readonly world: { readonly clock: Clock };
   /** Whether the node is a replica of another; absent on nodes that cannot be one. */
   readonly isReplica?: boolean;
+  /** The default of `availability-zone`. @internal */
+  readonly zone?: string;
   readonly mode?: 'standalone' | 'cluster';
   /** Absent on nodes whose only user is `default`, with the password of `requirepass`. */
   readonly access?: CallAccess;

@@ -42,7 +42,7 @@ export const commonConnectionHandlers = {
       role,
       mode: session.mode ?? node.mode ?? 'standalone',
       modules: session.mode === 'sentinel' ? [] : MODULES,
-      zone: node.settings.values['availability-zone'] ?? '',
+      zone: node.settings.values['availability-zone'] || (node.zone ?? ''),
     });
   },
 

@@ -72,7 +72,7 @@ export function clientSettings() {
     }),
     'availability-zone': text('', {
       check: (zone) => (/[\r\n]/.test(zone) ? 'argument must be one line' : null),
-      does: 'Zone that INFO and HELLO report, so that clients of Valkey can choose a near server.',
+      does: 'Zone that INFO and HELLO report, so that clients of Valkey can choose a near server. Empty: the `zone` of a data node.',
     }),
     'redis-version': text(REDIS_VERSION, {
       check: (version) => (/^\d+\.\d+\.\d+$/.test(version) ? null : 'argument must be a version such as 8.6.2'),

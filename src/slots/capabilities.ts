@@ -27,6 +27,8 @@ export const CAPABILITY_LEVELS = {
   lists: 2,
   /** The state has the machines of `slotcache node`, and settings for all proxies. */
   machines: 3,
+  /** The view says which replicas can serve cluster clients, and which addresses the members announce. */
+  topology: 3,
 } as const;
 
 /** Those of every cache-server that has a node id, as since version 0.2.0. */

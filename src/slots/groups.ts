@@ -46,6 +46,13 @@ export interface MemberParts {
    * that are too old to have one, and until the config servers have seen the server.
    */
   readonly node?: string | undefined;
+  /**
+   * Why cluster clients are not sent to this replica, in the words of CLUSTER SHARDS. This and the next field exist only
+   * with `cluster-clients`. @internal
+   */
+  readonly health?: 'loading' | 'fail' | undefined;
+  /** The addresses that it wants cluster clients to be told. Only data nodes read the text. @internal */
+  readonly announcement?: string | undefined;
 }
 
 /** A server of a group. */
@@ -110,7 +117,7 @@ export function isZone(text: string): boolean {
 }
 
 /** Checks the values of one member. @throws CacheError BAD_VIEW */
-function makeMember({ host, port, zone, role, node }: MemberParts): Member {
+function makeMember({ host, port, zone, role, node, health, announcement }: MemberParts): Member {
   if (!isHost(host)) {
     refuse(`${JSON.stringify(host)} is neither a host name nor an IP address`);
   }
@@ -120,7 +127,16 @@ function makeMember({ host, port, zone, role, node }: MemberParts): Member {
   }
   if (role !== 'master' && role !== 'replica') refuse(`a role is master or replica, not ${String(role)}`);
   if (node !== undefined && !isIdentifier(node)) refuse('the id of a node has 1 to 64 letters and digits');
-  return Object.freeze({ id: `${host}:${port}`, host, port, zone, role, ...(node !== undefined && { node }) });
+  return Object.freeze({
+    id: `${host}:${port}`,
+    host,
+    port,
+    zone,
+    role,
+    ...(node !== undefined && { node }),
+    ...(health && { health }),
+    ...(announcement && { announcement }),
+  });
 }
 
 /** Checks the values of one group, its members, and that it has one master or is empty. @throws CacheError BAD_VIEW */

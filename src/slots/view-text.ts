@@ -120,6 +120,8 @@ function readMember(value: unknown, path: string): MemberParts {
     // `makeMember` checks this word.
     role: text(member['role'], `${path}.role`) as Role,
     ...(member['node'] !== undefined && { node: text(member['node'], `${path}.node`) }),
+    ...('health' in member && { health: member['health'] === 'loading' ? 'loading' : 'fail' }),
+    ...('announcement' in member && { announcement: text(member['announcement'], `${path}.announcement`) }),
   };
 }
 

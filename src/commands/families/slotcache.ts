@@ -15,6 +15,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE ACKNOWLEDGED': {
+    usage: '',
+    flags: 'admin noscript no_multi fast no_auth',
+    reply: 'any',
+    does: 'Tells a former master how far disks and replicas have the writes of this one, for WAIT. It needs the permission for PSYNC.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) in the replicas',
+  },
   'SLOTCACHE CALLER': {
     usage: 'rules',
     flags: 'noscript no_multi loading stale fast no_auth allow_busy',

@@ -241,6 +241,10 @@ export class DataNode extends DeprecatedDataNode {
     return this.replication.isReplica;
   }
 
+  /** @internal */ get zone(): string {
+    return this.settings.values.zone || (this.direct?.self?.zone ?? '');
+  }
+
   /** @internal */ get mode(): 'standalone' | 'cluster' {
     return this.direct === null ? 'standalone' : 'cluster';
   }

@@ -85,7 +85,7 @@ function nodeFields(node: DataNode): Fields[] {
       config_file: node.configFile ?? '',
       io_threads_active: 0,
       ...(overwrittenVersions(node) !== '' && { slotcache_overwritten: overwrittenVersions(node) }),
-      availability_zone: values['availability-zone'],
+      availability_zone: values['availability-zone'] || node.zone,
     },
     node.isShuttingDown ? { shutdown_in_milliseconds: node.gracefulShutdown.remainingMs } : {},
     node.serverSockets.infoFields,

@@ -199,10 +199,13 @@ export class GroupWatch implements ControlPart {
     const watched = this.watchedOf(group, memberId);
     if (!host.isLeader || watched.isNoting) return;
     this.askForSavePoints(memberId, watched);
-    const { gap: recorded = null, isVolatile = false, runId, writeQuorum = 0 } = host.state.members.get(memberId)!;
+    const record = host.state.members.get(memberId)!;
+    const { gap: recorded = null, isVolatile = false, runId, writeQuorum = 0 } = record;
+    const info = clusterCan(host.state, 'topology') ? this.monitor.info(memberId) : null;
+    const { announcement } = info?.report.runId === runId ? info : record;
     const settings = this.settingsOf(memberId);
     const isSame = gap === recorded && settings.isVolatile === isVolatile && settings.writeQuorum === writeQuorum;
-    if (isSame || !clusterCan(host.state, 'in-sync')) return;
+    if ((isSame && announcement === record.announcement) || !clusterCan(host.state, 'in-sync')) return;
     watched.isNoting = true;
     const command = {
       does: 'note-member',
@@ -212,6 +215,7 @@ export class GroupWatch implements ControlPart {
       runId,
       gap,
       ...settings,
+      ...(announcement !== undefined && { announcement }),
     } as const;
     host.propose(command, 'reconciler', () => (watched.isNoting = false));
   }

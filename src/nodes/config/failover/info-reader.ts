@@ -9,6 +9,7 @@ import { serverCan } from '../../../slots';
 
 /** Replication ids and run ids have 40 characters; hosts may have more. */
 const PRINTABLE = /^[ -~]{0,255}$/;
+const ANNOUNCEMENT = /^[!-~]{1,4096}$/;
 /** The name of each field that is read here must begin with one of these patterns. */
 const NEEDED_NAMES = `slotcache_ master_ slave_ role run_id second_repl_ repl_backlog_[fh] connected_slaves loading async_loading
   aof_enabled aof_last_[bw] rdb_last_bgsave_status current_save_ maxmemory used_memory(?:_dataset)?\\b number_of_libraries`;
@@ -55,6 +56,8 @@ export interface NodeInfo {
   readonly replicaLags?: readonly number[] | null;
   /** Whether its policy also evicts keys that have no expiry. */
   readonly evictsAnyKey?: boolean;
+  /** See `Member.announcement`. @internal */
+  readonly announcement?: string;
   /** @internal */ readonly policy?: string;
   /** Its `value-compression`, and what compression saves. An older version does not say. @internal */
   readonly compression?: { readonly setting: string; readonly savedBytes: number };
@@ -149,7 +152,7 @@ export function readInfo(text: string): NodeInfo | null {
     memory,
     work: workOf((name) => number(name, 0)),
     ...faultsOf(word),
-    ...settingsOf(word),
+    ...settingsOf(word, fields.get('slotcache_announcement')),
   };
 }
 
@@ -186,10 +189,11 @@ function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
   };
 }
 
-function settingsOf(word: (name: string) => string): Partial<NodeInfo> {
+function settingsOf(word: (name: string) => string, announcement = ''): Partial<NodeInfo> {
   const setting = word('slotcache_value_compression');
   const savedBytes = wholeNumber(word('slotcache_compression_saved_bytes'), 0);
   return {
+    ...(ANNOUNCEMENT.test(announcement) && { announcement }),
     policy: word('maxmemory_policy'),
     ...(setting !== '' && {
       compression: { setting, savedBytes },

@@ -62,6 +62,8 @@ export interface MemberRecord {
   readonly isVolatile?: true;
   /** Its `write-quorum`, if that is above 0. */
   readonly writeQuorum?: number;
+  /** See `Member.announcement`. Level 3. @internal */
+  readonly announcement?: string;
 }
 
 /**
@@ -208,6 +210,8 @@ export type ConfigCommand =
       readonly gap: SyncGap | null;
       readonly isVolatile: boolean;
       readonly writeQuorum: number;
+      /** Level 3. */
+      readonly announcement?: string;
     }
   /** The master of the group acts by the view with this version, so it knows the members of that view. Level 1. */
   | { readonly does: 'confirm-members'; readonly group: number; readonly version: number }

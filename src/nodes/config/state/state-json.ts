@@ -146,6 +146,7 @@ function readMember(fields: JsonFields): MemberRecord {
     ...(fields.has('gap') && { gap: readGap(fields.fields('gap')) }),
     ...(fields.any('isVolatile') === true && { isVolatile: true }),
     ...(fields.has('writeQuorum') && { writeQuorum: fields.number('writeQuorum') }),
+    ...(fields.has('announcement') && { announcement: fields.text('announcement') }),
   };
 }
 

@@ -30,7 +30,7 @@ import {
   type StateParts,
 } from './state-parts';
 import { commandText } from './command-text';
-import { groupsWithRunIds } from './sync-changes';
+import { groupsWithRecords } from './sync-changes';
 
 /** Why a command was refused. Nothing has changed. */
 export interface Refusal {
@@ -133,7 +133,7 @@ export class ConfigState implements StateParts {
     const view = routing.with({
       version,
       ...(clusterCan(next, 'identity') && { cluster, level, settings }),
-      ...(clusterCan(next, 'in-sync') && { groups: groupsWithRunIds(next) }),
+      ...(clusterCan(next, 'in-sync') && { groups: groupsWithRecords(next) }),
     });
     const stranded = changes.view === undefined || command.does === 'give-slots' ? [] : strandedSlots(this.view, view);
     if (stranded.length > 0 && !('force' in command && command.force)) {

@@ -5,7 +5,7 @@
  * adds it, accepts its new process or deposes it, so no loss of the leader can come between the two.
  */
 import { withFork } from '../../../failover';
-import { clusterCan, type GroupParts } from '../../../slots';
+import { clusterCan, type GroupParts, type MemberParts } from '../../../slots';
 import type { ConfigCommand, MemberRecord } from './records';
 import { refuse, requireGroup, type StateParts } from './state-parts';
 
@@ -14,17 +14,24 @@ export function noteMember(
   command: Extract<ConfigCommand, { does: 'note-member' }>,
   atMs: number,
 ): Partial<StateParts> {
-  const { epoch, gap, isVolatile, memberId, runId, writeQuorum } = command;
+  const { announcement, epoch, gap, isVolatile, memberId, runId, writeQuorum } = command;
   const group = requireGroup(state.view, command.group);
   const record = state.members.get(memberId);
   if (group.state !== 'serving' || group.epoch !== epoch || record?.runId !== runId)
     refuse(`${memberId} or its master has changed meanwhile`);
-  const { gap: before, isVolatile: _isVolatile, writeQuorum: _writeQuorum, ...rest } = record;
+  const {
+    announcement: _announcement,
+    gap: before,
+    isVolatile: _isVolatile,
+    writeQuorum: _writeQuorum,
+    ...rest
+  } = record;
   const noted = {
     ...rest,
     ...(gap !== null && { gap: { ...gap, sinceMs: before?.sinceMs ?? atMs } }),
     ...(isVolatile && { isVolatile }),
     ...(writeQuorum > 0 && { writeQuorum }),
+    ...(announcement && { announcement }),
   };
   return { members: new Map(state.members).set(memberId, noted) };
 }
@@ -52,8 +59,13 @@ export function withGaps(
 
 /** The end of a change of master replaces its record. What was noted of its settings holds until the next note. */
 function withSettingsOf(before: StateParts, record: MemberRecord): MemberRecord {
-  const { isVolatile, writeQuorum } = before.members.get(record.id) ?? {};
-  return { ...record, ...(isVolatile && { isVolatile }), ...(writeQuorum !== undefined && { writeQuorum }) };
+  const { announcement, isVolatile, writeQuorum } = before.members.get(record.id) ?? {};
+  return {
+    ...record,
+    ...(isVolatile && { isVolatile }),
+    ...(writeQuorum !== undefined && { writeQuorum }),
+    ...(announcement && { announcement }),
+  };
 }
 
 /** Records where a new master goes on, so that each member can learn how much of its data the group has kept. */
@@ -63,7 +75,19 @@ export function withForkOf(state: StateParts, command: ConfigCommand): StatePart
   return { ...state, lineages: new Map(state.lineages).set(command.group, history) };
 }
 
-/** The groups of the view, each with the run id of its master. */
-export function groupsWithRunIds({ members, view }: StateParts): GroupParts[] {
-  return view.groups.map((group) => ({ ...group, masterRunId: members.get(group.master?.id ?? '')?.runId }));
+/** The groups of the view, with what proxies and data nodes must know from the records of the members. */
+export function groupsWithRecords(state: StateParts): GroupParts[] {
+  const { members, view } = state;
+  const hasTopology = view.rules.hasClusterClients && clusterCan(state, 'topology');
+  return view.groups.map((group) => ({
+    ...group,
+    masterRunId: members.get(group.master?.id ?? '')?.runId,
+    ...(hasTopology && { members: group.members.map((member) => shownToClients(member, members.get(member.id)!)) }),
+  }));
+}
+
+/** A replica that is out of sync is dead, empty or stale, so clients must not read from it. */
+function shownToClients(member: MemberParts, { announcement, gap }: MemberRecord): MemberParts {
+  const isServing = member.role === 'master' || gap === undefined;
+  return { ...member, announcement, health: isServing ? undefined : gap.isAway ? 'fail' : 'loading' };
 }

@@ -6,6 +6,7 @@ import type { Fields } from '../../../parts/metrics';
 import { SERVER_CAPABILITIES } from '../../../slots';
 import { certificateEndOf, dutyWord } from '../../../parts/views';
 import type { DataNode } from '../data-node';
+import { announcementOf } from '../direct/endpoints';
 import { lowDiskBytes } from '../persistence/disk-space';
 import { oneLine } from '../replication/info';
 
@@ -47,6 +48,7 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_value_compression: values['value-compression'] ? 'yes' : 'no',
     slotcache_overridden: controlPlane.overridden.join(' '),
     slotcache_low_disk_bytes: lowDiskBytes(node) ?? '',
+    slotcache_announcement: node.direct === null ? '' : announcementOf(node),
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',
     last_demotion_discarded_bytes: lastDemotion?.discardedBytes ?? 0,

@@ -36,6 +36,8 @@ import {
 import type { DataNode } from '../data-node';
 import { REACHES } from '../moves/command-slots';
 import type { Session } from '../session';
+import { endpointOf } from './endpoints';
+import { ForwardedWaits } from './forwarded-waits';
 import { MessageRelay } from './message-relay';
 import { NO_KEY, SEVERAL_SLOTS, RequestSlots } from './request-slots';
 import { refusalForClusterUser } from './rights';
@@ -63,6 +65,7 @@ export class DirectClients {
   /** The commands with data that were not refused or redirected here. */
   commandCount = 0;
   readonly messages: MessageRelay;
+  readonly waits: ForwardedWaits;
   private readonly slots = new RequestSlots();
   private readonly clock: AwakeClock;
   private importRefusal: string | null = null;
@@ -72,6 +75,12 @@ export class DirectClients {
   constructor(private readonly node: DataNode) {
     this.clock = new AwakeClock(node.world.clock, REVIEW_GAP_MS_MAX);
     this.messages = new MessageRelay(node, this);
+    this.waits = new ForwardedWaits(node);
+  }
+
+  stop(): void {
+    this.messages.stop();
+    this.waits.disconnect();
   }
 
   /** Must be called when the view, the role or the duty has changed, and several times a second. Not while a script runs. */
@@ -82,6 +91,7 @@ export class DirectClients {
     if (isNew) this.follow(view, group);
     this.clock.nowMs();
     this.messages.tick();
+    this.waits.tick();
     if (!this.isUnsettled) this.waitsSinceMs = null;
     if (this.isAnyHeld) node.pauses.resumeAll();
     this.isAnyHeld = false;
@@ -172,7 +182,8 @@ export class DirectClients {
       if (isChannel || this.isMaster || this.mayReadCopy(session, spec)) return null;
       if (!this.knowsMaster) return NO_MASTER;
     }
-    return `MOVED ${slot} ${owner.master!.host}:${owner.master!.port}`;
+    const { host, port } = endpointOf(this.node, session, owner.master!);
+    return `MOVED ${slot} ${host}:${port}`;
   }
 
   private mayReadCopy({ acceptsReplica, transaction }: Session, { flags, name }: CommandSpec): boolean {

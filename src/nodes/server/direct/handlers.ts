@@ -25,6 +25,7 @@ import {
 import type { Address } from '../../../storage';
 import type { NodeCall, NodeHandler } from '../node-call';
 import type { DirectClients } from './direct-clients';
+import { endpointOf } from './endpoints';
 
 interface Range {
   readonly from: number;
@@ -98,7 +99,7 @@ const HANDLERS: Readonly<Record<string, (call: NodeCall, direct: DirectClients) 
   'CLUSTER NODES'(call, direct) {
     const ranges = rangesOf(call, direct);
     const lines = direct.view.groups.flatMap((group) =>
-      masterFirst(group).map((member) => lineOf(direct, group, member, ranges)),
+      masterFirst(group).map((member) => lineOf(call, group, member, ranges)),
     );
     const { node, session } = call;
     if (direct.self === null)
@@ -121,7 +122,9 @@ const HANDLERS: Readonly<Record<string, (call: NodeCall, direct: DirectClients) 
 
   'CLUSTER SLOTS'(call, direct) {
     const nodesOf = (group: Group): ReplyValue[] =>
-      masterFirst(group).map((member) => [member.host, member.port, idOf(member), {}]);
+      masterFirst(group)
+        .filter(({ health }) => health === undefined)
+        .map((member) => slotNodeOf(call, member));
     replyValue(
       call.reply,
       rangesOf(call, direct).map(({ from, owner, to }) => [from, to, ...nodesOf(owner)]),
@@ -162,7 +165,7 @@ function listReplicas(call: NodeCall, direct: DirectClients): void {
   if (idOf(master) !== id) return call.reply.error('ERR The specified node is not a master');
   replyValue(
     call.reply,
-    replicas.map((member) => lineOf(direct, group, member, [])),
+    replicas.map((member) => lineOf(call, group, member, [])),
   );
 }
 
@@ -178,28 +181,54 @@ function rangesOf({ database }: NodeCall, direct: DirectClients): Range[] {
   return ranges;
 }
 
-function lineOf({ self }: DirectClients, group: Group, member: Member, ranges: readonly Range[]): string {
+/** This format has no word for a replica that loads. Clients avoid only one that has failed, so it gets that flag too. */
+function lineOf({ node, session }: NodeCall, group: Group, member: Member, ranges: readonly Range[]): string {
+  const { hostname, ip, port } = endpointOf(node, session, member);
   const isMaster = member === group.master;
-  const role = isMaster ? `master${hasFailed(group, member) ? ',fail' : ''} -` : `slave ${idOf(group.master!)}`;
-  const slots = ranges.map(({ from, owner, to }) => (isMaster && owner === group ? ` ${from}-${to}` : '')).join('');
-  return `${idOf(member)} ${member.id}@0 ${member === self ? 'myself,' : ''}${role} 0 0 ${group.epoch} connected${slots}`;
+  const health = healthOf(group, member);
+  const flags = [
+    member === node.direct!.self && 'myself',
+    isMaster ? 'master' : 'slave',
+    health !== 'online' && 'fail',
+  ];
+  return [
+    idOf(member),
+    `${ip}:${port}@0${hostname && `,${hostname}`}`,
+    flags.filter(Boolean).join(),
+    isMaster ? '-' : idOf(group.master!),
+    `0 0 ${group.epoch}`,
+    health === 'fail' ? 'disconnected' : 'connected',
+    ...ranges.filter(({ owner }) => isMaster && owner === group).map(({ from, to }) => `${from}-${to}`),
+  ].join(' ');
+}
+
+function slotNodeOf({ node, session }: NodeCall, member: Member): ReplyValue {
+  const { host, hostname, ip, port, zone } = endpointOf(node, session, member);
+  const others = Object.entries({ ip, hostname }).filter(([, each]) => each !== '' && each !== host);
+  if (zone !== '') others.push(['availability-zone', zone]);
+  return [host || null, port, idOf(member), Object.fromEntries(others)];
 }
 
 function shardNodeOf({ node, session }: NodeCall, group: Group, member: Member): ReplyValue {
+  const { host, hostname, ip, port, zone } = endpointOf(node, session, member);
+  const health = healthOf(group, member);
   return {
     id: idOf(member),
-    [session.connection.isTls === true ? 'tls-port' : 'port']: member.port,
-    ip: member.host,
-    endpoint: member.host,
+    [session.connection.isTls === true ? 'tls-port' : 'port']: port,
+    ip,
+    endpoint: host,
+    ...(hostname !== '' && { hostname }),
     role: member.role,
     // The offsets of other nodes are not known here, and clients avoid a replica with 0.
-    'replication-offset': member === node.direct!.self ? node.replication.offset : 1,
-    health: hasFailed(group, member) ? 'fail' : 'online',
+    'replication-offset': member === node.direct!.self ? node.replication.offset : Number(health === 'online'),
+    health,
+    // go-redis fails at a field that it does not know, so the zone of the member is not added unasked.
+    ...(zone !== '' && { 'availability-zone': zone }),
   };
 }
 
-function hasFailed({ master, state }: Group, member: Member): boolean {
-  return member === master && state === 'failing-over';
+function healthOf({ master, state }: Group, member: Member): 'online' | 'loading' | 'fail' {
+  return member === master && state === 'failing-over' ? 'fail' : (member.health ?? 'online');
 }
 
 function masterFirst({ master, members }: Group): Member[] {

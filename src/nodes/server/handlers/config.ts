@@ -10,7 +10,7 @@ import type { Handlers, server } from '../../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../../net';
 import { noteSettingChange } from '../control/direct-changes';
 import type { NodeCall, NodeHandler } from '../node-call';
-import { withoutIgnored } from '../settings/directives';
+import { noEffectOf, withoutIgnored } from '../settings/directives';
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
@@ -42,11 +42,14 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
   'CONFIG SET'(call) {
     const { settings } = call.node;
     const mayChangeProtected = call.session.isPermitted(settings.values['enable-protected-configs']);
-    const pairs = withoutIgnored(call.textsFrom(2));
+    const warn = (message: string): void => call.node.world.log('warning', message);
+    const pairs = withoutIgnored(call.textsFrom(2), warn);
+    const inertBefore = settings.inertInUse();
     const listener = changedListenerSetting(call.node, pairs);
     if (listener !== undefined) return changeListeners(call, listener, pairs, mayChangeProtected);
     const error = settings.change(pairs, mayChangeProtected, LISTENER_SETTINGS);
     if (error !== null) return call.reply.error(error);
+    for (const name of settings.inertInUse()) if (!inertBefore.includes(name)) warn(noEffectOf(name));
     noteSettingChange(call, pairs);
     call.reply.ok();
   },

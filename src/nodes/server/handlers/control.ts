@@ -6,14 +6,23 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, CALLER, EXPECT, GRANT, LINK, MESSAGE, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
+ * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
  * list of commands need no new ones. Their handlers check the login.
  */
 import { asBuffer, noHeapRoomFor } from '../../../base';
-import { argumentString, commands, containerHelp, NO_AUTH, type Handlers, type server } from '../../../commands';
+import {
+  argumentString,
+  commands,
+  containerHelp,
+  NO_AUTH,
+  replyValue,
+  type Handlers,
+  type server,
+} from '../../../commands';
 import { User } from '../../../parts/acl';
 import { SLOT_COUNT, SlotRules } from '../../../slots';
 import type { ControlPlaneClient } from '../control/control-plane-client';
+import { acknowledgedOffsetsOf } from '../direct/forwarded-waits';
 import { GRANT_MS_MAX } from '../control/grants';
 import { NOT_MANAGED, READ_ONLY } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
@@ -33,7 +42,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -42,6 +51,14 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (Number.isNaN(id)) return;
     call.node.proxySessions.abandon(call.session, id, call.shortText(3));
     call.reply.ok();
+  },
+
+  'SLOTCACHE ACKNOWLEDGED'(call) {
+    const { node, reply } = call;
+    if (!isFromMember(call)) return;
+    if (node.isReplica) return reply.error(READ_ONLY);
+    node.replication.waits.needsRequest = true;
+    replyValue(reply, acknowledgedOffsetsOf(node));
   },
 
   'SLOTCACHE CALLER'(call) {
@@ -131,11 +148,8 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
   },
 
   'SLOTCACHE MESSAGE'(call) {
-    const { node, reply, session } = call;
-    if (!session.authenticated) return reply.error(NO_AUTH);
-    if (node.controlPlane === null) return reply.error(NOT_MANAGED);
-    if (session.isDirect || !session.user.allows(PSYNC, call.args))
-      return reply.error('NOPERM Only a member of the cluster, with a user that may run PSYNC, can say this.');
+    const { node } = call;
+    if (!isFromMember(call)) return;
     node.broker.publish(call.is(2, 'shard') ? 'shard' : 'channel', call.arg(4), call.arg(5), call.is(3, 'all'));
   },
 
@@ -232,4 +246,14 @@ function isStale(
   reply.error(`STALEEPOCH ${reason}`);
   session.closing = true;
   return true;
+}
+
+/** Returns false after the error reply. */
+function isFromMember({ args, node, reply, session }: NodeCall): boolean {
+  if (!session.authenticated) reply.error(NO_AUTH);
+  else if (node.controlPlane === null) reply.error(NOT_MANAGED);
+  else if (session.isDirect || !session.user.allows(PSYNC, args))
+    reply.error('NOPERM Only a member of the cluster, with a user that may run PSYNC, can say this.');
+  else return true;
+  return false;
 }

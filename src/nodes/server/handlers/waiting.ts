@@ -9,7 +9,7 @@
 import { NOT_POSITIVE } from '../../../parts/call';
 import type { generic, Handlers } from '../../../commands';
 import { WAITAOF_WITHOUT_FILE } from '../error-replies';
-import type { NodeHandler } from '../node-call';
+import type { NodeCall, NodeHandler } from '../node-call';
 
 const WAIT_ON_REPLICA =
   'ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be ' +
@@ -22,21 +22,18 @@ const NOT_A_LOCAL_COUNT = 'ERR value is out of range, value must between 0 and 1
 
 export const waitingHandlers = {
   WAIT(call) {
-    const { replication } = call.node;
-    if (replication.isReplica) return call.reply.error(WAIT_ON_REPLICA);
+    const waits = waitsFor(call);
+    if (waits === null) return call.reply.error(WAIT_ON_REPLICA);
     const replicas = call.int64(1);
     if (replicas === null) return;
     const timeoutMs = call.timeoutMs(2);
     if (Number.isNaN(timeoutMs)) return;
-    replication.waits.wait(
-      call,
-      { offset: call.session.lastWriteOffset, replicas: Number(replicas), local: null },
-      timeoutMs,
-    );
+    waits.wait(call, { offset: call.session.lastWriteOffset, replicas: Number(replicas), local: null }, timeoutMs);
   },
 
   WAITAOF(call) {
-    const { replication, settings } = call.node;
+    const { settings } = call.node;
+    const waits = waitsFor(call);
     const local = call.int64(1);
     if (local === null) return;
     if (local !== 0n && local !== 1n) return call.reply.error(NOT_A_LOCAL_COUNT);
@@ -45,12 +42,18 @@ export const waitingHandlers = {
     if (replicas < 0n) return call.reply.error(NOT_POSITIVE);
     const timeoutMs = call.timeoutMs(3);
     if (Number.isNaN(timeoutMs)) return;
-    if (replication.isReplica) return call.reply.error(WAITAOF_ON_REPLICA);
+    if (waits === null) return call.reply.error(WAITAOF_ON_REPLICA);
     if (local === 1n && !settings.values['appendonly']) return call.reply.error(WAITAOF_WITHOUT_FILE);
-    replication.waits.wait(
+    waits.wait(
       call,
       { offset: call.session.lastWriteOffset, replicas: Number(replicas), local: Number(local) },
       timeoutMs,
     );
   },
 } satisfies Partial<Handlers<typeof generic, NodeHandler>>;
+
+/** Returns null if this node is a replica, and has never been the master of this client. */
+function waitsFor({ node: { direct, replication }, session }: NodeCall) {
+  if (!replication.isReplica) return replication.waits;
+  return direct?.waits.serves(session) === true ? direct.waits : null;
+}

@@ -91,7 +91,7 @@ export class SlotMoves implements StockTargetHost {
     this.cancelSlowTick?.();
     this.cancelSlowTick = null;
     this.cancelFastTick?.();
-    this.node.direct?.messages.stop();
+    this.node.direct?.stop();
     for (const each of [this.exporter, this.importer, this.strays, ...this.stockSweeps.values()]) each?.stop();
     this.exporter = this.importer = null;
   }
@@ -202,7 +202,7 @@ export class SlotMoves implements StockTargetHost {
       node.direct ??= new DirectClients(node);
       node.direct.review(hasClusterClients ? view : ClusterView.empty, group);
     } else if (node.direct !== null) {
-      node.direct.messages.stop();
+      node.direct.stop();
       node.users.share([], '');
       node.direct = null;
     }

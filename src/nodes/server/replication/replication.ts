@@ -91,7 +91,10 @@ export class Replication {
       update();
     };
     this.feeds.onAcknowledged = () => this.acknowledged();
-    this.replicaRole.onChange = update;
+    this.replicaRole.onChange = () => {
+      if (node.direct !== null && this.replicaRole.linkState === 'sync') this.doubtWrites(0);
+      update();
+    };
     this.replicaRole.onPsyncAnswered = (isAccepted) => this.manualFailover.psyncAnswered(isAccepted);
     settings.onChange('replica-read-only', update);
     settings.onChange('replica-serve-stale-data', update);
@@ -243,11 +246,11 @@ export class Replication {
       this.marks.demoted();
       this.quorum.failAll();
       for (const session of node.sessions.values()) {
+        if (session.isDirect) node.direct?.waits.adopt(session);
         if (!node.gracefulShutdown.sessions.has(session) && node.direct?.sendsOn(session) !== true)
           session.unblock(ROLE_CHANGED);
-        // The new master may lack this write, and its offsets are not ours. So WAIT must not count it as acknowledged.
-        if (session.lastWriteOffset > 0) session.lastWriteOffset = Infinity;
       }
+      this.doubtWrites(position?.offset ?? 0);
     }
     this.master = master;
     this.saveMasterSetting(master.host, String(master.port));
@@ -256,6 +259,17 @@ export class Replication {
     this.startTicking();
     this.updateStates();
     node.controlPlane?.roleChanged();
+  }
+
+  /**
+   * The new master may lack the writes of our clients, and its offsets may not be ours. So WAIT must not count them as
+   * acknowledged. Only direct clients keep their connection in a change of master, and their writes count up to `keptOffset`.
+   */
+  private doubtWrites(keptOffset: number): void {
+    const { direct, sessions } = this.node;
+    for (const session of sessions.values())
+      if (session.lastWriteOffset > (direct?.waits.serves(session) ? keptOffset : 0))
+        session.lastWriteOffset = Infinity;
   }
 
   /** Becomes a master. The data stay, and the stream continues under a new id. */

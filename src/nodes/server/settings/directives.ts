@@ -8,37 +8,40 @@
  */
 import type { Directives } from '../../../base';
 
+/** Clients could notice that these are ignored, so the log names each that has another value than this default. */
+const NOTICEABLE: Readonly<Record<string, string>> = {
+  'cluster-databases': '1',
+  'cluster-slot-stats-enabled': 'no',
+  'commandlog-reply-larger-than': '1048576',
+  'commandlog-request-larger-than': '1048576',
+  'key-memory-histograms': 'no',
+  'lazyexpire-nested-arbitrary-keys': 'yes',
+  'slowlog-entry-max-argc': '32',
+  'slowlog-entry-max-string-len': '128',
+};
+
 /** These are ignored whatever their value is: tuning, observation, and details of Redis Cluster. */
 const IGNORED = [
+  ...Object.keys(NOTICEABLE),
   'active-defrag-cycle-us',
   'aof-load-corrupt-tail-max-size',
   'array-slice-size',
   'array-sparse-kmax',
   'array-sparse-kmin',
-  'cluster-announce-client-ipv4',
-  'cluster-announce-client-ipv6',
-  'cluster-announce-client-port',
-  'cluster-announce-client-tls-port',
   'cluster-blacklist-ttl',
   'cluster-compatibility-sample-ratio',
   'cluster-config-save-behavior',
-  'cluster-databases',
   'cluster-manual-failover-timeout',
   'cluster-slot-migration-handoff-max-lag-bytes',
   'cluster-slot-migration-log-max-len',
   'cluster-slot-migration-max-archived-tasks',
   'cluster-slot-migration-sync-buffer-drain-timeout',
   'cluster-slot-migration-write-pause-timeout',
-  'cluster-slot-stats-enabled',
   'commandlog-large-reply-max-len',
   'commandlog-large-request-max-len',
-  'commandlog-reply-larger-than',
-  'commandlog-request-larger-than',
   'dual-channel-replication-enabled',
   'events-per-io-thread',
   'extended-redis-compatibility',
-  'key-memory-histograms',
-  'lazyexpire-nested-arbitrary-keys',
   // Redis itself ignores these three, because they no longer have a meaning.
   'list-max-ziplist-entries',
   'list-max-ziplist-value',
@@ -58,8 +61,6 @@ const IGNORED = [
   'repl-rdb-channel',
   'replica-full-sync-buffer-limit',
   'slot-migration-max-failover-repl-bytes',
-  'slowlog-entry-max-argc',
-  'slowlog-entry-max-string-len',
   'tcp-keepalive-probes',
   'vset-force-single-threaded-execution',
 ];
@@ -75,7 +76,7 @@ export const IGNORED_VALUES: Readonly<Record<string, string>> = {
 };
 
 export const SERVER_DIRECTIVES: Directives = {
-  ...Object.fromEntries(IGNORED.map((name) => [name, oneWord])),
+  ...Object.fromEntries(IGNORED.map((name) => [name, ignore(name)])),
   ...Object.fromEntries(Object.entries(IGNORED_VALUES).map(([name, value]) => [name, only(name, value)])),
   // Without rdma-port it has no effect.
   'rdma-bind': () => null,
@@ -88,9 +89,10 @@ export const SERVER_DIRECTIVES: Directives = {
 };
 
 /** Takes the pairs of a CONFIG SET, and returns them without those that a file may have too. */
-export function withoutIgnored(pairs: readonly string[]): string[] {
+export function withoutIgnored(pairs: readonly string[], warn: (message: string) => void): string[] {
   const isIgnored = (name: string, value: string | undefined): boolean =>
     value !== undefined && (IGNORED.includes(name) || IGNORED_VALUES[name] === value.toLowerCase());
+  for (let i = 0; i + 1 < pairs.length; i += 2) ignore(pairs[i].toLowerCase())([pairs[i + 1]], warn);
   return pairs.filter((_, i) => !isIgnored(pairs[i - (i % 2)].toLowerCase(), pairs[i - (i % 2) + 1]));
 }
 
@@ -110,6 +112,17 @@ function loadModule([path = '', ...options]: readonly string[], warn?: (message:
   return options.length === 0
     ? null
     : 'this module is built in and takes no arguments; Bloom filters have the settings bf-error-rate, bf-initial-size and bf-expansion-factor';
+}
+
+function ignore(name: string): (given: readonly string[], warn?: (message: string) => void) => string | null {
+  return (given, warn) => {
+    if (Object.hasOwn(NOTICEABLE, name) && given[0]?.toLowerCase() !== NOTICEABLE[name]) warn?.(noEffectOf(name));
+    return oneWord(given);
+  };
+}
+
+export function noEffectOf(name: string): string {
+  return `The setting ${name} is accepted but has no effect yet`;
 }
 
 function oneWord(given: readonly string[]): string | null {

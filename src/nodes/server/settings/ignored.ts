@@ -147,17 +147,8 @@ export const IGNORED_SETTINGS = {
     0,
     warns('Bytes that may wait on a link of the bus.', { max: UNSIGNED_LONG_MAX }),
   ),
-  'cluster-announce-ip': text('', warns('Address that others are told.')),
-  'cluster-announce-hostname': text('', warns('Host name that others are told.', { check: hostName })),
   'cluster-announce-human-nodename': text('', warns('Name for people in logs.', { check: hostName })),
-  'cluster-announce-port': integer(0, warns('Port that others are told.', { max: PORT_MAX })),
-  'cluster-announce-tls-port': integer(0, warns('TLS port that others are told.', { max: PORT_MAX })),
   'cluster-announce-bus-port': integer(0, warns('Port of the bus that others are told.', { max: PORT_MAX })),
-  'cluster-preferred-endpoint-type': oneOf(
-    'ip',
-    ['ip', 'hostname', 'unknown-endpoint'],
-    warns('How others are named to clients.'),
-  ),
 
   'tls-cluster': yesNo(false, warns('TLS on the cluster bus.')),
   'tls-session-cache-size': integer(

@@ -25,6 +25,7 @@ import { BLOOM_SETTINGS, STREAM_SETTINGS } from '../../../values';
 import { followerSettings, guardConfigServers } from '../../../parts/views';
 import { ACCESS_SETTINGS } from '../../../parts/acl';
 import { keyspaceEvents } from './checks';
+import { ANNOUNCEMENT_SETTINGS } from './announcements';
 import { IGNORED_SETTINGS } from './ignored';
 import { PACKING_SETTINGS } from './keyspace';
 import { MEMBERSHIP_SETTINGS } from './membership';
@@ -78,6 +79,7 @@ const WORKING_SETTINGS = {
   ...PERSISTENCE_SETTINGS,
   ...REPLICATION_SETTINGS,
   ...MEMBERSHIP_SETTINGS,
+  ...ANNOUNCEMENT_SETTINGS,
   ...followerSettings(),
   'report-busy': yesNo(true, {
     does: 'A second thread tells the config servers that this node is alive while a long command runs.',
