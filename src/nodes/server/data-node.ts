@@ -40,6 +40,7 @@ import type { SlotGate } from './moves/slot-gate';
 import { SlotMoves } from './moves/slot-moves';
 import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';
+import { DiskSpace } from './persistence/disk-space';
 import { Persistence } from './persistence/persistence';
 import { SkippedData } from './persistence/skipped-data';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
@@ -103,6 +104,7 @@ export class DataNode extends DeprecatedDataNode {
   readonly tasks: BackgroundTasks;
   /** Files on disk. */
   readonly persistence: Persistence;
+  /** @internal */ readonly diskSpace: DiskSpace = new DiskSpace(this);
   /** @internal */ readonly skippedData: SkippedData = new SkippedData(this);
   /** The role of this node, and its replicas. */
   readonly replication: Replication;

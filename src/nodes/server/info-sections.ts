@@ -29,7 +29,6 @@ import {
   type Fields,
   type Sections,
 } from '../../parts/metrics';
-import { overwrittenVersions } from './control/direct-changes';
 import { controlPlaneFields } from './control/info';
 import type { DataNode } from './data-node';
 import { compressionFields } from './memory/compression';
@@ -84,8 +83,8 @@ function nodeFields(node: DataNode): Fields[] {
       executable: node.processGauge.executable,
       config_file: node.configFile ?? '',
       io_threads_active: 0,
-      ...(overwrittenVersions(node) !== '' && { slotcache_overwritten: overwrittenVersions(node) }),
       availability_zone: values['availability-zone'] || node.zone,
+      ...node.controlPlane?.directChanges.infoFields,
     },
     node.isShuttingDown ? { shutdown_in_milliseconds: node.gracefulShutdown.remainingMs } : {},
     node.serverSockets.infoFields,

@@ -8,7 +8,6 @@ import { certificateSamples } from '../../parts/views';
 import type { DataNode } from './data-node';
 import { SECTIONS } from './info-sections';
 import { compressionSamples } from './memory/compression';
-import { diskSamples } from './persistence/disk-space';
 
 /** Fields of INFO whose metric has the same name after `redis_`. */
 const SAME_NAME = `uptime_in_seconds process_id connected_clients blocked_clients tracking_clients connected_slaves
@@ -73,7 +72,7 @@ export function serverMetrics(node: DataNode): MetricsSource {
       ...labelledSamples(node),
       ...estimateSamples(node),
       ...compressionSamples(node),
-      ...diskSamples(node),
+      ...node.diskSpace.samples(),
       ...accountSamples(node.memory.account),
       ...certificateSamples(node.serverSockets),
     ],

@@ -11,7 +11,7 @@ import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import { ExpiryCycle } from '../../storage';
 import { Stream } from '../../values';
 import type { DataNode } from './data-node';
-import { noteCompression } from './memory/compression';
+import { CompressionNotes } from './memory/compression';
 import { clientsToEvict } from './replies/output-limits';
 
 const SLICE_MS = 1;
@@ -32,10 +32,12 @@ export class PeriodicWork {
   private readonly runSlice = (): void => this.slice(true);
   private readonly continueSlice = (): void => this.slice(false);
   private readonly expiry: ActiveExpiry;
+  private readonly compressionNotes: CompressionNotes;
   private readonly stream: Stream;
 
   constructor(private readonly node: DataNode) {
     this.expiry = new ActiveExpiry(node);
+    this.compressionNotes = new CompressionNotes(node);
     this.stream = new Stream(node.keyspace);
   }
 
@@ -72,7 +74,7 @@ export class PeriodicWork {
     const mayRemove = node.throttle.level === 'nobody' || !node.keyspace.walks.isAny;
     if (mayRemove && expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
     if (mayRemove && !this.isTimeUp()) node.memory.makeRoom(this.isTimeUp);
-    if (isTick) noteCompression(node);
+    if (isTick) this.compressionNotes.tick();
     const isCompressed = node.keyspace.compression.run(this.isHalfTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
     if (!this.isTimeUp()) this.stream.producers.sweep(this.isTimeUp);

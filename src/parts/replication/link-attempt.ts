@@ -149,14 +149,14 @@ export class LinkAttempt implements ConnectionHandler {
         this.waiting.push(Buffer.from(buffer.subarray(start, end)));
         return;
       }
-      if (this.isStream) start = this.takeStream(buffer, start, Math.min(end, start + pieceBytes));
-      else start = this.transfer === null ? this.takeLine(buffer, start, end) : this.takeSnapshot(buffer, start, end);
+      if (this.isStream) {
+        const pieceEnd = Math.min(end, start + pieceBytes);
+        this.listener.stream(buffer, start, pieceEnd);
+        start = pieceEnd;
+      } else {
+        start = this.transfer === null ? this.takeLine(buffer, start, end) : this.takeSnapshot(buffer, start, end);
+      }
     }
-  }
-
-  private takeStream(buffer: Uint8Array, start: number, end: number): number {
-    this.listener.stream(buffer, start, end);
-    return end;
   }
 
   /** Returns the position after the line. */

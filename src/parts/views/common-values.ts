@@ -53,6 +53,8 @@ export class Inventory {
   readonly libraries: ReadonlyMap<string, string> | null;
   /** The versions of the entries over which a client has written its own. Only a cache-server tells. */
   readonly overwritten: readonly number[];
+  /** Those among them whose new value it takes only when it becomes a master. */
+  readonly deferred: readonly number[];
   private readonly settings: ReadonlyMap<string, string>;
 
   static questions(names: readonly CommonName[]): string[][] {
@@ -63,7 +65,9 @@ export class Inventory {
   /** Takes the replies to the questions in RESP2, with strings as texts or Buffers. Any of them may be an error. */
   constructor([info, list, ...settings]: readonly unknown[]) {
     this.runId = infoField(textOf(info), 'run_id') ?? '';
-    this.overwritten = infoField(textOf(info), 'slotcache_overwritten')?.split(' ').map(Number) ?? [];
+    const versionsIn = (field: string): number[] => infoField(textOf(info), field)?.split(' ').map(Number) ?? [];
+    this.overwritten = versionsIn('slotcache_overwritten');
+    this.deferred = versionsIn('slotcache_deferred');
     this.libraries = Array.isArray(list) ? new Map(list.map(nameAndCodeOf)) : null;
     this.settings = new Map(settings.flatMap(pairsOf));
   }

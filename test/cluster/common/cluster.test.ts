@@ -130,6 +130,38 @@ slowTest.each(['a switch', 'a dead master', 'a dead leader'])('%s takes no direc
   }),
 );
 
+slowTest.each([
+  { owners: [1, 2], hasReplicas: true },
+  { owners: [1], hasReplicas: true },
+  { owners: [1], hasReplicas: false },
+])('a direct setting outlasts a master that dies with the leader: %j', ({ hasReplicas, owners }) =>
+  play(hasReplicas ? { priorities: [100, 100] } : { files: 'always' }, async (stage) => {
+    if (owners.length > 1) await stage.move(SLOT, 2);
+    await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`);
+    await stage.runFor(6000);
+    for (const group of owners) await stage.tell(stage.masterOf(group), `CONFIG SET ${EVENTS} Eg`);
+    await stage.runFor(5);
+    for (const each of [stage.masterOf(1), stage.leader!]) each.kill();
+    await stage.runFor(20_000);
+    await stage.recover();
+    await stage.runFor(11_000);
+    expect(eventsAt(stage)).toEqual(['gE']);
+  }),
+);
+
+slowTest('a setting that was undone at one master does not return with its replica', () =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    await stage.move(SLOT, 2);
+    await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`);
+    await stage.runFor(6000);
+    await stage.tell(stage.masterOf(2), 'MULTI', `CONFIG SET ${EVENTS} Eg`, 'SET {t}a 1', 'EXEC');
+    await stage.runFor(11_000);
+    await stage.ask('GROUP', 'SWITCH', 2);
+    await stage.runFor(1000);
+    expect([eventsAt(stage), await stage.viaProxy('GET {t}a')]).toEqual([['xE'], ['1']]);
+  }),
+);
+
 slowTest('a proxy gets the settings of the cluster after a restart too, and status names what is not met', () =>
   play({ priorities: [100, 100] }, async (stage) => {
     await stage.ask('COMMON', 'SET', 'proxy-setting', 'drain-timeout', 2000);

@@ -2,7 +2,7 @@
  * How the common settings and libraries (slots/common.ts) change in the state.
  */
 import { COMMON_ENTRIES_MAX, type CommonEntry } from '../../../slots';
-import { COMMON_BYTES_MAX, commonEntryOf, entryValueOf, mayBeCommon } from '../../../parts/views';
+import { COMMON_BYTES_MAX, commonEntryOf, entryValueOf, mayBeCommon, type CommonValue } from '../../../parts/views';
 import type { ConfigCommand } from '../state/records';
 import { refuse, type StateParts } from '../state/state-parts';
 
@@ -35,8 +35,7 @@ export function setCommon(state: StateParts, command: SetCommon): Partial<StateP
   const common = view.common.filter((entry) => entry !== former);
   const libraries = (state.libraries ?? []).filter((library) => kind !== 'library' || library.name !== name);
   if (content !== null) {
-    if (!mayBeCommon(command)) refuse(`a ${kind} with this name cannot be kept for all servers`);
-    if (content.length > COMMON_BYTES_MAX[kind]) refuse(`a ${kind} has at most ${COMMON_BYTES_MAX[kind]} bytes`);
+    requireKeepable({ kind, name, content }, 'servers');
     common.push({ kind, name, value: entryValueOf({ kind, name, content }), version: view.version + 1 });
     if (kind === 'library' && content !== '') libraries.push({ name, code: content });
   }
@@ -53,12 +52,16 @@ export function setCommon(state: StateParts, command: SetCommon): Partial<StateP
 export function setProxySetting({ view }: StateParts, { content, name }: SetProxySetting): Partial<StateParts> {
   const proxySettings = view.proxySettings.filter((entry) => entry.name !== name);
   if (content !== null) {
-    if (!mayBeCommon({ kind: 'setting', name })) refuse('a setting with this name cannot be kept for all proxies');
-    if (content.length > COMMON_BYTES_MAX.setting) refuse(`a setting has at most ${COMMON_BYTES_MAX.setting} bytes`);
+    requireKeepable({ kind: 'setting', name, content }, 'proxies');
     if (proxySettings.length >= COMMON_ENTRIES_MAX) refuse(`a cluster keeps at most ${COMMON_ENTRIES_MAX} settings`);
     proxySettings.push({ name, value: content, version: view.version + 1 });
   }
   return { view: view.with({ proxySettings }) };
+}
+
+function requireKeepable({ content, kind, name }: CommonValue, daemons: string): void {
+  if (!mayBeCommon({ kind, name })) refuse(`a ${kind} with this name cannot be kept for all ${daemons}`);
+  if (content.length > COMMON_BYTES_MAX[kind]) refuse(`a ${kind} has at most ${COMMON_BYTES_MAX[kind]} bytes`);
 }
 
 export function commonCommandText(command: SetCommon | SetProxySetting): string {

@@ -97,6 +97,7 @@ export class Supplier {
   hasChanged(entry: CommonEntry): boolean {
     // A server shows `maxmemory auto` as a number, which follows its memory limit.
     if (entry.name === 'maxmemory' && entry.value === 'auto') return false;
+    if (this.inventory?.deferred.includes(entry.version)) return false;
     const given = this.given.get(commonKeyOf(entry));
     const found = this.inventory?.contentOf(entry) ?? null;
     return given?.version === entry.version && found !== null && found !== given.shown;

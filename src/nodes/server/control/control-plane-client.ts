@@ -36,6 +36,7 @@ import {
 import type { DataNode } from '../data-node';
 import type { MasterAddress } from '../replication/replication';
 import { CleanStop } from './clean-stop';
+import { DirectChanges } from './direct-changes';
 import { Grants } from './grants';
 import { GroupLease, type Tenure } from './group-lease';
 import { Identity } from './identity';
@@ -70,6 +71,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly grants: Grants;
   readonly cleanStop: CleanStop;
   readonly rollback: Rollback;
+  readonly directChanges: DirectChanges;
   /** When the config servers last answered a renewal (monotonic ms); null before the first time. */
   answeredMs: number | null = null;
   /** The duty in the last answer. */
@@ -117,6 +119,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.grants = new Grants(node.world, this.identity);
     this.cleanStop = new CleanStop(node, this.identity);
     this.rollback = new Rollback(node);
+    this.directChanges = new DirectChanges(node);
     this.groupLease = new GroupLease(node, this.guard);
     this.connect = connectAsSet(node.settings.values, networkOf(node.world));
   }
@@ -350,6 +353,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (this.newestView === null) this.kept.apply(view.common.filter(({ kind }) => kind === 'setting'));
     const before = this.newestView?.group(this.group) ?? null;
     if (version > this.knownVersion()) this.newestView = view;
+    this.directChanges.review();
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
     this.groupLease.follow(this.tenure, this.newestView);
@@ -369,6 +373,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.behindUntilMs = answer.isBehind === true ? arrivedMs + BEHIND_MS : -Infinity;
     this.guard.answered(sentMs);
     this.consider(answer, sentMs, arrivedMs);
+    this.directChanges.review();
     if (answer.viewVersion <= this.node.moves!.view.version) this.node.moves!.viewConfirmed(sentMs);
   }
 

@@ -7,7 +7,6 @@ import { SERVER_CAPABILITIES } from '../../../slots';
 import { certificateEndOf, dutyWord } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import { announcementOf } from '../direct/endpoints';
-import { lowDiskBytes } from '../persistence/disk-space';
 import { oneLine } from '../replication/info';
 
 /** A node without config servers has none of these fields, so that it looks like a Redis. */
@@ -47,8 +46,8 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_certificate_end: certificateEndOf(node.serverSockets),
     slotcache_value_compression: values['value-compression'] ? 'yes' : 'no',
     slotcache_overridden: controlPlane.overridden.join(' '),
-    slotcache_low_disk_bytes: lowDiskBytes(node) ?? '',
     slotcache_announcement: node.direct === null ? '' : announcementOf(node),
+    slotcache_low_disk_bytes: node.diskSpace.lowBytes() ?? '',
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',
     last_demotion_discarded_bytes: lastDemotion?.discardedBytes ?? 0,

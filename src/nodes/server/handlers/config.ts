@@ -8,7 +8,6 @@ import { changeFailed, rewriteSettingsFile } from '../../../base';
 import { NO_KEYS } from '../../../parts/call';
 import type { Handlers, server } from '../../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../../net';
-import { noteSettingChange } from '../control/direct-changes';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { noEffectOf, withoutIgnored } from '../settings/directives';
 
@@ -50,7 +49,7 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
     const error = settings.change(pairs, mayChangeProtected, LISTENER_SETTINGS);
     if (error !== null) return call.reply.error(error);
     for (const name of settings.inertInUse()) if (!inertBefore.includes(name)) warn(noEffectOf(name));
-    noteSettingChange(call, pairs);
+    call.node.controlPlane?.directChanges.noteSettings(call, pairs);
     call.reply.ok();
   },
 };

@@ -23,23 +23,26 @@ export function bindCompression({ keyspace, memory, settings, world }: DataNode)
   settings.onChange('maxmemory', () => compression.measure());
 }
 
-/** The masters whose journal says that they compress. */
-const noted = new WeakSet<DataNode>();
+export class CompressionNotes {
+  /** Whether this node is a master whose journal says that it compresses. */
+  private isNoted = false;
 
-/** Must be called several times a second, between commands. */
-export function noteCompression(node: DataNode): void {
-  const { controlPlane, journal, persistence, settings } = node;
-  const { compression } = node.keyspace;
-  if (node.isReplica) return void noted.delete(node);
-  if (persistence.isLoading || node.isKeyspaceFrozen || controlPlane?.isPending === true) return;
-  if (compression.isInherited) {
-    noted.add(node);
-    if (compression.fitsPlain || settings.sourceOf('value-compression') !== 'default') compression.inherit(false);
+  constructor(private readonly node: DataNode) {}
+
+  /** Must be called several times a second, between commands. */
+  tick(): void {
+    const { controlPlane, isKeyspaceFrozen, isReplica, journal, keyspace, persistence, settings } = this.node;
+    const { compression } = keyspace;
+    if (isReplica) this.isNoted = false;
+    if (isReplica || persistence.isLoading || isKeyspaceFrozen || controlPlane?.isPending === true) return;
+    if (compression.isInherited) {
+      this.isNoted = true;
+      if (compression.fitsPlain || settings.sourceOf('value-compression') !== 'default') compression.inherit(false);
+    }
+    if (compression.isActive === this.isNoted) return;
+    this.isNoted = compression.isActive;
+    writeNote(journal, journal.selectedDatabase, COMPRESSED_FIELD, this.isNoted ? '1' : '0');
   }
-  if (compression.isActive === noted.has(node)) return;
-  if (compression.isActive) noted.add(node);
-  else noted.delete(node);
-  writeNote(journal, journal.selectedDatabase, COMPRESSED_FIELD, compression.isActive ? '1' : '0');
 }
 
 export function* compressionSamples({ keyspace }: DataNode): Iterable<Sample> {

@@ -11,29 +11,37 @@ const RESERVE_BYTES_MAX = GIB;
 
 type Space = Readonly<Record<'freeBytes' | 'totalBytes', number>> | null;
 
-const measured = new WeakMap<DataNode, { readonly atMs: number; readonly space: Space }>();
+export class DiskSpace {
+  private space: Space = null;
+  private measuredMs = -Infinity;
 
-/** Returns the free bytes if they are too few for the next snapshot and a reserve; else null. */
-export function lowDiskBytes(node: DataNode): number | null {
-  const space = spaceOf(node);
-  if (space === null) return null;
-  const reserveBytes = Math.min(RESERVE_BYTES_MAX, RESERVE_SHARE * space.totalBytes);
-  const snapshotBytes = node.persistence.isSnapshotRunning ? 0 : node.memory.usedBytes();
-  return space.freeBytes < reserveBytes + snapshotBytes ? space.freeBytes : null;
-}
+  constructor(private readonly node: DataNode) {}
 
-export function* diskSamples(node: DataNode): Iterable<Sample> {
-  const space = spaceOf(node);
-  if (space === null) return;
-  yield ['slotcache_server_disk_free_bytes', space.freeBytes];
-  yield ['slotcache_server_disk_size_bytes', space.totalBytes];
-}
+  /** Returns the free bytes if they are too few for the next snapshot and a reserve; else null. */
+  lowBytes(): number | null {
+    const { memory, persistence } = this.node;
+    const space = this.recent();
+    if (space === null) return null;
+    const reserveBytes = Math.min(RESERVE_BYTES_MAX, RESERVE_SHARE * space.totalBytes);
+    const snapshotBytes = persistence.isSnapshotRunning ? 0 : memory.usedBytes();
+    return space.freeBytes < reserveBytes + snapshotBytes ? space.freeBytes : null;
+  }
 
-function spaceOf(node: DataNode): Space {
-  const atMs = node.world.clock.monotonicMs();
-  if (atMs - (measured.get(node)?.atMs ?? -Infinity) > MEASURE_EVERY_MS)
-    measured.set(node, { atMs, space: measure(node) });
-  return measured.get(node)!.space;
+  *samples(): Iterable<Sample> {
+    const space = this.recent();
+    if (space === null) return;
+    yield ['slotcache_server_disk_free_bytes', space.freeBytes];
+    yield ['slotcache_server_disk_size_bytes', space.totalBytes];
+  }
+
+  private recent(): Space {
+    const nowMs = this.node.world.clock.monotonicMs();
+    if (nowMs - this.measuredMs > MEASURE_EVERY_MS) {
+      this.measuredMs = nowMs;
+      this.space = measure(this.node);
+    }
+    return this.space;
+  }
 }
 
 function measure({ persistence, settings, world: { files } }: DataNode): Space {

@@ -10,21 +10,13 @@
  */
 import { CacheError, type ReadableFile } from '../../../base';
 import { isStreamId, STREAM_LIMITS } from '../../../parts/replication';
-import {
-  AofLoader,
-  CHANGES_MARK,
-  RdbLoader,
-  SWEEP_MARK,
-  type AofPart,
-  type Keyspace,
-  type StreamPosition,
-} from '../../../storage';
+import { AofLoader, RdbLoader, type AofPart, type Keyspace, type StreamPosition } from '../../../storage';
 import type { ReceivedCommand } from '../../../resp';
 import { libraryName, type Libraries } from '../scripts/library-codes';
 import { isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import type { ServerSettings } from '../settings';
 import { fileNameOf, TAIL_FIELD, tailIdsOf, tailPath } from './paths';
-import { keepsEmptyRoots } from './snapshot-options';
+import { takeMarks } from './snapshot-options';
 
 interface Step {
   step(isTimeUp: () => boolean): boolean;
@@ -281,9 +273,7 @@ export class Loading implements LoadingProgress {
     this.node.skippedData?.loaded(loader);
     this.addLibraries(loader.functions);
     this.streamPosition = positionOf(loader.aux);
-    this.node.persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
-    this.node.persistence.changesMark = loader.aux.get(CHANGES_MARK) ?? '';
-    this.node.keyspace.keepsEmptyRoots = keepsEmptyRoots(loader.aux);
+    takeMarks(this.node, loader.aux);
     const tailId = loader.aux.get(TAIL_FIELD) ?? '';
     if (this.tailIds.includes(tailId)) {
       const path = tailPath(this.parts[0].path, tailId);

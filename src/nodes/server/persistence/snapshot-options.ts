@@ -16,9 +16,14 @@ import type { ServerSettings } from '../settings';
 /** This field passes on to our replicas and restarts that the stream after the snapshot may be that of a Valkey. */
 const EMPTY_ROOTS_FIELD = 'slotcache-keeps-empty-roots';
 
-/** Whether JSON.DEL keeps an emptied document in the commands that follow a snapshot with these fields. */
-export function keepsEmptyRoots(aux: ReadonlyMap<string, string>): boolean {
-  return aux.has('valkey-ver') || aux.has(EMPTY_ROOTS_FIELD);
+/** Takes over what the fields of a loaded snapshot say about its data. */
+export function takeMarks(
+  { keyspace, persistence }: { keyspace: Keyspace; persistence: { sweepMark?: string | null; changesMark?: string } },
+  aux: ReadonlyMap<string, string>,
+): void {
+  persistence.sweepMark = aux.get(SWEEP_MARK) ?? null;
+  persistence.changesMark = aux.get(CHANGES_MARK) ?? '';
+  keyspace.keepsEmptyRoots = aux.has('valkey-ver') || aux.has(EMPTY_ROOTS_FIELD);
 }
 
 /** What a snapshot needs to know of its node. */

@@ -16,11 +16,11 @@
  * complete (Persistence.suspend).
  */
 import { CacheError, MemoryLimitReached, type ReadableFile, type WritableFile } from '../../../base';
-import { CHANGES_MARK, RdbFeed, RdbLoader, ShadowDatabases, SWEEP_MARK } from '../../../storage';
+import { RdbFeed, RdbLoader, ShadowDatabases } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { LoadingProgress } from '../persistence/loading';
 import { pathIn } from '../persistence/paths';
-import { keepsEmptyRoots } from '../persistence/snapshot-options';
+import { takeMarks } from '../persistence/snapshot-options';
 
 export type FullSyncMode = 'file' | 'direct' | 'shadow';
 
@@ -271,9 +271,7 @@ export class FullSyncLoader implements LoadingProgress {
     persistence.lastKeysLoaded = loader.keysLoaded;
     persistence.lastKeysExpired = loader.keysExpired;
     persistence.functions = loader.functions;
-    persistence.sweepMark = loader.aux.get(SWEEP_MARK) ?? null;
-    persistence.changesMark = loader.aux.get(CHANGES_MARK) ?? '';
-    node.keyspace.keepsEmptyRoots = keepsEmptyRoots(loader.aux);
+    takeMarks(node, loader.aux);
     node.skippedData.loaded(loader);
     node.changes += loader.keysLoaded;
     world.log('notice', `Done loading RDB, keys loaded: ${loader.keysLoaded}, keys expired: ${loader.keysExpired}.`);
