@@ -15,7 +15,8 @@ export {
   whyRulesAreLost,
   type Layout,
 } from './backup/layout';
-export { checkRdb, loadRdb } from './backup/load-rdb';
+export { checkRdb, loadRdb, type FileSize } from './backup/load-rdb';
+export { requirePlainRoom } from './backup/room';
 export { hasKeys, restore, type RestoreContext } from './backup/restore';
 export { findSurvivors } from './backup/survivors';
 export type { OperationContext } from './context';

@@ -27,6 +27,7 @@ export interface Snapshot {
   readonly member: string;
   /** The memory that the data take. */
   readonly usedBytes: number;
+  readonly isCompressed: boolean;
   readonly pieces: Pieces;
 }
 
@@ -39,8 +40,10 @@ export async function backUp(
   async function* snapshots(): AsyncIterable<Snapshot> {
     for (const member of members) {
       const { group, id } = member;
-      const usedBytes = Number(infoField(await identify(context, member), 'used_memory_dataset'));
-      yield { group, member: id, usedBytes, pieces: snapshotOf(world, context.loginAt(id), signal) };
+      const info = await identify(context, member);
+      const usedBytes = Number(infoField(info, 'used_memory_dataset'));
+      const isCompressed = Number(infoField(info, 'slotcache_compressed_keys')) > 0;
+      yield { group, member: id, usedBytes, isCompressed, pieces: snapshotOf(world, context.loginAt(id), signal) };
       await identify(context, member);
     }
     if ((await readSources(context)).stamp !== stamp) throw interrupted('slots or masters have changed meanwhile');

@@ -12,7 +12,16 @@
  */
 import { createHash } from 'node:crypto';
 import { CacheError, KIB, MIB, nextTurn, type ReadableFile, type World } from '../../base';
-import { forEachKey, RdbLoader, SnapshotWalk, TransferFormat, type Keyspace, type LargeLimits } from '../../storage';
+import { estimateFile } from '../../nodes/mirror';
+import {
+  COMPRESSED_FIELD,
+  forEachKey,
+  RdbLoader,
+  SnapshotWalk,
+  TransferFormat,
+  type Keyspace,
+  type LargeLimits,
+} from '../../storage';
 import { StandardKeyspace } from '../../values';
 import { Sender, type Target } from './sender';
 
@@ -74,8 +83,15 @@ export async function loadRdb(
   }
 }
 
+export interface FileSize {
+  /** About how much memory its data take without compression; 0 if the file does not tell. */
+  readonly plainBytes: number;
+  /** Whether its node has saved memory by compression. */
+  readonly wasCompressed: boolean;
+}
+
 /** Decodes a whole file, and keeps nothing of it. @throws CacheError BAD_RDB */
-export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean): void {
+export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean): FileSize {
   const file = world.files.open(path);
   const keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
   try {
@@ -85,6 +101,10 @@ export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean):
     const text = rest.toString('latin1', 0, file.read(rest, 0, rest.length, loader.position));
     if (text !== '' && !(text.length === END_MARK_BYTES && /^\w+$/.test(text)))
       throw new CacheError('BAD_RDB', 'more data follow the RDB, as in an append-only file or in joined files');
+    if (!loader.aux.has(COMPRESSED_FIELD))
+      return { plainBytes: Number(loader.aux.get('used-mem')) || 0, wasCompressed: false };
+    const { compressedBytes, plainBytes } = estimateFile(world, path);
+    return { plainBytes, wasCompressed: compressedBytes < plainBytes };
   } finally {
     keyspace.flushAll();
     file.close();

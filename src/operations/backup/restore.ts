@@ -137,7 +137,7 @@ async function awaitReplicas(context: RestoreContext, replicas: readonly string[
 }
 
 /** The INFO of a proxy lacks the groups that answer late. */
-async function completeInfo(context: RestoreContext): Promise<string> {
+export async function completeInfo(context: RestoreContext): Promise<string> {
   const info = String(await ask(context, 'INFO'));
   const missing = infoField(info, 'slotcache_missing_groups');
   if (missing !== null) throw new CacheError('TIMEOUT', `these groups do not answer: ${missing}`);

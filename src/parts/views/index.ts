@@ -56,7 +56,7 @@ export { StoredView } from './stored-view';
 export { ViewLink, type ViewFollower } from './view-link';
 export { CrossSlotUses, EXAMPLE_CHARS_MAX } from './cross-slot-uses';
 export { JOIN_INTERVAL_MS, readJoinAnswer, type JoinAnswer } from './join-answer';
-export { memberProblem, type MemberRow } from './member-health';
+export { cutsData, memberProblem, type MemberRow } from './member-health';
 export {
   certificateEndOf,
   certificateSamples,

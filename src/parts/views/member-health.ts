@@ -22,3 +22,9 @@ export function memberProblem({ health, link, problem, progress, role, 'in-sync'
   if (role === 'master' || (link === 'up' && inSync !== 'no')) return null;
   return `is not in sync with its master${progress ? ` (${progress})` : ''}`;
 }
+
+/** Whether a master with these data would evict keys or refuse writes only because of its new limit. 0 is no limit. */
+export function cutsData(limitBytes: number, usedBytes: number, formerLimitBytes: number): boolean {
+  // The members of a full cache are all a little above their limit at times.
+  return limitBytes > 0 && limitBytes < Math.min(usedBytes, formerLimitBytes || Infinity);
+}

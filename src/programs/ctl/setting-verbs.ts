@@ -7,7 +7,7 @@
 import { decodeUtf8, encodeUtf8, realTimers, sleep } from '../../base';
 import type { ConfigClient } from '../../operations';
 import { bytesText } from '../../parts/documents';
-import { REPORT_EVERY_MS } from '../../parts/views';
+import { cutsData, REPORT_EVERY_MS } from '../../parts/views';
 import { api } from '../../platform/api';
 import { isKeepable, TABLES } from './daemon-settings';
 import { EXIT, Failure } from './failure';
@@ -99,8 +99,6 @@ export async function keepSetting(control: ConfigClient, { daemon, name, value }
       EXIT.refused,
       `group ${small.id} has ${small.members.length - 1} replicas, and would take no writes`,
     );
-  if (daemon === 'server' && name === 'maxmemory' && view.settings['move-may-evict'] !== 1)
-    await refuseLimitBelowData(control, Number(value));
   const content = encodeUtf8(value);
   // A repetition changes nothing, but it must reach a member at which the setting was changed directly.
   if (daemon === 'server' && view.common.some((entry) => entry.name === name && entry.value === content))
@@ -109,18 +107,20 @@ export async function keepSetting(control: ConfigClient, { daemon, name, value }
   return control.read('COMMON AWAIT');
 }
 
-async function refuseLimitBelowData(control: ConfigClient, limitBytes: number): Promise<void> {
+async function refuseLimitBelowData({ control, managed }: VerbContext, limitBytes: number): Promise<void> {
+  if ((await control.read('SETTINGS'))['move-may-evict'] === 1) return;
   for (const { id, 'max-bytes': maxBytes, 'used-bytes': usedBytes } of await control.read('NODE LIST'))
-    if (limitBytes > 0 && limitBytes < Math.min(usedBytes ?? 0, maxBytes || Infinity))
+    if (cutsData(limitBytes, usedBytes ?? 0, maxBytes ?? 0))
       throw new Failure(
         EXIT.refused,
-        `${id} has ${bytesText(usedBytes!)} of data, which would not fit. To accept that, run 'cachectl settings set move-may-evict 1' first`,
+        `${id} has ${bytesText(usedBytes!)} of data, which would not fit. To accept that, run 'cachectl settings set move-may-evict 1${managed ? ` --cluster ${managed.name}` : ''}' first`,
       );
 }
 
 async function setForDaemons(context: VerbContext, setting: DaemonSetting): Promise<void> {
   const { control, managed, show } = context;
   const { daemon, name, value } = setting;
+  if (daemon === 'server' && name === 'maxmemory') await refuseLimitBelowData(context, Number(value));
   if (managed !== undefined) {
     const field =
       name === 'maxmemory' || name === 'workers' ? { [name]: value } : { [`${KINDS[daemon]}s`]: { [name]: value } };

@@ -170,3 +170,33 @@ describe.skipIf(!hasMinio)('the platform (needs minio)', () => {
     for (const name of names) expect(String(await reader.lrange(name, 0, -1)) === String(numbers), name).toBe(true);
   });
 });
+
+test('data that fit only compressed are not restored without compression, and keep their memory', async () => {
+  const testbed = await Testbed.start({ hostsPerZone: 1 });
+  onTestFinished(() => testbed.stop());
+  const refusalOf = async (line: string) => {
+    const { err, exitCode } = await testbed.attempt(line);
+    expect(exitCode).toBe(1);
+    return err;
+  };
+  await testbed.cachectl(`clusters create dense --groups 1 --when-full evict --maxmemory 16mb ${SMALL}`);
+  await testbed.cachectl('--cluster dense settings set value-compression yes');
+  const writer = await connect(testbed, 'dense');
+  for (let i = 0; i < 100; i++)
+    await writer.mset(Array.from({ length: 100 }, (_, j) => [`${i}:${j}`, `${j}`.padEnd(3000, 'some-text')]).flat());
+  await testbed.cachectl('backups create dense');
+  const [{ id }] = await testbed.call('GET /backups');
+  expect(await refusalOf(`backups restore ${id} plain --setting value-compression=no --yes`)).toContain(
+    '--setting value-compression=yes',
+  );
+  await testbed.cachectl(`backups restore ${id} copy --yes`);
+  expect(await (await connect(testbed, 'copy')).dbsize()).toBe(10_000);
+
+  await testbed.cachectl('settings set value-compression no --cluster dense');
+  const restore = `clusters restore dense ${id} --flush --yes`;
+  await testbed.cachectl(/run 'cachectl (.+?)'/.exec(await refusalOf(restore))![1]);
+  await testbed.cachectl(restore);
+  expect(await refusalOf('settings set maxmemory 100kb --cluster dense')).toContain('would not fit');
+  await testbed.cachectl('settings set move-may-evict 1 --cluster dense');
+  expect(await writer.dbsize()).toBe(10_000);
+}, 240_000);

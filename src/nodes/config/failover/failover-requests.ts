@@ -8,6 +8,7 @@
 import { isFailpointOn } from '../../../base';
 import { isRestarted, switchTarget } from '../../../failover';
 import { bytesText } from '../../../parts/documents';
+import { cutsData } from '../../../parts/views';
 import type { Group } from '../../../slots';
 import type { ControlHost, SwitchOutcome } from '../control-host';
 import type { GroupWatch } from './group-watch';
@@ -103,8 +104,7 @@ export class FailoverRequests {
 export function whyTooSmall(replica: NodeInfo | null, master: NodeInfo | null | undefined): string | null {
   if (replica === null || master == null) return null;
   const { maxBytes, usedBytes } = replica.memory;
-  // The members of a full cache are all a little above their limit at times.
-  if (maxBytes === 0 || maxBytes >= Math.min(usedBytes, master.memory.maxBytes || Infinity)) return null;
+  if (!cutsData(maxBytes, usedBytes, master.memory.maxBytes)) return null;
   return `has ${bytesText(usedBytes)} of data, but as a master it could keep only ${bytesText(maxBytes)}`;
 }
 

@@ -281,10 +281,8 @@ function* judgeMemory(move: Move): Iterable<Judgement> {
   const bytes = sum(source, dataBytesOf);
   if (Number.isNaN(bytes)) return yield unknown('the source does not tell its size', 'compare it with maxmemory');
   const size = `the source has about ${bytesText(bytes)}`;
-  const compressedBytes =
-    move.external === 'source'
-      ? (estimateOf(move.theirs)?.compressedBytes ?? bytes)
-      : bytes - sum(source, savedBytesOf);
+  const estimate = move.external === 'source' ? estimateOf(move.theirs) : null;
+  const compressedBytes = estimate?.compressedBytes ?? bytes - sum(source, savedBytesOf);
   const storedBytes = compresses(target) ? compressedBytes : bytes;
   const parts = target.map(({ id, info }) => {
     const limit = Number(info.get('maxmemory'));
@@ -297,7 +295,9 @@ function* judgeMemory(move: Move): Iterable<Judgement> {
   const { fill, id, limit, share } = fullest;
   if (limit === 0) return yield ok(`${size}, and no maxmemory limits the target`);
   const text = `${size}; ${id} would get ${bytesText(share)}, and its maxmemory is ${bytesText(limit)}`;
-  const remedy = `raise maxmemory${move.external === 'source' ? ', or add groups' : ''}`;
+  const compress =
+    compressedBytes < storedBytes * NOTABLE_SHARE ? "run 'cachectl settings set value-compression yes', " : '';
+  const remedy = move.external === 'source' ? `${compress}raise maxmemory, or add groups` : 'raise maxmemory';
   if (fill <= NEARLY_FULL) yield ok(text);
   else if (fill <= (move.isForced ? FORCED_FILL_MAX : 1)) yield warning(text, remedy);
   else

@@ -12,7 +12,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { CacheError, realWorld, replaceFileLater, type World } from '../../../base';
 import type { Client } from '../../../net';
-import { checkRdb, loadRdb, Problem } from '../../../operations';
+import { checkRdb, loadRdb, Problem, type FileSize } from '../../../operations';
 import { connectWith, type Access } from '../clusters/access';
 import type { Platform } from '../platform';
 import { DirectoryDestination } from './destinations/directory';
@@ -29,18 +29,20 @@ export interface LoadJob {
   readonly onlyChecks?: boolean;
 }
 
-type Outcome = { readonly keys: number } | { readonly failure: string; readonly isLasting: boolean };
+/** A load counts the keys, and a check measures the files. */
+type Loaded = { readonly keys: number; readonly sizes: readonly FileSize[] };
+type Outcome = Loaded | { readonly failure: string; readonly isLasting: boolean };
 type LoadMessage = Outcome | { readonly percent: number } | { readonly log: Parameters<World['log']> };
 
 const CONNECT_MS_MAX = 10_000;
 
-/** Resolves with the number of keys when the process has ended. Rejects with a Problem if another try would fail in the same way. */
+/** Resolves when the process has ended. Rejects with a Problem if another try would fail in the same way. */
 export async function loadInProcess(
   world: World,
   job: LoadJob,
   signal: AbortSignal,
   report: (progress: string) => void,
-): Promise<number> {
+): Promise<Loaded> {
   signal.throwIfAborted();
   const root = dirname(createRequire(import.meta.url).resolve('slotcache/package.json'));
   const child = fork(join(root, 'dist', 'bin', 'admin', 'loader.js'), {
@@ -65,7 +67,7 @@ export async function loadInProcess(
   }
   if (outcomes.length === 0) throw new Error(`the loader has ended with ${child.signalCode ?? child.exitCode}`);
   const [outcome] = outcomes;
-  if ('keys' in outcome) return outcome.keys;
+  if ('keys' in outcome) return outcome;
   throw outcome.isLasting ? new Problem('refused', outcome.failure) : new Error(outcome.failure);
 }
 
@@ -81,6 +83,7 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
   const world = realWorld({ log: (...log) => tell({ log }) });
   const { signal } = new AbortController();
   const connect = connectorOf(world, proxies);
+  const sizes: FileSize[] = [];
   let told = -1;
   let keys = 0;
   try {
@@ -94,7 +97,7 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
         await replaceFileLater(world.files, path, place.read(pathOf(backup, name), signal));
       }
       if (job.onlyChecks) {
-        checkRdb(world, path, skipsUnknownKeys);
+        sizes.push(checkRdb(world, path, skipsUnknownKeys));
         continue;
       }
       const loaded = await loadRdb(world, { path, sha256, skipsUnknownKeys }, connect, signal, (share) => {
@@ -104,7 +107,7 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
       });
       keys += loaded.keys;
     }
-    tell({ keys });
+    tell({ keys, sizes });
   } catch (error) {
     const isLasting = error instanceof CacheError && (error.code === 'BAD_RDB' || error.code === 'OUT_OF_MEMORY');
     tell({ failure: (error as Error).message, isLasting });

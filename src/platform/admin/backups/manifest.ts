@@ -40,6 +40,7 @@ const MANIFEST = v.object({
   controlSettings: v.exactOptional(v.record(v.string(), COUNT)),
   users: v.array(v.pipe(v.string('must be text'), v.startsWith('user ', 'must be a user')), 'must be a list'),
   usedBytes: SIZE,
+  isCompressed: v.exactOptional(v.boolean()),
   files: v.pipe(v.array(FILE), v.nonEmpty(), v.maxLength(FILES_MAX)),
 });
 

@@ -38,6 +38,8 @@ export interface Backup extends Layout {
   readonly controlSettings?: Readonly<Record<string, number>>;
   /** The memory that the data took. */
   readonly usedBytes: number;
+  /** Whether values were compressed in that memory. Dumps and older backups do not tell. */
+  readonly isCompressed?: boolean;
   readonly files: readonly { readonly name: string; readonly bytes: number; readonly sha256: string }[];
 }
 

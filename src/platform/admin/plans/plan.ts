@@ -40,7 +40,7 @@ export interface StepFields {
   'allow-eviction': { readonly isAllowed: boolean };
   'back-up': { readonly isScheduled?: boolean };
   restore: { readonly backup: string };
-  'check-backup': { readonly backup: string };
+  'check-backup': { readonly backup: string; readonly isForced?: boolean };
   /** Loads keys and functions into a cluster that is in use. */
   'restore-data': { readonly backup: string; readonly flushes: boolean };
   certify: object;

@@ -197,7 +197,7 @@ export class Planner {
     if (obstacle !== null)
       throw new Problem('refused', obstacle, { hints: [`that with --cluster ${spec.name}`, '--force'] });
     const steps: Step[] = [
-      { does: 'check-backup', backup: id, text: `check the files of backup ${id}` },
+      { does: 'check-backup', backup: id, isForced: options.force, text: `check the files of backup ${id}` },
       ...(options.backup ? [BACK_UP] : []),
       { does: 'restore-data', backup: id, flushes: options.flush, text: `load backup ${id} of ${backup.spec.name}` },
     ];

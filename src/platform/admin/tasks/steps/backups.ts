@@ -3,7 +3,7 @@
  */
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { backUp, layoutOf, notFound, restore } from '../../../../operations';
+import { backUp, layoutOf, notFound, requirePlainRoom, restore } from '../../../../operations';
 import { connectorOf, loadInProcess, type LoadJob } from '../../backups/loader';
 import { BACKUPS, type Backup } from '../../backups/records';
 import {
@@ -30,10 +30,11 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' |
   },
   restore: { run: ({ backup }, context) => restoreAll(context, jobOf(context, backup)), undo: removeScratch },
   'check-backup': {
-    async run({ backup }, context) {
-      const { platform, report, signal } = context;
+    async run({ backup, isForced }, context) {
+      const { cluster, platform } = context;
       const job = jobOf(context, backup);
-      await loadInProcess(platform.world, { ...job, onlyChecks: true }, signal, report);
+      const remedy = `run 'cachectl settings set value-compression yes --cluster ${cluster.spec.name}' first, or give --force`;
+      await checkFiles(context, job, isForced ? null : () => remedy);
       await verify(platform, job.backup);
     },
     undo: removeScratch,
@@ -57,10 +58,12 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
   const createdAtMs = world.clock.wallMs();
   const files = [];
   let usedBytes = 0;
+  let isCompressed = false;
   for await (const snapshot of snapshots) {
     context.report(`group ${snapshot.group}`);
     const name = `group-${snapshot.group}.rdb`;
     usedBytes += snapshot.usedBytes;
+    isCompressed ||= snapshot.isCompressed;
     files.push({ name, ...(await placeOf(platform, folder).write(pathOf(folder, name), snapshot.pieces, signal)) });
   }
   const databases = view.databases.entries;
@@ -75,6 +78,7 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
     commonSettings: await control.commonSettings(),
     controlSettings: await control.read('SETTINGS'),
     usedBytes,
+    isCompressed,
     files,
   };
   await writeManifest(platform, backup, await usersOf(control, cluster));
@@ -82,10 +86,22 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
   store.commit(BACKUPS.put(plan.id, backup));
 }
 
+/** @param remedyOf for data that fit only compressed; null if they are accepted */
+async function checkFiles(
+  { operation }: StepContext,
+  job: LoadJob,
+  remedyOf: ((maxmemory: string) => string) | null,
+): Promise<void> {
+  const { report, signal, world } = operation;
+  const { sizes } = await loadInProcess(world, { ...job, onlyChecks: true }, signal, report);
+  if (remedyOf !== null)
+    await requirePlainRoom({ ...operation, connect: connectorOf(world, job.proxies) }, sizes, remedyOf);
+}
+
 /** The plan has checked the layout, and may have chosen other modes for the databases. */
 async function restoreData({ operation }: StepContext, job: LoadJob, flushes: boolean): Promise<void> {
   const { report, signal, world } = operation;
-  const load = () => loadInProcess(world, job, signal, report);
+  const load = async () => (await loadInProcess(world, job, signal, report)).keys;
   await restore(
     { ...operation, connect: connectorOf(world, job.proxies) },
     { layout: job.backup, isForced: true, flushes, load },
@@ -98,6 +114,12 @@ async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
   const users = await usersIn(platform, job.backup);
   const proxies = nodesOf(cluster, 'proxy');
   await restoreControlSettings(context, job.backup);
+  if (job.backup.isCompressed !== false)
+    await checkFiles(
+      context,
+      job,
+      (needed) => `repeat it with --setting value-compression=yes, or with --maxmemory ${needed}`,
+    );
   await restoreData(context, job, false);
   await context.untilReady(nodesOf(cluster, 'server'));
   for (const [name, value] of Object.entries(commonSettings))
