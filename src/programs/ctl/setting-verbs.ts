@@ -62,6 +62,20 @@ export const SETTING_VERBS: readonly Verb[] = [
   ),
 ];
 
+/** The daemons do not return to their own values at once, because that could evict keys or end an append-only file unasked. */
+export const unsetCommon: NonNullable<Verb['steps']> = async (context, words) => {
+  const { args, control, show } = context;
+  const [kind, name] = args;
+  const daemon = chosen({}).find((each) => KINDS[each] === kind.toLowerCase());
+  const kept = (await control.read('COMMON LIST')).find((row) => row.kind === kind.toLowerCase() && row.name === name);
+  const version = await control.send(words, 'with-id');
+  if (daemon !== undefined && kept !== undefined)
+    context.say(
+      `Each running ${daemon} keeps ${name} '${decodeUtf8(kept.value)}' until it restarts, and then takes the value of its flags, its file or the default. To change it now, run 'cachectl settings set --${daemon} ${name} <value>'.`,
+    );
+  show(version, `done: version ${textOf(version)}`);
+};
+
 function chosen(options: VerbOptions): Daemon[] {
   const all = Object.keys(KINDS) as Daemon[];
   return all.some((daemon) => options[daemon]) ? all.filter((daemon) => options[daemon]) : all;

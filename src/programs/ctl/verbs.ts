@@ -9,7 +9,7 @@ import { IMPORT_VERB, setMode, START_VERB, stopDualWrite, VERIFY_VERB } from './
 import { MACHINE_VERBS } from './machine-verbs';
 import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
-import { SETTING_VERBS } from './setting-verbs';
+import { SETTING_VERBS, unsetCommon } from './setting-verbs';
 import { SHAPE_VERB } from './shape/verb';
 import { TOP_VERB } from './top';
 import { change, long, read, type Verb } from './verb';
@@ -65,6 +65,7 @@ export const VERBS: readonly Verb[] = [
     'common unset',
     '<kind> <name>',
     'forget a setting, proxy-setting or library; the daemons keep what they have until they restart',
+    { steps: unsetCommon },
   ),
   IMPORT_VERB,
   read('dualwrite show', '', 'mode, lag, and the last verification'),

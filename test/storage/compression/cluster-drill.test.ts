@@ -91,6 +91,36 @@ test('an estimate, an import, a restore, a move and a failover', async () => {
   }
 }, 120_000);
 
+test('a target that does not compress refuses such data, until the remedy is followed', async () => {
+  const dir = makeFolder();
+  await using source = await startServer({ ...SETTINGS, port: 0, dir });
+  await using single = await startServer({ port: 0, maxmemory: '4mb', dir: makeFolder() });
+  await using cluster = await startCluster({
+    serverSettings: { maxmemory: '3mb', 'maxmemory-policy': 'allkeys-lru' },
+    configs: 1,
+  });
+  await (await fill(source.url)).command('SAVE');
+  const ctl = ctlOf(`127.0.0.1:${cluster.node('config leader').port}`);
+  const client = await connect(cluster.url);
+  const restore = `restore ${join(dir, 'dump.rdb')} --flush`;
+  const remedy = 'settings set value-compression yes';
+  await client.command('SET', 'present', 1);
+  for (const line of [restore, `import ${source.url}`])
+    expect(await ctl(line)).toMatch(new RegExp(`^1 .*${remedy}`, 's'));
+  expect(await ctl(`${restore} --standalone 127.0.0.1:${single.port}`)).toMatch(
+    /^1 .*CONFIG SET value-compression yes/s,
+  );
+  expect(await client.command('DBSIZE')).toBe(1);
+  expect(await ctl(`${restore} --force`)).toContain('keys were evicted');
+  for (const line of [remedy, restore, 'settings set value-compression no', 'groups switch 1'])
+    expect(await ctl(line)).toMatch(/^0 /);
+  expect(await ctl('settings set maxmemory 100kb')).toContain('would not fit');
+  expect(await ctl('common unset setting value-compression')).toContain(
+    "keeps value-compression 'no' until it restarts",
+  );
+  expect(await (await fill(cluster.url)).command('DBSIZE')).toBe(KEYS);
+}, 120_000);
+
 test.each(seedsUpTo(4))('simulated moves with everything compressed, seed %i', async (seed) => {
   using read = vi.spyOn(CompressedValues.prototype, 'read');
   vi.stubEnv('SLOTCACHE_COMPRESS_ALL', '1');

@@ -27,10 +27,12 @@ import {
   pack,
   Problem,
   readManifest,
+  requirePlainRoom,
   restore,
   snapshotOf,
   STANDALONE_LAYOUT,
   unpack,
+  type FileSize,
   type Layout,
   type NodeLogin,
   type RestoreContext,
@@ -48,7 +50,7 @@ interface Input {
 
 interface Unpacked {
   layout: Layout;
-  readonly files: { path: string; sha256: string; skipsUnknownKeys: boolean }[];
+  readonly files: (FileSize & { path: string; sha256: string; skipsUnknownKeys: boolean })[];
 }
 
 const RDB_MAGIC = /^(REDIS|VALKEY)/;
@@ -124,6 +126,9 @@ export async function restoreFiles(
   });
   try {
     const { files, layout } = await unpackInto(world, directory, inputs, options.skipUnknownKeys === true);
+    const set = target.control === null ? 'CONFIG SET' : 'cachectl settings set';
+    if (options.force !== true)
+      await requirePlainRoom(target, files, () => `run '${set} value-compression yes' first, or give --force`);
     const load = async (): Promise<number> => {
       let keys = 0;
       for (const [i, file] of files.entries()) {
@@ -170,8 +175,8 @@ async function unpackInto(
   const unpacked: Unpacked = { layout: STANDALONE_LAYOUT, files: [] };
   const keep = async (pieces: Pieces): Promise<void> => {
     const path = join(directory, String(unpacked.files.length));
-    unpacked.files.push({ path, skipsUnknownKeys, ...(await replaceFileLater(world.files, path, pieces)) });
-    checkRdb(world, path, skipsUnknownKeys);
+    const { sha256 } = await replaceFileLater(world.files, path, pieces);
+    unpacked.files.push({ path, sha256, skipsUnknownKeys, ...checkRdb(world, path, skipsUnknownKeys) });
   };
   for (const { name, read } of inputs) {
     try {

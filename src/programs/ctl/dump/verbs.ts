@@ -31,7 +31,7 @@ export const DUMP_VERBS: readonly Verb[] = [
       ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
       ['--flush', 'delete all keys of the cluster first'],
       ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
-      ['--force', 'even if keys that were in one group may be divided'],
+      ['--force', 'even if keys that were in one group may be divided, or the data fit only compressed'],
       STANDALONE,
     ],
     steps: async (context, paths, options) =>
