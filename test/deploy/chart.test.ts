@@ -215,6 +215,19 @@ describe.skipIf(lacksHelm)('as Argo CD renders it', () => {
     );
   });
 
+  test('the first hook does not wait for the service account of the pods', () => {
+    const pods = { serviceAccountName: 'late' };
+    const podsOfJobs = (values: object) =>
+      render(values)
+        .all('Job')
+        .map(({ spec }) => spec.template.spec);
+    const [first, second] = podsOfJobs({ pods });
+    expect(first).not.toHaveProperty('serviceAccountName');
+    expect(second).toMatchObject(pods);
+    const job = { serviceAccountName: 'early' };
+    expect(podsOfJobs({ pods, job })[0]).toMatchObject(job);
+  });
+
   test('the first hook empties groups, refuses fixed values, and otherwise needs no cluster', () => {
     const { data } = render({}).all('ConfigMap')[0];
     expect([beforeSync({}, {}), beforeSync(data, { proxies: 3 })]).toEqual(['0', '0']);

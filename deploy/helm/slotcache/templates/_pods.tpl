@@ -43,6 +43,10 @@ tls:
 {{- define "slotcache.pod" -}}
 {{- $values := .root.Values -}}
 {{- $own := include "slotcache.podValues" . | fromJson -}}
+{{- if .precedesSecrets -}}
+{{- /* The same sync may create the account of the other pods, and Kubernetes makes no pod whose account is missing. */ -}}
+{{- $_ := set $own "serviceAccountName" $values.job.serviceAccountName -}}
+{{- end -}}
 {{- $annotations := $own.annotations | default dict -}}
 {{- if and $values.auth.password (include "slotcache.hasClients" .) -}}
 {{- /* A new password restarts the pods. The hash is short, so that it cannot confirm a guess. */ -}}
