@@ -38,6 +38,7 @@ export {
 } from './protocol';
 export { agentSettings } from './settings';
 export { endText } from './process-end';
+export { stopNodes } from './host-stop';
 export { killNodes } from './node-process';
 export { adminPasswordOf, loginDirectivesOf, type ClusterSecrets } from './node-logins';
 export { PROXY_DEFAULTS, SERVER_DEFAULTS } from './node-settings';

@@ -30,7 +30,7 @@ export interface NodeHost {
   changed(): void;
 }
 
-interface NodeRecord {
+export interface NodeRecord {
   readonly spec: NodeSpec;
   readonly shouldRun: boolean;
   readonly run: ProcessRecord | null;
@@ -329,7 +329,7 @@ export class SupervisedNode {
 }
 
 /** An agent of format 1 would start a node without its TLS, and a mirror with directives that it does not take. */
-function formatOf({ kind, tls }: NodeSpec): 1 | 2 {
+export function formatOf({ kind, tls }: NodeSpec): 1 | 2 {
   return tls !== undefined || kind === 'mirror' ? 2 : 1;
 }
 

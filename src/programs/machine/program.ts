@@ -4,7 +4,7 @@
  * site.ts examines this machine, and admission.ts compares it with the others. `Machine` then runs the `Daemons` that
  * the plan gives it. All credentials come from one secret (credentials.ts), which rotation.ts changes under load.
  */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, statSync } from 'node:fs';
 import {
   CacheError,
   parseCommandLine,
@@ -15,7 +15,7 @@ import {
   type World,
 } from '../../base';
 import { Caller } from '../../operations/control/caller';
-import { readMemory, tlsContextOf } from '../../platform/agent';
+import { readMemory, stopNodes, tlsContextOf } from '../../platform/agent';
 import { settingsHelp } from '../daemon/help';
 import { trimWhenIdle } from '../daemon/idle-memory';
 import { makeLog } from '../daemon/log';
@@ -24,7 +24,7 @@ import { Cards } from './cards';
 import { readKey } from './credentials';
 import { Machine, type Surroundings } from './machine';
 import { Processes } from './processes';
-import { machineSettings, readOptions, type MachineOptions } from './settings';
+import { machineSettings, readOptions, refuse, type MachineOptions } from './settings';
 import { checkPorts, examineSite, type Site } from './site';
 import { installService } from './systemd';
 
@@ -36,6 +36,7 @@ const CALL_MS_MAX = 10_000;
 const USAGE = `Usage: slotcache node --peers a,b,c --secret-file FILE [--dir DIRECTORY] [--name value ...]
        slotcache node install --peers a,b,c ...      the same as a service of systemd
        slotcache node /path/to/node.conf
+       slotcache node stop-daemons DIRECTORY         stops the daemons that have outlived it, or cache-agent
 
 ${DESCRIPTION}
 
@@ -50,11 +51,14 @@ Settings with their defaults, in the file as "name value", here as "--name value
 /** Runs the program to its end. */
 export async function runMachine(args: readonly string[]): Promise<void> {
   const isInstall = args[0] === 'install';
-  const commandLine = parseCommandLine(args.slice(isInstall ? 1 : 0));
+  const isStop = args[0] === 'stop-daemons';
+  const commandLine = parseCommandLine(args.slice(isInstall || isStop ? 1 : 0));
   if (commandLine.wantsVersion) return console.log(`slotcache v=${VERSION}`);
   if (commandLine.wantsHelp)
     return void process.stdout.write(USAGE + settingsHelp(Object.entries(machineSettings().table)));
   try {
+    // The process then ends by itself, when the config servers have been told of the ends.
+    if (isStop) return await stopDaemons(args.slice(1));
     const options = readOptions(commandLine);
     await (isInstall ? installService(commandLine, options) : serve(options));
   } catch (error) {
@@ -64,6 +68,23 @@ export async function runMachine(args: readonly string[]): Promise<void> {
   }
   // Abandoned connection attempts would keep the process alive.
   process.stdout.write('', () => process.exit());
+}
+
+async function stopDaemons(words: readonly string[]): Promise<void> {
+  if (words.length !== 1) refuse('stop-daemons takes one word: the directory of slotcache node or of cache-agent');
+  const [directory] = words;
+  const { gid, uid } = statSync(directory);
+  // The next supervisor could not read the records if they belonged to root.
+  if (process.getuid?.() === 0) {
+    process.setgid!(gid);
+    process.setuid!(uid);
+  }
+  process.umask(0o077);
+  const world = realWorld({ log: (_, message) => console.log(message) });
+  // The waits for the daemons do not keep the process alive.
+  const alive = setInterval(() => undefined, CALL_MS_MAX);
+  if (!(await stopNodes(world, directory))) process.exitCode = 1;
+  clearInterval(alive);
 }
 
 async function serve(options: MachineOptions): Promise<void> {

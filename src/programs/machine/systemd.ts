@@ -1,8 +1,8 @@
 /**
- * `slotcache node install`: makes a service of systemd from the flags and the unit that the package ships.
+ * `slotcache node install`: makes a service of systemd from the flags and the units that the package ships.
  *
  * It first checks all that a start would check, and that the user of the service can run the program and read the secret.
- * It is safe to repeat, with other flags too, and restarts the service then.
+ * It is safe to repeat, with other flags too, and restarts the service then. It succeeds only if the machine answers.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -17,17 +17,27 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { Agent } from 'node:https';
+import { isIPv6 } from 'node:net';
 import { dirname, join } from 'node:path';
-import type { CommandLine } from '../../base';
+import { realTimers, sleep, type CommandLine } from '../../base';
+import { httpRequest } from '../../net';
 import { SERVICE_SETTINGS } from '../ctl/machine-login';
 import { admit, firstKeysOf } from './admission';
 import { Cards } from './cards';
+import { tlsOf } from './credentials';
 import { lineText, refuse, type MachineOptions } from './settings';
 import { checkPorts, examineSite, type Site } from './site';
 
 const USER = 'slotcache';
 const SERVICE = 'slotcache.service';
-const UNIT_PATH = `/etc/systemd/system/${SERVICE}`;
+const DAEMONS_SERVICE = 'slotcache-daemons.service';
+const UNITS = '/etc/systemd/system';
+const START_MS_MAX = 120_000;
+const ANSWER_MS_MAX = 3000;
+const LOOK_EVERY_MS = 500;
+/** A machine serves its card a moment before it opens its directory, which may still fail. */
+const ANSWERS_MIN = 3;
 const OWN_FILE =
   /^(lost\+found|nodes|(machine\.json|cachectl\.json|password|recover|authorities\.pem)(\.new)?|former-.+|slotcache\.lock\..+)$/;
 const OTHERS_MAY_ENTER = 0o001;
@@ -43,7 +53,7 @@ export async function installService(commandLine: CommandLine, options: MachineO
   for (const path of [process.execPath, program, secretFile, dir, SERVICE_SETTINGS]) checkReachable(path);
   const site = await examineSite(options);
   checkOnlyOwnFiles(options);
-  if (!existsSync(UNIT_PATH)) await checkPorts(site);
+  if (!existsSync(join(UNITS, SERVICE))) await checkPorts(site);
   await checkPeers(site);
 
   if (spawnSync('id', [USER]).status !== 0) run('useradd', '--system', '--user-group', '--no-create-home', USER);
@@ -54,12 +64,12 @@ export async function installService(commandLine: CommandLine, options: MachineO
         `the user ${USER} cannot read ${path}. Run 'chgrp ${USER} ${path}; chmod g+r ${path}', and check its folders`,
       );
   }
+  // The umask of root must not keep the service out of the new folders.
+  process.umask(0o022);
   mkdirSync(dir, { recursive: true });
   chmodSync(dir, 0o700);
   run('chown', '-R', `${USER}:`, dir);
-  // The umask of root must not keep the service out.
-  if (mkdirSync(dirname(SERVICE_SETTINGS), { recursive: true }) !== undefined)
-    chmodSync(dirname(SERVICE_SETTINGS), 0o755);
+  mkdirSync(dirname(SERVICE_SETTINGS), { recursive: true });
   const flags = commandLine.assignments.filter(([name]) => !/^(dir|secret-file)$/i.test(name));
   const lines = [['dir', [dir]] as const, ['secret-file', [secretFile]] as const, ...flags];
   const settings = lines.map(([name, words]) => lineText([name, ...words])).join('');
@@ -73,21 +83,54 @@ export async function installService(commandLine: CommandLine, options: MachineO
     chownSync(path, 0, group);
     chmodSync(path, 0o640);
   }
-  const shipped = readFileSync(join(dirname(program), '../../deploy/systemd', SERVICE), 'utf8');
-  const command = [process.execPath, program, 'node', SERVICE_SETTINGS].map((word) =>
-    quoted(word).replaceAll('$', '$$$$'),
-  );
-  const unit = shipped
-    .replace(/^ExecStart=.*/m, () => `ExecStart=${command.join(' ')}`)
-    .replace(/^ReadWritePaths=.*/m, () => `ReadWritePaths=${quoted(dir)}`);
-  writeFileSync(UNIT_PATH, unit);
+  writeUnit(SERVICE, program, [SERVICE_SETTINGS], dir);
+  writeUnit(DAEMONS_SERVICE, program, ['stop-daemons', dir], dir);
   run('systemctl', 'daemon-reload');
   run('systemctl', 'enable', SERVICE);
   run('systemctl', 'restart', SERVICE);
+  await awaitService(site);
   console.log(
     `${SERVICE} runs as the user ${USER}, who may now read ${secretFile}. Its settings are in ${SERVICE_SETTINGS}.`,
   );
   console.log("When all peers run, 'cachectl url' prints the URL for applications.");
+}
+
+function writeUnit(name: string, program: string, words: readonly string[], dir: string): void {
+  const command = [process.execPath, program, 'node', ...words].map((word) => quoted(word).replaceAll('$', '$$$$'));
+  const unit = readFileSync(join(dirname(program), '../../deploy/systemd', name), 'utf8')
+    .replace(/(?<=^Exec\w+=).*/m, () => command.join(' '))
+    .replace(/(?<=^ReadWritePaths=).*/m, () => quoted(dir));
+  writeFileSync(join(UNITS, name), unit);
+}
+
+/** For systemd, a start has succeeded as soon as Node is executed. @throws CacheError (rejects) with the log of the run */
+export async function awaitService(site: Site, ask = run): Promise<void> {
+  const property = (name: string): string => ask('systemctl', 'show', '--value', '-p', name, SERVICE).trim();
+  const invocation = property('InvocationID');
+  const deadlineMs = performance.now() + START_MS_MAX;
+  for (let answers = 0; answers < ANSWERS_MIN;) {
+    await sleep(realTimers, LOOK_EVERY_MS);
+    if (await servesCard(site)) answers++;
+    const hasEnded = property('MainPID') === '0' || property('InvocationID') !== invocation;
+    if (!hasEnded && performance.now() < deadlineMs) continue;
+    const what = hasEnded ? 'has ended at its start' : `does not answer at port ${site.ports.card}`;
+    // The first field marks the lines of the service, and the second those of systemd about it.
+    const matches = [`_SYSTEMD_INVOCATION_ID=${invocation}`, '+', `INVOCATION_ID=${invocation}`];
+    const log = ask('journalctl', '--output=cat', '--lines=30', ...matches).trim();
+    refuse(`${SERVICE} is installed, but ${what}. It keeps trying until 'systemctl stop slotcache'. Its log:\n${log}`);
+  }
+}
+
+/** Any answer with a certificate of the secret counts. The local address works behind address translation too. */
+async function servesCard(site: Site): Promise<boolean> {
+  const host = isIPv6(site.localAddress) ? `[${site.localAddress}]` : site.localAddress;
+  const answer = await httpRequest(new URL(`https://${host}:${site.ports.card}`), {
+    agent: new Agent({ checkServerIdentity: () => undefined }),
+    ca: tlsOf(firstKeysOf(site), site.host).authorities,
+    signal: AbortSignal.timeout(ANSWER_MS_MAX),
+    bytesMax: 0,
+  }).catch(() => null);
+  return answer !== null;
 }
 
 /** Home directories, in which version managers keep Node too, are usually closed to other users. */

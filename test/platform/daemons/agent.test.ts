@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { nodeFlags } from '../../../src/programs/daemon/node-flags';
 import type { AgentCommand } from '../../../src/platform/agent';
-import { build, endAll, ROOT } from '../../harness/daemon';
+import { build, Daemon, endAll, ROOT } from '../../harness/daemon';
 import { hasOpenssl, pemOf } from '../../net/authority';
 import { AgentHost, SOON } from './agent-host';
 import { FakeAdmin, TOKEN } from './fake-admin';
@@ -104,6 +104,28 @@ describeOnLinux('the link to the admin', () => {
 
 describeOnLinux('commands', () => {
   beforeEach(() => host.start());
+
+  test('stop-daemons ends the nodes of an absent agent in order, and the next agent starts them', async () => {
+    const server = host.spec('a', 'server', { save: ['3600', '1'] });
+    await host.ensure(server);
+    await host.ensure(host.spec('b', 'proxy', { 'config-servers': [`${host.address}:15999`] }));
+    await host.ask(server, 'SET', 'k', 'saved');
+    const stop = async (): Promise<string> => {
+      const program = new Daemon('dist/bin/slotcache.js', ['node', 'stop-daemons', host.directory]);
+      return `${(await program.ended).code} ${program.stdout}${program.stderr}`;
+    };
+    expect(await stop()).toMatch(/^1 .* uses it/);
+    await host.agent.kill('SIGKILL');
+    expect(await stop()).toBe('0 Node b has ended\nNode a has ended\n');
+    expect([host.processesOf(''), await stop()]).toEqual([[], '0 ']);
+    await host.start();
+    await host.shows('a', { state: 'running', restarts: 0 });
+    await expect.poll(() => host.ask(server, 'GET', 'k'), SOON).toBe('saved');
+
+    await host.agent.kill('SIGKILL');
+    writeFileSync(host.pathOf('b', 'node.json'), '{');
+    expect(await stop()).toMatch(/^1 .* is damaged.*\nNode a has ended/);
+  });
 
   test('each has its effect once if it arrives twice', async () => {
     const spec = host.spec('a', 'server', { save: ['3600', '1'] });

@@ -20,6 +20,7 @@ import {
 import { writeRecord, type MachineRecord } from '../../../src/programs/machine/record';
 import { readOptions } from '../../../src/programs/machine/settings';
 import { examineSite, type Site } from '../../../src/programs/machine/site';
+import { awaitService } from '../../../src/programs/machine/systemd';
 import { freePort } from '../../harness/ports';
 
 const SECRET = 'a secret that is long enough';
@@ -186,6 +187,21 @@ test('a machine with a new secret starts with its former one, unless the others 
   expect(admit(site, accepting(OTHER_KEY), [])).toMatchObject({ keys: { used: OTHER_KEY } });
   expect(admit(site, accepting(OTHER_KEY, KEY), [])).toMatchObject({ keys: { used: OTHER_KEY } });
   expect(admit(site, accepting(KEY), [])).toMatchObject({ keys: { used: KEY, other: null } });
+});
+
+test('install waits for the card, and shows the log of a service that has ended', async () => {
+  const usual = await siteOf();
+  const site = { ...usual, ports: { ...usual.ports, card: freePort() } };
+  const pids = ['7', '7', '7', '0'];
+  const systemd = (program: string, ...words: string[]): string => {
+    if (program === 'journalctl') return 'the cause';
+    return words.includes('MainPID') ? (pids.shift() ?? '8') : 'one run';
+  };
+  await expect(awaitService(site, systemd)).rejects.toThrow(/has ended at its start.*\nthe cause/);
+  const cards = new Cards('outer-name', site.ports.card, { used: KEY, other: null });
+  onTestFinished(() => cards.close());
+  await cards.serve(site.localAddress, () => cardOf(site, 'outer-name'));
+  await awaitService(site, systemd);
 });
 
 test('a card is given only to a machine with the secret, and only under its own name', async () => {
