@@ -51,17 +51,19 @@ export class Cards {
   private readonly agent = new Agent({ keepAlive: true });
   private server: Server | null = null;
 
+  /** @param names those of its certificate */
   constructor(
     private readonly host: string,
     private readonly port: number,
     private keys: Keys,
+    private readonly names: readonly string[] = [host],
   ) {
-    this.tls = tlsOf(keys, host);
+    this.tls = tlsOf(keys, names);
   }
 
   useKeys(keys: Keys, crossCertificates?: readonly string[]): void {
     this.keys = keys;
-    this.tls = tlsOf(keys, this.host, crossCertificates);
+    this.tls = tlsOf(keys, this.names, crossCertificates);
     this.server?.setSecureContext({ cert: this.tls.certificate, key: this.tls.key });
   }
 
@@ -103,7 +105,10 @@ export class Cards {
         signal: AbortSignal.timeout(ANSWER_MS_MAX),
         bytesMax: CARD_BYTES_MAX,
       });
-      return status === 403 ? { host, isForeign: true, reason: OTHER_SECRET } : { ...parseCard(body), host };
+      if (status === 403) return { host, isForeign: true, reason: OTHER_SECRET };
+      // The certificate does not tell which machine answers, because it has the names of the peers too.
+      const card = parseCard(body);
+      return card.host === host ? card : { host, isForeign: true, reason: OTHER_NAME };
     } catch (error) {
       const { code = '', message } = error as NodeJS.ErrnoException;
       if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return { host, isForeign: true, reason: OTHER_NAME };
@@ -120,9 +125,10 @@ export class Cards {
   }
 }
 
-function parseCard(text: string): Omit<Card, 'host'> {
+function parseCard(text: string): Card {
   const fields = JsonFields.parse(text, 'its answer');
   return {
+    host: fields.text('host'),
     zone: fields.text('zone'),
     peers: fields.texts('peers'),
     founding: fields.text('founding'),

@@ -20,6 +20,7 @@ export interface Keys {
 }
 
 const SECRET_CHARS_MIN = 16;
+const NEW_SECRET_CHARS_MIN = 32;
 const KEY_BYTES = 32;
 /** Java follows no longer chain by default. */
 const CROSS_CERTIFICATES_MAX = 5;
@@ -31,12 +32,19 @@ let last = { secret: '', key: '' };
 /** @throws CacheError BAD_SETTING */
 export function readKey(path: string): string {
   const secret = readSecretFile(path, '--secret-file');
-  if (secret.length < SECRET_CHARS_MIN)
-    refuse(
-      `the secret in '${path}' has fewer than ${SECRET_CHARS_MIN} characters: make one with 'openssl rand -hex 32'`,
-    );
+  if (secret.length < SECRET_CHARS_MIN) refuse(tooShort(path, SECRET_CHARS_MIN));
   if (secret !== last.secret) last = { secret, key: scryptSync(secret, 'slotcache node', KEY_BYTES).toString('hex') };
   return last.key;
+}
+
+/** Returns why this secret, which a running cluster may have, must not found a new one; else null. */
+export function weaknessOf(path: string): string | null {
+  const isWeak = readSecretFile(path, '--secret-file').length < NEW_SECRET_CHARS_MIN;
+  return isWeak ? tooShort(path, NEW_SECRET_CHARS_MIN) : null;
+}
+
+function tooShort(path: string, charsMin: number): string {
+  return `the secret in '${path}' has fewer than ${charsMin} characters: make one with 'openssl rand -hex 32'`;
 }
 
 function derive(key: string, label: string): Buffer {
@@ -72,13 +80,12 @@ export function crossSigned(before: readonly string[], formerKey: string, key: s
 }
 
 /** Each call makes a new certificate. */
-export function tlsOf(keys: Keys, host: string, crossCertificates: readonly string[] = []): NodeTls {
+export function tlsOf(keys: Keys, names: readonly string[], crossCertificates: readonly string[] = []): NodeTls {
   const holder = { subject: 'slotcache node', key: newKey() };
   const authorities = acceptedOf(keys).map(authorityOf);
   return {
     key: holder.key,
-    certificate:
-      signCertificate(holder, authorities[0], { ...VALIDITY, names: [host] }).pem + crossCertificates.join(''),
+    certificate: signCertificate(holder, authorities[0], { ...VALIDITY, names }).pem + crossCertificates.join(''),
     authorities: authorities.map((each) => signCertificate(each, each, { ...VALIDITY, names: null }).pem).join(''),
   };
 }

@@ -34,6 +34,7 @@ import { laterGeneration, newGeneration, recoverySteps } from './recovery';
 import { Review } from './review';
 import { nextKeys } from './rotation';
 import { daemonTrouble, outageText } from './self-check';
+import { refuse } from './settings';
 import type { Site } from './site';
 import { Troubles } from './troubles';
 
@@ -137,8 +138,10 @@ export class Machine {
       const outcome = admit(site, found.cards, found.missing);
       if (looks === 0) await cards.serve(site.bind, () => this.card);
       if (typeof outcome === 'string') this.troubles.note({ kind: 'admission', id: '', problem: outcome, remedy: '' });
-      else if (outcome.cluster !== '' || outcome.peers.length > 1 || looks >= SOLE_FOUNDER_LOOKS)
+      else if (outcome.cluster !== '' || outcome.peers.length > 1 || looks >= SOLE_FOUNDER_LOOKS) {
+        if (outcome.cluster === '' && site.record === null && site.weakness !== null) refuse(site.weakness);
         return { record: outcome, cards: found.cards };
+      }
       this.troubles.sweep();
       await sleep(world.timers, BUSY_ROUND_MS);
     }

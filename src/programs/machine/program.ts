@@ -112,7 +112,7 @@ async function serve(options: MachineOptions): Promise<void> {
 function surroundingsOf(world: World, site: Site): Surroundings {
   const { dir, 'secret-file': secretFile } = site.options;
   return {
-    cards: new Cards(site.host, site.ports.card, firstKeysOf(site)),
+    cards: new Cards(site.host, site.ports.card, firstKeysOf(site), site.tlsNames),
     processes: new Processes(world, site),
     enter() {
       mkdirSync(dir, { recursive: true });

@@ -79,6 +79,10 @@ const table = {
   'cluster-clients': yesNo(false, {
     does: 'Lets clients of Redis Cluster go straight to the data nodes of a new cluster. The same on all machines.',
   }),
+  'tls-names': commaList([], {
+    check: (names) => names.map(nameFault).find((fault) => fault !== null) ?? null,
+    does: 'Further names or IPv4 addresses under which cluster clients reach this machine, for its certificate.',
+  }),
   'memory-limit': memory(0, {
     does: 'Memory for all daemons together. 0: the limit of the container or unit, or three quarters of the machine.',
   }),

@@ -12,7 +12,7 @@ import { formatMemory, GIB, memoryLimitBytes, MIB, realFiles, systemReason } fro
 import { isLoopback } from '../../net';
 import { NODE_BYTES_MIN } from '../../operations/machines/memory';
 import { freePort, portOwner } from '../local/ports';
-import { readKey } from './credentials';
+import { readKey, weaknessOf } from './credentials';
 import { checkLines, type Entrance } from './lines';
 import { readRecord, type MachineRecord } from './record';
 import { portsOf, refuse, type MachineOptions, type Ports } from './settings';
@@ -27,6 +27,10 @@ export interface Site extends Entrance {
   /** The address at which programs of this machine reach its daemons. */
   readonly localAddress: string;
   readonly metricsAddress: string;
+  /** The names and addresses in the certificate of its daemons. */
+  readonly tlsNames: readonly string[];
+  /** Why its secret must not found a cluster; else null. */
+  readonly weakness: string | null;
   /** The files that the user's settings name. */
   readonly files: readonly string[];
   /** Where programs of this machine reach a proxy without a plain port; else null. */
@@ -40,6 +44,7 @@ export interface Site extends Entrance {
 }
 
 const LOOPBACK = '127.0.0.1';
+const ANNOUNCED_HOSTS = /^cluster-announce-(ip|hostname|client-ipv4)$/i;
 const ZONE_CHARS_MAX = 64;
 const SOCKET_PATH_BYTES_MAX = 103;
 /** The rest of a machine is left to its system, and to the cache of the append-only files. */
@@ -81,9 +86,30 @@ export async function examineSite(options: MachineOptions): Promise<Site> {
     localAddress,
     metricsAddress: options['metrics-bind'] || (isLoopback(localAddress) ? localAddress : LOOPBACK),
     ...divideMemory(options, sharers, record === null),
+    tlsNames: await tlsNamesOf(options, host, record),
+    weakness: weaknessOf(options['secret-file']),
     key,
     record,
   };
+}
+
+/**
+ * Cluster clients do not always check the name that they were told. ioredis resolves its seeds and checks the addresses,
+ * and Redisson checks all nodes against the name of its only seed.
+ */
+async function tlsNamesOf(options: MachineOptions, host: string, record: MachineRecord | null): Promise<string[]> {
+  const own = Object.values(networkInterfaces()).flatMap((all = []) => all.filter(({ internal }) => !internal));
+  const announced = options.lines.server.filter(([name]) => ANNOUNCED_HOSTS.test(name)).map(([, value]) => value);
+  const names = [
+    host,
+    ...(await addressesOf(host)),
+    ...own.filter(({ family }) => family === 'IPv4').map(({ address }) => address),
+    ...options.peers,
+    ...(record?.peers ?? []),
+    ...announced,
+    ...options['tls-names'],
+  ];
+  return [...new Set(names)].filter((name) => name !== '' && !name.includes(':'));
 }
 
 function socketOf({ dir, lines }: MachineOptions): string {

@@ -126,7 +126,7 @@ async function servesCard(site: Site): Promise<boolean> {
   const host = isIPv6(site.localAddress) ? `[${site.localAddress}]` : site.localAddress;
   const answer = await httpRequest(new URL(`https://${host}:${site.ports.card}`), {
     agent: new Agent({ checkServerIdentity: () => undefined }),
-    ca: tlsOf(firstKeysOf(site), site.host).authorities,
+    ca: tlsOf(firstKeysOf(site), []).authorities,
     signal: AbortSignal.timeout(ANSWER_MS_MAX),
     bytesMax: 0,
   }).catch(() => null);

@@ -76,7 +76,7 @@ function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
 }
 
 test('all versions derive the same credentials from a secret', () => {
-  const { authorities, certificate } = tlsOf({ used: KEY, other: null }, 'a');
+  const { authorities, certificate } = tlsOf({ used: KEY, other: null }, ['a']);
   const authority = new X509Certificate(authorities);
   expect(new X509Certificate(certificate).verify(authority.publicKey)).toBe(true);
   expect([
@@ -208,7 +208,7 @@ test('a card is given only to a machine with the secret, and only under its own 
   const card = cardOf(await siteOf(), '127.0.0.1');
   const port = freePort();
   const open = (host: string, used: string, other: string | null = null): Cards => {
-    const cards = new Cards(host, port, { used, other });
+    const cards = new Cards(host, port, { used, other }, [host, 'localhost']);
     onTestFinished(() => cards.close());
     return cards;
   };
@@ -226,8 +226,22 @@ test('a card is given only to a machine with the secret, and only under its own 
   const last = 'cd'.repeat(32);
   served.useKeys({ used: last, other: null }, crossSigned(crossSigned([], KEY, OTHER_KEY), OTHER_KEY, last));
   for (const used of [KEY, OTHER_KEY, last]) {
-    const client = Object.assign(open('b', last), { tls: tlsOf({ used, other: null }, 'b') });
+    const client = Object.assign(open('b', last), { tls: tlsOf({ used, other: null }, ['b']) });
     expect((await client.read(['127.0.0.1'])).cards).toEqual([card]);
   }
   expect(await reasonFor(open('b', 'ef'.repeat(32)), '127.0.0.1')).toContain('another secret');
+});
+
+test('the certificate has each name and address that a cluster client may check', async () => {
+  const flags =
+    '--peers localhost,127.0.0.2,127.0.0.3 --host localhost --tls-names cache.test --server cluster-announce-ip 192.0.2.1';
+  const certificate = new X509Certificate(tlsOf(RECORD.keys, (await siteOf(flags)).tlsNames).certificate);
+  for (const name of ['localhost', 'cache.test']) expect(certificate.checkHost(name)).toBe(name);
+  for (const address of [...PEERS, '192.0.2.1']) expect(certificate.checkIP(address)).toBe(address);
+});
+
+test('a short secret founds no cluster, but still opens one', async () => {
+  const site = await siteOf('', RECORD);
+  expect([site.weakness, admit(site, [], [])]).toEqual([expect.stringContaining('fewer than 32'), RECORD]);
+  expect((await siteOf(`--secret-file ${fileWith('x'.repeat(32))}`)).weakness).toBeNull();
 });

@@ -136,7 +136,15 @@ export class Computer {
     const line = ['--peers', String(peers), '--secret-file', '/secret', '--dir', DIRECTORY, '--replace-after', '10'];
     const options = readOptions(parseCommandLine([...line, ...flags]));
     const addresses = { host: name, zone: name, bind: name, localAddress: name, metricsAddress: name };
-    const proxy = { plainPort: options.port, tlsPort: 0, proxySocket: null, proxyBytes: 0, cores: 1 };
+    const proxy = {
+      plainPort: options.port,
+      tlsPort: 0,
+      proxySocket: null,
+      proxyBytes: 0,
+      cores: 1,
+      tlsNames: [],
+      weakness: null,
+    };
     const record = readRecord(disk, DIRECTORY);
     return { ...addresses, ...proxy, options, ports: portsOf(options.port), files: [], dataBytes, key: key!, record };
   }
