@@ -26,6 +26,11 @@ function forDataNodes(usage: string, reply: string, does: string): Declaration {
 }
 
 export const PROXY_COMMANDS = {
+  'CLUSTER COUNT-FAILURE-REPORTS': forDataNodes(
+    'id',
+    'integer',
+    'Returns 1 if the config servers find that node down, else 0.',
+  ),
   'CLUSTER COUNTKEYSINSLOT': forDataNodes(
     'slot',
     'integer',
@@ -39,10 +44,12 @@ export const PROXY_COMMANDS = {
   'CLUSTER HELP': declare('', 'status[]', 'Explains the subcommands of CLUSTER.'),
   'CLUSTER INFO': declare('', 'verbatim', 'Returns the state of the cluster as a node of Redis Cluster does.'),
   'CLUSTER KEYSLOT': declare('name', 'integer', 'Returns the slot that Redis Cluster gives to a key.'),
+  'CLUSTER LINKS': forDataNodes('', 'any[]', 'Returns an empty list, because there is no cluster bus.'),
   'CLUSTER MYID': declare('', 'bulk', 'Returns the id of this node.'),
   'CLUSTER MYSHARDID': forDataNodes('', 'bulk', 'Returns an id for the group of a data node.'),
   'CLUSTER NODES': declare('', 'verbatim', 'Lists the data nodes; at a proxy, the proxies.'),
   'CLUSTER REPLICAS': forDataNodes('id', 'bulk[]', 'Lists the replicas of a master, at a data node.'),
+  'CLUSTER SAVECONFIG': forDataNodes('', 'OK', 'Does nothing, because the config servers store each change.'),
   'CLUSTER SHARDS': declare('', 'map[]', 'Lists the groups; at a proxy, the proxies as one shard.'),
   'CLUSTER SLAVES': forDataNodes('id', 'bulk[]', 'Lists the replicas of a master, at a data node.'),
   'CLUSTER SLOTS': declare('', 'any[]', 'Lists the servers of each range of slots; at a proxy, the proxies.'),

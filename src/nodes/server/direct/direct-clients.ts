@@ -35,6 +35,7 @@ import {
 } from '../../../slots';
 import type { DataNode } from '../data-node';
 import { REACHES } from '../moves/command-slots';
+import { NON_LOCAL_KEY } from '../moves/script-keys';
 import type { Session } from '../session';
 import { endpointOf } from './endpoints';
 import { ForwardedWaits } from './forwarded-waits';
@@ -45,7 +46,8 @@ import { refusalForClusterUser } from './rights';
 const WAIT_MS_MAX = 3000;
 const REVIEW_GAP_MS_MAX = 500;
 const MAY_WRITE = FLAG_WRITE | FLAG_MAY_REPLICATE;
-const USES_DATA = MAY_WRITE | FLAG_READONLY | FLAG_RUNS_SCRIPT;
+const USES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_RUNS_SCRIPT;
+const USES_DATA = USES_KEYS | FLAG_MAY_REPLICATE;
 const SUNSUBSCRIBE = commands.byName('SUNSUBSCRIBE')!;
 const SUBSCRIBES = commands.all.map(({ name }) => /^[PS]?SUBSCRIBE$/.test(name));
 const IS_PLAIN = commands.all.map(({ flags, id }) => REACHES[id] === 'key' && (flags & USES_DATA) !== 0);
@@ -137,6 +139,13 @@ export class DirectClients {
     return reason;
   }
 
+  /** A script that declares no key is not redirected, so it could read old or missing data at a replica unasked. */
+  reasonInScript(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
+    if (!this.node.isReplica || !session.isDirect || (spec.flags & FLAG_READONLY) === 0) return null;
+    const isRefused = !this.mayReadCopy(session, spec, args) && this.slots.of(session, spec, args, true) !== NO_KEY;
+    return isRefused ? `${NON_LOCAL_KEY}: this is a replica, so declare the key` : null;
+  }
+
   /** A whole database has all slots of Redis Cluster in one group. */
   ownerOf(database: number, clusterSlot: number): Group | null {
     return this.view.ownerOf(this.view.databases.slotOf(database, slotContaining(clusterSlot)));
@@ -171,7 +180,8 @@ export class DirectClients {
     const { importRefusal, view } = this;
     if (importRefusal !== null && ((spec.flags & USES_DATA) !== 0 || SUBSCRIBES[spec.id])) return importRefusal;
     if (spec.name === 'SWAPDB') return 'ERR SWAPDB is not allowed in cluster mode; send it to a proxy';
-    const isChannel = spec.family === 'pubsub';
+    const queued = spec.name === 'EXEC' ? session.transaction : null;
+    const isChannel = queued === null ? spec.family === 'pubsub' : (queued.flags & USES_KEYS) === 0;
     const database = isChannel ? 0 : session.database.index;
     const slot = this.slots.of(session, spec, args, view.databases.homeOf(database) !== NO_HOME);
     if (slot === NO_KEY) return this.group === null && SUBSCRIBES[spec.id] ? NO_GROUP : null;
@@ -179,18 +189,23 @@ export class DirectClients {
     const owner = this.ownerOf(database, slot);
     if (owner === null) return NOT_SERVED;
     if (owner === this.group) {
-      if (isChannel || this.isMaster || this.mayReadCopy(session, spec)) return null;
+      if (isChannel || this.isMaster || this.mayReadCopy(session, spec, args)) return null;
       if (!this.knowsMaster) return NO_MASTER;
     }
     const { host, port } = endpointOf(this.node, session, owner.master!);
     return `MOVED ${slot} ${host}:${port}`;
   }
 
-  private mayReadCopy({ acceptsReplica, transaction }: Session, { flags, name }: CommandSpec): boolean {
-    const { isReplica, replicaRole } = this.node.replication;
+  private mayReadCopy(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
+    const { replication, scripting } = this.node;
+    const { isReplica, replicaRole } = replication;
     // A replica that waits for its data would answer with misses.
-    if (!acceptsReplica || !isReplica || !replicaRole.wasConnected || replicaRole.isLeftBehind) return false;
-    return name === 'EXEC' ? (transaction!.flags & MAY_WRITE) === 0 : (flags & FLAG_READONLY) !== 0;
+    if (!session.acceptsReplica || !isReplica || !replicaRole.wasConnected || replicaRole.isLeftBehind) return false;
+    // As in Redis, a script without flags runs here and fails at its first write. But a client may still take this node for
+    // the master, and a planned switch must cause no error.
+    const refused = this.waits.serves(session) ? MAY_WRITE : FLAG_WRITE;
+    if (spec.name === 'EXEC') return (session.transaction!.flags & refused) === 0;
+    return (((spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : scripting.flagsOf(spec, args)) & refused) === 0;
   }
 
   private follow(view: ClusterView, group: Group | null): void {

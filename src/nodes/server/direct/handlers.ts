@@ -51,22 +51,29 @@ const HANDLERS: Readonly<Record<string, (call: NodeCall, direct: DirectClients) 
   READWRITE: (call) => acceptReplica(call, false),
   'CLUSTER HELP': (call) => containerHelp(call),
   'CLUSTER KEYSLOT': ({ args, reply }) => reply.integer(clusterSlotOf(args.buffer, args.starts[2], args.ends[2])),
+  'CLUSTER LINKS': ({ reply }) => reply.array(0),
   'CLUSTER MYID': ({ node, reply }) => reply.text(node.controlPlane!.identity.node),
   'CLUSTER MYSHARDID': ({ reply }, { group, view }) => reply.text(digestOf(`${view.cluster} ${group?.id}`)),
   'CLUSTER REPLICAS': listReplicas,
+  'CLUSTER SAVECONFIG': ({ reply }) => reply.ok(),
   'CLUSTER SLAVES': listReplicas,
 
+  'CLUSTER COUNT-FAILURE-REPORTS'(call, direct) {
+    const named = namedMember(call, direct);
+    if (named !== null) call.reply.integer(Number(healthOf(...named) === 'fail'));
+  },
+
   'CLUSTER COUNTKEYSINSLOT'(call, direct) {
-    const slot = call.integer(2);
+    const slot = call.clampedInteger(2);
     if (Number.isNaN(slot)) return;
     if (slot < 0 || slot >= CLUSTER_SLOT_COUNT) call.reply.error('ERR Invalid slot');
     else call.reply.integer(visitKeys(call, direct, slot, Infinity));
   },
 
   'CLUSTER GETKEYSINSLOT'(call, direct) {
-    const slot = call.integer(2);
+    const slot = call.clampedInteger(2);
     if (Number.isNaN(slot)) return;
-    const most = call.integer(3);
+    const most = call.clampedInteger(3);
     if (Number.isNaN(most)) return;
     if (slot < 0 || slot >= CLUSTER_SLOT_COUNT || most < 0)
       return call.reply.error('ERR Invalid slot or number of keys');
@@ -157,12 +164,19 @@ function acceptReplica({ reply, session }: NodeCall, isOn: boolean): void {
   reply.ok();
 }
 
-function listReplicas(call: NodeCall, direct: DirectClients): void {
+/** Returns null after the error reply. */
+function namedMember(call: NodeCall, { view }: DirectClients): [Group, Member] | null {
   const id = call.shortText(2);
-  const group = direct.view.groups.find(({ members }) => members.some((member) => idOf(member) === id));
-  if (group === undefined) return call.reply.error(`ERR Unknown node ${id}`);
+  for (const group of view.groups) for (const member of group.members) if (idOf(member) === id) return [group, member];
+  call.reply.error(`ERR Unknown node ${id}`);
+  return null;
+}
+
+function listReplicas(call: NodeCall, direct: DirectClients): void {
+  const [group, named] = namedMember(call, direct) ?? [];
+  if (group === undefined) return;
   const [master, ...replicas] = masterFirst(group);
-  if (idOf(master) !== id) return call.reply.error('ERR The specified node is not a master');
+  if (named !== master) return call.reply.error('ERR The specified node is not a master');
   replyValue(
     call.reply,
     replicas.map((member) => lineOf(call, group, member, [])),

@@ -104,9 +104,11 @@ function run(call: NodeCall, script: Script, keyCount: number, isReadOnly: boole
 }
 
 /** Dispatch has checked the declared flags, unless the script was loaded after this command was queued. */
-function reasonAgainst({ node }: NodeCall, script: Script, isReadOnly: boolean): string | null {
+function reasonAgainst({ node, session }: NodeCall, script: Script, isReadOnly: boolean): string | null {
   const { states } = node;
   if (script.flags === null) return states.isStale ? MASTER_DOWN : null;
+  if (node.direct !== null && session.isDirect && script.flags.includes('no-cluster'))
+    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   if (states.isStale && !script.flags.includes('allow-stale')) return STALE;
   if (script.isReadOnly) return null;
   if (states.isReadOnly) return 'READONLY Can not run script with write flag on readonly replica';

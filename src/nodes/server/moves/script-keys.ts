@@ -16,7 +16,7 @@ import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 import { ALL_SLOTS, CommandSlots, UNDECLARED, type SlotTest } from './command-slots';
 
-const NON_LOCAL_KEY = 'ERR Script attempted to access a non local key in a cluster node';
+export const NON_LOCAL_KEY = 'ERR Script attempted to access a non local key in a cluster node';
 const LOG_EVERY_MS = 60_000;
 const SHOWN_BYTES_MAX = 64;
 
@@ -46,7 +46,7 @@ export class ScriptKeys implements SlotTest {
   /** Where `stopsAt` has found a key of another group. */
   private readonly found = { database: 0, at: 0 };
 
-  constructor(private readonly node: Pick<DataNode, 'controlPlane' | 'keyspace' | 'slotGate' | 'world'>) {
+  constructor(private readonly node: Pick<DataNode, 'controlPlane' | 'direct' | 'keyspace' | 'slotGate' | 'world'>) {
     this.uses = new CrossSlotUses((words) => node.controlPlane!.ask(words, () => undefined));
   }
 
@@ -79,7 +79,7 @@ export class ScriptKeys implements SlotTest {
     this.args = args;
     const isForeign = this.isInGroup && !this.isViewOutdated && slots.some(database, spec, args);
     const ofGate = node.slotGate?.reasonInScript(session, database, spec, args) ?? null;
-    if (!isForeign) return ofGate;
+    if (!isForeign) return ofGate ?? node.direct?.reasonInScript(session, spec, args) ?? null;
     if (slots.view.settings['strict-scripts'] === 1) {
       totals.refused++;
       return `${NON_LOCAL_KEY}: ${this.commandText(this.found.at)} needs another group; ${this.remedy}.`;

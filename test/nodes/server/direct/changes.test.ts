@@ -21,8 +21,12 @@ test('blocked clients, transactions, shard channels and trackers learn of a move
   await expect.poll(() => listener.pushes).toEqual(['invalidate ', `sunsubscribe ${IN_FIRST} 0`]);
 
   const again = (await connect(cluster.node(2))).ask(`BLPOP ${IN_FIRST} 0`);
+  const reader = await connect(cluster.node(2));
+  await reader.ask('READONLY');
   await cluster.control('GROUP', 'SWITCH', 2);
   expect(await again).toBe(moved());
+  await cluster.settled();
+  expect(await reader.ask(`EVAL redis.call('DEL',KEYS[1]) 1 ${IN_FIRST}`)).toBe(moved());
 });
 
 test('ioredis and node-redis follow a move, a switch and a failover', async () => {

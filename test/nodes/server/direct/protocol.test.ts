@@ -90,7 +90,7 @@ test('a replica reads only after READONLY', async () => {
     'OK',
     '7',
     moved,
-    moved,
+    null,
     movedTo(5061, 1),
     'OK',
     'QUEUED',
@@ -98,7 +98,8 @@ test('a replica reads only after READONLY', async () => {
     'OK',
     moved,
   ]);
-  expect(await ask('INFO slotcache')).toContain('slotcache_direct_commands:3\r\n');
+  expect(await ask('INFO slotcache')).toContain('slotcache_direct_commands:4\r\n');
+  expect(await ask("EVAL return(redis.call('GET','foo')) 0")).toContain('non local key');
 });
 
 test('a whole database has all slots in one group', async () => {
