@@ -35,6 +35,7 @@ export interface CallSession {
   readonly mode?: 'sentinel' | null;
   name: string;
   libraryName: string;
+  /** @internal */ knowsQuorumError?: boolean;
   libraryVersion: string;
   /** @internal Whether the client has sent CLIENT CAPA redirect. */
   followsRedirects?: boolean;

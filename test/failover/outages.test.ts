@@ -157,7 +157,7 @@ test('while writes are not confirmed, no kind of write succeeds by changing noth
     replica.cutFrom([master]);
     const script = "return(redis.call('exists','session')) 0";
     for (const lines of ['DEL session', 'DEL session', 'MULTI; DEL session; EXEC', `EVAL ${script}`])
-      expect(await last(...lines.split('; ')), lines).toMatch(/^NOREPLICAS Done here/);
+      expect(await last(...lines.split('; ')), lines).toMatch(/^UNKNOWNOUTCOME Done here/);
     for (const lines of ['EXISTS session', 'MULTI; EXISTS session; EXEC', `EVAL_RO ${script}`])
       expect(await last(...lines.split('; ')), lines).toBe('0');
     await stage.recover();

@@ -66,6 +66,11 @@ export const TOO_MANY_NEW_CLIENTS = 'ERR too many new connections; see the setti
 
 export const SLOT_MOVING = 'CLUSTERDOWN the slot is moving to another group; the command was not sent';
 
+/** Whether a master has run this write, and too few of its replicas have confirmed it. No server was lost then. */
+export function isUnconfirmed(error: string): boolean {
+  return /^(?:UNKNOWNOUTCOME|NOREPLICAS) Done here/.test(error);
+}
+
 /** For a command that some servers have run, while another has given this error. */
 export function ranInPart(error: string): string {
   const reason = error.replace('Nothing was written', 'That part was not written');

@@ -32,10 +32,10 @@ export function tooFewOnline(online: number, needed: number): string {
   return `NOREPLICAS Nothing was written: ${online} replicas online, and write-quorum is ${needed}.`;
 }
 
-/** Replaces the reply to a write at this stream offset that fewer replicas have acknowledged than `write-quorum`. */
+/** After its code, this replaces the reply to a write at this stream offset that fewer replicas have acknowledged than `write-quorum`. */
 export function notAcknowledged(offset: number, acknowledged: number, online: number, needed: number): string {
   return (
-    `NOREPLICAS Done here, but acknowledged by ${acknowledged} of ${online} online replicas, and write-quorum is ` +
+    `Done here, but acknowledged by ${acknowledged} of ${online} online replicas, and write-quorum is ` +
     `${needed}: the write, at offset ${offset}, may or may not survive.`
   );
 }

@@ -50,6 +50,8 @@ export class ClientState {
   isMonitor = false;
   /** @internal Whether a daemon of the cluster has opened it. */
   isOfDaemon = false;
+  /** It is a proxy that passes the UNKNOWNOUTCOME of `write-quorum` on. @internal */
+  knowsQuorumError = false;
   /** The version of the view by which a proxy routes, or −1 if it has not told. It is null for other clients. */
   routedVersion: number | null = null;
   /** @internal Null unless a proxy has asked for numbers for its commands. */

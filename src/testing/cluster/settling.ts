@@ -35,7 +35,7 @@ export class Settling {
     );
   }
 
-  private obstacleIn({ id, state }: Group, { plane }: ConfigNode): string {
+  private obstacleIn({ id, members, state }: Group, { plane }: ConfigNode): string {
     const { formation, offsets } = this;
     const [master] = formation.membersOf(id, 'master');
     const { replication, states } = master.node;
@@ -52,6 +52,8 @@ export class Settling {
         return `${replica.name} is behind its master`;
       if (plane.state.members.get(addressText(replica))?.runId !== replica.node.runId)
         return `${replica.name} is not accepted yet`;
+      if (members.some((member) => member.id === addressText(replica) && member.health !== undefined))
+        return `${replica.name} is not shown to cluster clients yet`;
     }
     return '';
   }

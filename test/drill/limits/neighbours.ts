@@ -88,7 +88,9 @@ export const NEIGHBOUR_SCENARIOS: Record<string, Scenario> = {
       if (!isPeer) await stage.cluster.servers[1].freeze();
       const commands = [['INCR', 'count'], ...(isPeer ? [['WAIT', 1, 1000]] : [])];
       await stage.beside(() =>
-        stage.repeat(() => Promise.all(clients.map((client) => stage.send(commands, client, /^NOREPLICAS/)))),
+        stage.repeat(() =>
+          Promise.all(clients.map((client) => stage.send(commands, client, /^(NOREPLICAS|UNKNOWNOUTCOME)/))),
+        ),
       );
     },
   },

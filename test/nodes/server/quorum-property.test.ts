@@ -109,7 +109,7 @@ class Model {
   private check(connection: Connection, line: string, value: unknown, surelyReached: number): void {
     if (line.startsWith('ECHO')) return expect(value).toBe('hello');
     if (line === 'MULTI') return expect(value).toBe('OK');
-    const isError = typeof value === 'string' && value.startsWith('NOREPLICAS');
+    const isError = typeof value === 'string' && /^(NOREPLICAS Nothing|UNKNOWNOUTCOME)/.test(value);
     if (value === 'QUEUED' || (isError && value.includes('Nothing was written'))) return;
     if (typeof value === 'string' && value.startsWith('EXECABORT')) return;
     if (line.startsWith('DEL')) return expect(value).toBe(0);

@@ -31,7 +31,7 @@ describe.skipIf(oracleVersion === null)('a redis-server as replica', () => {
     process.kill(processId, 'SIGSTOP');
     await expect(master.say('INCR', 'a')).rejects.toThrow('by 0 of 1 online replicas');
     const both = [master.say('INCR', 'a'), master.say('GET', 'a')];
-    await expect(both[0]).rejects.toThrow('NOREPLICAS');
+    await expect(both[0]).rejects.toThrow('UNKNOWNOUTCOME');
     expect(await both[1]).toBe('22');
     const answered = master.say('INCR', 'a');
     process.kill(processId, 'SIGCONT');
@@ -46,7 +46,7 @@ describe.skipIf(oracleVersion === null)('a redis-server as replica', () => {
     process.kill(Number(await infoOf(replica, 'process_id')), 'SIGSTOP');
     const lost = master.say('INCR', 'a').catch((error: Error) => error.message);
     await replica.stop();
-    expect(await lost).toMatch(/^NOREPLICAS Done here/);
+    expect(await lost).toMatch(/^UNKNOWNOUTCOME Done here/);
     await expect(master.say('INCR', 'a')).rejects.toThrow('Nothing was written');
     expect(await master.say('GET', 'a')).toBe('1');
   });

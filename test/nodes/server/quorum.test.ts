@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { ReplicatedNode, settle, valuesOf, type Reply } from './fake-replicas';
 
 const NONE = 'none yet';
-const UNDECIDED = expect.stringMatching(/^NOREPLICAS Done here, .* may or may not survive/) as unknown;
+const UNDECIDED = expect.stringMatching(/^UNKNOWNOUTCOME Done here, .* may or may not survive/) as unknown;
 const REFUSED = expect.stringMatching(/^NOREPLICAS Nothing was written/) as unknown;
 
 /** A node with a write-quorum of 1 and one replica. */
@@ -103,10 +103,10 @@ describe('the timeout', () => {
     await stage.pass(1);
     expect(valuesOf(replies)).toEqual([UNDECIDED, '1', UNDECIDED, 'PONG']);
     expect(replies[2].value).toBe(
-      'NOREPLICAS Done here, but acknowledged by 1 of 3 online replicas, and write-quorum is 2: the write, at offset ' +
+      'UNKNOWNOUTCOME Done here, but acknowledged by 1 of 3 online replicas, and write-quorum is 2: the write, at offset ' +
         `${stage.offset}, may or may not survive.`,
     );
-    expect(stage.node.statistics.errors.byCode.get('NOREPLICAS')).toBe(2);
+    expect(stage.node.statistics.errors.byCode.get('UNKNOWNOUTCOME')).toBe(2);
   });
 
   test('writes of later turns have their own timeout, and acknowledged writes keep their replies', async () => {

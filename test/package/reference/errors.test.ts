@@ -9,6 +9,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { ranInPart } from '../../../src/nodes/proxy/error-replies';
+import { notAcknowledged, READ_ONLY } from '../../../src/nodes/server/error-replies';
+import { repeatersOf } from '../../harness/client-retries';
 
 /** These codes mean what they mean in Redis. */
 const AS_IN_REDIS = `BUSY BUSYGROUP BUSYKEY DENIED EXECABORT INVALIDOBJ IOERR LOADING MASTERDOWN MISCONF NOAUTH NOGROUP
@@ -32,6 +35,17 @@ test('the page has the error codes of the source, and no others', () => {
   const listed = firstCells(/^## Error codes$.*?^## /ms).map((cell) => cell.split(' ')[0]);
   const ours = codesIn(source).filter((code) => !AS_IN_REDIS.includes(code) && !NOT_CODES.includes(code));
   expect(new Set(listed)).toEqual(new Set(ours));
+});
+
+test('each code has one outcome, and libraries repeat only what has not run', () => {
+  const rows = page.match(/^## Has the command run.*?^## /ms)![0].match(/^\|.*`.*/gm)!;
+  const [repeated, ...others] = rows.map((row) => row.match(/[A-Z]{3,}/g)!);
+  const codes = [...new Set(codesIn(source))].filter((code) => !NOT_CODES.includes(code)).sort();
+  expect([...repeated, ...others.flat()].sort()).toEqual(codes);
+  expect(codes.filter((code) => repeatersOf(`${code} text`).length > 0)).toEqual([...repeated]);
+  const texts = source.match(/(?<=['"`])(?:UNKNOWNOUTCOME|IOERR|NOTRUN) .+/g)!;
+  const composed = [ranInPart(READ_ONLY), `NOTRUN ${READ_ONLY}`, `UNKNOWNOUTCOME ${notAcknowledged(1, 0, 1, 1)}`];
+  expect([...texts, ...composed].flatMap(repeatersOf)).toEqual([]);
 });
 
 test('the page has the texts of CLUSTERDOWN, and no others', () => {

@@ -14,7 +14,10 @@ import { Output, stringOfBytes } from '../../../base';
 import type { Flushable } from '../../../net';
 import { replyTypes, ReplyWriter } from '../../../resp';
 import type { Split } from '../commands/split';
+import { isUnconfirmed } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
+import { errorLine } from '../servers/replies';
+import { errorInPipeline } from './repeated-pipelines';
 import { releaseTicket, takeTicket, type Ticket, type TicketQueue } from './ticket';
 
 const SERVER_LOST = /^(?:UNKNOWNOUTCOME |(?:EXECABORT .*?[.:] )?CLUSTERDOWN |ERR server \S+ is busy: )/;
@@ -23,6 +26,7 @@ const ERROR_BYTES_MAX = 512;
 export abstract class ReplyQueue implements Flushable {
   abstract database: number;
   abstract closing: boolean;
+  abstract libraryName: string;
   inTurn = false;
   /** What is sent at the end of the turn. */
   readonly wire = new Output();
@@ -41,6 +45,8 @@ export abstract class ReplyQueue implements Flushable {
 
   constructor(protected readonly node: ProxyNode) {}
 
+  /** Whether the client has sent several commands without waiting for a reply. @internal */
+  protected abstract get isPipelining(): boolean;
   abstract flush(): void;
   abstract checkOutput(): void;
 
@@ -68,7 +74,7 @@ export abstract class ReplyQueue implements Flushable {
     this.node.statistics.errors.count(text);
     if (this.closesFor(text)) return;
     this.beginReply();
-    this.reply.error(text);
+    this.reply.error(this.isPipelining ? errorInPipeline(text, this.libraryName) : text);
     this.endReply();
   }
 
@@ -77,10 +83,11 @@ export abstract class ReplyQueue implements Flushable {
     const { node, reply } = this;
     const { out } = reply;
     if (typeof result !== 'function') {
-      if (!this.closesForReply(result, 0, result.length, this.database)) reply.raw(result);
+      if (!this.closesForReply(result, 0, result.length, this.database))
+        reply.raw(this.recoded(result, 0, result.length) ?? result);
       return;
     }
-    if (!this.closesOnLoss(this.database)) return result(reply);
+    if (!this.closesOnLoss(this.database) && !this.isPipelining) return result(reply);
     reply.out = node.scratch;
     result(reply);
     reply.out = out;
@@ -120,7 +127,11 @@ export abstract class ReplyQueue implements Flushable {
   /** Takes a reply for one of the tickets. */
   take(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
     this.owed--;
-    if (this.closesForReply(buffer, start, end, ticket.database)) return this.dropFrom(ticket);
+    if (buffer[start] === replyTypes.ERROR) {
+      if (this.closesForReply(buffer, start, end, ticket.database)) return this.dropFrom(ticket);
+      const recoded = this.recoded(buffer, start, end);
+      if (recoded !== null) [buffer, start, end] = [recoded, 0, recoded.length];
+    }
     if (ticket === this.head) {
       this.out.bytes(buffer, start, end);
       this.node.turn.join(this);
@@ -142,7 +153,7 @@ export abstract class ReplyQueue implements Flushable {
     const { out } = reply;
     this.keptBytes -= split.keptBytes;
     this.owed--;
-    const isDirect = parent === this.head && !this.closesOnLoss(parent.database);
+    const isDirect = parent === this.head && !this.closesOnLoss(parent.database) && !split.hasError;
     reply.out = isDirect ? this.out : node.scratch;
     split.writeReply(reply);
     reply.out = out;
@@ -187,7 +198,7 @@ export abstract class ReplyQueue implements Flushable {
 
   /** Begins to close the connection if that takes the place of this error, and returns whether it does. */
   private closesFor(error: string, database = this.database): boolean {
-    if (!this.closesOnLoss(database) || !SERVER_LOST.test(error)) return false;
+    if (!this.closesOnLoss(database) || !SERVER_LOST.test(error) || isUnconfirmed(error)) return false;
     this.node.world.log('verbose', `A client is closed in place of the error ${JSON.stringify(error)}`);
     this.closing = true;
     this.node.turn.join(this);
@@ -199,12 +210,24 @@ export abstract class ReplyQueue implements Flushable {
     return this.closesFor(stringOfBytes(buffer, start + 1, Math.min(end - 2, start + ERROR_BYTES_MAX)), database);
   }
 
+  /** If the client is not closed, an error in the scratch may get another code. */
   private closesForScratch(database: number): boolean {
     const { scratch } = this.node;
     const { buffer, length, position } = scratch;
-    if (length !== position || !this.closesForReply(buffer, 0, position, database)) return false;
-    scratch.clear();
-    return true;
+    if (length !== position) return false;
+    const closes = this.closesForReply(buffer, 0, position, database);
+    const recoded = closes ? null : this.recoded(buffer, 0, position);
+    if (closes || recoded !== null) scratch.clear();
+    if (recoded !== null) scratch.constant(recoded);
+    return closes;
+  }
+
+  /** Returns the error that must replace this reply in a pipeline; null if the reply stays. @internal */
+  recoded(buffer: Uint8Array, start: number, end: number): Uint8Array | null {
+    if (start === end || buffer[start] !== replyTypes.ERROR || !this.isPipelining) return null;
+    const error = stringOfBytes(buffer, start + 1, Math.min(end - 2, start + ERROR_BYTES_MAX));
+    const shown = errorInPipeline(error, this.libraryName);
+    return shown === error ? null : errorLine(shown);
   }
 
   /** Drops the outstanding replies of a ticket, and all later tickets. */

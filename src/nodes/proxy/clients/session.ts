@@ -87,6 +87,8 @@ export class Session extends ClientState implements ConnectionHandler {
   private largeReplies: LargeReplies | null = null;
   /** The client has disconnected, but commands that it sent before are still to be forwarded. */
   isGone = false;
+  /** The commands that were parsed since the client last had all its replies; counted up to 2. */
+  private commandsAtOnce = 0;
   private isAtBarrier = false;
   private isWoken = false;
   /** The client is not read from. */
@@ -122,12 +124,17 @@ export class Session extends ClientState implements ConnectionHandler {
     node.statistics.reads++;
     if (this.cacheReader !== null) node.localCache.received(this.cacheReader);
     this.mayGather = this.head === null;
+    if (this.mayGather && !this.isWaiting && this.parser.unreadBytes === 0) this.commandsAtOnce = 0;
     this.flow.received(end - start);
     this.isDeferred &&= !this.flow.mayProceed;
     this.parser.feed(buffer, start, end);
     this.chunk = buffer;
     this.performAll();
     this.chunk = EMPTY_BUFFER;
+  }
+
+  /** @internal */ protected get isPipelining(): boolean {
+    return this.commandsAtOnce > 1 || this.parser.unreadBytes > 0;
   }
 
   private performAll(): void {
@@ -137,6 +144,7 @@ export class Session extends ClientState implements ConnectionHandler {
       if (this.isDeferred) break;
       const bytesBefore = this.out.length;
       const count = parser.nextBatch(node.batch);
+      this.commandsAtOnce = Math.min(2, this.commandsAtOnce + count);
       if (count > 0) this.performBatch(node.batch, count);
       else if (!this.performNext()) break;
       if (this.out.length <= TURN_OUTPUT_BYTES_UNCHECKED) continue;
@@ -186,6 +194,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   private performLong(command: ReceivedCommand): void {
     const bytes = command.commandEnd - command.commandStart;
+    this.commandsAtOnce++;
     this.flow.commands++;
     this.flow.bytes += bytes;
     if (bytes <= SHORT_COMMAND_BYTES_MAX || this.node.memory.account.hasRoom(COMMAND_COPIES * bytes))

@@ -58,6 +58,10 @@ export class Split implements ReplyReceiver {
     return this.isOver ? null : this.parent.session;
   }
 
+  /** @internal */ get hasError(): boolean {
+    return this.replies.some(isError);
+  }
+
   /** Gives each backend a ticket for its part. The caller appends the parts themselves. */
   expectFrom(backends: readonly Backend[]): void {
     for (let i = 0; i < backends.length; i++) {

@@ -11,9 +11,10 @@
 import { appendTo, Bytes, Output } from '../../../base';
 import { encodeCommand, replyTypes, ReplyWriter } from '../../../resp';
 import { EXEC_ABORTED, execAborted } from '../../../parts/sessions';
+import { errorInExec } from '../clients/repeated-pipelines';
 import type { Session } from '../clients/session';
 import type { ReplyReceiver } from '../clients/ticket';
-import { BAD_PART } from '../error-replies';
+import { BAD_PART, isUnconfirmed } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { isAboutDatabase, placesOf, type Place } from '../routing/places';
 import type { Backend } from '../servers/backend';
@@ -234,7 +235,8 @@ export class TransactionPart {
 
   private merge(sources: readonly Source[], results: ReadonlyMap<Backend, Uint8Array>): Uint8Array {
     const all = [...results.values()];
-    const unknown = all.find((result) => errorTextOf(result).startsWith('UNKNOWNOUTCOME'));
+    const isLoss = (error: string): boolean => error.startsWith('UNKNOWNOUTCOME') && !isUnconfirmed(error);
+    const unknown = all.find((result) => isLoss(errorTextOf(result)));
     if (all.every(isError)) return unknown ?? failureOf(all, 'data')!;
     // As the whole reply, this error closes the connection.
     if (unknown !== undefined && this.session.closesOnLoss(this.steps[0].database)) return unknown;
@@ -264,6 +266,6 @@ const firstSuccess: Merger = (parts, reply) => reply.raw(parts.find((part) => !i
 function elementReader(result: Uint8Array): () => Uint8Array {
   const elements = eachElement(result);
   const reason = errorTextOf(result).replace(EXEC_ABORTED, '').replace(execAborted(''), '').trim();
-  const error = errorLine(reason || BAD_PART);
+  const error = errorLine(errorInExec(reason) || BAD_PART);
   return () => elements.next().value ?? error;
 }

@@ -43,6 +43,8 @@ export const IDENTIFY = ['CLIENT', 'INFO'];
 export const NUMBER = ['SLOTCACHE', 'NUMBER'];
 /** This tells a cache-server that limits for one client do not apply. Other servers and older versions refuse it. */
 const LINK = ['SLOTCACHE', 'LINK'];
+/** This tells a cache-server that no client is closed in place of the error of `write-quorum`. It may be refused too. */
+const CAPA = ['CLIENT', 'CAPA', 'quorum-error'];
 export const UNSUPPORTED = /^(?:ERR|NOPERM) /;
 
 /** A connection as CLIENT LIST of its server shows it. */
@@ -101,7 +103,7 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
 
   protected override take(reply: ReplyParser): void {
     if (reply.kind === replyTypes.PUSH || this.owed === 0) return;
-    const isOptional = this.oldest === IDENTIFY || this.oldest === NUMBER || this.oldest === LINK;
+    const isOptional = [IDENTIFY, NUMBER, LINK, CAPA].some((each) => each === this.oldest);
     if (reply.kind === replyTypes.ERROR && !(isOptional && UNSUPPORTED.test(errorOf(reply)))) {
       // A server that does not know AUTH repeats its arguments.
       const text =
@@ -149,7 +151,8 @@ export function nameIn(reply: Uint8Array): string | null {
 /** A fixed view does not say which kind its servers are. */
 export function linkingOf({ isFollower, router }: ProxyNode, { id }: Member): Greeting {
   const group = router.view.groups.find(({ members }) => members.some((member) => member.id === id));
-  return !isFollower || group?.engine === 'slotcache' ? [LINK] : [];
+  if (!isFollower) return [LINK];
+  return group?.engine === 'slotcache' ? [LINK, CAPA] : [];
 }
 
 export function numberingOf({ node, role }: Member): Greeting {

@@ -244,6 +244,7 @@ export abstract class Pipeline implements Flushable {
       if (ticket === OWN || isRetried) inFlight.shift();
       else if (
         ticket.session?.head === ticket &&
+        (parser.kind !== ERROR || ticket.session.recoded(parser.buffer, parser.start, parser.end) === null) &&
         parser.buffer === buffer &&
         parser.end - parser.start < LARGE_BYTES_MIN
       )

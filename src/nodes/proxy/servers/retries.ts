@@ -20,6 +20,7 @@ import { serverCan, type Group } from '../../../slots';
 import type { Session } from '../clients/session';
 import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
 import { digestIn } from '../commands/script-cache';
+import { isUnconfirmed } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { eachKeyName, isPlainRead } from '../routing/command-facts';
 import type { Backend } from './backend';
@@ -241,7 +242,8 @@ export class Retries {
       const isMaster = master.isReady && node.backends.isCurrent && this.masterFor(loss) === master;
       const error = errorTextOf(answer);
       loss.refusals++;
-      const awaitsReplicas = error.startsWith('NOREPLICAS') && loss.refusals * RETRY_AFTER_MS < REPLICAS_MS_MAX;
+      const awaitsReplicas =
+        (error.startsWith('NOREPLICAS') || isUnconfirmed(error)) && loss.refusals * RETRY_AFTER_MS < REPLICAS_MS_MAX;
       if (isMaster && !awaitsReplicas && !mayPass(node, error, loss.refusals)) return this.end(loss, master, answer);
       if (!isMaster && ++loss.lostQuestions > RETRIES_MAX) return this.end(loss, null, null);
       node.world.timers.after(RETRY_AFTER_MS, () => {

@@ -24,10 +24,11 @@
  * between two commands. A write without a reply (CLIENT REPLY OFF) holds nothing.
  */
 import Denque from 'denque';
-import { AwakeClock } from '../../../base';
+import { AwakeClock, isFailpointOn } from '../../../base';
 import type { World } from '../../../base';
 import type { Feeds } from '../../../parts/replication';
 import type { Flushable, Turn } from '../../../net';
+import type { ClusterView } from '../../../slots';
 import type { Journal } from '../../../storage';
 import { notAcknowledged, tooFewOnline } from '../error-replies';
 import type { Session } from '../session';
@@ -58,6 +59,7 @@ export interface QuorumHost {
   readonly journal: Journal;
   readonly turn: Turn;
   readonly statistics: Statistics;
+  readonly moves: { readonly view: ClusterView } | null;
   /** Set while `write-quorum` is above 0; else null. */
   quorum: WriteQuorum | null;
 }
@@ -238,7 +240,7 @@ export class WriteQuorum implements Flushable {
     const { feeds, holdingSessions, node, turns } = this;
     this.failure = null;
     while (!turns.isEmpty() && turns.peekFront()!.offset <= offset) turns.shift();
-    const errorAt = (at: number): string | null => {
+    const errorAt = (code: string, at: number): string | null => {
       const acknowledged = feeds.countAcknowledged(at);
       // Of the writes of one turn, some may be acknowledged and others not.
       if (acknowledged >= needed) {
@@ -246,16 +248,27 @@ export class WriteQuorum implements Flushable {
         return null;
       }
       this.failedOffset = at;
-      const error = notAcknowledged(at, acknowledged, online, needed);
+      const error = `${code} ${notAcknowledged(at, acknowledged, online, needed)}`;
       node.statistics.errors.count(error);
       return error;
     };
     for (const session of holdingSessions) {
-      if (session.replyHold!.byReplicas.fail(offset, session.out, session.outputBytes, errorAt))
+      const code = this.errorCodeFor(session);
+      if (session.replyHold!.byReplicas.fail(offset, session.out, session.outputBytes, (at) => errorAt(code, at)))
         node.turn.join(session);
     }
     this.release(this.needed === 0 ? this.heldOffset : offset);
     if (this.cancelTimer === null) this.startTimer();
+  }
+
+  /** A proxy of 0.3.0 closes the client of a whole database in place of UNKNOWNOUTCOME, and most clients then write again. */
+  private errorCodeFor({ knowsQuorumError, routedVersion }: Session): string {
+    const { moves, settings } = this.node;
+    const isOldProxy = routedVersion !== null && !knowsQuorumError;
+    const wouldClose = isOldProxy && moves?.view.databases.entries.some(({ mode }) => mode === 'whole') === true;
+    return wouldClose || isFailpointOn('quorum-error-repeated')
+      ? 'NOREPLICAS'
+      : settings.values['write-quorum-error'].toUpperCase();
   }
 
   private startTimer(): void {

@@ -149,7 +149,11 @@ export class CommandBridge {
     const misplaced = this.isReplay
       ? null
       : this.node.moves?.scriptKeys.reasonAgainst(this.session, this.databaseIndex, spec, this.encoder.command);
-    if (misplaced != null) return misplaced;
+    // Clients would take CLUSTERDOWN for a script that has not run, and send it again.
+    if (misplaced != null)
+      return this.hasWritten && !misplaced.startsWith('ERR ')
+        ? `ERR the script has written, and then got: ${misplaced}`
+        : misplaced;
     if ((flags & (FLAG_WRITE | FLAG_MAY_REPLICATE)) === 0) return null;
     if (this.isReadOnly) return 'ERR Write commands are not allowed from read-only scripts.';
     if (!spec.isWrite || this.hasWritten || this.isReplay) return this.writeRefusal;

@@ -109,4 +109,7 @@ export const REPLICATION_SETTINGS = {
     min: 1,
     does: 'Milliseconds that the reply to a write waits for `write-quorum`; then it is an error.',
   }),
+  'write-quorum-error': oneOf('unknownoutcome', ['unknownoutcome', 'noreplicas'], {
+    does: 'Code of that error. `noreplicas` is that of version 0.3.0, after which go-redis and Redisson run the write again.',
+  }),
 };

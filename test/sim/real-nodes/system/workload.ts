@@ -5,7 +5,7 @@
  * pending. Each data node has a direct client. Its acknowledgements are checked when the node sends them, because the
  * network may delay them: only the master acknowledges (F1), and only for the slots of its group (M1).
  *
- * The clients of a whole database use several slots together, and never get UNKNOWNOUTCOME (rule `closed`). A split
+ * The clients of a whole database use several slots together, and never get UNKNOWNOUTCOME for a lost server (rule `closed`). A split
  * database has one more writer, whose transactions have keys of two tags.
  */
 import type { Reply } from '../../../../src/resp';
@@ -15,6 +15,7 @@ import { anyOf, GROUPS } from '../cluster';
 import { valueAt, type Process, type Server } from '../process';
 import { runScript, select, type Script, type Words } from '../script';
 import { outcomeOf, type Deliveries, type Ledger, type Write } from './ledger';
+import { startRepeatingClient } from './repeating-clients';
 import type { System } from './system';
 
 const PAUSE_MS_MAX = 500;
@@ -65,6 +66,7 @@ export class Workload {
     if (cluster.view.databases.modeOf(0) === 'split')
       this.keep(outside, proxies[0], () => this.writeSplit(proxies[0]), null);
     for (const server of cluster.servers) this.addServer(server);
+    startRepeatingClient(this.system);
     network.onWrite = ({ host, peer }, bytes) => {
       if (peer.host !== this.directHost || bytes[0] !== INTEGER_REPLY) return;
       const server = cluster.servers.find((each) => each.host === host);
@@ -317,6 +319,6 @@ export class Workload {
 }
 
 function checkClosed({ isWhole }: Ledger, reply: Reply): void {
-  const isUnknown = reply instanceof Error && reply.message.startsWith('UNKNOWNOUTCOME');
+  const isUnknown = reply instanceof Error && /^UNKNOWNOUTCOME (?!Done here)/.test(reply.message);
   demand(!isWhole || !isUnknown, 'closed', () => `a client of a whole database gets ${String(reply)}`);
 }

@@ -1,0 +1,53 @@
+/**
+ * No reply makes a client library send a write again that has run.
+ */
+import { expect, test } from 'vitest';
+import { startCluster } from '../../../src/public/testing';
+import { connect, IN_FIRST, IN_SECOND, move } from '../server/direct/cluster';
+
+const CALM = { clusterClients: true, configs: 1, settings: { 'down-after-ms': 60_000 } };
+const codeOf = (reply: unknown) => (reply instanceof Error ? reply.message.split(' ')[0] : reply);
+
+test('the timeout of a quorum is UNKNOWNOUTCOME, and closes no client of a whole database', async () => {
+  await using cluster = await startCluster({ ...CALM, groups: 1, databases: { 1: 'whole' } });
+  const [direct, oldProxy, proxied] = await Promise.all(
+    ([1, 1, 'proxy'] as const).map((name) => connect(cluster.node(name))),
+  );
+  await direct.ask('CONFIG SET write-quorum 1 write-quorum-timeout 50');
+  await oldProxy.ask(`SLOTCACHE ROUTED ${/slotcache_view:(\d+)/.exec(String(await direct.ask('INFO')))![1]}`);
+  await proxied.ask('SELECT 1');
+  await cluster.freeze('1 replica');
+  for (const { ask } of [direct, proxied]) expect(await ask('INCR count')).toMatch(/^-UNKNOWNOUTCOME Done here/);
+  for (const line of ['WATCH other', 'MULTI', 'INCR count']) await proxied.ask(line);
+  expect(await proxied.ask('EXEC')).toMatch(/^-UNKNOWNOUTCOME Done here/);
+  expect(await oldProxy.ask('INCR count')).toMatch(/^-NOREPLICAS Done here/);
+  await direct.ask('CONFIG SET write-quorum-error noreplicas');
+  for (const { ask } of [direct, proxied]) expect(await ask('INCR count')).toMatch(/^-NOREPLICAS Done here/);
+  expect(await proxied.ask('GET count')).toBe('3');
+});
+
+test('a pipeline that has run in another group is not repeated', async () => {
+  await using cluster = await startCluster({ ...CALM, replicas: 0, proxySettings: { 'hold-timeout': 50 } });
+  const [go, other] = [await connect(cluster.node('proxy')), await connect(cluster.node('proxy'))];
+  const codesAt = async ({ client }: typeof go, ...lines: string[]) =>
+    (await client.pipeline(lines.map((line) => line.split(' ')))).map(codeOf);
+  const writes = [`SET ${IN_FIRST} 1`, `SET ${IN_SECOND} 1`];
+  await go.ask('CLIENT SETINFO LIB-NAME go-redis(,go1.24)');
+  await (await connect(cluster.node(1))).ask('CONFIG SET min-replicas-to-write 1');
+  expect(await codesAt(go, ...writes)).toEqual(['NOTRUN', 'OK']);
+  expect(await codesAt(go, writes[0])).toEqual(['NOREPLICAS']);
+  await cluster.kill(1);
+  await expect.poll(() => codesAt(other, ...writes)).toEqual(['CLUSTERDOWN', 'OK']);
+  for (const first of [writes[0], `MGET ${IN_FIRST} ${IN_SECOND}`, `BLPOP ${IN_FIRST} 1`, 'DBSIZE'])
+    expect(await codesAt(go, first, writes[1]), first).toEqual(['NOTRUN', 'OK']);
+  expect(await codesAt(go, writes[0])).toEqual(['CLUSTERDOWN']);
+});
+
+test('a script that has written gets no CLUSTERDOWN', async () => {
+  await using cluster = await startCluster({ ...CALM, replicas: 0, settings: { 'strict-scripts': 0 } });
+  await move(cluster, IN_FIRST, 2);
+  const { ask } = await connect(cluster.node(1));
+  const after = (command: string) => ask(`EVAL redis.call('${command}','b');redis.call('GET','${IN_FIRST}') 1 b`);
+  expect(await after('GET')).toMatch(/^-CLUSTERDOWN/);
+  expect(await after('INCR')).toMatch(/^-ERR the script has written/);
+});
