@@ -99,6 +99,7 @@ export async function daemonSettingOf(
     );
   if (other !== undefined)
     throw new Failure(EXIT.usage, `data nodes and proxies both have ${name}; add either --server or --proxy`);
+  if (settings.table[name].traits.inert === true) throw new Failure(EXIT.refused, `${name} has no effect in slotcache`);
   const reason = settings.set(name, [text], 'line');
   if (reason !== null) throw new Failure(EXIT.refused, `${name}: ${reason}`);
   return { daemon, name, value: settings.getText(name)! };
