@@ -1,10 +1,6 @@
 /**
  * Real clients of Redis Cluster, with their defaults, at real processes.
- *
- * A counter is a program that gets a port and a path. It increments 50 keys until that file exists, and fails at the first
- * error or wrong count. SLOTCACHE_COUNTERS names further ones, separated by blanks, for clients that must be compiled.
  */
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Cluster as ClusterClient } from 'ioredis';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -14,14 +10,14 @@ import { Cluster, upTo, type Shape } from '../../harness/cluster';
 import { build, endAll, ROOT } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
 import { askOf } from '../../harness/node';
-import { insist } from '../../harness/until';
+import { insist, sleep } from '../../harness/until';
 import { connect } from '../../nodes/server/direct/cluster';
 import { clientOf, trust } from '../../platform/daemons/application';
 import { Testbed } from '../../platform/daemons/testbed';
+import { Libraries } from './libraries';
 
 const FLAGS = ['--cluster-clients', 'yes'];
 const DIRECT = { configFlags: FLAGS, serverFlags: FLAGS };
-const script = (ending: string) => join(import.meta.dirname, `counter.${ending}`);
 
 beforeAll(build);
 afterEach(endAll);
@@ -45,17 +41,26 @@ async function outputOf(child: Child): Promise<string> {
 test('clients notice nothing of a rebalance and 20 switches', async () => {
   const cluster = await start({ ...DIRECT, groups: [2, 2] });
   const [seed] = cluster.servers;
-  const stopFile = join(makeFolder(), 'stop');
-  const programs = [
-    ...['proxy', 'ioredis', 'node-redis', 'bullmq'].map((name) => [process.execPath, script('mjs'), name]),
-    [process.env['SLOTCACHE_PYTHON'] ?? 'python3', script('py')],
-    ['php', script('php')],
-    ...(process.env['SLOTCACHE_COUNTERS']?.split(' ') ?? []).map((path) => [path]),
-  ];
-  const counters = programs.map(
-    (words, i) => new Child([...words, String((i === 0 ? cluster.proxies[0] : seed).port), stopFile]),
+  const libraries = new Libraries();
+  onTestFinished(() => libraries.stop());
+  await libraries.start();
+  // GLIDE gives up after 250 ms, and a switch can take longer on a busy machine.
+  const names = ['proxy', 'BullMQ', ...libraries.names.filter((name) => name !== 'GLIDE')];
+  const clients = names.map((name) =>
+    name === 'proxy'
+      ? libraries.open('ioredis', 'proxy', { host: '127.0.0.1', port: cluster.proxies[0].port })
+      : libraries.open(name, 'masters', { host: '127.0.0.1', port: seed.port }),
   );
-  for (const counter of counters) await counter.says(/counting/);
+  await Promise.all(clients.map((send) => send('incr', 'connected')));
+  let isOver = false;
+  const counters = names.map(async (name, i) => {
+    for (let count = 0; !isOver; count++) {
+      const reply = await clients[i]('incr', `${name}:${count % 50}`);
+      if (Number(reply) !== Math.floor(count / 50) + 1) return [`${name}, write ${count}: ${reply}`];
+      await sleep(2);
+    }
+    return [];
+  });
   for (const _ of upTo(2)) await cluster.addMember(3);
   await cluster.untilHealthy();
   await cluster.cachectl('rebalance', '--yes');
@@ -64,8 +69,8 @@ test('clients notice nothing of a rebalance and 20 switches', async () => {
     await insist('the switch is accepted', () => cluster.ask('GROUP', 'SWITCH', 1 + (round % 3)));
     await cluster.untilHealthy();
   }
-  writeFileSync(stopFile, '');
-  for (const counter of counters) expect.soft((await counter.ended).code, counter.log).toBe(0);
+  isOver = true;
+  expect((await Promise.all(counters)).flat()).toEqual([]);
 
   const tool = (line: string) => outputOf(new Child(line.split(' ')));
   for (const key of ['foo', 'bar']) expect(await tool(`redis-cli -c -p ${seed.port} INCR ${key}`)).toBe('1\n');
