@@ -15,6 +15,10 @@ const OPERATIONS_PER_ROUND = 16_000;
 const CACHE_ROUNDS = 3;
 const CACHE_FIGURES = ['resident memory, MB', 'longest pause of the garbage collector, ms', '`set`, ns', '`get`, ns'];
 
+const PASS = 'async (command, next) => next(command)';
+const PREFIX = "keyPrefix(({ user }) => user + ':', { transparent: true })";
+const MIDDLEWARE = { 'only `next`': PASS, '`keyPrefix`': PREFIX, both: `${PASS}, ${PREFIX}` };
+
 /** It returns to the event loop regularly, as a service does. */
 const PROGRAM = `
 const [kind, count] = [process.argv[1], Number(process.argv[2])];
@@ -41,19 +45,26 @@ export async function benchLibrary(options: Options): Promise<Report> {
     name: 'library',
     title: 'Middleware, and a cache in the process',
     method: [
-      `Proxy: SET and GET of ${CLIENTS} clients in lockstep, before two managed groups. The middleware only calls \`next\`. Median of ${ROUNDS} interleaved rounds.`,
+      `Proxy: SET and GET of ${CLIENTS} clients in lockstep, before two managed groups. Median of ${ROUNDS} interleaved rounds.`,
       `Cache: ${figure(keys)} strings of 16 bytes are set, and read in scattered order. Median of ${CACHE_ROUNDS} processes each.`,
       ...(await circumstances([CACHE_SERVER], options)),
     ],
     columns: ['CPU of the proxy per command, µs', 'with middleware', 'without', 'ratio'],
-    rows: await middlewareRows(),
+    rows: [
+      ...(await middlewareRows('only `next`')),
+      ...(await middlewareRows('`keyPrefix`')),
+      ...(await middlewareRows('both')),
+    ],
     details: [{ columns: ['cache', 'createCache', 'lru-cache', 'ratio'], rows: await cacheRows(keys) }],
   };
 }
 
-async function middlewareRows(): Promise<string[][]> {
+async function middlewareRows(name: keyof typeof MIDDLEWARE): Promise<string[][]> {
   const path = join(scratchDirectory(), 'pass.mjs');
-  writeFileSync(path, 'export default async (command, next) => next(command);');
+  writeFileSync(
+    path,
+    `import { keyPrefix } from '${import.meta.resolve('slotcache')}'; export default [${MIDDLEWARE[name]}];`,
+  );
   const clusters = await Promise.all(
     [['--middleware', path], []].map((proxyFlags) => newCluster({ groups: [1, 1], proxyFlags }).start()),
   );
@@ -76,7 +87,7 @@ async function middlewareRows(): Promise<string[][]> {
       },
     );
     for (const load of loads) load.close();
-    rows.push(rowOf(`pipelines of ${pipeline}`, micros));
+    rows.push(rowOf(`${name}, pipelines of ${pipeline}`, micros));
   }
   await Promise.all(clusters.map((cluster) => cluster.stop()));
   return rows;

@@ -28,4 +28,5 @@ export { startGateway, type GatewayOptions, type RunningGateway } from '../nodes
 export { keyPrefix } from '../nodes/proxy/gateway/included/key-prefix';
 export { rateLimit } from '../nodes/proxy/gateway/included/rate-limit';
 export { readThrough } from '../nodes/proxy/gateway/included/read-through';
+export type { Login } from '../nodes/proxy/gateway/login';
 export type { Command, Middleware } from '../nodes/proxy/gateway/middleware';

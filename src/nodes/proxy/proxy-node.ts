@@ -43,6 +43,7 @@ import { ExternalServer, routingViewOf } from './dual-write';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
 import { followView } from './follow-view';
 import { GatewaySession } from './gateway/gateway-session';
+import type { Login } from './gateway/login';
 import type { Middleware } from './gateway/middleware';
 import { HeldSlots } from './held-slots';
 import { LeaseFence } from './lease-fence';
@@ -150,6 +151,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   readonly controlPlane: ControlPlaneClient | null;
 
   /** @internal */ middleware: readonly Middleware[] | null = null;
+  /** @internal */ login: Login | null = null;
 
   private readonly sentinelSockets: Listeners;
   private nextSessionId = 1;
@@ -406,7 +408,7 @@ export class ProxyNode extends DeprecatedProxyNode {
       return rejectConnection(connection, refusal);
     }
     const id = this.workers.firstClientId + this.nextSessionId++;
-    const isPlain = mode !== null || !this.middleware?.length;
+    const isPlain = mode !== null || (!this.middleware?.length && this.login === null);
     const session = isPlain ? new Session(id, this, connection, mode) : new GatewaySession(id, this, connection);
     this.sessions.set(session.id, session);
     return session;
@@ -417,8 +419,15 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.lanes.share(session);
   }
 
+  /** @internal @throws CacheError BAD_SETTING */
+  useLogin(login: unknown, what: string): void {
+    if (typeof login !== 'function') throw new CacheError('BAD_SETTING', `${what} must be a function`);
+    this.login = login as Login;
+    this.access.isDelegated = true;
+  }
+
   /** @internal */ requiresPassword(): boolean {
-    return this.users.requiresPassword;
+    return this.login !== null || this.users.requiresPassword;
   }
 
   /** @internal */ get hasAdminUser(): boolean {

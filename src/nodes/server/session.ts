@@ -13,6 +13,7 @@
  *   throttle   Its writes pile up; see Throttle.
  */
 import type { User } from '../../parts/acl';
+import type { Tenant } from '../../parts/tenants';
 import { Output, storeAsDoubles } from '../../base';
 import { FETCHED_KEYS_MIN, type DataSession, type Parked } from '../../parts/call';
 import { commands, type CommandArguments, replyName, type CommandSpec } from '../../commands';
@@ -62,6 +63,8 @@ export class ClientState {
   isDirect = true;
   /** @internal The user of the proxy's client, and the limits of middleware. All apply to the calls of scripts too. */
   callers: readonly User[] = [];
+  /** The tenant of a gateway for which its scripts run. @internal */
+  tenant: Tenant | null = null;
   /** Gets all further bytes, because slots arrive over this connection; see Importer. */
   diverted: ConnectionHandler['received'] | null = null;
 

@@ -40,19 +40,47 @@ export class AccessControl implements CallAccess {
   private nextId = 0;
   private readonly logins = new WeakMap<AclSession, { readonly user: User; readonly hash: string }>();
 
+  /** Whether the login hook of a gateway has decided before `authenticate` is called. @internal */
+  isDelegated = false;
+
   constructor(private readonly node: AclHost) {}
 
   get hasDefaultPassword(): boolean {
     const { users } = this.node;
     const { acceptsAnyPassword, name } = users.defaultUser;
-    return !acceptsAnyPassword || users.adminUser !== null || users.getShared(name) !== undefined;
+    return this.isDelegated || !acceptsAnyPassword || users.adminUser !== null || users.getShared(name) !== undefined;
   }
 
   hasUser(name: string): boolean {
     return (this.node.users.get(name) ?? this.node.users.getShared(name)) !== undefined;
   }
 
-  authenticate(session: AclSession, { user: name, password }: Credentials, command: string): boolean {
+  authenticate(
+    session: AclSession & { admittedUser?: User | null },
+    credentials: Credentials,
+    command: string,
+  ): boolean {
+    const login = this.find(credentials);
+    // A session without that field, as at the port for Sentinel clients, does not pass the hook.
+    const isDecided = this.isDelegated && session.admittedUser !== undefined;
+    const user = isDecided ? session.admittedUser : login?.user;
+    if (isDecided) session.admittedUser = null;
+    if (user == null) {
+      this.record(session, {
+        reason: 'auth',
+        context: contextOf(session),
+        object: command,
+        username: shortened(credentials.user),
+      });
+      return false;
+    }
+    session.user = user;
+    if (login?.user === user) this.logins.set(session, login);
+    return true;
+  }
+
+  /** The user that has this password, and its hash. @internal */
+  find({ user: name, password }: Credentials): { readonly user: User; readonly hash: string } | null {
     const { users } = this.node;
     // `requirepass` is text, in which bytes that are not UTF-8 have been replaced.
     const asText = password.length <= DECODED_BYTES_MAX ? encodeUtf8(decodeUtf8(password)) : password;
@@ -63,13 +91,9 @@ export class AccessControl implements CallAccess {
     const shared = users.getShared(name) ?? NO_USER;
     for (const user of own.acceptsAnyPassword ? [shared, own] : [own, shared]) {
       const hash = hashes.find((each) => user.acceptsHash(each));
-      if (hash === undefined) continue;
-      session.user = user;
-      this.logins.set(session, { user, hash });
-      return true;
+      if (hash !== undefined) return { user, hash };
     }
-    this.record(session, { reason: 'auth', context: contextOf(session), object: command, username: shortened(name) });
-    return false;
+    return null;
   }
 
   /** What CLIENT LIST adds for a client that has not logged in with the newest password of its user. */

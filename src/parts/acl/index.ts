@@ -7,3 +7,4 @@ export { AccessControl } from './access-control';
 export { aclHandlers } from './handlers';
 export { ACCESS_SETTINGS } from './settings';
 export { ACCESS_LEVELS, commandRulesOf, describeUser, rulesOf, type AccessLevel, type UserDescription } from './levels';
+export { Guest } from './users';

@@ -259,19 +259,22 @@ export class Users {
     for (const session of this.node.sessions.values()) {
       const { subscriptions, user } = session;
       session.blocked?.checkRules?.();
-      if (!this.requiresPassword) session.setAuthenticated(true);
+      if (!this.requiresPassword && !this.node.access.isDelegated) session.setAuthenticated(true);
       const mayListen =
         subscriptions === null ||
         user.isUnrestricted ||
         (['channel', 'pattern', 'shard'] as const).every((kind) =>
           [...subscriptions[kind]].every((name) => user.maySubscribe(name, kind === 'pattern')),
         );
-      if (mayListen && (this.byName.get(user.name) === user || this.isShared(user))) continue;
+      if (mayListen && (this.byName.get(user.name) === user || this.isShared(user) || user instanceof Guest)) continue;
       if (session === caller) session.closing = true;
       else session.kill();
     }
   }
 }
+
+/** A user that the login hook of a gateway has made for one connection. It is in no list. */
+export class Guest extends User {}
 
 function weightOf(user: User | undefined): number {
   return user === undefined ? 0 : heapBytesOf(ascii(String(user)), 1);

@@ -31,6 +31,7 @@ export const proxyDaemon: Daemon<ProxyNode> = {
       const path = resolve(settings.sourceOf('middleware') === 'line' ? directory : '.', values.middleware);
       const loaded = (await import(pathToFileURL(path).href)) as { default?: unknown };
       node.middleware = middlewareOf([loaded.default].flat(), `the default export of ${path}`);
+      if ('login' in loaded) node.useLogin(loaded.login, `the export \`login\` of ${path}`);
     }
     node.workers.channel = workerLink;
     process.on('SIGQUIT', () => node.drain.begin());

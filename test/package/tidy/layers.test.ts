@@ -16,7 +16,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk', 'documents'],
   ['storage', 'net', 'commands'],
   ['values'],
-  ['replication', 'acl', 'sessions', 'views', 'peers', 'analysis'],
+  ['replication', 'acl', 'sessions', 'views', 'peers', 'tenants', 'analysis'],
   ['call', 'external'],
   ['handlers of values'],
   ['server', 'proxy', 'config', 'mirror', 'raft-service', 'agent'],

@@ -19,8 +19,8 @@ export class Admission {
 
   /** Returns the error for a connection that is refused; else null. */
   admit(connection: Connection): string | null {
-    const { sessions, settings, users, world } = this.node;
-    const refusal = refusalOf(connection, settings.values, 'cache-proxy', sessions.size, users.requiresPassword);
+    const { sessions, settings, world } = this.node;
+    const refusal = refusalOf(connection, settings.values, 'cache-proxy', sessions.size, this.node.requiresPassword());
     const rate = settings.values['accept-rate-max'];
     if (refusal !== null || rate === 0) return refusal;
     const nowMs = world.clock.monotonicMs();

@@ -46,7 +46,7 @@ export class Chain {
       },
       (...words) => {
         const chain = new Chain(this.middleware, { ...this.caller, inTransaction: false }, this.end, true);
-        return chain.run(position + 1, Message.of(words, message.scriptLimits));
+        return chain.run(position + 1, Message.of(words, message.limits));
       },
     );
     if (reply instanceof Error) throw reply;

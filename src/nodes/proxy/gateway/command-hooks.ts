@@ -74,13 +74,18 @@ export class CommandHooks extends SlotRules {
       isWrite: spec.isWrite,
     };
     this.chosenSlots.clear();
-    if (this.options.denied.has(spec)) return `ERR ${spec.name} is not allowed by this gateway`;
+    const denial = this.denialOf(spec);
+    if (denial !== null) return denial;
     try {
       for (const at of positions) this.chosenSlots.set(starts[at], this.options.slotFor(this.current, words[at]));
       return null;
     } catch (error) {
       return `ERR ${String((error as Error | null)?.message ?? error).replaceAll(/[\r\n]/g, ' ')}`;
     }
+  }
+
+  /** @internal */ denialOf(spec: CommandSpec): string | null {
+    return this.options.denied.has(spec) ? `ERR ${spec.name} is not allowed by this gateway` : null;
   }
 
   /** The command has been sent, answered or refused. */

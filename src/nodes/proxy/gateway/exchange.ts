@@ -4,9 +4,11 @@
  * It has two halves, which may end in either order. The middleware gives the *result*, which the client gets. If the command
  * is passed on, the proxy gives the *reply*, which the middleware gets.
  */
-import { CacheError, decodeUtf8, HEAP, KIB } from '../../../base';
-import { FLAG_BLOCKING } from '../../../commands';
-import type { User } from '../../../parts/acl';
+import { AsyncResource } from 'node:async_hooks';
+import { CacheError, decodeUtf8, HEAP, KIB, within } from '../../../base';
+import { FLAG_BLOCKING, type Credentials } from '../../../commands';
+import { User } from '../../../parts/acl';
+import { SWEEPS } from '../../../parts/tenants';
 import {
   decodeReply,
   encodeReplyLike,
@@ -21,8 +23,10 @@ import type { ProxyNode } from '../proxy-node';
 import { isError } from '../servers/replies';
 import { Chain, type ChainEnd } from './chain';
 import type { GatewaySession } from './gateway-session';
-import type { Caller, Message } from './message';
+import { credentialsIn, userFor } from './login';
+import { Message, type Caller } from './message';
 import { NO_REPLY, type Request } from './relay-session';
+import { Sweep } from './sweeps';
 
 /** What a word of a command, or an element of a reply, takes on the heap. */
 export const WORD_HEAP_BYTES = 200;
@@ -32,6 +36,9 @@ const UNCHECKED_REPLY_BYTES_MAX = 64 * KIB;
 const ANY_SLOT = -1;
 const LINE_FEED = 10;
 const MINUS = 45;
+const TIMED_OUT = "this command has exceeded 'middleware-timeout'";
+const SWEEPER = User.unrestricted('gateway');
+const CLEAN_CONTEXT = new AsyncResource('SlotcacheGateway');
 
 export class Exchange implements ChainEnd, Request {
   /** `queued`: a transaction has the command, and the reply will come with EXEC. `lost`: the session has ended first. */
@@ -54,13 +61,15 @@ export class Exchange implements ChainEnd, Request {
   /** Since when the middleware has the turn. */
   private sinceMs = 0;
   private hasTimedOut = false;
+  /** Whether it has entered the middleware before its turn. What that passes on waits in `passed` until then. */
+  private isEarly = false;
 
   /** @param step replaces the command, for input that the session refuses itself */
   constructor(
     private readonly node: ProxyNode,
     private readonly session: GatewaySession,
     readonly message: Message,
-    private readonly step: (() => void) | null = null,
+    private step: (() => void) | null = null,
   ) {
     const { bytes, keyPositions, spec } = message;
     const [at] = keyPositions;
@@ -79,7 +88,11 @@ export class Exchange implements ChainEnd, Request {
 
   /** Whether a later command may enter the middleware before this one has left it. */
   admits(later: Exchange): boolean {
-    if (this.isExclusive || later.isExclusive || (this.state === 'kept' && this.result === null)) return false;
+    return (this.state !== 'kept' || this.result !== null) && this.isIndependentOf(later);
+  }
+
+  isIndependentOf(later: Exchange): boolean {
+    if (this.isExclusive || later.isExclusive) return false;
     if (this.slot !== later.slot && this.slot !== ANY_SLOT && later.slot !== ANY_SLOT) return true;
     return !this.message.isWrite && !later.message.isWrite;
   }
@@ -88,25 +101,65 @@ export class Exchange implements ChainEnd, Request {
   bypass(message = this.message): void {
     this.state = 'passed';
     this.passed = message;
-    this.session.request(this);
+    const credentials = this.node.login === null ? null : credentialsIn(message);
+    if (credentials === null) this.session.request(this);
+    else inCleanContext(() => void this.logIn(credentials));
   }
 
-  enter(): void {
+  private async logIn(credentials: Credentials): Promise<void> {
+    const { node, session } = this;
+    const limitMs = node.settings.values['middleware-timeout'];
+    try {
+      if (session.transaction !== null) throw new ReplyError('ERR a login is not allowed in a transaction');
+      session.admittedUser = await within(
+        node.world.timers,
+        limitMs,
+        'login()',
+        userFor(node, session.client, credentials),
+      );
+    } catch (error) {
+      if (!isReplyError(error)) session.logFailure(error);
+      // The client is a stranger, so it does not see what a directory has said.
+      const text = isReplyError(error)
+        ? errorReplyText(error)
+        : 'ERR the login could not be checked; see the log of the gateway';
+      this.step = () => session.refuse(text);
+    }
+    session.request(this);
+  }
+
+  /** Whether its middleware is still at work after the reply. */
+  get isLingering(): boolean {
+    return this.state === 'answered' && this.result === null;
+  }
+
+  /** Must be called when the turn of a command has come that entered early. */
+  catchUp(): void {
+    this.isEarly = false;
+    this.sinceMs = this.node.beginTurn();
+    if (this.passed !== null) this.bypass(this.passed);
+    else this.node.turn.join(this.session);
+  }
+
+  enter(isEarly = false): void {
     const { message, node, session } = this;
     const { client, reply, transaction, user } = session;
     const inTransaction = transaction !== null && (message.spec === null || transaction.queues(message.spec));
     const database = transaction?.database ?? session.database;
     this.isExclusive ||= inTransaction;
+    this.isEarly = isEarly;
     this.user = user;
     this.caller = { client, database, inTransaction, protocol: reply.protocol, user: decodeUtf8(user.name) };
     this.sinceMs = node.beginTurn();
-    new Chain(node.middleware!, this.caller, this).run(0, message).then(
+    const chain = new Chain(node.middleware ?? [], this.caller, this);
+    inCleanContext(() => chain.run(0, message)).then(
       (value) => this.finish(value),
       (error: unknown) => this.fail(error),
     );
   }
 
   pass(message: Message): Promise<Reply> {
+    if (isSweep(message)) return this.sweep(message, this.caller!.inTransaction);
     return new Promise((resolve, reject) => {
       if (this.result !== null) throw new CacheError('CLOSED', 'the client already has a reply to this command');
       if (message.isReserved || (message.usesConnection && !this.isExclusive))
@@ -117,18 +170,42 @@ export class Exchange implements ChainEnd, Request {
         else resolve(value);
       };
       this.scriptLimits = message.scriptLimits;
-      this.bypass(message);
+      if (this.isEarly) this.passed = message;
+      else this.bypass(message);
       this.session.proceed();
     });
   }
 
   async send(message: Message): Promise<Reply> {
-    if (this.hasTimedOut) throw new CacheError('TIMEOUT', "this command has exceeded 'middleware-timeout'");
+    if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
     if (message.usesConnection) throw new Error(`send() cannot run ${message.spec!.name}, which needs a connection`);
+    if (isSweep(message)) return this.sweep(message, false);
+    const reply = this.sendAs(this.user, this.caller!.database, message);
+    if (this.isLingering) this.session.lookAhead();
+    return reply;
+  }
+
+  /** The client needs the right to the command itself, and not to those that do its work. */
+  private async sweep({ bytes, limits, spec }: Message, isQueued: boolean): Promise<Reply> {
+    const { node, session } = this;
+    const denial = node.access.reasonAgainst(session, spec!, bytes, false, this.user);
+    const refusal = denial === null ? node.dispatch.hooks?.denialOf(spec!) : `NOPERM ${denial}`;
+    if (refusal != null) throw new ReplyError(refusal);
+    const sweep = new Sweep(node, limits.tenant!, spec!.name, this.caller!.database);
+    if (isQueued) return sweep.queue((words) => this.pass(Message.of(words)));
+    return sweep.run((database, words) => {
+      // After the client has got an error it may write again, and those keys must stay.
+      if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
+      this.sinceMs = node.beginTurn();
+      return this.sendAs(SWEEPER, database, Message.of(words));
+    });
+  }
+
+  private async sendAs(user: User, database: number, message: Message): Promise<Reply> {
     const { side } = this.session;
     const perform = (): void => {
-      side.user = this.user;
-      side.database = this.caller!.database;
+      side.user = user;
+      side.database = database;
       side.reply.protocol = this.caller!.protocol;
       this.node.dispatch.perform(side, message.bytes);
     };
@@ -208,6 +285,18 @@ export class Exchange implements ChainEnd, Request {
     if (this.state === 'kept') this.node.statistics.errors.count(text);
     this.finish(new ReplyError(text));
   }
+}
+
+/**
+ * A command may begin within the `next` of the one before it, and would inherit its AsyncLocalStorage. Each also gets a resource
+ * of its own, because `enterWith` changes the present one.
+ */
+function inCleanContext<Result>(work: () => Result): Result {
+  return CLEAN_CONTEXT.runInAsyncScope(() => new AsyncResource('SlotcacheCommand').runInAsyncScope(work));
+}
+
+function isSweep({ limits, name }: Message): boolean {
+  return limits.tenant !== null && SWEEPS.includes(name!);
 }
 
 function contentOfBulk(reply: Buffer): Buffer | null {

@@ -5,7 +5,8 @@
  *
  * Commands of a pipeline overlap, so that they do not cost a round trip each. What always holds:
  *
- * - Commands reach Dispatch in their order, because one enters the middleware only after the one before it was passed on.
+ * - Commands reach Dispatch in their order. One enters the middleware after the one before it was passed on. Only behind slow
+ *   middleware do reads enter early, and then their `next` waits for their turn.
  * - Two commands for one key do not overlap unless both only read. So what middleware does after a reply, such as storing a
  *   loaded value, comes before the client's next write of that key.
  * - A command that blocks, or that concerns the connection, runs alone. So all others see the right user and database.
@@ -16,13 +17,15 @@
  */
 import Denque from 'denque';
 import { asBuffer, HEAP, MIB, noHeapRoomFor, Output, sum } from '../../../base';
+import type { User } from '../../../parts/acl';
 import { decodeReply, encodeReplyLike, PushReply, replyTypes, type ReceivedCommand, type Reply } from '../../../resp';
 import { Flow } from '../clients/flow';
 import type { ProxyNode } from '../proxy-node';
 import { arrayOf, elementsOf, errorLine, isError, isNull } from '../servers/replies';
 import { AS_VALUES, Exchange, EXCHANGE_HEAP_BYTES, WORD_HEAP_BYTES } from './exchange';
 import { Message } from './message';
-import type { Command } from './middleware';
+import { CLIENT_BY_ID, type Command, type LinkedClient } from './middleware';
+import { PrefixShortcut } from './prefix-shortcut';
 import { RelaySession, SideSession } from './relay-session';
 
 const RUNNING_MAX = 64;
@@ -35,11 +38,14 @@ const loggedMs = new WeakMap<ProxyNode, number>();
 
 export class GatewaySession extends RelaySession {
   override readonly flow: Flow = new GatewayFlow(this.node, this);
-  readonly client: Command['client'] = {
+  readonly client: LinkedClient = {
+    [CLIENT_BY_ID]: (id) => (this.node.sessions.get(id) as Partial<GatewaySession> | undefined)?.client,
     id: this.id,
     address: this.connection.remoteAddress,
     onPush: (change) => void (this.pushChanges.includes(change) || this.pushChanges.unshift(change)),
   };
+
+  admittedUser: User | null = null;
 
   private readonly waiting = new Denque<Exchange>();
   private readonly running: Exchange[] = [];
@@ -49,12 +55,15 @@ export class GatewaySession extends RelaySession {
   /** The results of so many of them are known, after EXEC; null before it. */
   private executed: number | null = null;
   private readonly outgoing = new Output();
+  private readonly shortcut: PrefixShortcut | null = PrefixShortcut.of(this.node, this, this.outgoing);
   private readonly pushChanges: Parameters<Command['client']['onPush']>[0][] = [];
   private waitingPushBytes = 0;
   /** CLIENT REPLY applies here and not in the proxy, because middleware needs the replies. */
   private mutedCommands = 0;
   private sideSession: SideSession | null = null;
   private isProceeding = false;
+  /** Whether middleware has sent a command after its reply, as for a load, and is still at work. */
+  private looksAhead = false;
 
   get side(): SideSession {
     if (this.sideSession?.closing !== false) this.sideSession = new SideSession(this.node);
@@ -63,7 +72,8 @@ export class GatewaySession extends RelaySession {
 
   /** Whether further commands must stay in the parser. Its limits change with a login. */
   get isCrowded(): boolean {
-    return !this.waiting.isEmpty() || (!this.authenticated && this.running.length > 0);
+    const hasRoom = this.looksAhead && this.waiting.length < 2 * RUNNING_MAX && this.heldBytes < RUNNING_BYTES_MAX;
+    return (!this.waiting.isEmpty() && !hasRoom) || (!this.authenticated && this.running.length > 0);
   }
 
   get heldBytes(): number {
@@ -78,6 +88,8 @@ export class GatewaySession extends RelaySession {
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   protected override accept(command: ReceivedCommand): void {
+    if (this.shortcut !== null && this.isIdle && this.shortcut.prepare(command))
+      return this.performAtOnce(this.shortcut);
     // The command counts when it is passed on.
     this.flow.commands--;
     const heapBytes = EXCHANGE_HEAP_BYTES + command.argc * WORD_HEAP_BYTES;
@@ -85,6 +97,12 @@ export class GatewaySession extends RelaySession {
       return this.refuseUnread(noHeapRoomFor('the commands in the middleware of this gateway'));
     this.waiting.push(new Exchange(this.node, this, new Message(command)));
     this.proceed();
+  }
+
+  /** Whether no command is in the middleware or waits for it, and the connection is in its usual state. */
+  private get isIdle(): boolean {
+    const isUsual = this.authenticated && this.transaction === null && this.mutedCommands === 0;
+    return isUsual && this.running.length === 0 && this.waiting.isEmpty();
   }
 
   protected override inOrder(step: () => void): void {
@@ -99,6 +117,8 @@ export class GatewaySession extends RelaySession {
     const hasRetired = this.writeResults();
     while (!this.waiting.isEmpty() && !this.closing && this.mayBegin(this.waiting.peekFront()!))
       this.begin(this.waiting.shift()!);
+    this.looksAhead &&= this.running.some(({ isLingering }) => isLingering);
+    if (this.looksAhead) this.enterEarly();
     this.isProceeding = false;
     if (hasRetired || this.outgoing.length > 0) this.node.turn.join(this);
     if (this.blocked === null) return;
@@ -108,9 +128,27 @@ export class GatewaySession extends RelaySession {
     else this.regulateReading();
   }
 
+  lookAhead(): void {
+    if (this.looksAhead) return;
+    this.looksAhead = true;
+    this.node.turn.join(this);
+  }
+
+  /** Lets the reads into the middleware that wait only for commands with other keys, so that their loads overlap. */
+  private enterEarly(): void {
+    const before = [...this.running];
+    for (const exchange of this.waiting.toArray()) {
+      const { caller, isExclusive, message } = exchange;
+      if (isExclusive || this.transaction !== null) return;
+      const isRead = message.keyPositions.length > 0 && !message.isWrite;
+      if (caller === null && isRead && before.every((each) => each.isIndependentOf(exchange))) exchange.enter(true);
+      before.push(exchange);
+    }
+  }
+
   private mayBegin(next: Exchange): boolean {
     const { running } = this;
-    if (running.length === 0) return true;
+    if (running.length === 0) return (this.shortcut?.owed ?? 0) === 0;
     if (running.length >= Math.min(RUNNING_MAX, this.flow.window)) return false;
     return running.every((each) => each.admits(next)) && sum(running, (each) => each.requestBytes) < RUNNING_BYTES_MAX;
   }
@@ -118,6 +156,7 @@ export class GatewaySession extends RelaySession {
   private begin(exchange: Exchange): void {
     const { message } = exchange;
     this.running.push(exchange);
+    if (exchange.caller !== null) return exchange.catchUp();
     if (this.authenticated && message.name !== null && !message.isReserved) return exchange.enter();
     exchange.isExclusive = true;
     if (message.name === 'EXEC')
@@ -265,6 +304,7 @@ export class GatewaySession extends RelaySession {
     if (!this.isClosed) return;
     this.unblockSide();
     this.outgoing.clear();
+    for (const exchange of this.waiting.toArray()) exchange.take(null);
     this.waiting.clear();
     this.running.length = 0;
     for (const exchange of this.queued.splice(0)) if (exchange.state === 'queued') exchange.take(null);

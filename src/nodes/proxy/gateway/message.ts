@@ -4,6 +4,7 @@
 import { asBuffer, encodeUtf8, stringOfBytes } from '../../../base';
 import { commands, findKeys, FLAG_READONLY, KeyPositions, resolve, type CommandSpec } from '../../../commands';
 import { User } from '../../../parts/acl';
+import { Tenant } from '../../../parts/tenants';
 import {
   BatchedCommand,
   checkWords,
@@ -14,7 +15,7 @@ import {
   type ReceivedCommand,
 } from '../../../resp';
 import { isScript } from '../servers/outcomes';
-import type { Command, CommandChange } from './middleware';
+import { TENANT, type Command, type CommandChange } from './middleware';
 
 export type Caller = Pick<Command, 'client' | 'database' | 'inTransaction' | 'protocol' | 'user'>;
 
@@ -31,6 +32,16 @@ const USES_CONNECTION = commands.all.map(
     /SUBSCRIBE$|^(?:MONITOR|READONLY|READWRITE|PROXY READ)/.test(name),
 );
 
+/** What middleware has added to a command, and what the commands inherit that later middleware makes of it. */
+export interface Limits {
+  /** Lines of ACL LIST for its scripts. */
+  readonly rules: string;
+  readonly tenant: Tenant | null;
+}
+
+const NO_RULES: Limits = { rules: '', tenant: null };
+const CHANGEABLE = ['name', 'args', 'keys', 'scriptRules'];
+
 const parser = new CommandParser(NO_LIMITS);
 const positions = new KeyPositions();
 const checkedLimits = new WeakMap<readonly string[], string>();
@@ -43,10 +54,9 @@ export class Message {
   /** The positions of the keys among all words. */
   readonly keyPositions: number[] = [];
 
-  /** @param scriptLimits see `ClientState.scriptLimits` */
   constructor(
     command: ReceivedCommand,
-    readonly scriptLimits = '',
+    readonly limits = NO_RULES,
   ) {
     this.bytes = BatchedCommand.copyOf(command);
     this.spec = resolve(commands, command);
@@ -55,14 +65,20 @@ export class Message {
     for (let i = 0; i < count; i++) this.keyPositions.push(positions.positions[i]);
   }
 
-  static of(words: readonly CommandArgument[], scriptLimits = ''): Message {
+  static of(words: readonly CommandArgument[], limits = NO_RULES): Message {
     const bytes = encodeCommand(checkWords(words));
     parser.feed(bytes, 0, bytes.length);
     parser.next();
-    const message = new Message(parser, scriptLimits);
+    const message = new Message(parser, limits);
     // The parser lets go of the bytes when it finds their end.
     parser.next();
     return message;
+  }
+
+  /** See `ClientState.scriptLimits`. */
+  get scriptLimits(): string {
+    const { limits, spec } = this;
+    return limits.rules + (limits.tenant !== null && spec !== null && isScript(spec) ? limits.tenant.callerLine : '');
   }
 
   get isReserved(): boolean {
@@ -95,8 +111,13 @@ export class Message {
 
   /** @param command its description */
   changed(command: Command, change: CommandChange | readonly CommandArgument[]): Message {
-    if (Array.isArray(change)) return Message.of(change as CommandArgument[], this.scriptLimits);
+    if (Array.isArray(change)) return Message.of(change as CommandArgument[], this.limits);
     if (typeof change !== 'object') throw new TypeError('next() takes a command, or an array of words');
+    for (const [field, value] of Object.entries(change))
+      if (!CHANGEABLE.includes(field) && value !== command[field as keyof Command])
+        throw new TypeError(
+          `next() cannot change \`${field}\`${field === 'user' ? '; the option `login` decides that' : ''}`,
+        );
     const { args = command.args, keys = command.keys, name = command.name, scriptRules } = change as CommandChange;
     const words = [...name.split(' '), ...args];
     if (keys !== command.keys) {
@@ -104,7 +125,12 @@ export class Message {
       if (keys.length !== keyPositions.length) throw new TypeError('`keys` needs one name for each key of the command');
       for (const [i, at] of keyPositions.entries()) words[at] = keys[i];
     }
-    return Message.of(words, this.scriptLimits + (scriptRules === undefined ? '' : limitOf(scriptRules)));
+    const { rules, tenant: inner } = this.limits;
+    const outer = (change as { [TENANT]?: Tenant })[TENANT] ?? null;
+    return Message.of(words, {
+      rules: rules + (scriptRules === undefined ? '' : limitOf(scriptRules)),
+      tenant: inner !== null && outer !== null ? new Tenant(outer.text + inner.text, true) : (outer ?? inner),
+    });
   }
 }
 

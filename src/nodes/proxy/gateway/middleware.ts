@@ -4,6 +4,15 @@
 import { CacheError } from '../../../base';
 import type { CommandArgument, Reply } from '../../../resp';
 
+/**
+ * How `keyPrefix` works with the gateway. In a change, this field has a transparent tenant. On the middleware itself, it has the
+ * function that finds the tenant of a command. The symbol is shared, because the file of a daemon may load another copy of this code.
+ */
+export const TENANT = Symbol.for('slotcache.tenant');
+/** The field of a client that finds another client of the same gateway by its id. */
+export const CLIENT_BY_ID = Symbol.for('slotcache.clientById');
+export type LinkedClient = Command['client'] & { [CLIENT_BY_ID](id: number): Command['client'] | undefined };
+
 /** A command of a client that has logged in. */
 export interface Command {
   /** The name is in capitals, and includes the subcommand: `GET`, `XGROUP CREATE`. */

@@ -22,6 +22,8 @@ export interface Request {
   perform(): void;
   /** @param reply null if the session ends without one */
   take(reply: Buffer | null): void;
+  /** If it is present, it gets the reply without a copy, and `take` is called only if there is none. */
+  takeBytes?(buffer: Uint8Array, start: number, end: number): void;
 }
 
 export abstract class RelaySession extends Session {
@@ -40,6 +42,12 @@ export abstract class RelaySession extends Session {
     if (this.isClosed) return request.take(null);
     this.unsent.push(request);
     this.performUnsent();
+  }
+
+  /** For a command that was just parsed, while no other request waits. */
+  protected performAtOnce(request: Request): void {
+    this.sent.push(request);
+    request.perform();
   }
 
   override beginPush(): ReplyWriter {
@@ -84,6 +92,14 @@ export abstract class RelaySession extends Session {
     const { replies } = this;
     for (replies.feed(bytes, 0, length); replies.next() === REPLY;) {
       const isPush = this.expectsPush;
+      if (
+        !isPush &&
+        replies.buffer[replies.start] !== replyTypes.PUSH &&
+        this.sent.peekFront()?.takeBytes !== undefined
+      ) {
+        this.sent.shift()!.takeBytes!(replies.buffer, replies.start, replies.end);
+        continue;
+      }
       const reply = Buffer.allocUnsafe(replies.end - replies.start);
       copyBytes(replies.buffer, replies.start, replies.end, reply, 0);
       this.expectsPush = reply[0] === replyTypes.PUSH && reply.length === PUSH_MARKER.length;

@@ -9,6 +9,7 @@ import type { SlotId } from '../../../slots';
 import { ProxyNode } from '../proxy-node';
 import { PROXY_SETTINGS, proxySettings, staticView } from '../settings';
 import { CommandHooks, type GatewayCommand } from './command-hooks';
+import type { Login } from './login';
 import { middlewareOf, type Middleware } from './middleware';
 
 type ServerAddress = string | { readonly host: string; readonly port: number };
@@ -20,6 +21,8 @@ export interface GatewayOptions<Server extends ServerAddress = ServerAddress> {
   readonly configServers?: readonly ServerAddress[];
   /** Each command passes these functions in their order. `route`, `deny` and `onReply` see what the last one passes on. */
   readonly use?: readonly Middleware[];
+  /** Decides who a client is. With it, every client must log in. */
+  readonly login?: Login;
   /**
    * Chooses one of `servers` for each key of a command; undefined leaves it to the hash of the key. An exception becomes
    * the client's error reply. It is called again for a command that had to wait.
@@ -52,7 +55,16 @@ export async function startGateway<Server extends ServerAddress>(
   options: GatewayOptions<Server>,
   world: World = realWorld(),
 ): Promise<RunningGateway> {
-  checkOptions('startGateway()', options, ['servers', 'configServers', 'use', 'route', 'deny', 'onReply', 'settings']);
+  checkOptions('startGateway()', options, [
+    'servers',
+    'configServers',
+    'use',
+    'login',
+    'route',
+    'deny',
+    'onReply',
+    'settings',
+  ]);
   const { configServers, deny = [], onReply, route, servers, use } = options;
   demand(
     (servers === undefined) !== (configServers === undefined),
@@ -83,6 +95,7 @@ export async function startGateway<Server extends ServerAddress>(
   const denied = new Set(deny.flatMap(specsOf));
   const node = new ProxyNode(world, settings);
   if (use !== undefined) node.middleware = middlewareOf(use, '`use`');
+  if (options.login !== undefined) node.useLogin(options.login, '`login`');
   if (view !== null) node.acceptView(view);
   if (route !== undefined || onReply !== undefined || denied.size > 0) {
     node.dispatch.hooks = new CommandHooks(node, { denied, onReply, slotFor });

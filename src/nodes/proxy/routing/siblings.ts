@@ -75,7 +75,9 @@ export class Siblings {
   }
 
   private get middlewareName(): string | undefined {
-    return this.node.middleware?.length ? this.node.settings.values.middleware || this.ownId : undefined;
+    return this.node.middleware?.length || this.node.login !== null
+      ? this.node.settings.values.middleware || this.ownId
+      : undefined;
   }
 
   /** Must be called every SIBLINGS_EVERY_MS. */

@@ -26,7 +26,7 @@ interface Carrier {
 export function announceCaller({ settings }: ProxyNode, server: Carrier, { scriptLimits, user }: Session): boolean {
   const { link } = server;
   if (link?.isLinked !== true)
-    return scriptLimits === '' && (user.isUnrestricted || user.mayRunAnyScript || settings.values['trust-scripts']);
+    return settings.values['trust-scripts'] || (scriptLimits === '' && (user.isUnrestricted || user.mayRunAnyScript));
   const text = user.isUnrestricted && scriptLimits === '' ? '' : lineOf(user) + scriptLimits;
   if (text === (announced.get(link) ?? '')) return true;
   announced.set(link, text);

@@ -20,6 +20,7 @@ import {
   type server,
 } from '../../../commands';
 import { User } from '../../../parts/acl';
+import { Tenant } from '../../../parts/tenants';
 import { SLOT_COUNT, SlotRules } from '../../../slots';
 import type { ControlPlaneClient } from '../control/control-plane-client';
 import { acknowledgedOffsetsOf } from '../direct/forwarded-waits';
@@ -70,7 +71,11 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const bytes = args.ends[2] - args.starts[2];
     if (bytes > SHORT_RULES_BYTES_MAX && !node.users.hasRoomFor(args.buffer.subarray(args.starts[2], args.ends[2]), 1))
       return reply.error(noHeapRoomFor('these rules'));
-    session.callers = bytes === 0 ? [] : node.proxySessions.callersOf(argumentString(args, 2));
+    const callers = bytes === 0 ? [] : node.proxySessions.callersOf(argumentString(args, 2));
+    // The first is the client's user. A transaction with scripts of two tenants keeps the second, who has no rights.
+    const tenants = callers.map(({ name }, i) => (i === 0 ? null : Tenant.ofCaller(name)));
+    const tenant = (session.tenant = tenants.find((each) => each !== null) ?? null);
+    session.callers = callers.filter((_, i) => tenant === null || tenants[i]?.text !== tenant.text);
     reply.ok();
   },
 

@@ -6,7 +6,7 @@
  *
  * Writes cannot be undone. So the state of the node can refuse only the first write of a script.
  */
-import { encodeUtf8, Output } from '../../../base';
+import { EMPTY_BUFFER, encodeUtf8, Output } from '../../../base';
 import {
   argumentString,
   commands,
@@ -20,13 +20,15 @@ import {
   type CommandSpec,
 } from '../../../commands';
 import { LuaError, paced, type LuaValue, type Outcome } from '../../../lua';
-import type { ReceivedCommand } from '../../../resp';
+import { SWEEPS } from '../../../parts/tenants';
+import { decodeReply, encodeReplyLike, replyTypes, type ReceivedCommand } from '../../../resp';
 import { OUT_OF_MEMORY } from '../error-replies';
 import type { Session } from '../session';
 import { CommandEncoder } from './command-encoder';
 import { countedErrorTable, errorTable, raise } from './error-tables';
 import type { ScriptHost } from './host';
 import { ReplyDecoder } from './reply-decoder';
+import { substituteOf, type Substitute } from './tenant-calls';
 
 /** The arguments of `redis.set_repl`. */
 export const REPL_AOF = 1;
@@ -104,8 +106,11 @@ export class CommandBridge {
     return isAllowed;
   }
 
-  /** @param raises an error reply is raised, and not returned */
-  call(args: LuaValue[], raises: boolean): Outcome {
+  /**
+   * @param raises an error reply is raised, and not returned
+   * @param substitute the command has the prefix of the tenant already
+   */
+  call(args: LuaValue[], raises: boolean, substitute: Substitute | null = null): Outcome {
     const { decoder, encoder } = this;
     const { statistics } = this.node;
     const invalid = encoder.encode(args);
@@ -114,14 +119,45 @@ export class CommandBridge {
     const command = renames === null ? encoder.command : renames.original(encoder.command);
     const spec = command && ((command === encoder.command && this.specs.get(args[0])) || this.lookUp(command));
     if (command === null || spec === null) return this.refuse(null, unknownCommandInScript(encoder.command), raises);
+    if (this.session.tenant !== null && substitute === null && mayBeCalled(spec, args.length))
+      return this.callForTenant(spec, args, raises);
     const refusal = this.reasonAgainst(spec, args.length);
     if (refusal !== null) return this.refuse(spec, refusal, raises);
     const startMs = statistics.measuredMs;
     this.run(spec, command);
     encoder.release();
+    if (substitute !== null) {
+      this.hidePrefix(substitute);
+      const next = substitute.next?.() ?? null;
+      if (next !== null) return this.call(next.words, raises, next);
+    }
     const value = decoder.decode(this.out);
     if (decoder.isError) return failure(value, raises);
     return paced(value, STEPS_PER_COMMAND + ((Math.min(1, statistics.measuredMs - startMs) * STEPS_PER_MS) | 0));
+  }
+
+  private callForTenant(spec: CommandSpec, args: LuaValue[], raises: boolean): Outcome {
+    const { callers, tenant } = this.session;
+    const { command } = this.encoder;
+    const substitute = substituteOf(tenant!, spec, command, args, this.node.world.random);
+    // Other commands do the work of a sweep, so the right to the sweep itself is checked here.
+    const isDenied = SWEEPS.includes(spec.name) && !callers.every((user) => user.allows(spec, command));
+    if (substitute !== null && !isDenied) return this.call(substitute.words, raises, substitute);
+    return this.refuse(spec, `NOPERM a script of this tenant cannot call this ${spec.name}`, raises);
+  }
+
+  private hidePrefix({ reply: change }: Substitute): void {
+    const { out, protocol, session } = this;
+    const mayBeError = out.length !== out.position || out.buffer[0] === replyTypes.ERROR;
+    if (change === undefined && !mayBeError) return;
+    const bytes = out.take();
+    if (bytes[0] === replyTypes.ERROR) return out.constant(Buffer.from(session.tenant!.stripError(bytes.toString())));
+    if (change === undefined) return out.constant(bytes);
+    const reply = decodeReply(bytes, 0, bytes.length, { binary: true, statusAsText: true });
+    const changed = change(reply);
+    // The reply of a sweep has another type than that of the command in its place.
+    const isAlike = changed?.constructor === reply?.constructor;
+    out.constant(encodeReplyLike(isAlike ? bytes : EMPTY_BUFFER, changed, protocol));
   }
 
   private lookUp(command: ReceivedCommand): CommandSpec | null {
@@ -196,6 +232,11 @@ export class CommandBridge {
     reply.lastError = lastError;
     journal.isActive = isActive;
   }
+}
+
+/** The other calls are refused with the usual errors. */
+function mayBeCalled({ argcMax, argcMin, flags, name }: CommandSpec, argc: number): boolean {
+  return argc >= argcMin && argc <= argcMax && ((flags & FLAG_NOSCRIPT) === 0 || HARMLESS_DEBUG.has(name));
 }
 
 function specOf(command: ReceivedCommand): CommandSpec | null {

@@ -24,6 +24,7 @@ import { errorTextOf, isCounted } from './error-tables';
 import type { ScriptHost } from './host';
 import { ResultEncoder } from './result-encoder';
 import { HEAP_FULL, type Script } from './script';
+import { ownKeysOf } from './tenant-calls';
 import type { SuspendedScript, Suspension } from './suspension';
 
 const SLICE_MS = 10;
@@ -88,7 +89,9 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
     const { kind, state } = script.environment;
     this.hasLargeArguments = args.commandEnd - args.commandStart > SMALL_COMMAND_BYTES;
     if (this.hasLargeArguments && !fitsOnHeap(args)) return session.reply.error(HEAP_FULL);
-    const keys = listOf(args, FIRST_KEY, FIRST_KEY + keyCount);
+    const declared = listOf(args, FIRST_KEY, FIRST_KEY + keyCount);
+    const keys = session.tenant === null ? declared : ownKeysOf(session.tenant, declared, keyCount);
+    if (keys === null) return session.reply.error('NOPERM this script declares a key without the prefix of its tenant');
     const others = listOf(args, FIRST_KEY + keyCount, args.argc);
     if (kind === 'SCRIPT') {
       state.globals.set('KEYS', keys);
@@ -104,7 +107,7 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
       spec,
       args,
       script.name,
-      keyCount === 0 ? null : (keys.get(1) as string),
+      keyCount === 0 ? null : (declared.get(1) as string),
     );
     this.bridge.begin(session, isReadOnly || script.isReadOnly, script.allowsOom, isReplay);
     this.runSlice(script, kind === 'SCRIPT' ? NO_RESULTS : [keys, others]);

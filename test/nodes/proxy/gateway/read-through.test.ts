@@ -79,3 +79,40 @@ test('a load that fails, hangs or finds nothing leaves nothing behind, and a ful
   server.command('CONFIG', 'SET', 'maxmemory', 1);
   expect([await client.command('GET', 'a'), server.command('DBSIZE')]).toEqual(['7', 0]);
 });
+
+test('the loads of a pipeline overlap, its order holds, and nobody sees the leases', async () => {
+  const keys = Array.from({ length: 40 }, (_, i) => `user:${i}`);
+  const asked: string[] = [];
+  const ready = latch();
+  const { client, text } = await gatewayWith([
+    readThrough({ load: (key) => (asked.push(key), ready.then(() => key)) }),
+  ]);
+  const replies = client.pipeline(
+    keys.flatMap((key) => [
+      ['GET', key],
+      ['EXPIRE', key, 100],
+    ]),
+  );
+  await expect.poll(() => asked.length).toBe(keys.length);
+  const lines =
+    'KEYS *; SCAN 0 COUNT 10000; RANDOMKEY; GET user:1:slotcache-loading; GET x:slotcache-loading; ECHO end';
+  expect(await text().ask(lines, 'end')).toBe('*0 *2 0 *0 $-1 $-1 $-1 end');
+  ready.open();
+  expect(await replies).toEqual(keys.flatMap((key) => [key, 1]));
+  expect(asked).toHaveLength(keys.length);
+});
+
+test('the misses of an MGET are one load, and an absence is remembered until a write', async () => {
+  const batches: string[][] = [];
+  const loadMany = (keys: string[]) => (batches.push(keys), keys.map((key) => (key === 'none' ? null : key)));
+  const { client } = await gatewayWith([readThrough({ loadMany, missingTtlMs: 60_000 })]);
+  const keys = Array.from({ length: 200 }, (_, i) => `user:${i}`);
+  await client.command('SET', 'stored', 1);
+  for (let i = 0; i < 2; i++)
+    expect(await client.command('MGET', 'stored', 'none', ...keys, keys[0])).toEqual(['1', null, ...keys, keys[0]]);
+  await client.pipeline([
+    ['DEL', 'none'],
+    ['GET', 'none'],
+  ]);
+  expect(batches).toEqual([['none', ...keys], ['none']]);
+});

@@ -6,6 +6,7 @@
  *
  * A loaded value may be older than a write that came during the load. SET NX keeps a newer value. A DEL of the missing key
  * leaves no trace, so every write also deletes the lease, and a value is stored only while its lease exists.
+ * A remembered absence is a lease with the token ABSENT, so each write ends that too. Clients do not see the leases.
  */
 import { randomUUID } from 'node:crypto';
 import { CacheError, realTimers } from '../../../../base';
@@ -19,17 +20,26 @@ type Loaded = string | number | Uint8Array | null | undefined;
 export interface ReadThroughOptions {
   /** Returns the value of a key, whose name is decoded as UTF-8; null or undefined if there is none. */
   readonly load: (key: string, command: Command) => Loaded | Promise<Loaded>;
+  /** Replaces `load`, and loads the keys that one command misses in one call, up to 1,000 of them. It returns their values in the same order. */
+  readonly loadMany?: (keys: string[], command: Command) => readonly Loaded[] | Promise<readonly Loaded[]>;
+  /** For so long a key without a value is not loaded again. By default each miss loads it. */
+  readonly missingTtlMs?: number;
   /** The expiry of loaded values. Without it they have none. */
   readonly ttlMs?: number;
   /** Only keys that match are loaded. The default is all. */
   readonly keys?: RegExp;
 }
 
+type Options = ReadThroughOptions | (Partial<ReadThroughOptions> & Required<Pick<ReadThroughOptions, 'loadMany'>>);
+
 const LEASE_SUFFIX = Buffer.from(':slotcache-loading');
+const ABSENT = 'absent';
 const LEASE_MS = 3000;
 const RENEW_EVERY_MS = 500;
 const POLL_MS = 20;
 const LOADS_PER_COMMAND_MAX = 64;
+const BATCH_KEYS_MAX = 1000;
+const RANDOM_KEY_TRIES = 16;
 /** These commands can remove a key. Their leases must be gone before they run. */
 const REMOVES = new Set(
   commands.all
@@ -42,57 +52,145 @@ const REMOVES = new Set(
  * @example
  * readThrough({ load: (key) => `the value of ${key}`, ttlMs: 60_000 });
  */
-export function readThrough(options: ReadThroughOptions): Middleware {
-  const { keys: pattern = /^/, load, ttlMs, ...others } = { ...options };
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    throw new CacheError('BAD_SETTING', `readThrough() has no option '${unknown}', only: load, ttlMs, keys`);
-  if (typeof load !== 'function' || (ttlMs !== undefined && !(Number.isSafeInteger(ttlMs) && ttlMs > 0)))
-    throw new CacheError(
-      'BAD_SETTING',
-      'readThrough() takes { load } as a function, and ttlMs as a whole number above 0',
-    );
-  const isLoaded = (key: Buffer): boolean => key.toString().search(pattern) >= 0;
+export function readThrough(options: Options): Middleware {
+  checkReadThrough(options);
+  const { keys: pattern = /^/ } = options;
+  const isLoaded = (key: Buffer): boolean => !isLease(key) && key.toString().search(pattern) >= 0;
   const loads = new Map<string, Promise<Reply>>();
+  /** How many commands of each client wait for loads. */
+  const loading = new WeakMap<Command['client'], number>();
+
+  /** Replaces the misses among the values of a command. */
+  async function fill(command: Command, values: Reply[], send: Send): Promise<Reply[]> {
+    const { client, keys } = command;
+    const missing = [...keys.keys()].filter((i) => values[i] === null && isLoaded(keys[i]));
+    while (missing.length > 0) {
+      const part = missing.splice(0, options.loadMany === undefined ? LOADS_PER_COMMAND_MAX : BATCH_KEYS_MAX);
+      const batch = new Batch(options, command, part.length);
+      loading.set(client, (loading.get(client) ?? 0) + 1);
+      await Promise.all(
+        part.map(async (i) => (values[i] = await new Miss(options, loads, batch, keys[i], send).value())),
+      ).finally(() => loading.set(client, loading.get(client)! - 1));
+    }
+    return values;
+  }
+
   return async (command, next, send) => {
-    const { inTransaction, isWrite, keys, name } = command;
+    const { client, inTransaction, isWrite, keys, name } = command;
     if (isWrite) {
       const ending = Promise.all(keys.filter(isLoaded).map((key) => send('DEL', leaseOf(key)))).catch(ignore);
       if (REMOVES.has(name)) await ending;
     }
-    const reply = await next(command);
-    if (inTransaction || (name !== 'GET' && name !== 'MGET')) return reply;
-    const values = name === 'GET' ? [reply] : (reply as Reply[]);
-    const missing = [...keys.keys()].filter((i) => values[i] === null && isLoaded(keys[i]));
-    const fill = async (i: number) => (values[i] = await new Miss(options, loads, command, keys[i], send).value());
-    while (missing.length > 0) await Promise.all(missing.splice(0, LOADS_PER_COMMAND_MAX).map(fill));
+    if (inTransaction || (name !== 'GET' && name !== 'MGET')) return withoutLeases(name, await next(command), send);
+    const listOf = (reply: Reply): Reply[] => (name === 'GET' ? [reply] : (reply as Reply[]));
+    // Behind another load of its client, `next` may wait for its turn. The keys of this command are loaded meanwhile.
+    const early = loading.get(client) && keys.some(isLoaded) ? send(name, ...keys).then(listOf) : null;
+    const loaded = early?.then((found) => fill(command, [...found], send));
+    loaded?.catch(ignore);
+    const values = listOf(await next(command)).map((value, i) => (isLease(keys[i]) ? null : value));
+    if (values.includes(null)) {
+      const found = await early?.catch(ignore);
+      const isCovered = values.every((value, i) => value !== null || found?.[i] === null);
+      const filled = await (isCovered ? loaded! : fill(command, values, send));
+      for (const i of values.keys()) values[i] ??= filled[i];
+    }
+    // A later write of this client must not overtake the storing of a loaded value.
+    if (loaded !== undefined) await loaded.catch(ignore);
     return name === 'GET' ? values[0] : values;
   };
+}
+
+function checkReadThrough(options: Options): void {
+  const { keys: _keys, load, loadMany, missingTtlMs, ttlMs, ...others } = { ...options };
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    throw new CacheError(
+      'BAD_SETTING',
+      `readThrough() has no option '${unknown}', only: load, loadMany, ttlMs, missingTtlMs, keys`,
+    );
+  const areTimes = [ttlMs, missingTtlMs].every((ms) => ms === undefined || (Number.isSafeInteger(ms) && ms > 0));
+  if (typeof (loadMany ?? load) !== 'function' || !areTimes)
+    throw new CacheError(
+      'BAD_SETTING',
+      'readThrough() takes { load } or { loadMany } as a function, and ttlMs and missingTtlMs as whole numbers above 0',
+    );
+}
+
+function withoutLeases(name: string, reply: Reply, send: Send, triesLeft = RANDOM_KEY_TRIES): Reply | Promise<Reply> {
+  const shown = (keys: Reply): Reply => (Array.isArray(keys) ? keys.filter((key) => !isLease(key)) : keys);
+  if (name === 'KEYS') return shown(reply);
+  if (name === 'SCAN' && Array.isArray(reply)) return reply.map(shown);
+  if (name !== 'RANDOMKEY' || !isLease(reply)) return reply;
+  return triesLeft === 0 ? null : send(name).then((other) => withoutLeases(name, other, send, triesLeft - 1));
+}
+
+/** The loads of one command. `loadMany` is called when each of its misses has either asked for a load, or needs none for now. */
+class Batch {
+  private readonly decided = new Set<Miss>();
+  private asked: { readonly key: string; readonly settle: (value: Promise<Loaded>) => void }[] = [];
+
+  constructor(
+    private readonly options: Options,
+    private readonly command: Command,
+    private readonly size: number,
+  ) {}
+
+  async load(miss: Miss, key: string): Promise<Loaded> {
+    if (this.options.loadMany === undefined) return this.options.load!(key, this.command);
+    return new Promise((settle) => {
+      this.asked.push({ key, settle });
+      this.goOnWithout(miss);
+    });
+  }
+
+  goOnWithout(miss: Miss): void {
+    const { asked, decided } = this;
+    decided.add(miss);
+    if (decided.size < this.size || asked.length === 0) return;
+    this.asked = [];
+    const values = this.loadMany(asked.map(({ key }) => key));
+    for (const [i, { settle }] of asked.entries()) settle(values.then((all) => all[i]));
+  }
+
+  private async loadMany(keys: string[]): Promise<readonly Loaded[]> {
+    const values = await this.options.loadMany!([...keys], this.command);
+    if (Array.isArray(values) && values.length === keys.length) return values as Loaded[];
+    throw new TypeError('loadMany() must return an array with one value or null for each key');
+  }
 }
 
 /** One request for one missing key. */
 class Miss {
   private readonly token = randomUUID();
   private readonly lease: Buffer;
+  private isAbsent = false;
 
   /** @param loads those that run in this gateway, by the tokens of their leases */
   constructor(
-    private readonly options: ReadThroughOptions,
+    private readonly options: Options,
     private readonly loads: Map<string, Promise<Reply>>,
-    private readonly command: Command,
+    private readonly batch: Batch,
     private readonly key: Buffer,
     private readonly send: Send,
   ) {
     this.lease = leaseOf(key);
   }
 
-  async value(): Promise<Reply> {
+  value(): Promise<Reply> {
+    return this.find().finally(() => this.batch.goOnWithout(this));
+  }
+
+  private async find(): Promise<Reply> {
     const { key, lease, send, token } = this;
     for (;;) {
       const taken = await send('SET', lease, token, 'NX', 'PX', LEASE_MS).catch(ignoreOutage);
       // A full or unreachable group cannot store anything, but the client can still have its value.
       if (taken === undefined) return this.load();
-      const shared = taken === null ? this.loads.get(await this.holder()) : this.loadUnderLease();
+      const holder = taken === null ? await this.holder() : token;
+      if (holder === ABSENT) return null;
+      // Two batches could otherwise wait for each other.
+      if (holder !== token) this.batch.goOnWithout(this);
+      const shared = holder === token ? this.loadUnderLease() : this.loads.get(holder);
       // Middleware may change its reply in place, so each client gets a copy.
       if (shared !== undefined) return shared.then((value) => (Buffer.isBuffer(value) ? Buffer.from(value) : value));
       await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve));
@@ -113,11 +211,22 @@ class Miss {
       () => void send('PEXPIRE', lease, LEASE_MS).catch(ignoreOutage).catch(end),
     );
     const loading = this.loadAndStore().finally(async () => {
-      if ((await this.holder().catch(ignore)) === token) await send('DEL', lease).catch(ignore);
+      stopRenewing();
+      if ((await this.holder().catch(ignore)) === token) await this.endLease().catch(ignore);
       end();
     });
     loads.set(token, loading);
     return loading;
+  }
+
+  private async endLease(): Promise<void> {
+    const { isAbsent, lease, options, send, token } = this;
+    if (isAbsent && options.missingTtlMs !== undefined) {
+      // A write may have ended this lease since the check, and another miss may have taken a new one.
+      const before = await send('SET', lease, ABSENT, 'XX', 'GET', 'PX', options.missingTtlMs).catch(ignore);
+      if (Buffer.isBuffer(before) && before.toString() === token) return;
+    }
+    await send('DEL', lease);
   }
 
   private async loadAndStore(): Promise<Reply> {
@@ -145,7 +254,8 @@ class Miss {
   }
 
   private async load(): Promise<Buffer | null> {
-    const value = await this.options.load(this.key.toString(), this.command);
+    const value = await this.batch.load(this, this.key.toString());
+    this.isAbsent = value == null;
     if (value == null) return null;
     if (typeof value === 'string' || typeof value === 'number') return Buffer.from(String(value));
     if (ArrayBuffer.isView(value)) return Buffer.from(value);
@@ -160,6 +270,14 @@ class Miss {
 
 function leaseOf(key: Buffer): Buffer {
   return Buffer.concat([key, LEASE_SUFFIX]);
+}
+
+export function isLease(key: Reply): boolean {
+  return (
+    Buffer.isBuffer(key) &&
+    key.at(-1) === LEASE_SUFFIX.at(-1) &&
+    LEASE_SUFFIX.equals(key.subarray(-LEASE_SUFFIX.length))
+  );
 }
 
 /** A missing right is reported, because the gateway would otherwise never store anything, and nobody would notice. */

@@ -1,0 +1,74 @@
+/**
+ * The login hook of a gateway: a function of the program decides who a client is, in place of the passwords of the users.
+ *
+ * AUTH and HELLO wait for it just before they are dispatched. Its verdict is left in the session, where AccessControl takes it.
+ */
+import { asBuffer, decodeUtf8, encodeUtf8 } from '../../../base';
+import { parseAuth, parseHello, type Credentials } from '../../../commands';
+import { Guest, type User } from '../../../parts/acl';
+import type { ProxyNode } from '../proxy-node';
+import type { Message } from './message';
+import type { Command } from './middleware';
+
+type Verdict = string | { readonly user: string; readonly rules?: readonly string[] } | null | undefined;
+
+/**
+ * Decides about each AUTH, and each HELLO with a password. It returns the name of a user of the gateway, or a `user` that
+ * exists only for this connection, with its ACL `rules`. Null refuses the client, and undefined leaves it to `isValid`.
+ */
+export type Login = (attempt: {
+  /** It is `default` if the client has sent only a password. */
+  readonly user: string;
+  readonly password: string;
+  /** Whether the gateway has such a user with this password. */
+  readonly isValid: boolean;
+  readonly client: Command['client'];
+}) => Verdict | Promise<Verdict>;
+
+const GUEST_RULES = ['~*', '&*', '+@all', '-@admin', '+client|list'];
+const LOGIN_BYTES_MAX = 1024 * 1024;
+
+/** Returns null if the command is no attempt to log in. */
+export function credentialsIn({
+  bytes: { argc, buffer, commandEnd, ends, starts },
+  name,
+}: Message): Credentials | null {
+  if ((name !== 'AUTH' && name !== 'HELLO') || commandEnd > LOGIN_BYTES_MAX) return null;
+  const words = Array.from({ length: argc - 1 }, (_, i) =>
+    asBuffer(buffer).toString('latin1', starts[i + 1], ends[i + 1]),
+  );
+  const parsed = name === 'AUTH' ? parseAuth(words, true) : parseHello(words);
+  return typeof parsed === 'string' ? null : 'credentials' in parsed ? parsed.credentials : parsed;
+}
+
+/** Resolves with null if the client is refused. Rejects if the hook does, or if its result is unusable. */
+export async function userFor(
+  node: ProxyNode,
+  client: Command['client'],
+  credentials: Credentials,
+): Promise<User | null> {
+  // An open user, as `default` is at first, would let everybody past the hook.
+  const owner = (): User | null => {
+    const user = node.access.find(credentials)?.user;
+    return user?.acceptsAnyPassword === false ? user : null;
+  };
+  const [user, password] = [credentials.user, credentials.password].map(decodeUtf8);
+  const verdict = await node.login!({ user, password, isValid: owner() !== null, client });
+  if (verdict === undefined) return owner();
+  if (!verdict) return null;
+  if (typeof verdict !== 'string') return guestOf(verdict.user, verdict.rules);
+  const known = node.users.get(encodeUtf8(verdict));
+  if (known === undefined)
+    throw new Error(`login() has returned the unknown user '${verdict}'; return { user } for such a one`);
+  return known.isEnabled ? known : null;
+}
+
+function guestOf(name: unknown, rules: readonly string[] = GUEST_RULES): User {
+  // The name becomes a word in the lines of CLIENT LIST and SLOTCACHE CALLER.
+  if (typeof name !== 'string' || !/^[^\s\p{C}]+$/u.test(name))
+    throw new TypeError('login() must return a name, { user } with a name without blanks, or null');
+  const user = new Guest(encodeUtf8(name));
+  const error = user.change(['on', ...rules.map((rule) => encodeUtf8(rule))]);
+  if (error !== null) throw new TypeError(`login() has returned the invalid rule '${error.rule}'`);
+  return user;
+}

@@ -1,0 +1,133 @@
+/**
+ * PrefixShortcut: if `keyPrefix` is the only middleware, a command that needs nothing but other keys goes straight to Dispatch.
+ *
+ * Such a command makes no promise and no copy that outlives its call, and its reply passes as bytes. The session takes this
+ * way only while none of its commands is in the middleware, and the other way only while `owed` is 0. That keeps the order.
+ */
+import { asBuffer, copyBytes, decodeUtf8, KIB, widen, type Output } from '../../../base';
+import { commands, endLine, findKeys, FLAG_BLOCKING, KeyPositions, type CommandSpec } from '../../../commands';
+import { hasOnlyKeys, type Tenant } from '../../../parts/tenants';
+import { BatchedCommand, HEAD_BYTES_MAX, replyTypes, writeHead, type ReceivedCommand } from '../../../resp';
+import type { ProxyNode } from '../proxy-node';
+import type { GatewaySession } from './gateway-session';
+import { Message } from './message';
+import { TENANT, type Command } from './middleware';
+import type { Request } from './relay-session';
+
+type TenantOf = (command: Command) => Tenant | null;
+
+const IS_SUITED = commands.all.map(
+  (spec) =>
+    hasOnlyKeys(spec) && !spec.movableKeys && (spec.flags & FLAG_BLOCKING) === 0 && spec.family !== 'transactions',
+);
+const keys = new KeyPositions();
+const prefixed = new BatchedCommand();
+prefixed.buffer = widen(Buffer.allocUnsafeSlow(16 * KIB));
+
+export class PrefixShortcut implements Request {
+  readonly scriptLimits = '';
+  /** The replies that have not come. They are all for one tenant. */
+  owed = 0;
+  private tenant: Tenant | null = null;
+  private user = { bytes: '', text: '' };
+
+  private constructor(
+    private readonly node: ProxyNode,
+    private readonly session: GatewaySession,
+    private readonly outgoing: Output,
+    private readonly tenantOf: TenantOf,
+  ) {}
+
+  static of(node: ProxyNode, session: GatewaySession, outgoing: Output): PrefixShortcut | null {
+    const tenantOf =
+      node.middleware?.length === 1 ? (node.middleware[0] as { [TENANT]?: TenantOf })[TENANT] : undefined;
+    return tenantOf === undefined ? null : new PrefixShortcut(node, session, outgoing, tenantOf);
+  }
+
+  /** Returns false if the command must pass the middleware. Otherwise `perform` must follow at once. */
+  prepare(command: ReceivedCommand): boolean {
+    const { argc, buffer, commandEnd, commandStart, ends, starts } = command;
+    const spec = commands.find(buffer, starts[0], ends[0]);
+    if (spec === null || !IS_SUITED[spec.id] || argc < spec.argcMin || argc > spec.argcMax) return false;
+    const tenant = argc <= prefixed.starts.length ? this.tenantFor(spec, command) : null;
+    if (tenant === null || (tenant !== this.tenant && this.owed > 0)) return false;
+    if (commandEnd - commandStart + argc * (tenant.prefix.length + HEAD_BYTES_MAX) > prefixed.buffer.length)
+      return false;
+    writePrefixed(spec, command, tenant.prefix);
+    this.tenant = tenant;
+    this.owed++;
+    return true;
+  }
+
+  perform(): void {
+    this.node.dispatch.perform(this.session, prefixed);
+  }
+
+  takeBytes(buffer: Uint8Array, start: number, end: number): void {
+    this.owed--;
+    if (buffer[start] !== replyTypes.ERROR) this.outgoing.bytes(buffer, start, end);
+    else this.outgoing.constant(Buffer.from(this.tenant!.stripError(asBuffer(buffer).toString('utf8', start, end))));
+  }
+
+  take(): void {
+    this.owed--;
+  }
+
+  private tenantFor(spec: CommandSpec, command: ReceivedCommand): Tenant | null {
+    const { client, database, reply, user } = this.session;
+    if (user.name !== this.user.bytes) this.user = { bytes: user.name, text: decodeUtf8(user.name) };
+    try {
+      return this.tenantOf(
+        new LazyCommand(command, spec.name, spec.isWrite, this.user.text, database, reply.protocol, client),
+      );
+    } catch {
+      // The middleware meets the same error, and makes it the reply.
+      return null;
+    }
+  }
+}
+
+/** Few functions of `keyPrefix` look at the words, so they are copied only on demand, during the call. */
+class LazyCommand implements Command {
+  readonly inTransaction = false;
+
+  constructor(
+    private readonly bytes: ReceivedCommand,
+    readonly name: string,
+    readonly isWrite: boolean,
+    readonly user: string,
+    readonly database: number,
+    readonly protocol: 2 | 3,
+    readonly client: Command['client'],
+  ) {}
+
+  get args(): readonly Buffer[] {
+    return new Message(this.bytes).describe(this).args;
+  }
+
+  get keys(): readonly Buffer[] {
+    return new Message(this.bytes).describe(this).keys;
+  }
+}
+
+/** The keys of a command without movable keys are found in their order. */
+function writePrefixed(spec: CommandSpec, command: ReceivedCommand, prefix: Uint8Array): void {
+  const { argc, buffer, ends, starts } = command;
+  const target = prefixed.buffer;
+  const count = findKeys(spec, command, keys);
+  let at = writeHead(target, 0, replyTypes.ARRAY, argc);
+  for (let i = 0, key = 0; i < argc; i++) {
+    const added = key < count && keys.positions[key] === i ? prefix.length : 0;
+    const length = added + ends[i] - starts[i];
+    prefixed.starts[i] = at = writeHead(target, at, replyTypes.BULK, length);
+    prefixed.ends[i] = at + length;
+    if (added > 0) {
+      copyBytes(prefix, 0, added, target, at);
+      key++;
+    }
+    copyBytes(buffer, starts[i], ends[i], target, at + added);
+    at = endLine(target, at + length);
+  }
+  prefixed.argc = argc;
+  prefixed.commandEnd = at;
+}

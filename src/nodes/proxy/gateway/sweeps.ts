@@ -1,0 +1,65 @@
+/**
+ * DBSIZE, RANDOMKEY, FLUSHDB and FLUSHALL for a tenant. They never reach a server, where they would concern all tenants.
+ *
+ * Servers keep no index of prefixes, so the keys are found by SCAN, in pages that delay no other client for long.
+ * In a transaction that is impossible, and one command that looks at all keys takes their place.
+ */
+import type { Tenant } from '../../../parts/tenants';
+import { ReplyError, type CommandArgument, type Reply } from '../../../resp';
+import type { ProxyNode } from '../proxy-node';
+import { isLease } from './included/read-through';
+
+type Send = (database: number, words: readonly CommandArgument[]) => Promise<Reply>;
+
+const PAGE_KEYS = 2000;
+const DELETE_MATCHING =
+  "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis.call('UNLINK', key) end return redis.status_reply('OK')";
+
+export class Sweep {
+  constructor(
+    private readonly node: ProxyNode,
+    private readonly tenant: Tenant,
+    private readonly name: string,
+    private readonly database: number,
+  ) {}
+
+  async run(send: Send): Promise<Reply> {
+    const { name, node } = this;
+    const databases = name === 'FLUSHALL' ? [...Array(node.settings.values.databases).keys()] : [this.database];
+    let count = 0;
+    let chosen: Reply = null;
+    for (const database of databases) {
+      for await (const page of this.pagesOf(database, send)) {
+        if (name.startsWith('FLUSH')) await send(database, ['UNLINK', ...page]);
+        const keys = page.filter((key) => !isLease(key));
+        count += keys.length;
+        // Each key that was seen so far has the same chance.
+        if (keys.length > 0) chosen = keys[node.world.random.below(count)] ?? chosen;
+      }
+    }
+    return name === 'DBSIZE' ? count : name === 'RANDOMKEY' ? chosen : 'OK';
+  }
+
+  async queue(pass: (words: readonly CommandArgument[]) => Promise<Reply>): Promise<Reply> {
+    const { database, name, node, tenant } = this;
+    const { routingKey } = tenant;
+    if (!name.startsWith('FLUSH')) {
+      const keys = ((await pass(['KEYS', tenant.addToPattern()])) as Buffer[]).filter((key) => !isLease(key));
+      return name === 'DBSIZE' ? keys.length : (keys[node.world.random.below(keys.length || 1)] ?? null);
+    }
+    const isInOneGroup = routingKey !== null || node.backends.ownersOf(database, 2).length === 1;
+    if (name === 'FLUSHALL' || !isInOneGroup)
+      throw new ReplyError(`ERR a tenant must send this ${name} outside of MULTI`);
+    return pass(['EVAL', DELETE_MATCHING, ...(routingKey === null ? [0] : [1, routingKey]), tenant.addToPattern()]);
+  }
+
+  private async *pagesOf(database: number, send: Send): AsyncIterable<Buffer[]> {
+    let cursor = '0';
+    do {
+      const words = ['SCAN', cursor, 'MATCH', this.tenant.addToPattern(), 'COUNT', PAGE_KEYS];
+      const [next, keys] = (await send(database, words)) as [Buffer, Buffer[]];
+      if (keys.length > 0) yield keys;
+      cursor = next.toString();
+    } while (cursor !== '0');
+  }
+}

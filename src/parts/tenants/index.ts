@@ -1,0 +1,6 @@
+/**
+ * tenants: how commands and replies change for a client whose keys and channels have a prefix. A gateway applies this to
+ * the commands of the client, and a data node to the calls of its scripts.
+ */
+export { confine, hasOnlyKeys, isHarmless, replyChangeOf, SWEEPS } from './rules';
+export { Tenant } from './tenant';
