@@ -48,6 +48,7 @@ const REJECTIONS: readonly Row[] = [
     () => 'Renew that certificate.',
   ],
   [/certificate has expired/, 'its TLS certificate has expired', () => 'Renew its tls-cert-file.'],
+  [/its certificate is for /, 'its TLS certificate is for another name', () => 'Use a name that the certificate has.'],
   [/not yet valid/, 'its TLS certificate is not valid yet', () => 'Compare the clocks of both machines.'],
   [
     /certificate purpose|unsupported certificate/,

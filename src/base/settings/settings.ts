@@ -190,7 +190,14 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
       if (entry === undefined) throw new CacheError('BAD_SETTING', `there is no setting '${name}'`);
       const isText = typeof (Array.isArray(value) ? value[0] : value) === 'string';
       const shown = isText ? [value].flat().join(' ') : entry.setting.format(value);
-      const parsed = parseTyped(entry.setting, wordsOf(entry, shown), this.store[entry.name], false);
+      let parsed = parseTyped(entry.setting, wordsOf(entry, shown), this.store[entry.name], false);
+      // A list has the words of one line, or else several lines of a setting that a file may repeat, such as `user`.
+      if (parsed instanceof Refusal && entry.setting.lines !== undefined && areLines(value))
+        parsed = value.reduce<unknown>(
+          (before, line, i) =>
+            before instanceof Refusal ? before : parseTyped(entry.setting, wordsOf(entry, line), before, i > 0),
+          this.store[entry.name],
+        );
       if (parsed instanceof Refusal) throw new CacheError('BAD_SETTING', `setting '${name}': ${parsed.reason}`);
       this.place(entry, parsed, 'line');
     }
@@ -390,4 +397,10 @@ function bytesOfName(name: string): Buffer {
   const bytes = Buffer.from(name);
   NAME_BYTES.set(name, bytes);
   return bytes;
+}
+
+function areLines(value: unknown): value is string[] {
+  return (
+    Array.isArray(value) && value.length > 1 && value.every((each) => typeof each === 'string' && each.includes(' '))
+  );
 }

@@ -7,6 +7,11 @@
  * it may or may not have been run; sent exactly once per command, and never for a command that was not sent.
  * CROSSSLOT and ERR: trying again does not help.
  */
+import { diagnose } from '../../net';
+
+/** The other failures, such as a closed connection, have many causes. */
+const OF_LOGIN = /PASS|NOAUTH|password|certificate|unknown ca|wrong version number/;
+
 export const VIEW_UNKNOWN = 'CLUSTERDOWN The cluster view is not known yet';
 export const SLOT_NOT_SERVED = 'CLUSTERDOWN Hash slot not served';
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
@@ -18,9 +23,10 @@ export function notSupported(name: string, reason: string): string {
   return `ERR ${name} is not supported by cache-proxy: ${reason}`;
 }
 
-/** The command was not sent. */
-export function unreachable(server: string): string {
-  return `CLUSTERDOWN server ${server} is unreachable`;
+/** The command was not sent. @param failure the last error of the connection; a wrong password or certificate is named */
+export function unreachable(server: string, failure = ''): string {
+  const { cause = '' } = diagnose(failure, { password: 'server-password', tls: 'tls-servers' }) ?? {};
+  return `CLUSTERDOWN server ${server} is unreachable${OF_LOGIN.test(failure) && cause !== '' ? `: ${cause}` : ''}`;
 }
 
 /** The command was not sent. @param reason the WRONGNODE error of the server */

@@ -5,7 +5,8 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { connect, keyPrefix, startGateway } from 'slotcache';
 import { Cluster } from '../../harness/cluster';
 import { build, endAll, ROOT } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
@@ -47,10 +48,10 @@ async function stop(): Promise<void> {
   await endAll();
 }
 
-async function runLibrary([program, ...args]: Command, database: number): Promise<void> {
-  const client = await cluster.proxies[0].connect();
-  await Promise.all([client.command('SELECT', database), client.command('FLUSHDB')]).finally(() => client.close());
-  await promisify(execFile)(program, args, { env: environmentFor(url(database)), timeout: PATIENCE_MS });
+async function runLibrary([program, ...args]: Command, database: number, address = url(database)): Promise<void> {
+  const client = await connect(address);
+  await client.command('FLUSHDB').finally(() => client.close());
+  await promisify(execFile)(program, args, { env: environmentFor(address), timeout: PATIENCE_MS });
 }
 
 const url = (database: number) => `redis://${cluster.proxies[0].address}/${database}`;
@@ -205,5 +206,33 @@ describe.skipIf(missing !== null)('a cluster of one group', () => {
         await expectKeysIn(2);
       }),
     );
+  });
+});
+
+describe.skipIf(missing !== null).each([
+  ['$:', 'whole'],
+  ['{$}:', 'spread'],
+])('two tenants with the prefix %s in one %s database', (form, mode) => {
+  let gateways: Awaited<ReturnType<typeof startGateway>>[] = [];
+
+  beforeAll(async () => {
+    await start([1, 2]);
+    if (mode === 'whole') await cachectl('databases set 1 whole');
+    const configServers = cluster.configs.map(({ address }) => address);
+    const gatewayOf = (name: string) =>
+      startGateway({ configServers, use: [keyPrefix(() => form.replace('$', name), { transparent: true })] });
+    gateways = await Promise.all(['ada', 'bob'].map(gatewayOf));
+  });
+  afterAll(() => Promise.all(gateways.map((each) => each.stop())).then(stop));
+
+  test.each(LIBRARIES)('$name works for both at once', async ({ command }) => {
+    await Promise.all(gateways.map((each) => runLibrary(command, 1, `${each.url}/1`)));
+  });
+
+  test.each(QUEUES)('each worker of $name runs only the jobs of its tenant', async (framework) => {
+    queues = gateways.map((each) => new RunningQueue(framework, 1, `${each.url}/1`));
+    onTestFinished(() => Promise.all(queues.splice(0).map((queue) => queue.stop())).then(() => undefined));
+    for (const queue of queues) queue.startWorker();
+    await expectEachJobOnce(() => queues.forEach((queue, i) => queue.send(10 + 10 * i)));
   });
 });

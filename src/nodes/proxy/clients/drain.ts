@@ -73,9 +73,6 @@ function mayClose({ isDeferred, parkedCommand, transaction, watch }: Session): b
   return !isDeferred && parkedCommand === null && transaction === null && watch === null;
 }
 
-/** A blocked client still gets an element that is on its way. */
 function close(session: Session): void {
-  if (session.closing || session.parkedCommand !== null) return;
-  session.closing = true;
-  if (!session.unblock(null)) session.wake();
+  if (!session.closing && session.parkedCommand === null) session.closeWhenAnswered();
 }

@@ -506,6 +506,12 @@ export class Session extends ClientState implements ConnectionHandler {
     this.kill();
   }
 
+  /** A blocked client still gets an element that is on its way. @internal */
+  closeWhenAnswered(): void {
+    this.closing = true;
+    if (!this.unblock(null)) this.wake();
+  }
+
   /** Closes at once, without sending waiting replies. */
   kill(): void {
     this.closing = this.isClosed = true;

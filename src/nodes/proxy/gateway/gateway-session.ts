@@ -62,6 +62,8 @@ export class GatewaySession extends RelaySession {
   private mutedCommands = 0;
   private sideSession: SideSession | null = null;
   private isProceeding = false;
+  /** No further command begins, and the connection ends after those that have. */
+  private isEnding = false;
   /** Whether middleware has sent a command after its reply, as for a load, and is still at work. */
   private looksAhead = false;
 
@@ -115,9 +117,10 @@ export class GatewaySession extends RelaySession {
     if (this.isProceeding || this.isClosed) return;
     this.isProceeding = true;
     const hasRetired = this.writeResults();
-    while (!this.waiting.isEmpty() && !this.closing && this.mayBegin(this.waiting.peekFront()!))
+    while (!this.waiting.isEmpty() && !this.closing && !this.isEnding && this.mayBegin(this.waiting.peekFront()!))
       this.begin(this.waiting.shift()!);
-    this.looksAhead &&= this.running.some(({ isLingering }) => isLingering);
+    this.closing ||= this.isEnding && this.running.length === 0;
+    this.looksAhead &&= !this.isEnding && this.running.some(({ isLingering }) => isLingering);
     if (this.looksAhead) this.enterEarly();
     this.isProceeding = false;
     if (hasRetired || this.outgoing.length > 0) this.node.turn.join(this);
@@ -266,6 +269,12 @@ export class GatewaySession extends RelaySession {
   }
 
   // ── failures, and the end ────────────────────────────────────────────────────────────────────────────────────
+
+  override closeWhenAnswered(): void {
+    if (this.running.length === 0) return super.closeWhenAnswered();
+    this.isEnding = true;
+    this.unblock(null);
+  }
 
   logFailure(error: unknown): void {
     const { node } = this;

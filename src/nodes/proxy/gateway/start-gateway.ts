@@ -1,12 +1,22 @@
 /**
  * startGateway: a proxy in this process, with the program's own middleware, routing, refusals and timing.
  */
-import { CacheError, checkOptions, demand, disposable, realWorld, type SettingsInput, type World } from '../../../base';
+import {
+  CacheError,
+  checkOptions,
+  daemonSettings,
+  demand,
+  disposable,
+  realWorld,
+  type SettingsInput,
+  type World,
+} from '../../../base';
 import { commands, type CommandSpec } from '../../../commands';
 import { addressOf, addressText, type Address } from '../../../net';
 import { parseServerUrl } from '../../../parts/external';
 import type { SlotId } from '../../../slots';
 import { ProxyNode } from '../proxy-node';
+import { dialByName } from '../servers/link';
 import { PROXY_SETTINGS, proxySettings, staticView } from '../settings';
 import { CommandHooks, type GatewayCommand } from './command-hooks';
 import type { Login } from './login';
@@ -32,7 +42,7 @@ export interface GatewayOptions<Server extends ServerAddress = ServerAddress> {
   readonly deny?: readonly string[];
   /** Called after a reply was written, with the time since its command arrived. */
   readonly onReply?: (command: GatewayCommand, durationMs: number) => void;
-  /** Any settings of cache-proxy. By default the gateway listens on 127.0.0.1 and a free port. */
+  /** The settings of cache-proxy, except those of its process. By default the gateway listens on 127.0.0.1 and a free port. */
   readonly settings?: SettingsInput<typeof PROXY_SETTINGS>;
 }
 
@@ -41,6 +51,7 @@ export interface RunningGateway extends AsyncDisposable {
   readonly port: number;
   readonly url: string;
   readonly node: ProxyNode;
+  /** Stops listening, and answers the commands that have begun, for at most `shutdown-timeout`. */
   stop(): Promise<void>;
 }
 
@@ -75,9 +86,13 @@ export async function startGateway<Server extends ServerAddress>(
     '`route` needs `servers`, because a cluster places its keys itself',
   );
   const settings = proxySettings();
-  const { addresses, login } = destinationOf(servers ?? configServers!, servers === undefined ? 'config' : 'server');
+  const { addresses, login, usesTls } = destinationOf(
+    servers ?? configServers!,
+    servers === undefined ? 'config' : 'server',
+  );
   settings.assign({ bind: ['127.0.0.1'], port: 0, ...login, ...options.settings });
   const { values } = settings;
+  refuseDaemonSettings(settings);
   demand(
     values['config-servers'].length + values.group.length === 0,
     'a gateway has `servers` or `configServers` instead of the settings group and config-servers',
@@ -93,7 +108,9 @@ export async function startGateway<Server extends ServerAddress>(
     return chosen === undefined ? undefined : firstSlots.get(textOf(chosen));
   };
   const denied = new Set(deny.flatMap(specsOf));
-  const node = new ProxyNode(world, settings);
+  const dial = usesTls ? dialByName(world, values) : undefined;
+  const node =
+    servers === undefined ? new ProxyNode(world, settings, undefined, dial) : new ProxyNode(world, settings, dial);
   if (use !== undefined) node.middleware = middlewareOf(use, '`use`');
   if (options.login !== undefined) node.useLogin(options.login, '`login`');
   if (view !== null) node.acceptView(view);
@@ -103,19 +120,44 @@ export async function startGateway<Server extends ServerAddress>(
     node.dispatch.review();
   }
   const address = await open(node);
+  let stopped: Promise<void> | undefined;
   return disposable({
     ...addressOf(addressText(address)),
-    url: `redis://${addressText(address)}`,
+    url: `${'port' in address && address.port === values['tls-port'] ? 'rediss' : 'redis'}://${addressText(address)}`,
     node,
-    stop: () => node.stop(),
+    stop: () => (stopped ??= stop(node)),
   });
 }
 
+/** These settings are about a process, and this one belongs to the program. */
+function refuseDaemonSettings(settings: ProxyNode['settings']): void {
+  const usual = proxySettings();
+  for (const name of [...Object.keys(daemonSettings()), 'workers']) {
+    const text = settings.getText(name);
+    // A gateway logs nothing by itself, and uses node:net.
+    if (text === usual.getText(name) || ['loglevel nothing', 'transport node'].includes(`${name} ${text}`)) continue;
+    const other = name.includes('log') ? ', or pass realWorld({ log }) as the second argument' : '';
+    throw new CacheError(
+      'BAD_SETTING',
+      `startGateway() has no setting '${name}': run 'cache-proxy --middleware'${other}`,
+    );
+  }
+}
+
+async function stop(node: ProxyNode): Promise<void> {
+  await new Promise<void>((resolve) => {
+    node.once('shutdown', resolve);
+    node.prepareToStop();
+  });
+  await node.stop();
+}
+
 async function open(node: ProxyNode): Promise<Address> {
-  const { port, 'tls-port': tlsPort } = node.settings.values;
+  const { bind, port, 'tls-port': tlsPort } = node.settings.values;
+  const host = bind[0].replace(/^-/, '').replace(/^\*$/, '0.0.0.0').replace('::*', '::');
   try {
     // The gateway needs its port when it registers with config servers.
-    if (port === 0 && tlsPort === 0) await node.listen({ host: '127.0.0.1', port: 0 });
+    if (port === 0 && tlsPort === 0) await node.listen({ host, port: 0 });
     await node.start();
   } catch (error) {
     await node.stop();
@@ -128,7 +170,7 @@ async function open(node: ProxyNode): Promise<Address> {
 function destinationOf(
   given: readonly ServerAddress[],
   kind: 'server' | 'config',
-): { addresses: string[]; login: object } {
+): { addresses: string[]; login: object; usesTls: boolean } {
   demand(
     Array.isArray(given) && given.length > 0,
     'servers are a list, each as host:port, as a URL or as { host, port }',
@@ -149,7 +191,7 @@ function destinationOf(
     ...(password !== '' && { [`${kind}-password`]: password }),
     ...(usesTls && { [kind === 'server' ? 'tls-servers' : 'tls-config']: true }),
   };
-  return { addresses: urls.map(({ address }) => addressText(address)), login };
+  return { addresses: urls.map(({ address }) => addressText(address)), login, usesTls };
 }
 
 function textOf(server: ServerAddress): string {

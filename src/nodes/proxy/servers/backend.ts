@@ -139,7 +139,7 @@ export class Backend extends Pipeline implements LinkOwner {
     if (!this.node.fence.allows(this.id)) return NO_LEASE + (this.node.controlPlane?.outageNote ?? '');
     if (this.failure.startsWith('WRONGNODE')) return wrongNode(this.id, this.group.id, this.failure);
     if (this === this.node.backends.held(this.protocol)) return SLOT_MOVING;
-    return this.group.state === 'serving' ? unreachable(this.id) : masterChanging(this.group.id);
+    return this.group.state === 'serving' ? unreachable(this.id, this.failure) : masterChanging(this.group.id);
   }
 
   /** Whether it is in a lane in which all clients begin. */
@@ -509,7 +509,7 @@ export class Backend extends Pipeline implements LinkOwner {
     this.endDrain();
     this.endWaitTimeout();
     this.endTimer();
-    this.drop({ unknown: outcomeUnknown(this.id), unsent: unreachable(this.id) });
+    this.drop({ unknown: outcomeUnknown(this.id), unsent: unreachable(this.id, this.failure) });
     this.node.backendClosed(this);
   }
 }

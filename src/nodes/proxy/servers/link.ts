@@ -9,7 +9,9 @@
  */
 import { asBuffer, type World } from '../../../base';
 import {
+  externalTls,
   latestClientTls,
+  namingOf,
   networkOf,
   Requests,
   type Address,
@@ -17,6 +19,7 @@ import {
   type ConnectionHandler,
   type TcpAddress,
   type TlsContext,
+  type TlsSettings,
 } from '../../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../../resp';
 import { serverCan, type Group, type Member } from '../../../slots';
@@ -191,14 +194,25 @@ export function errorOf({ buffer, start, end }: ReplyParser): string {
 
 /** Opens connections to the servers of the cluster, under TLS if the settings say so. */
 export function dialAsSet({ settings: { values }, world }: ProxyNode): Dial {
+  const context = recent(world, () => latestClientTls(values));
+  return dialUnder(world, () => (credentialsOf(values, false).usesTls ? context() : null));
+}
+
+/** For `rediss://`: the certificate must have the name of the host, and Node's authorities are trusted too. */
+export function dialByName(world: World, settings: TlsSettings): Dial {
+  return dialUnder(
+    world,
+    recent(world, () => ({ ...externalTls(settings, null, '', false), naming: (host) => namingOf([host]) })),
+  );
+}
+
+function recent(world: World, make: () => TlsContext): () => TlsContext {
   let known: { readonly context: TlsContext; readonly untilMs: number } | null = null;
-  return dialUnder(world, () => {
-    if (!credentialsOf(values, false).usesTls) return null;
+  return () => {
     const nowMs = world.clock.monotonicMs();
-    if (known === null || nowMs > known.untilMs)
-      known = { context: latestClientTls(values), untilMs: nowMs + CONTEXT_MS_MAX };
+    if (known === null || nowMs > known.untilMs) known = { context: make(), untilMs: nowMs + CONTEXT_MS_MAX };
     return known.context;
-  });
+  };
 }
 
 /** @param tlsNow returns null for a plain connection. If it throws, the attempt fails with that error */
