@@ -86,8 +86,12 @@ const RULES_BY_NAMES: Readonly<Record<string, Rule>> = {
     change: ({ args }, { isTransparent }) =>
       isTransparent && args.every((word) => PUBLIC_SETTINGS.test(word.toString('latin1', 0, 32))) ? {} : null,
   },
-  // Job queues and caches read the eviction policy in the section `memory`.
-  INFO: { change: (_, { isTransparent }) => ({ args: isTransparent ? [...INFO_SECTIONS, 'memory'] : INFO_SECTIONS }) },
+  // Frameworks fail without the eviction policy or the counters, so a transparent tenant sees those of the servers.
+  INFO: {
+    change: (_, { isTransparent }) => ({
+      args: isTransparent ? [...INFO_SECTIONS, 'clients', 'memory', 'stats'] : INFO_SECTIONS,
+    }),
+  },
 };
 
 const RULES = new Map(

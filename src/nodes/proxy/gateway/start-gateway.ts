@@ -132,7 +132,7 @@ export async function startGateway<Server extends ServerAddress>(
 /** These settings are about a process, and this one belongs to the program. */
 function refuseDaemonSettings(settings: ProxyNode['settings']): void {
   const usual = proxySettings();
-  for (const name of [...Object.keys(daemonSettings()), 'workers']) {
+  for (const name of [...Object.keys(daemonSettings()), 'memory-limit', 'workers']) {
     const text = settings.getText(name);
     // A gateway logs nothing by itself, and uses node:net.
     if (text === usual.getText(name) || ['loglevel nothing', 'transport node'].includes(`${name} ${text}`)) continue;
