@@ -5,7 +5,7 @@
  * eviction, or the queue exceeds its budget, the writer does the work at once. So plain values take only a small
  * share of the memory, however fast they arrive, whether from clients, a master, a move or a file.
  *
- * Three kinds of value stay plain: hot ones (hot-values.ts), strings that were changed in place, and those that do not shrink.
+ * Hot values (hot-values.ts) stay plain, and so do those that do not shrink. A hash that was changed may rest for longer.
  * A *sweep* over all keys does what the queue cannot: it finds the values that were there before their dictionary, renews
  * dictionaries, and makes all values plain once compression is off and they fit.
  *
@@ -153,7 +153,7 @@ export class Compression implements HotValueOwner {
     const { records } = this.keyspace;
     if (!records.hasForms(record)) return;
     if (!isEdit && form !== FORM_PLAIN) this.hot?.use(database);
-    if (isEdit && (form === FORM_EDITED || records.type(record) === TYPE_STRING)) {
+    if (isEdit && form === FORM_EDITED) {
       records.setForm(record, FORM_EDITED);
     } else if (form === FORM_WAITING) {
       records.setForm(record, form);
@@ -167,13 +167,12 @@ export class Compression implements HotValueOwner {
   editable(database: Database, record: Address): Address {
     const { records } = this.keyspace;
     if (!this.isActive || record === 0 || !records.hasForms(record)) return record;
-    if (records.isCompressed(record))
-      record = this.converter.expand(database, database.slot, database.hash | 0, record);
-    // Every hash is changed in place. So it stays plain only for a while, and only if the memory is not needed.
+    if (records.form(record) === FORM_PLAIN) this.added(database, record);
+    if (!records.isCompressed(record)) return record;
+    record = this.converter.expand(database, database.slot, database.hash | 0, record);
+    // Every hash is changed in place. So it stays plain for a while, but only if the memory is not needed.
     const mayStay = this.editedBytes < this.limitBytes * PLAIN_SHARE && this.usedBytes < this.limitBytes * AMPLE_SHARE;
-    if (records.type(record) === TYPE_STRING) {
-      records.setForm(record, FORM_EDITED);
-    } else if (mayStay && this.isOn) {
+    if (mayStay && this.isOn && records.type(record) !== TYPE_STRING) {
       records.setForm(record, FORM_EDITED);
       this.editedBytes += records.sizeOf(record);
       this.wantSweep(MINUTE_MS);
@@ -252,7 +251,7 @@ export class Compression implements HotValueOwner {
     const { records } = this.keyspace;
     if (database.keys.collectHash(slot, hash >>> 0, this.found) !== 1) return 0;
     let [record] = this.found;
-    if (!records.isCompressed(record)) return this.mayCompress(record) ? records.sizeOf(record) : 0;
+    if (!records.isCompressed(record)) return this.converter.isEligible(record) ? records.sizeOf(record) : 0;
     // A full cache gives a few keys for this. A node that evicts nothing must not begin to.
     if (!this.isEvicting && this.usedBytes + this.budgetBytes > this.limitBytes) return 0;
     try {
@@ -354,21 +353,13 @@ export class Compression implements HotValueOwner {
           else if (this.isOutdated(record)) converter.compress(database, slot, hash, record);
         } else if (!isHeld) {
           if (records.form(record) === FORM_WAITING) records.setForm(record, FORM_PLAIN);
-          if (!expands && this.mayCompress(record)) converter.compress(database, slot, hash, record);
+          if (!expands && this.converter.isEligible(record)) converter.compress(database, slot, hash, record);
         }
       }
     } catch (error) {
       ignoreShortage(error);
       this.wantSweep(0);
     }
-  }
-
-  private mayCompress(record: Address): boolean {
-    const { records } = this.keyspace;
-    return (
-      this.converter.isEligible(record) &&
-      (records.form(record) !== FORM_EDITED || records.type(record) !== TYPE_STRING)
-    );
   }
 
   private isOutdated(record: Address): boolean {
@@ -439,7 +430,7 @@ export class Compression implements HotValueOwner {
     return hashes.filter((_, i) =>
       records.isCompressed(found[i])
         ? state === 'expanding' || this.isOutdated(found[i])
-        : this.isOn && this.isWorthTrying(database) && this.mayCompress(found[i]),
+        : this.isOn && this.isWorthTrying(database) && this.converter.isEligible(found[i]),
     );
   }
 }

@@ -87,7 +87,7 @@ test('a hot key is plain until it has cooled', () => {
   expect(isCompressed('k1')).toBe(true);
 });
 
-test('a string that is changed in place stays plain until it is replaced, and a hash for a minute', () => {
+test('a string that is changed in place is soon compressed again, and a hash after a minute', () => {
   const { fill, isCompressed, pass, say } = start();
   const forms = () => ['k1', 'k2', 'k3', 'h1'].map(isCompressed);
   fill(200);
@@ -97,10 +97,27 @@ test('a string that is changed in place stays plain until it is replaced, and a 
   for (const line of ['APPEND k1 x', 'SETBIT k2 1 0', 'SETRANGE k3 0 x', 'HINCRBY h1 n 1', 'HINCRBY h1 n 1000'])
     say(line);
   pass();
-  expect(forms()).toEqual([false, false, false, false]);
-  say('SET k1', documentOf(1));
+  expect(forms()).toEqual([true, true, true, false]);
   pass(5, 20_000);
-  expect(forms()).toEqual([true, false, false, true]);
+  expect(forms()).toEqual([true, true, true, true]);
+});
+
+test.each(['APPEND # x', 'SETRANGE # 5 x', 'SETBIT # 9 1', 'BITFIELD # SET u8 8 65'])(
+  '%s on all keys evicts none',
+  (line) => {
+    const { fill, keyspace, pass, say } = start({ maxmemory: '2mb', 'maxmemory-policy': 'allkeys-lru' });
+    fill(2500, (i) => documentOf(i).padEnd(1500, 'text '));
+    pass();
+    for (let i = 0; i < 5000; i++) say(line.replace('#', `k${i % 2500}`));
+    expect(keyspace.eviction.evictedKeys).toBe(0);
+  },
+);
+
+test('strings that APPEND has built are compressed', () => {
+  const { pass, say, values } = start();
+  for (let i = 0; i < 200; i++) for (const part of ['x', documentOf(i)]) say(`APPEND k${i}`, part);
+  pass();
+  expect(values.count).toBe(200);
 });
 
 slowTest('random bytes are left alone, and documents after them are not', () => {
