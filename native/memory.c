@@ -1,11 +1,14 @@
 /*
- * Returns the memory of a buffer to the operating system, for which Node has no function. See src/base/discard.ts.
+ * Returns the memory of a buffer to the operating system, and tells what a socket takes. Node has no function for either.
+ * See src/base/discard.ts and src/net/socket-buffers.ts.
  */
 #define _GNU_SOURCE
 #include "values.h"
 
 #include <errno.h>
+#include <linux/sock_diag.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 /* Frees the pages that lie completely within a Uint8Array. They read as zeros afterwards. Returns 0 or a negative errno. */
@@ -29,11 +32,38 @@ static napi_value trimMalloc(napi_env env, napi_callback_info info) {
   return number(env, malloc_trim == NULL ? 0 : malloc_trim(0));
 }
 
+/* Writes the memory of a socket's send queue and receive queue into an Int32Array. Returns 0 or a negative errno. */
+static napi_value socketBytes(napi_env env, napi_callback_info info) {
+  size_t count = 2, length;
+  napi_value arguments[2];
+  napi_get_cb_info(env, info, &count, arguments, NULL, NULL);
+  uint32_t *sizes = elements(env, arguments[1], napi_int32_array, &length);
+  if (sizes == NULL || length < 2) return number(env, -EINVAL);
+  uint32_t all[SK_MEMINFO_VARS];
+  socklen_t size = sizeof all;
+  if (getsockopt((int)integer(env, arguments[0]), SOL_SOCKET, SO_MEMINFO, all, &size) < 0) return number(env, -errno);
+  /* TCP counts in the first of these fields, and a unix socket in the second. */
+  sizes[0] = all[SK_MEMINFO_WMEM_QUEUED] > 0 ? all[SK_MEMINFO_WMEM_QUEUED] : all[SK_MEMINFO_WMEM_ALLOC];
+  sizes[1] = all[SK_MEMINFO_RMEM_ALLOC];
+  return number(env, 0);
+}
+
+/* Makes a socket drop its unsent bytes when it is closed. Returns 0 or a negative errno. */
+static napi_value dropOnClose(napi_env env, napi_callback_info info) {
+  size_t count = 1;
+  napi_value argument;
+  napi_get_cb_info(env, info, &count, &argument, NULL, NULL);
+  struct linger none = {.l_onoff = 1, .l_linger = 0};
+  return number(env, setsockopt((int)integer(env, argument), SOL_SOCKET, SO_LINGER, &none, sizeof none) < 0 ? -errno : 0);
+}
+
 __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_env env, napi_value exports) {
   napi_property_descriptor methods[] = {
       {.utf8name = "dropPages", .method = dropPages},
       {.utf8name = "trimMalloc", .method = trimMalloc},
+      {.utf8name = "socketBytes", .method = socketBytes},
+      {.utf8name = "dropOnClose", .method = dropOnClose},
   };
-  napi_define_properties(env, exports, 2, methods);
+  napi_define_properties(env, exports, 4, methods);
   return exports;
 }

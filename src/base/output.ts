@@ -12,6 +12,7 @@
 import { buffers } from './buffers';
 import { copyBytes, EMPTY_BUFFER } from './bytes';
 import { assert } from './errors';
+import type { SharedBytes } from './shared-bytes';
 
 /** Standard chunk size: four times the replies of a pipeline of 64 small GETs. */
 const CHUNK_BYTES = 16 * 1024;
@@ -31,12 +32,18 @@ export interface ByteSink {
   write(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean;
   /** Takes the first `length` bytes without a view of them. Returns false if `write` must be used instead. */
   writeShort?(buffer: Uint8Array, length: number): boolean;
+  /** @internal Keeps bytes without a copy, and sends nothing more until `sendQueued`. */
+  queueShared?(bytes: Uint8Array, sent: () => void): void;
+  /** @internal */
+  sendQueued?(): void;
 }
 
 /** A chunk that is complete. */
 interface FullChunk {
   readonly buffer: Uint8Array;
   readonly length: number;
+  /** The owner of the buffer, if that is not this output. */
+  readonly shared?: SharedBytes;
 }
 
 export class Output {
@@ -88,6 +95,16 @@ export class Output {
     this.bytes(source, 0, source.length);
   }
 
+  /** @internal Appends bytes without a copy. */
+  share(shared: SharedBytes): void {
+    this.closeChunk();
+    this.buffer = EMPTY_BUFFER;
+    this.position = 0;
+    shared.retain();
+    (this.full ??= []).push({ buffer: shared.bytes, length: shared.bytes.length, shared });
+    this.fullBytes += shared.bytes.length;
+  }
+
   byte(value: number): void {
     this.reserve(1);
     this.buffer[this.position++] = value;
@@ -95,6 +112,9 @@ export class Output {
 
   private nextChunk(count: number): void {
     if (this.isSmall && this.length + count <= CHUNK_BYTES) return this.enlarge(2 * (this.position + count));
+    // More shared bytes may follow, and would leave a whole chunk almost empty.
+    if (this.full?.at(-1)!.shared !== undefined && this.position + count <= CHUNK_BYTES)
+      return this.enlarge(2 * (this.position + count));
     if (this.position > 0 || count > CHUNK_BYTES) Output.onGrowth?.(this, Math.max(count, LATER_CHUNK_BYTES));
     const { position } = this;
     const laterBytes = Math.min(Math.max(4 * this.length, LATER_CHUNK_BYTES), GROWN_CHUNK_BYTES_MAX);
@@ -136,15 +156,21 @@ export class Output {
     this.fullBytes = 0;
     this.position = 0;
     this.buffer = EMPTY_BUFFER;
-    if (full !== null) for (const chunk of full) send(sink, chunk.buffer, chunk.length);
+    if (full !== null) for (const chunk of full) sendFull(sink, chunk);
     if (position === 0) buffers.release(buffer);
     else send(sink, buffer, position);
+    if (full !== null) sink.sendQueued?.();
   }
 
   /** Writes the first `count` bytes to `sink` and keeps the rest. `count` must not exceed `length`. */
   flushFirst(sink: ByteSink, count: number): void {
     assert(count <= this.length, 'cannot flush more bytes than the output has');
     while (count > 0) {
+      const shared = this.full?.[0].shared;
+      if (shared !== undefined) {
+        this.moveFirst(shared.bytes.length);
+        shared.release();
+      }
       const { full, sentBytes } = this;
       const chunk = full === null ? this.buffer : full[0].buffer;
       const end = full === null ? this.position : full[0].length;
@@ -210,9 +236,9 @@ export class Output {
     other.position = 0;
   }
 
-  /** @internal Discards all but the first `length` bytes. */
+  /** @internal Discards all but the first `length` bytes. None of the others may be shared. */
   truncate(length: number): void {
-    while (this.full !== null && this.fullBytes >= length) {
+    while (this.full !== null && this.fullBytes >= length && this.full.at(-1)!.shared === undefined) {
       const last = this.full.pop()!;
       buffers.release(this.buffer);
       this.buffer = last.buffer;
@@ -224,7 +250,7 @@ export class Output {
 
   /** Discards the content. */
   clear(): void {
-    if (this.full !== null) for (const { buffer } of this.full) buffers.release(buffer);
+    if (this.full !== null) for (const { buffer, shared } of this.full) (shared?.release ?? sent)(buffer);
     buffers.release(this.buffer);
     this.full = null;
     this.fullBytes = 0;
@@ -242,6 +268,12 @@ export class Output {
     this.clear();
     return joined;
   }
+}
+
+function sendFull(sink: ByteSink, { buffer, length, shared }: FullChunk): void {
+  if (shared === undefined) send(sink, buffer, length);
+  else if (sink.queueShared !== undefined) sink.queueShared(buffer, shared.release);
+  else if (sink.write(buffer, shared.release)) shared.release();
 }
 
 /** Writes the first `length` bytes of a chunk, and releases the chunk as soon as the sink has taken them. */

@@ -57,6 +57,11 @@ export interface ProcessMemory {
   /** The limit of the container; null if there is none. */
   readonly limitBytes: number | null;
   residentBytes(): number;
+  /**
+   * @internal Returns what the kernel keeps for sockets, and asks them to stay within a budget.
+   * @param countsGroup whether all sockets of the container count
+   */
+  socketBytes?(budgetBytes: number, countsGroup: boolean): number;
   /** From now on memory matters more than speed. */
   economise?(): void;
 }

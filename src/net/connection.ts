@@ -7,6 +7,7 @@
  * their pool.
  */
 import type { ByteSink } from '../base';
+import type { KernelSocket } from './socket-buffers';
 
 export interface Connection extends ByteSink {
   /** "127.0.0.1:6379", "/tmp/redis.sock:0" or "memory:0", as CLIENT LIST shows it. */
@@ -16,6 +17,8 @@ export interface Connection extends ByteSink {
   readonly isLocal: boolean;
   /** Whether the connection is under TLS; absent on transports without it. */
   readonly isTls?: boolean;
+  /** @internal Only sockets have it. */
+  readonly kernel?: KernelSocket;
   /** Bytes written here that the operating system has not accepted yet. */
   readonly unsentBytes: number;
   /**

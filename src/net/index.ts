@@ -37,3 +37,4 @@ export {
 } from './tls-reload';
 export { diagnose, diagnoseAny, type LoginNames } from './diagnosis';
 export { certificateOf, newKey, signCertificate, type Certificate, type Party } from './x509';
+export { SOCKET_BUFFERS } from './socket-buffers';

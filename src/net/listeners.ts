@@ -10,6 +10,7 @@ import { CacheError, DAY_MS, type World } from '../base';
 import { addressText, type Address, type Connection, type ConnectionHandler, type Listener } from './connection';
 import type { ListenerSettings } from './listener-settings';
 import { memoryPair, type MemoryEnd } from './memory';
+import { PacedConnection } from './paced-connection';
 import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
 import { listenForTls, TlsGate } from './tls';
@@ -45,6 +46,13 @@ export class Listeners {
     readonly accept: (connection: Connection) => ConnectionHandler,
   ) {}
 
+  private readonly acceptSocket = (connection: Connection): ConnectionHandler => {
+    if (connection.kernel === undefined) return this.accept(connection);
+    const paced = new PacedConnection(connection, connection.kernel);
+    paced.handler = this.accept(paced);
+    return paced;
+  };
+
   /**
    * Opens all listeners of the settings, and from then on applies changes of the TLS settings. If it
    * rejects, no listener stays open: LISTEN_FAILED if a required address cannot be opened, BAD_SETTING
@@ -72,10 +80,12 @@ export class Listeners {
     const opened: Listener[] = [];
     try {
       if (port !== 0)
-        await this.openEach(bind, opened, (host) => networkOf(this.world).listen({ host, port }, options, this.accept));
+        await this.openEach(bind, opened, (host) =>
+          networkOf(this.world).listen({ host, port }, options, this.acceptSocket),
+        );
       if (unixsocket !== '' && !this.addresses.some((address) => addressText(address) === unixsocket)) {
         const mode = values.unixsocketperm === 0 ? {} : { mode: values.unixsocketperm };
-        opened.push(await listenOnPath(unixsocket, { backlog, ...mode }, this.accept));
+        opened.push(await listenOnPath(unixsocket, { backlog, ...mode }, this.acceptSocket));
       }
       const tlsPort = ports['tls-port'];
       if (tlsPort !== 0) {
@@ -129,7 +139,7 @@ export class Listeners {
       this.world.log('notice', `The native transport cannot handle TLS: ${reason}; using node:tls`);
     const first = serverTls(settings.values);
     this.tlsSettings = settings.values;
-    const gate = new TlsGate(first, { accept: this.accept, failed, fellBack });
+    const gate = new TlsGate(first, { accept: this.acceptSocket, failed, fellBack });
     this.stopTlsReload = reloadServerTls(this.world, settings.values, gate, first);
     followTls(settings, (context) => {
       gate.renew(context);
@@ -143,7 +153,7 @@ export class Listeners {
    * with LISTEN_FAILED.
    */
   async add(address: Address): Promise<Address> {
-    const listener = await networkOf(this.world).listen(address, {}, this.accept);
+    const listener = await networkOf(this.world).listen(address, {}, this.acceptSocket);
     this.listeners.push(listener);
     this.added.add(listener);
     return listener.address;

@@ -8,6 +8,7 @@ import { chmodSync } from 'node:fs';
 import type * as net from 'node:net';
 import { CacheError, widen } from '../base';
 import { addressText, type Address, type Connection, type ConnectionHandler, type Listener } from './connection';
+import { KernelSocket } from './socket-buffers';
 
 const READ_BUFFER_BYTES = 64 * 1024;
 export const readBuffer = widen(Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
@@ -34,6 +35,7 @@ export abstract class SocketConnection implements Connection {
   readonly remoteAddress: string;
   readonly localAddress: string;
   readonly isLocal: boolean;
+  readonly kernel: KernelSocket;
   handler!: ConnectionHandler;
   protected isClosed = false;
   /** The socket's own getters for this are too slow for each write. */
@@ -47,6 +49,12 @@ export abstract class SocketConnection implements Connection {
     this.remoteAddress = path === null ? hostAndPort(socket.remoteAddress, socket.remotePort) : `${path}:0`;
     this.localAddress = path === null ? hostAndPort(socket.localAddress, socket.localPort) : `${path}:0`;
     this.isLocal = path !== null || isLoopback(socket.remoteAddress ?? '');
+    // A socket of node:tls can be reset only through the one below it.
+    const { _handle: handle, _parent: below } = socket as { _handle?: { fd?: number }; _parent?: net.Socket };
+    const reset = (): unknown =>
+      path === null && !socket.destroyed && !socket.writableEnded && (below ?? socket).resetAndDestroy();
+    this.kernel = new KernelSocket(handle?.fd ?? -1, path === null, reset);
+    socket.once('close', () => this.kernel.close());
   }
 
   abstract get unsentBytes(): number;
@@ -92,6 +100,7 @@ export abstract class SocketConnection implements Connection {
 
   destroy(): void {
     this.isWritable = false;
+    this.kernel.close();
     this.socket.destroy();
   }
 }

@@ -43,11 +43,10 @@ class TcpConnection extends SocketConnection {
   /** Whether the last write had to wait. */
   private isBehind = false;
   private readonly drained = (): void => this.handler.drained?.();
-
-  override attach(handler: ConnectionHandler): void {
-    super.attach(handler);
-    this.socket.on('drain', this.drained);
-  }
+  /** The event 'drain' would come only after many bytes have waited. */
+  private readonly written = (): void => {
+    if (this.isBehind && this.isWritable && this.socket.writableLength === 0) this.drained();
+  };
 
   get unsentBytes(): number {
     return this.direct === null ? this.socket.writableLength : this.direct.unsentBytes;
@@ -75,7 +74,7 @@ class TcpConnection extends SocketConnection {
     if (!this.isWritable) return true;
     if (this.direct === null && HAS_NODE_INTERNALS && socket.writableLength === 0)
       this.direct = DirectWriter.of(socket, this.drained);
-    if (this.direct === null) return (this.stream ??= new StreamWriter(socket)).write(bytes, sent);
+    if (this.direct === null) return (this.stream ??= new StreamWriter(socket, this.written)).write(bytes, sent);
     const waiting = this.direct.write(bytes, sent);
     if (waiting < 0) {
       this.isWritable = false;

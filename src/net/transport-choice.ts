@@ -5,8 +5,10 @@
  * returned to the system, because `node` must load no addon.
  */
 import { CacheError, discardBy, realTimers, type Log, type Timers } from '../base';
-import { loadMemoryAddon } from './native/memory-addon';
+import { openAddon } from './native/addon';
+import { loadMemoryAddon, type MemoryAddon } from './native/memory-addon';
 import { NativeNetwork } from './native/network';
+import { SOCKET_BUFFERS } from './socket-buffers';
 
 export type Transport = 'native' | 'node';
 
@@ -25,6 +27,7 @@ export function useTransport(wanted: Transport | 'auto', log?: Log): Transport {
     const [dropPages, trimMalloc] = wanted === 'node' ? [null] : loadMemoryAddon();
     chosen = wanted === 'node' ? null : (loaded ??= new NativeNetwork());
     discardBy(dropPages, trimMalloc);
+    SOCKET_BUFFERS.addon = wanted === 'node' ? null : openAddon<MemoryAddon>('memory');
   } catch (cause) {
     const reason = `The native transport cannot be loaded: ${(cause as Error).message.split('\n')[0]}`;
     if (wanted === 'native') throw new CacheError('BAD_SETTING', reason, { cause });

@@ -8,6 +8,7 @@ import { RECOVERIES } from './admin';
 import { FILE_KINDS } from './flips';
 import { MISTAKES } from './health/mistakes';
 import { MEMORY_SCENARIOS } from './limits/memory';
+import { READ_SCENARIOS } from './limits/reads';
 import { POLICIES } from './server-process';
 import { SYNC_FAULTS } from './sync';
 
@@ -32,7 +33,10 @@ const ALL: readonly Row[] = [
 ];
 
 const DRILLS = rounds(IN_GATE, ALL);
-const LIMITS = rounds([], ['late-readers', 'burst', 'deaf-subscribers', 'mixed', ...Object.keys(MEMORY_SCENARIOS)]);
+const LIMITS = rounds(
+  [],
+  ['late-readers', 'burst', 'deaf-subscribers', 'mixed', ...Object.keys({ ...MEMORY_SCENARIOS, ...READ_SCENARIOS })],
+);
 
 test.for(DRILLS.flatMap(([name, variants, count]) => variants.map((variant) => [name, variant, count] as const)))(
   '%s %s keeps its promises',

@@ -27,13 +27,30 @@ export function numberAfter(name: string, text: string): number | undefined {
 
 /** The memory that this process may use; null if only the machine limits it. */
 export function memoryLimitBytes(): number | null {
+  // On Linux, Node would also report the soft limit of version 1, which is only a reservation.
+  if (process.platform === 'linux') return new Cgroup().memory()?.limitBytes ?? null;
   // Without a limit, Node reports 0 or a huge number.
-  const bytes = new Cgroup().memory()?.limitBytes ?? process.constrainedMemory();
+  const bytes = process.constrainedMemory();
   return bytes > 0 && bytes < totalmem() ? bytes : null;
 }
 
 export class Cgroup {
+  private socketFile: string | null | undefined;
+
   constructor(private readonly read = systemFile) {}
+
+  /** @internal What the sockets of this process's own group take. Returns null unless version 2 counts that. */
+  socketBytes(): number | null {
+    const bytesIn = (file: string): number | null => numberAfter('sock', this.read(file)) ?? null;
+    if (this.socketFile === undefined) {
+      const files = this.foldersOf('memory').map((folder) => `${folder}/memory.stat`);
+      // The root of a machine has no `memory.max`, and does not count its own sockets.
+      this.socketFile =
+        files.reverse().find((file) => bytesIn(file) !== null && this.read(file.replace(/stat$/, 'max')) !== '') ??
+        null;
+    }
+    return this.socketFile === null ? null : bytesIn(this.socketFile);
+  }
 
   /** Returns null if no limit is below the memory of the machine. Cached files do not count as used: Linux drops them. */
   memory(machineBytes = totalmem()): { limitBytes: number; usedBytes: number } | null {

@@ -1,8 +1,8 @@
 /**
  * MemoryAccount: keeps a process within `memory-limit`.
  *
- * The account is the resident size that the system reports. A sum of our own counters would miss the garbage of the heap
- * and what malloc keeps, and the kernel kills by the resident size. A measurement takes some microseconds. So it is repeated
+ * The account is the resident size that the system reports, and the buffers of sockets. A sum of our own counters would miss the garbage of the heap
+ * and what malloc keeps, and the kernel kills by these two. A measurement takes some microseconds. So it is repeated
  * only when enough time has passed, or enough bytes were announced, for the process to have come near the next mark.
  *
  * Three marks lie one *margin* apart below the limit. The owner decides what happens above each of them:
@@ -60,6 +60,8 @@ export class MemoryAccount {
   /** The last measurement, and the one before the node did any work. */
   usedBytes = 0;
   startBytes = 0;
+  /** The part of `usedBytes` that the kernel keeps for sockets. */
+  socketBytes = 0;
   isTight = false;
   isFull = false;
   isExhausted = false;
@@ -158,6 +160,7 @@ export class MemoryAccount {
     const known = { ...this.owner.parts(), heap: heapStatistics().total_heap_size };
     return {
       ...known,
+      sockets: this.socketBytes,
       other: Math.max(
         0,
         Object.values(known).reduce((rest, bytes) => rest - bytes, residentBytes()),
@@ -186,7 +189,12 @@ export class MemoryAccount {
   }
 
   private read(): void {
-    this.usedBytes = Math.max(this.world.memory!.residentBytes(), this.startBytes + (this.owner.reservedBytes ?? 0));
+    const { limitBytes, marginBytes } = this;
+    const memory = this.world.memory!;
+    const ownBytes = Math.max(memory.residentBytes(), this.startBytes + (this.owner.reservedBytes ?? 0));
+    const budgetBytes = Math.max(marginBytes, Math.min(4 * marginBytes, (tightBytesOf(limitBytes) - ownBytes) / 2));
+    this.socketBytes = memory.socketBytes?.(budgetBytes, limitBytes === memory.limitBytes) ?? 0;
+    this.usedBytes = ownBytes + this.socketBytes;
   }
 
   /** Returns what nobody uses. Both steps are too slow for each measurement. */

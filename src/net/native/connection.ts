@@ -7,6 +7,7 @@
  */
 import { realTimers } from '../../base';
 import type { Connection, ConnectionHandler } from '../connection';
+import { KernelSocket } from '../socket-buffers';
 import { hostAndPort, isLoopback } from '../sockets';
 import { READ, READ_BYTES_MAX, systemError, WOULD_BLOCK, WRITE, type Addon } from './addon';
 import type { Sender } from './outbox';
@@ -25,6 +26,7 @@ type State = 'open' | 'ending' | 'finishing' | 'closed';
 export class NativeConnection implements Connection, Polled, Sender {
   readonly remoteAddress: string;
   readonly isLocal: boolean;
+  readonly kernel: KernelSocket;
   addedInTurn = 0;
   isInOutbox = false;
   handler!: ConnectionHandler;
@@ -44,6 +46,7 @@ export class NativeConnection implements Connection, Polled, Sender {
     path: string | null,
   ) {
     this.addon = poller.addon;
+    this.kernel = new KernelSocket(fd, path === null);
     poller.add(fd, this);
     if (path === null) {
       const peer = this.addon.address(fd, true);
@@ -216,6 +219,7 @@ export class NativeConnection implements Connection, Polled, Sender {
     const { waiting } = this;
     this.state = 'closed';
     this.waiting = null;
+    this.kernel.close();
     this.poller.close(this.fd);
     realTimers.endOfTurn(() => {
       waiting?.clear();

@@ -1,5 +1,5 @@
 /**
- * The addon native/memory.c, which returns the pages of a buffer to the operating system.
+ * The addon native/memory.c, which returns the pages of a buffer to the operating system, and measures sockets.
  */
 import type { DropPages } from '../../base';
 import { openAddon } from './addon';
@@ -8,6 +8,9 @@ export interface MemoryAddon {
   /** Returns 0, or a negative errno. */
   readonly dropPages: (bytes: Uint8Array) => number;
   readonly trimMalloc: () => number;
+  /** Writes the bytes of the send queue and of the receive queue. */
+  readonly socketBytes: (fd: number, sizes: Int32Array) => number;
+  readonly dropOnClose: (fd: number) => number;
 }
 
 /** @throws Error if the addon does not run here */

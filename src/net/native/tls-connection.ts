@@ -64,6 +64,10 @@ export class NativeTlsConnection implements Connection, ConnectionHandler {
     return this.socket.localAddress;
   }
 
+  get kernel(): NativeConnection['kernel'] {
+    return this.socket.kernel;
+  }
+
   get unsentBytes(): number {
     return this.socket.unsentBytes;
   }

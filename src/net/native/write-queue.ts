@@ -36,12 +36,24 @@ export class WriteQueue {
   /** Copies at most one chunk. */
   copy(buffer: Uint8Array, start: number, end: number): void {
     let last = this.writes.peekBack();
-    if (last?.sent !== releaseChunk || last.end + end - start > CHUNK_BYTES) {
-      last = { bytes: buffers.take(CHUNK_BYTES), start: 0, end: 0, sent: releaseChunk };
+    if (last?.sent !== releaseChunk || last.end + end - start > last.bytes.length) {
+      // Between two kept writes, a whole chunk would stay almost empty.
+      const wanted = last === undefined ? CHUNK_BYTES : end - start + (last.sent === releaseChunk ? 2 * last.end : 0);
+      last = { bytes: buffers.take(Math.min(wanted, CHUNK_BYTES)), start: 0, end: 0, sent: releaseChunk };
       this.writes.push(last);
     }
     last.end = copyBytes(buffer, start, end, last.bytes, last.end);
     this.unsentBytes += end - start;
+  }
+
+  /** Moves the first `count` bytes to the start of `target`. */
+  moveTo(target: Uint8Array, count: number): void {
+    for (let at = 0; at < count;) {
+      const { bytes, end, start } = this.first!;
+      const part = Math.min(end - start, count - at);
+      at = copyBytes(bytes, start, start + part, target, at);
+      this.remove(part);
+    }
   }
 
   /** Removes bytes of the first write. Returns whether these were all of them. */

@@ -26,6 +26,7 @@ export class ProxyMemory implements AccountOwner {
 
   measured(): void {
     this.clients.measured();
+    this.node.tracing.tracking.measured(this.account, this.node.world);
   }
 
   parts(): Record<string, number> {

@@ -1,20 +1,21 @@
 /**
  * Broker: the subscribers of each channel and pattern, and the delivery of messages.
  *
- * A short message is encoded once and copied to each subscriber. Each pattern is matched against each message, as in Redis.
+ * Each pattern is matched against each message, as in Redis.
  *
  * A proxy may *listen* to slots instead of subscribing to their channels (see proxy/pushes/server-topics.ts).
  */
 import { Bytes, globMatch, NameMap, stringOfBytes } from '../../base';
 import { replyBulk } from '../../commands';
-import type { ReplyWriter } from '../../resp';
-import { COLLECTED_BYTES_MAX, type Pushes } from './replies/pushes';
+import type { Pushes } from './replies/pushes';
 import type { Session } from './session';
 import { SlotRules } from '../../slots';
 import { KEY_EVENT_PREFIX, NAME_BYTES_MAX, Subscriptions, TOPIC_KINDS, type TopicKind } from '../../parts/sessions';
 
 interface Topic {
   readonly subscribers: Set<Session>;
+  /** The subscribers without the proxies; null until they are needed. */
+  direct: Set<Session> | null;
   /** Null for a channel. */
   readonly pattern: Bytes | null;
 }
@@ -47,10 +48,15 @@ export class Broker {
     this.pushes.flush();
     let topic = this.topics[kind].get(name);
     if (topic === undefined) {
-      topic = { subscribers: new Set(), pattern: kind === 'pattern' ? new Bytes(Buffer.from(name, 'latin1')) : null };
+      topic = {
+        subscribers: new Set(),
+        direct: null,
+        pattern: kind === 'pattern' ? new Bytes(Buffer.from(name, 'latin1')) : null,
+      };
       this.topics[kind].set(name, topic);
     }
     topic.subscribers.add(session);
+    if (session.isDirect) topic.direct?.add(session);
     (session.subscriptions ??= new Subscriptions())[kind].add(name);
   }
 
@@ -58,13 +64,15 @@ export class Broker {
     if (session.subscriptions?.[kind].delete(name) !== true) return;
     this.pushes.flush();
     if (session.subscriptions.isEmpty) session.subscriptions = null;
-    const { subscribers } = this.topics[kind].get(name)!;
+    const { direct, subscribers } = this.topics[kind].get(name)!;
     subscribers.delete(session);
+    direct?.delete(session);
     if (subscribers.size === 0) this.topics[kind].delete(name);
   }
 
   /** @param digits 1 for each slot to listen to; empty for none */
   listen(session: Session, digits: string, rules: readonly string[]): void {
+    this.pushes.flush();
     for (const [key, { sessions }] of this.audiences) {
       sessions.delete(session);
       if (sessions.size === 0) this.audiences.delete(key);
@@ -108,46 +116,36 @@ export class Broker {
     for (const { digits, rules, sessions } of this.audiences.values()) {
       if (channel.length > NAME_BYTES_MAX || digits[rules.slotOf(buffer, start, end)] !== '1') continue;
       if (stringOfBytes(buffer, start, Math.min(end, start + KEY_EVENT_PREFIX.length)) === KEY_EVENT_PREFIX) break;
-      for (const session of sessions) {
-        if (topic?.subscribers.has(session) === true) continue;
-        // The rules of its user may have changed.
-        if (!session.user.maySubscribe('*', true)) session.kill();
-        const writer = this.pushes.to(session, message.length);
-        if (writer !== null) writeMessage(writer, type, null, channel, message);
-        count++;
-      }
+      // The rules of a user may have changed.
+      for (const session of sessions) if (!session.user.maySubscribe('*', true)) session.kill();
+      const receivers =
+        topic === undefined ? sessions : new Set([...sessions].filter((each) => !topic.subscribers.has(each)));
+      this.send(receivers, type, null, channel, message);
+      count += receivers.size;
     }
     return count;
   }
 
-  private deliver(
-    { pattern, subscribers }: Topic,
+  private deliver(topic: Topic, type: string, channel: Bytes, message: Bytes, isForAll: boolean): number {
+    const receivers = isForAll
+      ? topic.subscribers
+      : (topic.direct ??= new Set([...topic.subscribers].filter(({ isDirect }) => isDirect)));
+    if (receivers.size > 0) this.send(receivers, type, topic.pattern, channel, message);
+    return receivers.size;
+  }
+
+  private send(
+    receivers: ReadonlySet<Session>,
     type: string,
+    pattern: Bytes | null,
     channel: Bytes,
     message: Bytes,
-    isForAll: boolean,
-  ): number {
-    let { size } = subscribers;
-    if (isForAll && message.length <= COLLECTED_BYTES_MAX) {
-      writeMessage(this.pushes.toAll(subscribers), type, pattern, channel, message);
-      return size;
-    }
-    for (const session of subscribers) {
-      if (!isForAll && !session.isDirect) {
-        size--;
-        continue;
-      }
-      const writer = this.pushes.to(session, message.length);
-      if (writer !== null) writeMessage(writer, type, pattern, channel, message);
-    }
-    return size;
+  ): void {
+    const writer = this.pushes.begin(receivers);
+    writer.push(pattern === null ? 3 : 4);
+    replyBulk(writer, type);
+    if (pattern !== null) writer.bulk(pattern);
+    writer.bulk(channel);
+    this.pushes.end(message.buffer, message.start, message.end);
   }
-}
-
-function writeMessage(writer: ReplyWriter, type: string, pattern: Bytes | null, channel: Bytes, message: Bytes): void {
-  writer.push(pattern === null ? 3 : 4);
-  replyBulk(writer, type);
-  if (pattern !== null) writer.bulk(pattern);
-  writer.bulk(channel);
-  writer.bulk(message);
 }

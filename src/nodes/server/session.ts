@@ -615,6 +615,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
 
   private dropReplies(): void {
     this.out.clear();
+    this.heldPushes?.clear();
     this.replyHold?.byReplicas.clear();
   }
 

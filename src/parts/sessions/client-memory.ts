@@ -4,7 +4,8 @@
  * While memory is tight, long requests are read one at a time. If all grew together, none might ever become complete.
  * While it is full, none is read. If that lasts, or memory is exhausted, the clients that hold most are closed.
  */
-import { KIB, MIB, sum, type MemoryAccount, type World } from '../../base';
+import { KIB, MIB, SharedBytes, sum, type MemoryAccount, type World } from '../../base';
+import type { Connection } from '../../net';
 
 /**
  * The commands of a client wait while it has so many bytes of replies unread, and more than it has sent meanwhile. Without
@@ -22,6 +23,7 @@ export interface BufferingClient {
   readonly transaction: { readonly memoryBytes: number } | null;
   /** What the commands take that are in the middleware of a gateway. */
   readonly heldBytes?: number;
+  readonly connection: Connection;
   readonly unsentBytes: number;
   /** The part of `unsentBytes` that `kill` frees at once. */
   readonly out: { readonly length: number };
@@ -85,7 +87,9 @@ export class ClientMemory {
     const nowMs = this.node.world.clock.monotonicMs();
     if (!isTight || isExhausted || nowMs >= this.countAtMs) {
       const before = this.totalBytes;
-      this.totalBytes = isTight ? sum([...this.node.sessions.values()], bytesOf) : 0;
+      this.totalBytes = isTight
+        ? sum(Object.values(clientParts([...this.node.sessions.values()]))) + this.account.socketBytes
+        : 0;
       if (isFull && before - this.totalBytes > this.account.marginBytes) this.account.expectGarbage();
       this.countAtMs = isTight ? nowMs + REVIEW_EVERY_MS : 0;
     }
@@ -162,10 +166,18 @@ export class ClientMemory {
 
 /** The parts of the account that these clients have. */
 export function clientParts(clients: readonly BufferingClient[]): { requests: number; replies: number } {
-  const replies = sum(clients, ({ unsentBytes }) => unsentBytes);
-  return { requests: sum(clients, bytesOf) - replies, replies };
+  // Each receiver of a shared message counts all of it as unsent.
+  const ownBytes = Math.max(0, sum(clients, ({ unsentBytes }) => unsentBytes) - SharedBytes.usedBytes);
+  return { requests: sum(clients, requestBytesOf), replies: ownBytes + SharedBytes.storedBytes };
 }
 
-function bytesOf({ heldBytes = 0, parser, transaction, unsentBytes }: BufferingClient): number {
-  return parser.bufferedBytes + heldBytes + (transaction?.memoryBytes ?? 0) + unsentBytes;
+function requestBytesOf({ heldBytes = 0, parser, transaction }: BufferingClient): number {
+  return parser.bufferedBytes + heldBytes + (transaction?.memoryBytes ?? 0);
+}
+
+function bytesOf(client: BufferingClient): number {
+  const { kernel } = client.connection;
+  return (
+    requestBytesOf(client) + client.unsentBytes + (kernel === undefined ? 0 : kernel.sendBytes + kernel.receiveBytes)
+  );
 }

@@ -32,3 +32,4 @@ export { TrackingTable, type Tracker } from './tracking-table';
 export { trackingHandlers } from './tracking-handlers';
 export { waitHandlers } from './wait-handlers';
 export { ClientMemory, clientParts, UNREAD_BYTES_MAX } from './client-memory';
+export { FanOut } from './fan-out';

@@ -4,8 +4,19 @@
  * By default the node remembers who has read a key, and forgets it with the first invalidation. With BCAST it remembers
  * nothing, and sends all changed keys of a prefix at the end of the turn. As in Redis, the database of a key is
  * ignored.
+ *
+ * Near `memory-limit` the table *gives way*: it halves its size by invalidating its oldest keys, until memory is no longer tight.
  */
-import { HEAP, NameMap, stringOfBytes, type Bytes, type Setting, type Settings } from '../../base';
+import {
+  HEAP,
+  NameMap,
+  stringOfBytes,
+  type Bytes,
+  type MemoryAccount,
+  type Setting,
+  type Settings,
+  type World,
+} from '../../base';
 import {
   argumentString,
   findKeys,
@@ -23,6 +34,12 @@ import type { ReplyWriter } from '../../resp';
 const TABLE_BYTES_MAX = 128 * 1024 * 1024;
 /** Of a small heap, it takes this part of what clients may fill. */
 const TABLE_HEAP_PART = 0.25;
+/** It does not give way below this size. */
+const TABLE_BYTES_MIN = 512 * 1024;
+/** With its garbage and its spare capacity, it takes this multiple of the bytes that are counted. */
+const RESIDENT_FACTOR = 2;
+const GROW_AGAIN_MS = 30_000;
+const SHED_KEYS_PER_TURN = 2048;
 const BYTES_PER_KEY = 60;
 const BYTES_PER_READER = 20;
 const BYTES_PER_SET = 150;
@@ -58,7 +75,11 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
   readerCount = 0;
   readonly broadcasts = new Map<string, Broadcast<Client>>();
   private tableBytes = 0;
-  private readonly tableBytesMax = Math.min(TABLE_BYTES_MAX, HEAP.usableBytes * TABLE_HEAP_PART);
+  private tableBytesMax = tableBytesMax();
+  private isGivingWay = false;
+  /** Its size when it began to give way. */
+  private bytesBefore = 0;
+  private growAtMs = 0;
   private pendingBytes = 0;
   /** The clients whose last read was not remembered, and who have not been told yet. */
   private readonly unremembered = new WeakSet<Client>();
@@ -79,6 +100,7 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
   /** Begins tracking, or changes its options. Prefixes can only be added. */
   start(session: Client, tracker: Tracker): void {
     session.tracker = tracker;
+    this.tableBytesMax = Math.min(this.tableBytesMax, tableBytesMax());
     this.clients.add(session);
     for (const prefix of tracker.prefixes) {
       if (!this.broadcasts.has(prefix)) this.broadcasts.set(prefix, { clients: new Set(), pending: new NameMap() });
@@ -154,6 +176,39 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
       if (fits(0.999)) return;
       this.tellReaders(key, NO_CLIENT);
     }
+  }
+
+  /** @internal The memory that the table would give back. */
+  get spareBytes(): number {
+    return (
+      RESIDENT_FACTOR * (this.isGivingWay ? this.bytesBefore : this.tableBytes > TABLE_BYTES_MIN ? this.tableBytes : 0)
+    );
+  }
+
+  /** @internal Must be called after each measurement of the account. That may be within a command, so the work comes later. */
+  measured(account: MemoryAccount, { clock, timers }: World): void {
+    if (this.isGivingWay || this.clients.size === 0) return;
+    const nowMs = clock.monotonicMs();
+    if (!account.isTight && nowMs < this.growAtMs) return;
+    this.growAtMs = nowMs + GROW_AGAIN_MS;
+    this.tableBytesMax = Math.min(
+      tableBytesMax(),
+      account.isTight ? Math.max(TABLE_BYTES_MIN, this.tableBytes) : 2 * this.tableBytesMax,
+    );
+    if (!account.isTight || this.spareBytes === 0) return;
+    const goalBytes = Math.max(TABLE_BYTES_MIN, this.tableBytes / 2);
+    const shed = (): void => {
+      const stepBytes = (SHED_KEYS_PER_TURN * this.tableBytes) / (this.readerCount || 1);
+      this.tableBytesMax = Math.max(goalBytes, this.tableBytes - stepBytes);
+      this.evict();
+      this.isGivingWay = this.tableBytes > goalBytes;
+      if (this.isGivingWay) return timers.endOfTurn(shed);
+      account.expectGarbage();
+      account.invalidate();
+    };
+    this.bytesBefore = this.tableBytes;
+    this.isGivingWay = true;
+    timers.endOfTurn(shed);
   }
 
   private clearTable(): void {
@@ -240,6 +295,11 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
     });
     return true;
   }
+}
+
+/** The heap of a process with a memory limit is smaller, and that limit may change. */
+function tableBytesMax(): number {
+  return Math.min(TABLE_BYTES_MAX, HEAP.usableBytes * TABLE_HEAP_PART, HEAP.account?.marginBytes ?? Infinity);
 }
 
 function bytesOf(key: string, readers: number | Set<number>): number {

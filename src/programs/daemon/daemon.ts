@@ -36,7 +36,7 @@ import type {
   World,
 } from '../../base';
 import type { MetricsSource } from '../../parts/metrics';
-import { addressText, useNameCache, useTransport, type Address, type Transport } from '../../net';
+import { addressText, SOCKET_BUFFERS, useNameCache, useTransport, type Address, type Transport } from '../../net';
 import { isBackgroundProcess, isSupervised, reportListening, startInBackground, writePidFile } from './background';
 import { helpText } from './help';
 import { trimWhenIdle } from './idle-memory';
@@ -184,7 +184,12 @@ class DaemonProcess {
     let world = realWorld({
       log,
       timers: alignedTimers(realTimers, realClock),
-      memory: { limitBytes: memoryLimitBytes(), residentBytes: () => residentBytes(0), economise },
+      memory: {
+        limitBytes: memoryLimitBytes(),
+        residentBytes: () => residentBytes(0),
+        socketBytes: (...given) => SOCKET_BUFFERS.limit(...given),
+        economise,
+      },
     });
     if (faultFile) world = (await import('./faults/fault-layer')).withFaults(world, resolve(faultFile));
     for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => this.signalled(signal));

@@ -105,8 +105,8 @@ export abstract class ReplyQueue implements Flushable {
   }
 
   endPush(): void {
-    const { pushWriter, turn } = this.node;
-    if (pushWriter.out !== this.wire) this.keepLast(pushWriter.out);
+    const { pushWriter, scratch, turn } = this.node;
+    if (pushWriter.out === scratch) this.keepLast(scratch);
     turn.join(this);
   }
 

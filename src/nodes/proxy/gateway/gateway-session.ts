@@ -18,7 +18,7 @@
 import Denque from 'denque';
 import { asBuffer, HEAP, MIB, noHeapRoomFor, Output, sum } from '../../../base';
 import type { User } from '../../../parts/acl';
-import { decodeReply, encodeReplyLike, PushReply, replyTypes, type ReceivedCommand, type Reply } from '../../../resp';
+import { decodeReply, encodeReplyLike, PushReply, replyTypes, type ReceivedCommand, type Reply, type ReplyWriter } from '../../../resp';
 import { Flow } from '../clients/flow';
 import type { ProxyNode } from '../proxy-node';
 import { arrayOf, elementsOf, errorLine, isError, isNull } from '../servers/replies';
@@ -234,6 +234,16 @@ export class GatewaySession extends RelaySession {
       this.waitingPushBytes -= push.length;
       this.outgoing.constant(push);
     }
+  }
+
+  /** A push that nothing precedes or changes goes straight out, so that its receivers can share it. */
+  override beginPush(): ReplyWriter {
+    if (this.pushChanges.length + this.running.length + this.wire.length > 0 || this.head !== null)
+      return super.beginPush();
+    const { pushWriter } = this.node;
+    pushWriter.protocol = this.reply.protocol;
+    pushWriter.out = this.outgoing;
+    return pushWriter;
   }
 
   protected pushed(original: Buffer): void {

@@ -9,9 +9,10 @@
  * So a proxy states how many more subscribers it has, as a binary number: for each bit that is set, it subscribes to a
  * *marker* channel. Any proxy can then add them up, and the count of a proxy ends with its connection.
  */
-import { ascii, globMatch, HEAP, NameMap, noHeapRoomFor, stringOfBytes, type Bytes } from '../../../base';
-import { replyTypes, type ReplyParser } from '../../../resp';
+import { ascii, globMatch, HEAP, NameMap, noHeapRoomFor, stringOfBytes, type Bytes, type Output } from '../../../base';
+import type { ReplyParser } from '../../../resp';
 import {
+  FanOut,
   HEAP_BYTES_PER_SUBSCRIPTION,
   KEY_EVENT_PREFIX,
   NAME_BYTES_MAX,
@@ -41,7 +42,7 @@ const KINDS_OF_MESSAGES = new Map<string, TopicKind>([
   ['smessage', 'shard'],
 ]);
 
-export class Broker implements PushUser {
+export class Broker extends FanOut<Session> implements PushUser {
   readonly topics = {
     channel: new NameMap<string, Topic>(),
     pattern: new NameMap<string, Topic>(),
@@ -55,6 +56,7 @@ export class Broker implements PushUser {
   private isPlacing = false;
 
   constructor(private readonly node: ProxyNode) {
+    super(node);
     this.upstream = new PushLinks(node, this);
   }
 
@@ -100,12 +102,14 @@ export class Broker implements PushUser {
   }
 
   subscribe(session: Session, kind: TopicKind, name: string): void {
+    this.flush();
     this.topics[kind].get(name)!.subscribers.add(session);
     (session.subscriptions ??= new Subscriptions())[kind].add(name);
   }
 
   unsubscribe(session: Session, kind: TopicKind, name: string): void {
     if (session.subscriptions?.[kind].delete(name) !== true) return;
+    this.flush();
     if (session.subscriptions.isEmpty) session.subscriptions = null;
     this.topics[kind].get(name)!.subscribers.delete(session);
     this.release(kind, name);
@@ -138,18 +142,26 @@ export class Broker implements PushUser {
   pushed({ buffer, start, end }: ReplyParser): boolean {
     const parts = elementsOf(buffer.subarray(start, end));
     const [type, name] = parts;
-    const { memory } = this.node;
     const kind = KINDS_OF_MESSAGES.get(stringOfBytes(contentOf(type)));
     if (kind === undefined) return true;
     if (isTraceOfWait(parts)) return false;
-    for (const session of this.topics[kind].get(stringOfBytes(contentOf(name)))?.subscribers ?? []) {
-      if (session.closing || !memory.clients.admitPush(session, end - start)) continue;
-      const { out, protocol } = session.beginPush();
-      out.byte(protocol === 3 ? replyTypes.PUSH : replyTypes.ARRAY);
-      out.bytes(buffer, start + 1, end);
-      session.endPush();
-    }
+    const topic = this.topics[kind].get(stringOfBytes(contentOf(name)));
+    if (topic === undefined) return false;
+    const last = parts.at(-1)!;
+    const payload = contentOf(last);
+    this.begin(topic.subscribers).out.bytes(buffer, start, end - last.length);
+    this.end(payload, 0, payload.length);
+    // Middleware takes one push at a time.
+    if (this.node.middleware?.length) this.flush();
     return false;
+  }
+
+  protected outputOf(session: Session, bytes: number): Output | null {
+    return session.closing || !this.node.memory.clients.admitPush(session, bytes) ? null : session.beginPush().out;
+  }
+
+  protected override written(session: Session): void {
+    session.endPush();
   }
 
   interrupted(isOver: boolean, wasHealthy = false): void {

@@ -4,7 +4,7 @@
  * `maxmemory` limits the blocks of the arena, which are counted exactly. Near `memory-limit` (see MemoryAccount), the node
  * takes these steps, each only if those before it were not enough:
  *
- *   1. It compacts without pauses.
+ *   1. It compacts without pauses, and shrinks the table of tracked keys.
  *   2. It evicts below `maxmemory`, if its policy evicts at all. Large buffers of clients and walks are no reason for that.
  *   3. It stops reading long requests (ClientMemory), and lets writes wait (Throttle) while memory is being won back.
  *   4. It refuses writes, and any command whose result or reply would not fit.
@@ -113,7 +113,13 @@ export class NodeMemory implements AccountOwner {
   /** Whether a full process is going to have room again without help. */
   get isRecovering(): boolean {
     const { compactor, needsReclaim, walks } = this.node.keyspace;
-    return compactor.isRunning || needsReclaim || walks.isAny || this.clients.areLarge;
+    return (
+      compactor.isRunning ||
+      needsReclaim ||
+      walks.isAny ||
+      this.clients.areLarge ||
+      this.node.tracing.tracking.spareBytes > 0
+    );
   }
 
   /** Evicts keys until memory is within its limit or time is up. Returns false if the policy permits no more evictions. */
@@ -156,11 +162,15 @@ export class NodeMemory implements AccountOwner {
     const { account, clients, node } = this;
     const { arena, compactor } = node.keyspace;
     clients.measured();
+    node.tracing.tracking.measured(account, node.world);
     compactor.mayMove = account.usedBytes < (account.exhaustedBytes + account.limitBytes) / 2;
     const passingBytes = clients.totalBytes + sum(Object.values(node.throttle.parts()));
     const roomBytes =
-      tightBytesOf(account.limitBytes) - account.usedBytes + Math.max(0, passingBytes - account.marginBytes);
-    const arenaBytes = Math.min(arena.committedBytes, account.usedBytes - account.startBytes);
+      tightBytesOf(account.limitBytes) -
+      account.usedBytes +
+      Math.max(0, passingBytes - account.marginBytes) +
+      node.tracing.tracking.spareBytes;
+    const arenaBytes = Math.min(arena.committedBytes, account.usedBytes - account.socketBytes - account.startBytes);
     let fittingBytes = (arenaBytes + roomBytes) / DATA_FACTOR;
     // Garbage is collected only when memory is tight. Before that, it must not displace keys.
     if (!account.isTight) fittingBytes = Math.max(fittingBytes, this.fittingBytes);
