@@ -169,6 +169,12 @@ export function hasMasterRestarted(before: Group | null, now: Group | null): boo
   return before.master?.id === now.master?.id && before.masterRunId !== now.masterRunId;
 }
 
+/** A planned change is no failover. It raises the epoch by one when it begins, and lets commands in flight finish. */
+export function mayHaveFailedOver(before: Group, now: Group | null): boolean {
+  if (hasMasterRestarted(before, now)) return true;
+  return now !== null && now.epoch > before.epoch + Number(now.state === 'switching');
+}
+
 function isGroupState(state: unknown): state is GroupState {
   return state === 'serving' || state === 'switching' || state === 'failing-over';
 }

@@ -14,6 +14,7 @@ export {
   GROUP_MEMBERS_MAX,
   groupId,
   hasMasterRestarted,
+  mayHaveFailedOver,
   isHost,
   isIdentifier,
   isZone,

@@ -150,6 +150,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(N) in the receivers',
   },
+  'SLOTCACHE MISSED': {
+    usage: 'count',
+    flags: 'admin noscript no_multi loading stale fast no_auth allow_busy',
+    reply: 'OK',
+    does: 'Closes the subscribers that have missed messages of another node: the sum of 1 for channels, 2 for shard channels and 4 for proxies. It needs the permission for PSYNC.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) in the clients',
+  },
   'SLOTCACHE NUMBER': {
     usage: '',
     flags: 'noscript no_multi loading stale fast no_auth allow_busy',
@@ -176,6 +185,15 @@ export const SLOTCACHE_COMMANDS = {
     since: '7.2.0',
     notInRedis: true,
     cost: 'O(1)',
+  },
+  'SLOTCACHE REPEAT': {
+    usage: 'name',
+    flags: 'admin noscript no_multi loading stale',
+    reply: 'integer',
+    does: 'Sends a proxy its messages since this node has replaced the named master. Returns 0 if they are no longer kept.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) in the messages',
   },
   'SLOTCACHE ROUTED': {
     usage: 'version',

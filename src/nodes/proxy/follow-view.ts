@@ -1,11 +1,10 @@
 /**
  * What a new view means for the parts of a proxy, and for the commands and writes of its clients.
  */
-import { SLOT_COUNT, type ClusterView, type DualWrite, type SlotId } from '../../slots';
+import { mayHaveFailedOver, SLOT_COUNT, type ClusterView, type DualWrite, type SlotId } from '../../slots';
 import { copyFunctions } from './commands/functions';
 import { noteLostWrites } from './commands/wait';
 import type { ProxyNode } from './proxy-node';
-import { mayHaveFailedOver } from './servers/backend';
 
 /**
  * The router must already have the new view.

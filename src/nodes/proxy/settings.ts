@@ -62,7 +62,7 @@ const FEATURE_SETTINGS = {
   'metrics-show-keys': yesNo(false, {
     does: 'Shows the names of hot keys at `metrics-port`, instead of their CRC-32.',
   }),
-  'pubsub-gap': oneOf('ignore', ['ignore', 'close'], {
+  'pubsub-gap': oneOf('close', ['ignore', 'close'], {
     does: 'What happens to subscribers that may have missed messages because a master was lost.',
   }),
   'pubsub-copied-max': integer(10_000, {

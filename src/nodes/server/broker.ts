@@ -4,9 +4,13 @@
  * Each pattern is matched against each message, as in Redis.
  *
  * A proxy may *listen* to slots instead of subscribing to their channels (see proxy/pushes/server-topics.ts).
+ *
+ * After a planned switch, messages may be published at the new master before a proxy has subscribed there. So that master
+ * keeps its first messages for a while, and repeats them for each proxy that asks.
  */
-import { Bytes, globMatch, NameMap, stringOfBytes } from '../../base';
+import { Bytes, globMatch, MIB, NameMap, stringOfBytes } from '../../base';
 import { replyBulk } from '../../commands';
+import type { DataNode } from './data-node';
 import type { Pushes } from './replies/pushes';
 import type { Session } from './session';
 import { SlotRules } from '../../slots';
@@ -30,6 +34,21 @@ interface Audience {
 /** As a subscriber of this channel, a listener has the output limit of subscribers. */
 const LISTENERS = '__slotcache:listeners';
 
+/** The kinds of subscribers that may miss a message, as bits. Members send them to each other. */
+export const AT_CHANNELS = 1;
+export const AT_SHARDS = 2;
+export const AT_PROXIES = 4;
+
+const FIRST_MESSAGES_MS = 5000;
+const FIRST_MESSAGES_BYTES_MAX = 32 * MIB;
+const HEAP_BYTES_PER_MESSAGE = 400;
+
+interface FirstMessages {
+  readonly formerMaster: string;
+  readonly messages: [kind: 'channel' | 'shard', channel: Bytes, message: Bytes][];
+  roomBytes: number;
+}
+
 export class Broker {
   readonly topics = {
     channel: new NameMap<string, Topic>(),
@@ -37,11 +56,17 @@ export class Broker {
     shard: new NameMap<string, Topic>(),
   };
   private readonly audiences = new Map<string, Audience>();
+  private first: FirstMessages | null = null;
+  /** The only receiver, while the first messages are repeated. */
+  private latecomer: Session | null = null;
 
-  constructor(private readonly pushes: Pushes) {}
+  constructor(
+    private readonly node: DataNode,
+    private readonly pushes: Pushes,
+  ) {}
 
   get hasSubscribers(): boolean {
-    return this.topics.channel.size + this.topics.pattern.size > 0;
+    return this.topics.channel.size + this.topics.pattern.size > 0 || this.first !== null;
   }
 
   subscribe(session: Session, kind: TopicKind, name: string): void {
@@ -92,8 +117,53 @@ export class Broker {
     }
   }
 
+  /** The end of its connection is the only way to tell a subscriber that it may have missed a message. */
+  closeSubscribers(kinds: number, reason: string): void {
+    const sessions = [...this.node.sessions.values()].filter(
+      (session) => !session.isKilled && (kindsOf(session) & kinds) !== 0,
+    );
+    if (sessions.length > 0)
+      this.node.world.log('warning', `Closing ${sessions.length} subscribers that may have missed messages: ${reason}`);
+    for (const session of sessions) session.kill();
+  }
+
+  keepFirstMessages(formerMaster: string): void {
+    const { memory, world } = this.node;
+    const first = {
+      formerMaster,
+      messages: [],
+      roomBytes: Math.min(FIRST_MESSAGES_BYTES_MAX, memory.account.marginBytes),
+    };
+    this.first = first;
+    world.timers.after(FIRST_MESSAGES_MS, () => {
+      if (this.first === first) this.first = null;
+    });
+  }
+
+  /** Returns false unless this node has all messages since it has replaced that master. */
+  repeatFirstMessages(session: Session, formerMaster: string): boolean {
+    if (this.first?.formerMaster !== formerMaster) return false;
+    this.latecomer = session;
+    for (const each of this.first.messages) this.distribute(...each, true);
+    this.latecomer = null;
+    return true;
+  }
+
   /** Returns the number of deliveries. @param isForAll false if proxies get the message from another node */
   publish(kind: 'channel' | 'shard', channel: Bytes, message: Bytes, isForAll = true): number {
+    const { first, node } = this;
+    // A proxy that is still connected to a former master gets these messages from the new one.
+    if (node.controlPlane !== null && node.isReplica && node.dispatch.lastSession?.isFromMaster === true)
+      isForAll = false;
+    if (first !== null && isForAll) {
+      first.roomBytes -= channel.length + message.length + HEAP_BYTES_PER_MESSAGE;
+      if (first.roomBytes < 0) this.first = null;
+      else first.messages.push([kind, copyOf(channel), copyOf(message)]);
+    }
+    return this.distribute(kind, channel, message, isForAll);
+  }
+
+  private distribute(kind: 'channel' | 'shard', channel: Bytes, message: Bytes, isForAll: boolean): number {
     const { buffer, start, end } = channel;
     const topics = this.topics[kind];
     const topic =
@@ -141,11 +211,23 @@ export class Broker {
     channel: Bytes,
     message: Bytes,
   ): void {
-    const writer = this.pushes.begin(receivers);
+    const { latecomer } = this;
+    if (latecomer !== null && !receivers.has(latecomer)) return;
+    const writer = this.pushes.begin(latecomer === null ? receivers : new Set([latecomer]));
     writer.push(pattern === null ? 3 : 4);
     replyBulk(writer, type);
     if (pattern !== null) writer.bulk(pattern);
     writer.bulk(channel);
     this.pushes.end(message.buffer, message.start, message.end);
   }
+}
+
+function kindsOf({ isDirect, subscriptions }: Session): number {
+  if (subscriptions === null) return 0;
+  if (!isDirect) return AT_PROXIES;
+  return (subscriptions.countFor('channel') > 0 ? AT_CHANNELS : 0) | (subscriptions.shard.size > 0 ? AT_SHARDS : 0);
+}
+
+function copyOf({ buffer, start, end }: Bytes): Bytes {
+  return new Bytes(Buffer.from(buffer.subarray(start, end)));
 }

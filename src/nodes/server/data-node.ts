@@ -97,7 +97,7 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal */ readonly dispatch: Dispatch;
   /** @internal */ readonly limits: ProtocolLimits;
   /** @internal */ readonly memory: NodeMemory;
-  /** @internal */ readonly throttle: Throttle = new Throttle(this);
+  /** @internal */ readonly throttle: Throttle;
   /** @internal */ readonly periodicWork: PeriodicWork;
   /** @internal */ readonly hitEstimator: HitEstimator;
   /** @internal Runs internal work between two commands. */
@@ -133,7 +133,7 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal */ readonly access: AccessControl = new AccessControl(this);
   /** @internal */ readonly proxySessions: ProxySessions = new ProxySessions(this);
   /** @internal */ readonly pushes: Pushes = new Pushes(this);
-  /** @internal */ readonly broker: Broker = new Broker(this.pushes);
+  /** @internal */ readonly broker: Broker = new Broker(this, this.pushes);
   /** @internal */ readonly keyEvents: KeyEvents;
   /** @internal */ readonly tracing: Tracing;
   /** @internal */ readonly keySizes: KeySizes = new KeySizes(this);
@@ -188,6 +188,7 @@ export class DataNode extends DeprecatedDataNode {
     this.diskHold = new DiskHold(this.turn);
     this.limits = protocolLimitsOf(settings);
     bindAutoMemory(settings, world.log);
+    this.throttle = new Throttle(this);
     this.memory = new NodeMemory(this);
     bindEviction(settings, this.keyspace);
     bindCompression(this);

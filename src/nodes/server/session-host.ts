@@ -37,6 +37,8 @@ export interface SessionHost {
   readonly keyspace: Keyspace;
   readonly statistics: Statistics;
   readonly pushes: { flush(): void };
+  /** @internal */
+  readonly direct?: { readonly messages: { sessionEnding(session: Session): void } } | null;
   readonly journal: { readonly isPending: boolean };
   /** The number of changes to the data. */
   readonly changes: number;

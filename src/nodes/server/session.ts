@@ -604,6 +604,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
 
   closed(): void {
     this.runDeferred();
+    this.node.direct?.messages.sessionEnding(this);
     this.stopWaiting();
     this.closing = true;
     this.parser.stop();

@@ -48,6 +48,7 @@ export class Broker extends FanOut<Session> implements PushUser {
     pattern: new NameMap<string, Topic>(),
     shard: new NameMap<string, Topic>(),
   };
+  readonly resumes = true;
   readonly upstream: PushLinks;
   /** How often messages may have been missed. */
   gaps = 0;
@@ -139,12 +140,12 @@ export class Broker extends FanOut<Session> implements PushUser {
     this.servers.set(link, new ServerTopics(link, () => this.allTopics(), this.foreignSlotsOf(link)));
   }
 
-  pushed({ buffer, start, end }: ReplyParser): boolean {
+  pushed({ buffer, start, end }: ReplyParser, isRepeatedLater: boolean): boolean {
     const parts = elementsOf(buffer.subarray(start, end));
     const [type, name] = parts;
     const kind = KINDS_OF_MESSAGES.get(stringOfBytes(contentOf(type)));
     if (kind === undefined) return true;
-    if (isTraceOfWait(parts)) return false;
+    if (isRepeatedLater || isTraceOfWait(parts)) return false;
     const topic = this.topics[kind].get(stringOfBytes(contentOf(name)));
     if (topic === undefined) return false;
     const last = parts.at(-1)!;

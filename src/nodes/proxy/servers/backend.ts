@@ -15,7 +15,7 @@
  */
 import { assert, backOffMs, isFailpointOn, jitterMs } from '../../../base';
 import type { ReplyParser } from '../../../resp';
-import { hasMasterRestarted, type Group, type Member } from '../../../slots';
+import { hasMasterRestarted, mayHaveFailedOver, type Group, type Member } from '../../../slots';
 import { expectationOf } from '../../../parts/views';
 import type { Ticket } from '../clients/ticket';
 import { noteLostWrites } from '../commands/wait';
@@ -58,12 +58,6 @@ const DRAIN_MS = 1000;
 /** After these replies a server runs no further command of the connection. */
 const TURNED_AWAY = /^(?:WRONGNODE|STALEEPOCH) /;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
-
-/** A planned change is no failover. It raises the epoch by one when it begins, and lets commands in flight finish. */
-export function mayHaveFailedOver(before: Group, now: Group | null): boolean {
-  if (hasMasterRestarted(before, now)) return true;
-  return now !== null && now.epoch > before.epoch + Number(now.state === 'switching');
-}
 
 export class Backend extends Pipeline implements LinkOwner {
   state: BackendState = 'idle';

@@ -6,11 +6,11 @@
  * blocked one is interrupted by CLIENT UNBLOCK. Unlike closing the connection, that cannot lose an element.
  * At an external server without that command, clients block for a short time, again and again.
  */
-import type { Group, Member } from '../../../slots';
+import { mayHaveFailedOver, type Group, type Member } from '../../../slots';
 import type { Session } from '../clients/session';
 import { tooManyPinned, unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { mayHaveFailedOver, type Backend } from './backend';
+import type { Backend } from './backend';
 import type { Lane } from './lanes';
 import { epochOf, IDENTIFY, linkingOf, loginOf, numberingOf, routedOf } from './link';
 import { afterAwake, mayBeBusy } from './patience';

@@ -1,12 +1,16 @@
 /**
  * PushLinks: one RESP3 connection to each master, for messages or invalidations. They follow the view and reconnect.
  * They need no lease, because a push acknowledges nothing.
+ *
+ * Messages *resume* after a planned switch. The link to the former master is read to its end. Then the new master repeats all
+ * that was published there (SLOTCACHE REPEAT), so what it sends before that is ignored.
  */
 import type { ReplyParser } from '../../../resp';
-import type { Member } from '../../../slots';
+import { mayHaveFailedOver, type Group, type Member } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { linkingOf, loginOf } from './link';
 import { afterAwake } from './patience';
+import { integerOf } from './replies';
 import { SideLink } from './side-link';
 
 const RECONNECT_MS = 100;
@@ -14,9 +18,10 @@ const RECONNECT_MS = 100;
 const SYNC_MS_MAX = 1000;
 
 export interface PushUser {
+  readonly resumes?: boolean;
   /** Sends the first requests over a new link. */
   prepare(link: SideLink): void;
-  pushed(parser: ReplyParser): boolean;
+  pushed(parser: ReplyParser, isRepeatedLater: boolean): boolean;
   /**
    * Pushes of one server may have been missed. Called when its link is lost, and again when it is replaced.
    * @param wasHealthy the same master has answered the next attempt, so no failover explains the gap
@@ -30,6 +35,8 @@ export class PushLinks {
   private readonly prepared = new WeakSet<SideLink>();
   /** The masters whose last link had worked. */
   private readonly justLost = new Set<string>();
+  /** The groups of our own servers that were in a planned switch at the last view. */
+  private switching: readonly Group[] = [];
   private isWanted = false;
 
   constructor(
@@ -55,6 +62,7 @@ export class PushLinks {
       master !== null && this.links.has(master.id) ? master : [],
     );
     const masters = this.isWanted ? [...backends.masters, ...future, ...linked] : [];
+    if (this.user.resumes === true) this.followSwitches(masters);
     for (const [id, link] of this.links) if (!masters.some((master) => master.id === id)) link.close();
     for (const id of this.justLost) if (!masters.some((master) => master.id === id)) this.justLost.delete(id);
     for (const master of masters) if (!this.links.has(master.id)) this.open(master, isLate && !future.includes(master));
@@ -80,11 +88,37 @@ export class PushLinks {
     for (const link of links) link.request(['PING'], () => --missing === 0 && end());
   }
 
-  private open(master: Member, isLate: boolean): void {
+  private followSwitches(masters: readonly Member[]): void {
+    const { links, node, prepared } = this;
+    const { view } = node.router;
+    for (const before of this.switching) {
+      const former = links.get(before.master!.id);
+      const now = view.group(before.id);
+      const next = masters.find(({ id }) => id === now?.master?.id && !links.has(id));
+      if (former === undefined || next === undefined || !prepared.has(former) || mayHaveFailedOver(before, now))
+        continue;
+      links.delete(former.member.id);
+      this.open(next, true, former);
+    }
+    this.switching = view.groups.filter(({ engine, state }) => state === 'switching' && engine === 'slotcache');
+  }
+
+  /** Closes the former link. It tells `done` whether the pushes of the new one follow without a gap. */
+  private resume(link: SideLink, former: SideLink, done: (isWhole: boolean) => void): void {
+    let isDrained = false;
+    former.request(['PING'], () => (isDrained = !former.isClosed));
+    this.sync(() => {
+      former.close();
+      link.request(['SLOTCACHE', 'REPEAT', former.member.id], (reply) => done(isDrained && integerOf(reply) === 1));
+    }, [former, link]);
+  }
+
+  private open(master: Member, isLate: boolean, former: SideLink | null = null): void {
     const { links, node, prepared, user } = this;
     // The address of an external server stays the same when one of its masters is replaced.
     const wasHealthy = this.justLost.delete(master.id) && !node.external.isAt(master);
     const closed = (): void => {
+      if (links.get(master.id) !== link) return;
       links.delete(master.id);
       if (!this.isWanted) return;
       if (prepared.has(link)) user.interrupted(false);
@@ -94,14 +128,17 @@ export class PushLinks {
     const link = new SideLink(node, master, {
       greeting: [...loginOf(node, 3, master), ...linkingOf(node, master)],
       hasHeartbeat: true,
-      pushed: (parser) => user.pushed(parser),
+      pushed: (parser) => user.pushed(parser, former !== null && !prepared.has(link)),
       closed,
     });
     links.set(master.id, link);
     user.prepare(link);
-    link.request(['PING'], () => {
+    const ready = (isWhole: boolean): void => {
       prepared.add(link);
-      if (isLate && !link.isClosed) user.interrupted(true, wasHealthy);
-    });
+      if (!isWhole && former !== null) user.interrupted(false);
+      if (!isWhole && !link.isClosed) user.interrupted(true, wasHealthy);
+    };
+    if (former === null) link.request(['PING'], () => ready(!isLate));
+    else this.resume(link, former, ready);
   }
 }

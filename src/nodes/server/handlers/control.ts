@@ -43,7 +43,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -155,7 +155,24 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE MESSAGE'(call) {
     const { node } = call;
     if (!isFromMember(call)) return;
-    node.broker.publish(call.is(2, 'shard') ? 'shard' : 'channel', call.arg(4), call.arg(5), call.is(3, 'all'));
+    const kind = call.is(2, 'shard') ? 'shard' : 'channel';
+    const isForProxies = call.is(3, 'all');
+    node.direct?.messages.received(call.session, kind, isForProxies);
+    node.broker.publish(kind, call.arg(4), call.arg(5), isForProxies);
+  },
+
+  'SLOTCACHE MISSED'(call) {
+    if (!isFromMember(call)) return;
+    const kinds = call.integer(2);
+    if (Number.isNaN(kinds)) return;
+    call.node.direct?.messages.missed(call.session, kinds);
+    call.reply.ok();
+  },
+
+  'SLOTCACHE REPEAT'(call) {
+    const { node, reply, session } = call;
+    if (!session.isLink) return reply.error('NOPERM Only a proxy that has sent SLOTCACHE LINK can ask this.');
+    reply.integer(Number(node.broker.repeatFirstMessages(session, call.shortText(2))));
   },
 
   'SLOTCACHE NUMBER'({ node, reply, session }) {

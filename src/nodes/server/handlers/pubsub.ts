@@ -41,7 +41,9 @@ export const pubsubHandlers: Handlers<typeof pubsub, NodeHandler> = {
 };
 
 function publish(call: NodeCall, kind: 'channel' | 'shard'): void {
-  const { broker, direct, replication } = call.node;
+  const { broker, direct, memory, replication } = call.node;
+  const refusal = call.isReplay ? null : memory.refusalOfMessage(call.arg(2).length);
+  if (refusal !== null) return call.reply.error(refusal);
   const isForAll =
     direct === null || (!call.isReplay && direct.messages.send(kind, call.arg(1), call.arg(2), !call.session.isDirect));
   call.reply.integer(broker.publish(kind, call.arg(1), call.arg(2), isForAll));

@@ -36,6 +36,8 @@ const EVICTION_MS_MAX = 0.5;
 const KEY_BYTES_MIN = 16;
 /** Shorter commands and replies always fit into the last margin. */
 const UNCHECKED_BYTES_MAX = MIB;
+/** So many bytes of messages may wait while a failed disk stops the replication stream. */
+const STUCK_MESSAGE_BYTES_MAX = 64 * MIB;
 /** What an argument may take as an element of a collection, besides its bytes. */
 const ELEMENT_BYTES = 24;
 /** Eviction begins when only this share of the arena's segments is left. */
@@ -139,6 +141,16 @@ export class NodeMemory implements AccountOwner {
     return isWithin && !this.account.isExhausted ? null : this.refusalAfterEviction();
   }
 
+  /** A message that other nodes must get is refused if there is no room to keep it for them. */
+  refusalOfMessage(bytes: number): string | null {
+    const { direct, replication, states } = this.node;
+    if (direct === null && !replication.feeds.hasBacklog) return null;
+    if (states.misconfiguration !== null && replication.waitingMessageBytes > STUCK_MESSAGE_BYTES_MAX)
+      return states.misconfiguration;
+    const fits = bytes > UNCHECKED_BYTES_MAX ? this.account.hasRoom(3 * bytes) : !this.account.isExhausted;
+    return fits ? null : NO_ROOM_FOR_WRITE;
+  }
+
   /** The journal and the backlog have a copy each. */
   private fits({ argc, commandEnd, commandStart }: ReceivedCommand): boolean {
     return this.account.hasRoom(
@@ -164,7 +176,8 @@ export class NodeMemory implements AccountOwner {
     clients.measured();
     node.tracing.tracking.measured(account, node.world);
     compactor.mayMove = account.usedBytes < (account.exhaustedBytes + account.limitBytes) / 2;
-    const passingBytes = clients.totalBytes + sum(Object.values(node.throttle.parts()));
+    const passingBytes =
+      clients.totalBytes + (node.direct?.messages.unsentBytes ?? 0) + sum(Object.values(node.throttle.parts()));
     const roomBytes =
       tightBytesOf(account.limitBytes) -
       account.usedBytes +

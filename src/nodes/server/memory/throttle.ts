@@ -5,15 +5,16 @@
  * node it may also take the place of an evicted value that the walk still needs. These bytes are a *backlog*.
  *
  * Above half of its limit, only the clients that have added much to it wait. Above three quarters all writers wait, as they
- * do while the process is full and memory is being won back. Readers go on.
+ * do while the process is full and memory is being won back. Readers go on. Publishers wait if they are a cause, or by MessageFlow.
  *
  * No command waits longer than WAIT_MS_MAX, so that nobody takes the node for dead. A sink that takes nothing at all is
  * not waited for: its backlog then reaches the limit, and the walk fails.
  */
 import { KIB, MIB } from '../../../base';
-import { FLAG_READONLY, FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandSpec } from '../../../commands';
+import { FLAG_MAY_REPLICATE, FLAG_READONLY, FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandSpec } from '../../../commands';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
+import { MessageFlow } from './message-flow';
 
 const WAIT_MS_MAX = 1000;
 export const STALLED_MS_MAX = 5000;
@@ -37,6 +38,7 @@ export class Throttle {
   level: 'nobody' | 'causes' | 'writers' = 'nobody';
   /** The number of commands that have waited. */
   waits = 0;
+  readonly messages: MessageFlow;
 
   private readonly backlogs = new Map<WalkBacklog, { bytes: number; progress: number; movedMs: number }>();
   private readonly addedBytes = new Map<Session, number>();
@@ -47,7 +49,9 @@ export class Throttle {
   private reviewedBytes = 0;
   private isWakePlanned = false;
 
-  constructor(private readonly node: DataNode) {}
+  constructor(private readonly node: DataNode) {
+    this.messages = new MessageFlow(node);
+  }
 
   add(backlog: WalkBacklog): void {
     this.backlogs.set(backlog, { bytes: 0, progress: NaN, movedMs: 0 });
@@ -55,14 +59,17 @@ export class Throttle {
   }
 
   /** Whether a command must wait. If so, `proceed` of its session is called later. */
-  holds(session: Session, { flags }: CommandSpec, commandBytes: number): boolean {
+  holds(session: Session, { flags, name }: CommandSpec, commandBytes: number): boolean {
     this.count(session);
     const mayWrite = (flags & (FLAG_WRITE | FLAG_RUNS_SCRIPT)) !== 0;
+    // A write may publish a keyspace event.
+    const mayPublish = mayWrite || (flags & FLAG_MAY_REPLICATE) !== 0 || name === 'SLOTCACHE MESSAGE';
     // A read adds to the backlog if it finds a key that has expired.
     const isConcerned =
-      this.level !== 'nobody' &&
-      ((mayWrite && this.level === 'writers') ||
-        ((mayWrite || (flags & FLAG_READONLY) !== 0) && this.bytesOf(session) > LIGHT_BYTES_MAX));
+      (mayPublish && this.messages.sinks.size > 0 && this.messages.holds(session)) ||
+      (this.level !== 'nobody' &&
+        ((mayWrite && this.level === 'writers') ||
+          ((mayPublish || (flags & FLAG_READONLY) !== 0) && this.bytesOf(session) > LIGHT_BYTES_MAX)));
     const nowMs = this.node.statistics.measuredMs;
     const sinceMs = this.waiting.get(session);
     // A command that waits is copied.
@@ -78,9 +85,10 @@ export class Throttle {
 
   /** Charges what was added since the last call to the session that ran. @param next the one that runs now */
   count(next: Session | null): void {
-    const { journal, keyspace, memory } = this.node;
+    const { journal, keyspace, memory, replication } = this.node;
     const { lastSession } = this;
-    const bytes = journal.offset + keyspace.walks.preImageBytes + memory.overdrawnBytes;
+    const bytes =
+      journal.offset + replication.waitingMessageBytes + keyspace.walks.preImageBytes + memory.overdrawnBytes;
     if (lastSession !== null && bytes > this.countedBytes)
       this.addedBytes.set(lastSession, this.bytesOf(lastSession) + bytes - this.countedBytes);
     this.lastSession = next;
@@ -102,10 +110,16 @@ export class Throttle {
     const load = Math.max(this.highestLoad(), Number(memory.account.isFull && memory.isRecovering));
     this.reviewedBytes = this.countedBytes;
     this.level = load > 3 / 4 ? 'writers' : load > 1 / 2 ? 'causes' : 'nobody';
-    this.isActive = this.backlogs.size > 0 || this.waiting.size > 0 || this.level !== 'nobody';
+    const holdsPublishers = this.messages.review();
+    this.isActive =
+      this.backlogs.size + this.messages.sinks.size > 0 || this.waiting.size > 0 || this.level !== 'nobody';
     if (!this.isActive) this.addedBytes.clear();
     if (this.holdsMaster) replication.replicaRole.setPaused(true, this);
-    if (this.isWakePlanned || (this.level === 'nobody' && !this.holdsMaster)) return;
+    if (
+      this.isWakePlanned ||
+      (this.level === 'nobody' && !this.holdsMaster && !holdsPublishers && this.waiting.size === 0)
+    )
+      return;
     this.isWakePlanned = true;
     world.timers.after(REVIEW_EVERY_MS, () => this.wake());
   }
@@ -153,7 +167,7 @@ export class Throttle {
     if (!this.holdsMaster) replication.replicaRole.setPaused(false, this);
     for (const [session, sinceMs] of [...this.waiting].sort(([a], [b]) => this.bytesOf(a) - this.bytesOf(b))) {
       const mayGo = this.level === 'nobody' || (this.level === 'causes' && this.bytesOf(session) <= LIGHT_BYTES_MAX);
-      if (mayGo || nowMs - sinceMs >= WAIT_MS_MAX) session.proceed();
+      if ((mayGo && !this.messages.holds(session)) || nowMs - sinceMs >= WAIT_MS_MAX) session.proceed();
       if (session.deferral !== 'throttle') this.waiting.delete(session);
     }
   }

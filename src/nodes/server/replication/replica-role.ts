@@ -29,6 +29,7 @@ import {
   type LinkUser,
 } from '../../../parts/replication';
 import type { StreamPosition } from '../../../storage';
+import { AT_CHANNELS, AT_SHARDS } from '../broker';
 import type { DataNode } from '../data-node';
 import { SUPERUSER } from '../replay';
 import { Session } from '../session';
@@ -459,6 +460,8 @@ export class ReplicaRole implements Flushable {
     }
     this.error = '';
     this.replication.marks.forget();
+    if (link.wasConnected || node.controlPlane !== null)
+      node.broker.closeSubscribers(AT_CHANNELS | AT_SHARDS, 'this replica needed a full synchronisation');
     this.replication.history.follow(snapshotPosition.id);
     applier.resumeAt(snapshotPosition.offset);
     applier.select(database);

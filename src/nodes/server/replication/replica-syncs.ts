@@ -142,13 +142,19 @@ export class ReplicaSyncs {
     this.run = null;
   }
 
+  /** @internal Lets the throttle wait for the replicas that have fallen behind. */
+  reviewLag(): void {
+    for (const feed of this.replication.feeds.all)
+      if (!feed.isCatchingUp && isLagging(this.node, feed)) this.node.throttle.add(syncBacklog(this.node, feed, null));
+  }
+
   /** Ten times a second. */
   tick(): void {
     // Replicas may have been dropped whose connections are not closed yet.
     this.abandonIfUnused();
+    this.reviewLag();
     for (const [feed, session] of this.sessions) {
       feed.heardAtMs = session.lastActiveMs;
-      if (!feed.isCatchingUp && isLagging(this.node, feed)) this.node.throttle.add(syncBacklog(this.node, feed, null));
       if (feed.isAttached) this.node.checkOutputLimit(session);
     }
     this.startDueSnapshot();

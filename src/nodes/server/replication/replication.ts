@@ -32,8 +32,6 @@ import { ReplicaSyncs } from './replica-syncs';
 import { OlderReplicas } from './older-replicas';
 
 const TICK_MS = 100;
-/** More published messages do not reach the replicas while the stream cannot advance. */
-const WAITING_MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Address of a master. */
 export interface MasterAddress {
@@ -190,8 +188,10 @@ export class Replication {
   commit(): void {
     const { feeds, node, quorum, waits } = this;
     this.marks.commit();
-    if (this.messages.out.length > 0 && !node.journal.isPending && !node.areWritesPaused && !node.suspension.isActive) {
+    // A pause of writes holds PUBLISH too. So these messages came before it, and the next master must get them.
+    if (this.messages.out.length > 0 && !node.journal.isPending && !node.suspension.isActive) {
       feeds.insert(this.messages.out.take());
+      this.syncs.reviewLag();
     }
     if (quorum.isHolding && quorum.closeTurn()) waits.needsRequest = true;
     if (waits.needsRequest && !node.journal.isPending && !node.areWritesPaused) {
@@ -206,9 +206,13 @@ export class Replication {
   forwardMessage({ argc, buffer, starts, ends }: CommandArguments): void {
     const { messages } = this;
     this.marks.messages++;
-    if (this.isReplica || !this.feeds.hasBacklog || messages.out.length > WAITING_MESSAGE_BYTES_MAX) return;
+    if (this.isReplica || !this.feeds.hasBacklog) return;
     messages.array(argc);
     for (let i = 0; i < argc; i++) messages.bulkAt(buffer, starts[i], ends[i]);
+  }
+
+  /** @internal */ get waitingMessageBytes(): number {
+    return this.messages.out.length;
   }
 
   private acknowledged(): void {
@@ -280,6 +284,7 @@ export class Replication {
     const hadPosition = replicaRole.streamPosition !== null;
     replicaRole.stop();
     this.marks.promoted(hadPosition);
+    if (node.controlPlane !== null) node.broker.keepFirstMessages(`${this.master.host}:${this.master.port}`);
     this.master = null;
     this.saveMasterSetting('no', 'one');
     const { journal, persistence } = node;

@@ -8,17 +8,23 @@ import { Output } from '../../../base';
 import type { Turn } from '../../../net';
 import { FanOut, type ClientMemory } from '../../../parts/sessions';
 import { ReplyWriter } from '../../../resp';
+import type { MessageFlow } from '../memory/message-flow';
 import { TURN_OUTPUT_BYTES_UNCHECKED, type Session } from '../session';
 
 interface PushHost {
   readonly turn: Turn;
-  readonly dispatch: { readonly lastSession: Session | undefined };
+  readonly dispatch: {
+    readonly lastSession: Session | undefined;
+    readonly runningCall: { readonly session: Session } | null;
+  };
+  readonly throttle: { readonly messages: MessageFlow };
   readonly memory: { readonly clients: ClientMemory };
   checkOutputLimit(session: Session): void;
 }
 
 export class Pushes extends FanOut<Session> {
   private readonly writer = new ReplyWriter(new Output());
+  private publisher: Session | undefined;
 
   constructor(private readonly node: PushHost) {
     super(node);
@@ -39,6 +45,17 @@ export class Pushes extends FanOut<Session> {
     writer.out = out;
     writer.protocol = session.reply.protocol;
     return writer;
+  }
+
+  override begin(receivers: ReadonlySet<Session>): ReplyWriter {
+    const writer = super.begin(receivers);
+    this.publisher = this.node.dispatch.runningCall?.session;
+    return writer;
+  }
+
+  /** A proxy stands for many subscribers, so publishers wait for it. */
+  protected override written(session: Session): void {
+    if (session.isLink) this.node.throttle.messages.fed(session, this.publisher);
   }
 
   protected outputOf(session: Session, bytes: number): Output | null {

@@ -1,0 +1,89 @@
+/**
+ * A subscriber gets every message, or is closed.
+ */
+import { expect, onTestFinished, test } from 'vitest';
+import { MIB, realTimers } from '../../../../src/base';
+import { Client } from '../../../../src/net';
+import { startCluster, type TestCluster } from '../../../../src/public/testing';
+import { until } from '../../../harness/until';
+import { connect, IN_FIRST } from './cluster';
+
+const upTo = (length: number) => Array.from({ length }, (_, i) => i);
+const publish = (i: number, bytes = 0) => ['PUBLISH', IN_FIRST, String(i).padEnd(bytes)];
+const start = () => startCluster({ clusterClients: true, configs: 1, proxies: 2 });
+
+async function subscribe({ host, port }: { host: string; port: number }) {
+  const seen = { numbers: [] as number[], isClosed: false };
+  const client = await Client.connect({ host, port }, realTimers, {
+    push: ({ values }) => void seen.numbers.push(parseInt(String(values[2]))),
+    closed: () => void (seen.isClosed = true),
+  });
+  onTestFinished(() => client.close());
+  await client.command('HELLO', 3);
+  client.tell('SUBSCRIBE', IN_FIRST);
+  await until(() => seen.numbers.pop() !== undefined);
+  return seen;
+}
+
+async function expectAll(subscribers: Awaited<ReturnType<typeof subscribe>>[], count: number): Promise<void> {
+  await until(() => subscribers.every(({ isClosed, numbers }) => isClosed || numbers.includes(count - 1)));
+  expect(subscribers.map(({ isClosed }) => isClosed)).toEqual(subscribers.map(() => false));
+  for (const { numbers } of subscribers) expect(numbers).toEqual(upTo(count));
+}
+
+const everywhere = (cluster: TestCluster) =>
+  Promise.all(
+    (['1 replica', 2, '2 replica', 'proxy 1', 'proxy 2'] as const).map((name) => subscribe(cluster.node(name))),
+  );
+
+test.each(['a pipeline', 'a transaction'])('%s of 80 MiB on another channel displaces no message', async (kind) => {
+  await using cluster = await start();
+  const subscribers = await everywhere(cluster);
+  const { client } = await connect(cluster.node(1));
+  const commands = upTo(80).flatMap((i) => [['PUBLISH', 'other', Buffer.alloc(MIB)], publish(i)]);
+  await client.pipeline(kind === 'a pipeline' ? commands : [['MULTI'], ...commands, ['EXEC']]);
+  await client.pipeline([publish(80)]);
+  await expectAll(subscribers, 81);
+});
+
+test.each(['proxy 1', 1, '1 replica', 2] as const)(
+  'a switch costs no message from %s, and no connection',
+  async (name) => {
+    await using cluster = await start();
+    const subscribers = await everywhere(cluster);
+    const { client } = await connect(cluster.node(name));
+    const state = { count: 0, isOver: false };
+    const publishing = (async () => {
+      while (!state.isOver) await client.command(...publish(state.count++));
+    })();
+    for (let i = 0; i < 2; i++) {
+      await cluster.control('GROUP', 'SWITCH', 1);
+      await cluster.settled();
+    }
+    state.isOver = true;
+    await publishing;
+    await expectAll(subscribers, state.count);
+  },
+);
+
+test('publishers do not wait for a frozen member, and its subscribers are closed', async () => {
+  await using cluster = await start();
+  const [frozen, healthy] = [await subscribe(cluster.node('2 replica')), await subscribe(cluster.node(2))];
+  const { client } = await connect(cluster.node(1));
+  await client.pipeline([publish(0)]);
+  await expectAll([frozen], 1);
+  await cluster.freeze('2 replica');
+  for (let i = 1; i < 200; i++) await client.pipeline([['PUBLISH', 'other', Buffer.alloc(MIB)], publish(i)]);
+  await expectAll([healthy], 200);
+  await cluster.heal();
+  await until(() => frozen.isClosed || frozen.numbers.length === 200);
+  expect(frozen.numbers).toEqual(upTo(frozen.numbers.length));
+});
+
+test('a failover closes the subscribers of its replicas and of the proxies', async () => {
+  await using cluster = await start();
+  const subscribers = await everywhere(cluster);
+  await cluster.kill(1);
+  await cluster.settled();
+  await expect.poll(() => subscribers.map(({ isClosed }) => isClosed)).toEqual([true, false, false, true, true]);
+});
