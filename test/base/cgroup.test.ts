@@ -1,6 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { HostGauge } from '../../src/platform/agent/metrics';
-import { Cgroup, realWorld } from '../../src/base';
+import { Cgroup, memoryLimitBytes, realWorld } from '../../src/base';
 
 function cgroup(own: string, files: Record<string, string | number>): Cgroup {
   const all = new Map(Object.entries(files).map(([name, text]) => [`/sys/fs/cgroup/${name}`, `${text}\n`]));
@@ -50,4 +50,16 @@ test('finds no limit where none is below the machine', () => {
     }),
   ];
   for (const group of groups) expect([group.memory(), group.cpu(2)]).toEqual([null, null]);
+});
+
+test('only version 2 counts sockets, and not at the root of a machine', () => {
+  const stat = 'anon 1\nsock 8192';
+  expect(cgroup('0::/a/b\n', { 'a/memory.stat': stat, 'a/memory.max': 'max' }).socketBytes()).toBe(8192);
+  expect(cgroup('0::/\n', { 'memory.stat': stat }).socketBytes()).toBeNull();
+  expect(cgroup('4:memory:/\n', { 'memory/memory.stat': 'rss 1' }).socketBytes()).toBeNull();
+});
+
+test.runIf(process.platform === 'linux')('a reservation, which Node reports as a constraint, is no limit', () => {
+  using _ = vi.spyOn(process, 'constrainedMemory').mockReturnValue(4096);
+  expect(memoryLimitBytes()).not.toBe(4096);
 });

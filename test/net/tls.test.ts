@@ -136,7 +136,9 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
     const { node } = await start();
     await (await open()).command('PING');
     const [{ connection }] = node.sessions.values();
-    expect(connection.constructor.name).toBe(transport === 'native' ? 'NativeTlsConnection' : 'TlsConnection');
+    expect((Reflect.get(connection, 'inner') as object).constructor.name).toBe(
+      transport === 'native' ? 'NativeTlsConnection' : 'TlsConnection',
+    );
   });
 
   if (transport === 'native') for (const [name, check] of TLS_CONTRACT) test(name, () => check(anyServerTls()));

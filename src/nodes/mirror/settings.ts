@@ -22,7 +22,7 @@ const table = withSecretFiles({
   }),
   'memory-limit': memory(0, {
     immutable: true,
-    does: 'Resident memory that the daemon stays within; 0 for the limit of its container (cgroup).',
+    does: 'Resident memory and socket buffers that the daemon stays within; 0 for the limit of its container (cgroup).',
   }),
   'mirror-queue-bytes': memory(64 * MIB, {
     min: 1024,

@@ -149,7 +149,7 @@ const table = {
   }),
   'memory-limit': memory(0, {
     immutable: true,
-    does: 'Resident memory that the daemon stays within, with all its workers; 0 for the limit of its container (cgroup).',
+    does: 'Resident memory and socket buffers that the daemon stays within, with all its workers; 0 for the limit of its container (cgroup).',
   }),
   databases: integer(16, {
     min: 1,

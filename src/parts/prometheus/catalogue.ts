@@ -216,7 +216,7 @@ export const CATALOGUE = {
     build_info: gauge('info', 'The version of slotcache.', 'version'),
     certificate_expiry_timestamp_seconds: gauge('Unix time', 'When the certificate of the TLS port ends.'),
     memory_limit_bytes: gauge('bytes', 'The limit that a data node, proxy or mirror stays within; 0 for none.'),
-    memory_bytes: gauge('bytes', 'What its resident memory is used for.', 'part'),
+    memory_bytes: gauge('bytes', 'What its memory is used for.', 'part'),
     memory_full: gauge('boolean', 'Whether it is so near that limit that work waits or is refused.'),
     uptime_seconds: gauge('seconds', 'The age of the process when its metrics were read.'),
   },

@@ -168,7 +168,8 @@ export class Broker extends FanOut<Session> implements PushUser {
   interrupted(isOver: boolean, wasHealthy = false): void {
     if (!isOver) this.gaps++;
     if (!isOver || (!wasHealthy && this.node.settings.values['pubsub-gap'] !== 'close')) return;
-    for (const session of this.node.sessions.values()) if (session.isSubscriber) session.kill();
+    for (const session of this.node.sessions.values())
+      if (session.isSubscriber && session.mode !== 'sentinel') session.kill();
   }
 
   private setCount(kind: TopicKind, name: string, change: (count: number) => number): Topic {

@@ -47,7 +47,7 @@ const maxmemory: Setting<number> = {
 export const MEMORY_SETTINGS = {
   maxmemory,
   'memory-limit': memory(0, {
-    does: 'Resident memory that the daemon stays within, and from which `maxmemory auto` is computed; 0 for the limit of its container (cgroup).',
+    does: 'Resident memory and socket buffers that the daemon stays within, and from which `maxmemory auto` is computed; 0 for the limit of its container (cgroup).',
   }),
   'value-compression': yesNo(false, {
     does: 'Compresses strings and small hashes in memory, with dictionaries that the node learns from its own values.',
