@@ -48,6 +48,17 @@ static napi_value socketBytes(napi_env env, napi_callback_info info) {
   return number(env, 0);
 }
 
+/* Fixes the size of a socket's receive buffer. Returns 0 or a negative errno. */
+static napi_value limitReceiving(napi_env env, napi_callback_info info) {
+  size_t count = 2;
+  napi_value arguments[2];
+  napi_get_cb_info(env, info, &count, arguments, NULL, NULL);
+  /* Linux doubles the number. */
+  int half = (int)(integer(env, arguments[1]) / 2);
+  int result = setsockopt((int)integer(env, arguments[0]), SOL_SOCKET, SO_RCVBUF, &half, sizeof half);
+  return number(env, result < 0 ? -errno : 0);
+}
+
 /* Makes a socket drop its unsent bytes when it is closed. Returns 0 or a negative errno. */
 static napi_value dropOnClose(napi_env env, napi_callback_info info) {
   size_t count = 1;
@@ -62,8 +73,9 @@ __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_e
       {.utf8name = "dropPages", .method = dropPages},
       {.utf8name = "trimMalloc", .method = trimMalloc},
       {.utf8name = "socketBytes", .method = socketBytes},
+      {.utf8name = "limitReceiving", .method = limitReceiving},
       {.utf8name = "dropOnClose", .method = dropOnClose},
   };
-  napi_define_properties(env, exports, 4, methods);
+  napi_define_properties(env, exports, 5, methods);
   return exports;
 }

@@ -7,7 +7,7 @@
  *
  * No event tells when the kernel has sent something, so a timer asks for the connections that are at their quota.
  */
-import { buffers, KIB, realClock, realTimers } from '../base';
+import { buffers, HEAP, KIB, realClock, realTimers } from '../base';
 import type { Connection, ConnectionHandler } from './connection';
 import { WriteQueue } from './native/write-queue';
 import { QUOTA_BYTES_MIN, SOCKET_BUFFERS, type KernelSocket } from './socket-buffers';
@@ -16,6 +16,7 @@ const PIECE_BYTES = 64 * KIB;
 /** node:tls keeps two copies of each piece until the next turn. */
 const TLS_PIECE_BYTES = 16 * KIB;
 const COPIED_BYTES_MAX = 4 * KIB;
+const LONG_READ_BYTES = 16 * KIB;
 const STALLED_MS = 100;
 const RETRY_MS_MAX = 500;
 
@@ -141,10 +142,13 @@ export class PacedConnection implements Connection, ConnectionHandler {
   }
 
   received(buffer: Uint8Array, start: number, end: number): void {
+    if (end - start >= LONG_READ_BYTES) SOCKET_BUFFERS.noteLongRead(this.kernel, end - start);
     this.handler.received(buffer, start, end);
   }
 
   drained(): void {
+    // node:tls makes garbage of what it sends, also while no command makes the account measure.
+    if (this.waiting !== null) HEAP.account?.hasRoom(0);
     this.sendQueued();
     if (this.ending === null && this.unsentBytes === 0) this.handler.drained?.();
   }

@@ -14,6 +14,9 @@ import type { MemoryAddon } from './native/memory-addon';
 export const QUOTA_BYTES_MIN = 8 * KIB;
 /** The n-th busy socket gets an n-th of this share of the budget, so a thousand that begin in turn stay within it. */
 const QUOTA_SHARE = 1 / 8;
+/** Linux lets the receive buffer of a fast sender grow to about this size. */
+const GROWN_RECEIVE_BYTES = 2 * MIB;
+const RECEIVE_BYTES_MIN = 256 * KIB;
 const BUSY_MS = 200;
 const NEGLIGIBLE_BYTES = 2 * MIB;
 const PAGE_BYTES = 4 * KIB;
@@ -30,6 +33,7 @@ export class KernelSocket {
   /** What was written since then. */
   addedBytes = 0;
   busyPeriod = -1;
+  isReceivingLimited = false;
   inode: number | null = null;
 
   /** @param reset makes the following close drop the unsent bytes, which Linux would else keep for minutes */
@@ -88,6 +92,15 @@ class SocketBuffers {
   add(socket: KernelSocket, bytes: number): void {
     socket.addedBytes += bytes;
     this.freeBytes -= bytes;
+  }
+
+  /** The receive buffers of many fast senders would all fill at once when the node stops reading, so they must not grow. */
+  noteLongRead(socket: KernelSocket, bytes: number): void {
+    this.freeBytes -= bytes;
+    const shareBytes = this.budgetBytes / this.countBusy(socket);
+    if (shareBytes >= GROWN_RECEIVE_BYTES || socket.isReceivingLimited) return;
+    socket.isReceivingLimited = true;
+    this.addon?.limitReceiving(socket.descriptor, Math.max(RECEIVE_BYTES_MIN, shareBytes / 2));
   }
 
   private countBusy(socket: KernelSocket): number {

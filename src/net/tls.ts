@@ -32,7 +32,7 @@ import { nativeNetwork } from './transport-choice';
 /** Longest duration of a handshake; a peer that needs longer is disconnected. */
 const HANDSHAKE_MS_MAX = 30_000;
 /**
- * Writes up to this length, one chunk of the output pool, are copied, so that the caller can reuse its chunk at once.
+ * Writes below this length, one chunk of the output pool, are copied, so that the caller can reuse its chunk at once.
  */
 const COPIED_BYTES_MAX = 16 * 1024;
 
@@ -55,7 +55,7 @@ class TlsConnection extends SocketConnection {
     if (this.isClosed || socket.destroyed || socket.writableEnded) return true;
     // node:tls reports only later that it has taken the bytes. Small writes are copied, because with many clients
     // that is cheaper than to do without a chunk until then.
-    if (bytes.length > COPIED_BYTES_MAX) return this.stream.write(bytes, sent);
+    if (bytes.length >= COPIED_BYTES_MAX) return this.stream.write(bytes, sent);
     this.stream.write(Buffer.from(asBuffer(bytes)));
     return true;
   }

@@ -10,6 +10,7 @@ export interface MemoryAddon {
   readonly trimMalloc: () => number;
   /** Writes the bytes of the send queue and of the receive queue. */
   readonly socketBytes: (fd: number, sizes: Int32Array) => number;
+  readonly limitReceiving: (fd: number, bytes: number) => number;
   readonly dropOnClose: (fd: number) => number;
 }
 
