@@ -218,7 +218,7 @@ export class Broker {
     replyBulk(writer, type);
     if (pattern !== null) writer.bulk(pattern);
     writer.bulk(channel);
-    this.pushes.end(message.buffer, message.start, message.end);
+    this.pushes.end(message.buffer, message.start, message.end, pattern !== null);
   }
 }
 

@@ -49,10 +49,11 @@ export abstract class FanOut<Client extends { readonly reply: ReplyWriter }> imp
     return collected;
   }
 
-  end(buffer: Uint8Array, start: number, end: number): void {
+  /** @param isForPattern many other patterns may get the same payload, so it is shared even for one receiver */
+  end(buffer: Uint8Array, start: number, end: number, isForPattern: boolean): void {
     if (end - start <= COLLECTED_BYTES_MAX) return this.collected.bulkAt(buffer, start, end);
     this.collected.raw(ascii(`$${end - start}\r\n`));
-    this.pass(this.receivers!, buffer.subarray(start, end));
+    this.pass(this.receivers!, buffer.subarray(start, end), isForPattern);
   }
 
   flush(): void {
@@ -67,14 +68,14 @@ export abstract class FanOut<Client extends { readonly reply: ReplyWriter }> imp
     return (this.payload = new SharedBytes(payload, 0, payload.length));
   }
 
-  private pass(receivers: ReadonlySet<Client>, payload: Uint8Array | null): void {
+  private pass(receivers: ReadonlySet<Client>, payload: Uint8Array | null, mustShare = false): void {
     const { out: collected } = this.collected;
     const { length } = collected;
     const bytes = length === collected.position ? collected.buffer : collected.take();
-    const isShared = payload !== null || (length >= SHARED_BYTES_MIN && length * receivers.size > COPIES_BYTES_MAX);
+    let newBytes = length + (payload?.length ?? 0);
+    const isShared = mustShare || (newBytes >= SHARED_BYTES_MIN && newBytes * receivers.size > COPIES_BYTES_MAX);
     const byProtocol: Map<number, SharedBytes> | null = isShared ? new Map() : null;
     let body: SharedBytes | null = null;
-    let newBytes = length + (payload?.length ?? 0);
     this.receivers = null;
     collected.position = 0;
     for (const client of receivers) {
@@ -89,7 +90,10 @@ export abstract class FanOut<Client extends { readonly reply: ReplyWriter }> imp
         out.share(byProtocol.get(type)!);
         newBytes = SHARED_BYTES_MIN;
       }
-      if (payload !== null) {
+      if (payload !== null && !isShared) {
+        out.constant(payload);
+        out.constant(LINE_END.bytes);
+      } else if (payload !== null) {
         out.share((body ??= this.share(payload)));
         out.share(LINE_END);
       }

@@ -18,7 +18,15 @@
 import Denque from 'denque';
 import { asBuffer, HEAP, MIB, noHeapRoomFor, Output, sum } from '../../../base';
 import type { User } from '../../../parts/acl';
-import { decodeReply, encodeReplyLike, PushReply, replyTypes, type ReceivedCommand, type Reply, type ReplyWriter } from '../../../resp';
+import {
+  decodeReply,
+  encodeReplyLike,
+  PushReply,
+  replyTypes,
+  type ReceivedCommand,
+  type Reply,
+  type ReplyWriter,
+} from '../../../resp';
 import { Flow } from '../clients/flow';
 import type { ProxyNode } from '../proxy-node';
 import { arrayOf, elementsOf, errorLine, isError, isNull } from '../servers/replies';

@@ -151,7 +151,7 @@ export class Broker extends FanOut<Session> implements PushUser {
     const last = parts.at(-1)!;
     const payload = contentOf(last);
     this.begin(topic.subscribers).out.bytes(buffer, start, end - last.length);
-    this.end(payload, 0, payload.length);
+    this.end(payload, 0, payload.length, kind === 'pattern');
     // Middleware takes one push at a time.
     if (this.node.middleware?.length) this.flush();
     return false;
