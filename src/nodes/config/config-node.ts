@@ -6,7 +6,7 @@
  * one connection are carried out one after the other, because a change is answered only when it is durable. Subscribers
  * get every new view. A subscriber that has not yet received the last one waits, and then gets only the newest.
  *
- * When the server gets a number or gives one up (admission/admission.ts), its control plane is replaced. Its ports and
+ * When the server gets a number or gives one up (parts/peers/admission), its control plane is replaced. Its ports and
  * its clients stay.
  *
  * With default settings the server is alone: it creates a cluster of one, elects itself, and does not listen for peers.
@@ -23,17 +23,24 @@ import {
   type Connection,
   type ConnectionHandler,
 } from '../../net';
-import { PeerMesh, RefusalLog, peerSockets } from '../../parts/peers';
+import {
+  PeerMesh,
+  RefusalLog,
+  peerSockets,
+  Admission,
+  openOwnLog,
+  writeNumber,
+  type NumberChange,
+  type OwnLog,
+} from '../../parts/peers';
 import { certificateEndOf } from '../../parts/views';
 import { NOBODY } from '../../raft';
 import { defaultProtocolLimits, type ProtocolLimits } from '../../resp';
 import type { ClusterView } from '../../slots';
-import { Admission } from './admission/admission';
-import type { NumberChange } from './admission/decide';
-import { openOwnLog, writeNumber, type OwnLog } from './admission/own-log';
 import { ConfigSession } from './api/config-session';
 import { controlParts } from './control-parts';
 import { ControlPlane } from './control-plane';
+import { admissionHostOf } from './peers/admission-host';
 import { DeprecatedConfigNode } from './deprecated';
 import { readViewFile, retireViewFile, ownIdentity, type OwnIdentity } from './peers/own-identity';
 import type { ControlIdentity } from './peers/peer-directory';
@@ -193,7 +200,7 @@ export class ConfigNode extends DeprecatedConfigNode {
     mesh.reset(number === 'waiting' ? NOBODY : id, incarnation);
     try {
       const plane = this.makePlane({ ...me, id, incarnation, isJoining, founders }, storage);
-      const admission = new Admission(plane, mesh, me, number);
+      const admission = new Admission(admissionHostOf(plane), mesh, me, number);
       admission.onChange = (change) => this.changeNumber(me, change);
       return { plane, admission };
     } catch (error) {

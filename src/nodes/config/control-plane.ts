@@ -16,7 +16,14 @@
  * be old before. `leaderSinceMs` counts from the election nevertheless, because leases are counted from there.
  */
 import { CacheError, type World } from '../../base';
-import { type ForwardedRequest, type PeerMessage, type PeerNetwork, CONTENT_BYTES_MAX } from '../../parts/peers';
+import {
+  BootstrapLog,
+  MembershipReconciler,
+  type ForwardedRequest,
+  type PeerMessage,
+  type PeerNetwork,
+  CONTENT_BYTES_MAX,
+} from '../../parts/peers';
 import type { SelfReport } from '../../parts/views';
 import {
   membersOf,
@@ -35,7 +42,6 @@ import { perform, treatmentOf } from './api/commands';
 import { ConfigMachine, encodeCommand, type Applied } from './state/config-machine';
 import { printable } from './api/config-reply';
 import type { ControlHost, ControlPart, ControlParts, PartsMaker, ServerDialer } from './control-host';
-import { MembershipReconciler } from './peers/membership-reconciler';
 import { handOver } from './peers/hand-over';
 import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';
 import { KNOWS_PROGRESS, Readiness } from './peers/readiness';
@@ -51,7 +57,6 @@ import { answerOf, Operations } from './api/operations';
 import { RequestForwarder, type ControlAnswer, type Verdict } from './api/request-forwarder';
 import type { ConfigCommand } from './state/records';
 import type { Follower, ClusterStatus } from './api/cluster-status';
-import { BootstrapLog } from './state/bootstrap-log';
 import { ConfigState, type Acceptance, type Refusal } from './state/state';
 import type { ConfigEvent } from './state/state-parts';
 
@@ -146,7 +151,13 @@ export class ControlPlane implements ControlHost {
     this.levelKeeper = new LevelKeeper(this, this.forwarder, options.hasClusterClients);
     this.forming = new FormingDriver(this, this.levelKeeper, options.initialCluster);
     this.operations = new Operations(this, this.forwarder, this.levelKeeper, this.forming);
-    this.membershipReconciler = new MembershipReconciler(world, this.raft, () => this.state, this.levelKeeper);
+    this.membershipReconciler = new MembershipReconciler(
+      world,
+      this.raft,
+      () => this.state.configs,
+      (id) => this.levelKeeper.mayJoin(id),
+      'Config servers',
+    );
     this.parts = ports.makeParts(this);
     this.proxyWatch = new ProxyWatch(this, this.parts.leases);
     this.readiness = new Readiness(this, this.forwarder);

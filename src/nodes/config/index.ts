@@ -9,7 +9,7 @@
  * - what is wrong with the cluster: health/findings.ts
  * - who may serve: lease-manager.ts
  * - how a master is replaced: failover-driver.ts; the replica is selected in failover/choose.ts
- * - how a config server with an empty directory gets its number: admission/admission.ts
+ * - how a config server with an empty directory gets its number: parts/peers/admission
  * - how lost config servers are replaced: recovery/request.ts
  * - how a cluster forms by itself: forming/driver.ts and forming/join-plan.ts
  * - how slots move: moves/attempt.ts and moves/changes.ts

@@ -20,9 +20,6 @@ export type OwnIdentity = Omit<ControlIdentity, 'incarnation'> & {
   readonly needsAllFounders: boolean;
 };
 
-/** The numbers that a leader gives to servers that have lost their disks begin here, far from those of operators. */
-export const ASSIGNED_ID_MIN = 100_000;
-
 interface Founder {
   readonly id: number;
   readonly host: string;

@@ -1,5 +1,5 @@
 /**
- * What a config server without a log does, after it has called the others. These are pure functions.
+ * What a server without a log does, after it has called the others. These are pure functions.
  *
  * A waiting server takes only a number that a cluster has recorded for its present disk. So it never votes under a number
  * whose votes it has forgotten. The founding is no exception: when all founders wait, the first of them writes a state
@@ -10,10 +10,16 @@
  */
 import { isFailpointOn } from '../../../base';
 import type { NodeId } from '../../../raft';
-import { ASSIGNED_ID_MIN, type OwnIdentity } from '../peers/own-identity';
-import type { CallResult, ListedServer, PeerStatus } from './peer-status';
+import {
+  ASSIGNED_ID_MIN,
+  type Applicant,
+  type CallResult,
+  type ListedServer,
+  type PeerStatus,
+  type Wording,
+} from './peer-status';
 
-/** A change for which the control plane is started again. */
+/** A change for which the server's Raft node is started again. */
 export type NumberChange =
   /** `founders` is given to the one server that writes the first state. */
   | { readonly kind: 'take'; readonly id: NodeId; readonly founders?: readonly ListedServer[] }
@@ -22,7 +28,7 @@ export type NumberChange =
 export type Decision = NumberChange | { readonly kind: 'keep' } | { readonly kind: 'wait'; readonly reason: string };
 
 interface Round {
-  readonly me: OwnIdentity;
+  readonly me: Applicant;
   readonly self: PeerStatus;
   readonly members: readonly PeerStatus[];
   /** The results of the other founders. */
@@ -32,13 +38,13 @@ interface Round {
 const KEEP: Decision = { kind: 'keep' };
 
 /** @param results has one for each other founder */
-export function decide(me: OwnIdentity, self: PeerStatus, results: readonly CallResult[]): Decision {
+export function decide(me: Applicant, self: PeerStatus, results: readonly CallResult[], wording: Wording): Decision {
   const members = results.filter((result): result is PeerStatus => result.phase === 'member');
   const founders = results.filter((result) => isFounder(me, result.peerAddress));
   const round = { me, self, members, founders };
   switch (self.phase) {
     case 'waiting':
-      return members.length > 0 ? findNumber(round) : found(round);
+      return members.length > 0 ? findNumber(round, wording) : found(round);
     case 'unconfirmed':
       return me.isJoining ? checkJoiner(round) : checkFounder(round);
     case 'admitted':
@@ -48,25 +54,24 @@ export function decide(me: OwnIdentity, self: PeerStatus, results: readonly Call
   }
 }
 
-export function isFounder({ initialConfigs }: OwnIdentity, peerAddress: string): boolean {
+export function isFounder({ initialConfigs }: Applicant, peerAddress: string): boolean {
   return initialConfigs.some((founder) => founder.peerAddress === peerAddress);
 }
 
-function findNumber({ self, members }: Round): Decision {
+function findNumber({ self, members }: Round, { listing, name, recovery }: Wording): Decision {
   const own = members.flatMap(({ configs }) => configs).find(({ incarnation }) => incarnation === self.incarnation);
   if (own !== undefined) return { kind: 'take', id: own.id };
   const leader = members.find(({ isLeader }) => isLeader);
   if (leader !== undefined) {
     return wait(
       `the leader, ${leader.peerAddress}, has not admitted it yet. The leader must reach ${self.peerAddress}, ` +
-        'and have that address in `cachectl configs` or in its peers',
+        `and have that address in ${listing}`,
     );
   }
   const survivors = members.map(({ peerAddress }) => peerAddress).join(' and ');
   return wait(
-    `its cluster exists at ${survivors}, but no leader answers. Start the other config servers. If most of them have ` +
-      `lost their disks for good, restart ${survivors} with an empty directory too (on Kubernetes, delete the volume ` +
-      'claim and then the pod), and run `cachectl recover` unless the groups return by themselves',
+    `its cluster exists at ${survivors}, but no leader answers. Start the other ${name}s. If most of them have ` +
+      `lost their disks for good, restart ${survivors} with an empty directory too${recovery}`,
   );
 }
 

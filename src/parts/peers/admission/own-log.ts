@@ -1,5 +1,5 @@
 /**
- * The Raft log of a config server, together with the number under which it may be used.
+ * The Raft log of a member, together with the number under which it may be used.
  *
  * The directory belongs to the number in the settings. The file `number` in it overrides that number:
  *
@@ -12,8 +12,8 @@
 import { join } from 'node:path';
 import { CacheError, readWhole, replaceFile, type Files, type World } from '../../../base';
 import { DiskLog, eraseLog, type LogStorage, type NodeId } from '../../../raft';
-import type { OwnIdentity } from '../peers/own-identity';
-import { isEmptyLog } from '../state/bootstrap-log';
+import { isEmptyLog } from './bootstrap-log';
+import type { Applicant } from './peer-status';
 
 export interface OwnLog {
   readonly storage: LogStorage;
@@ -27,7 +27,7 @@ type NumberText = 'waiting' | 'discard' | `${number} ${string}`;
 const NUMBER_FILE = 'number';
 
 /** @throws CacheError BAD_LOG, FILE_FAILED */
-export function openOwnLog({ files, random }: World, directory: string, me: OwnIdentity): OwnLog {
+export function openOwnLog({ files, random }: World, directory: string, me: Applicant): OwnLog {
   if (readNumber(files, directory) === 'discard') discard(files, directory);
   const log = new DiskLog(files, directory, { id: me.id, random });
   const saved = log.load();

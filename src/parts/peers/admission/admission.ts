@@ -1,22 +1,44 @@
 /**
- * Admission: how a config server with an empty directory gets a number, from both sides. It lives as long as one control
- * plane.
+ * Admission: how a config server or a member of `startRaft` with an empty directory gets a number, from both sides. It lives
+ * as long as one Raft node.
  *
  * A server without a log calls the founders in rounds, and acts on their answers (decide.ts). The leader calls the
  * members that are not connected. If a server without a number answers, the leader removes the former member at that
- * address, and adds the new disk under a number that was never used. Those are the commands of CONFIG REMOVE and CONFIG
- * ADD, so every version can apply them. The rest is the work of peers/membership-reconciler.ts.
+ * address, and adds the new disk under a number that was never used. The rest is the work of membership-reconciler.ts.
  *
  * A server acts only on answers to its own calls, because those are fresh and come from the address in question. A call
  * that it receives only makes it call back. Each step depends only on the state, so any leader can continue.
  */
-import type { PeerMesh } from '../../../parts/peers';
-import type { NodeId } from '../../../raft';
-import type { ControlPlane } from '../control-plane';
-import { ASSIGNED_ID_MIN, type OwnIdentity } from '../peers/own-identity';
+import type { World } from '../../../base';
+import type { NodeId, RaftNode } from '../../../raft';
+import type { PeerMesh } from '../peer-mesh';
 import { decide, isFounder, type NumberChange } from './decide';
 import type { OwnLog } from './own-log';
-import { resultOf, type CallResult, type PeerStatus, type Phase } from './peer-status';
+import {
+  resultOf,
+  type Applicant,
+  type CallResult,
+  type ListedServer,
+  type PeerStatus,
+  type Phase,
+  type Wording,
+} from './peer-status';
+
+export interface AdmissionHost {
+  readonly world: World;
+  readonly wording: Wording;
+  readonly incarnation: string;
+  /** How many entries a founder writes into its log by itself. */
+  readonly foundingEntries: number;
+  raft(): RaftNode;
+  isLeader(): boolean;
+  /** The servers that the replicated state lists. */
+  servers(): readonly ListedServer[];
+  /** Asks a majority whether this server still leads. */
+  confirm(done: (isConfirmed: boolean) => void): void;
+  /** Lists this disk under a new number, in place of `former`. */
+  admit(found: ListedServer, former: NodeId | null, done: (refusal: string | null) => void): void;
+}
 
 const ROUND_INTERVAL_MS = 200;
 /** A usual start or election is over before the first warning. */
@@ -24,7 +46,7 @@ const FIRST_WARNING_MS = 3000;
 const WARNING_INTERVAL_MS = 10_000;
 
 export class Admission {
-  /** This object has stopped, and the control plane must be started again with this change. */
+  /** This object has stopped, and the Raft node must be started again with this change. */
   onChange: (change: NumberChange) => void = () => undefined;
 
   /** The addresses that have called since the last round began. */
@@ -37,15 +59,15 @@ export class Admission {
   private cancelTick: (() => void) | null = null;
 
   constructor(
-    private readonly plane: ControlPlane,
+    private readonly host: AdmissionHost,
     private readonly mesh: PeerMesh,
-    private readonly me: OwnIdentity,
+    private readonly me: Applicant,
     private readonly number: OwnLog['number'],
   ) {}
 
   start(): void {
-    const { me, mesh, plane } = this;
-    const { clock, timers } = plane.world;
+    const { me, mesh, host } = this;
+    const { clock, timers } = host.world;
     mesh.onCall = ([from, to]) => {
       if (to === me.peerAddress) this.callers.add(from);
       return JSON.stringify(this.status);
@@ -69,24 +91,24 @@ export class Admission {
   }
 
   private get phase(): Phase {
-    const { me, number, plane } = this;
+    const { me, number, host } = this;
     if (number === 'waiting') return 'waiting';
-    const ownEntries = number === 'configured' && !me.isJoining ? 1 : 0;
-    if (plane.raft.lastIndex > ownEntries) return 'member';
+    const ownEntries = number === 'configured' && !me.isJoining ? host.foundingEntries : 0;
+    if (host.raft().lastIndex > ownEntries) return 'member';
     return number === 'configured' ? 'unconfirmed' : 'admitted';
   }
 
   private get status(): PeerStatus {
-    const { me, mesh, phase, plane } = this;
+    const { me, mesh, phase, host } = this;
     // A server that does not find itself in its state is far behind, or was removed.
-    const listed = plane.state.configs.some(({ id }) => id === plane.id) ? plane.state.configs : [];
+    const listed = host.servers().some(({ id }) => id === host.raft().id) ? host.servers() : [];
     const founders = me.initialConfigs.map(({ id, peerAddress }) => `${id}@${peerAddress}`);
     return {
       id: me.id,
       peerAddress: me.peerAddress,
-      incarnation: plane.identity.incarnation,
+      incarnation: host.incarnation,
       phase,
-      isLeader: plane.isLeader,
+      isLeader: host.isLeader(),
       founders: founders.sort().join(','),
       configs: listed.map(({ id, peerAddress, incarnation }) => ({
         id,
@@ -97,10 +119,10 @@ export class Admission {
   }
 
   private addressesToCall(): string[] {
-    const { callers, me, mesh, plane } = this;
+    const { callers, me, mesh, host } = this;
     const isMember = this.phase === 'member';
-    if (isMember && !plane.isLeader) return [];
-    const servers = isMember ? plane.state.configs.filter(({ id }) => !mesh.connected.includes(id)) : me.initialConfigs;
+    if (isMember && !host.isLeader()) return [];
+    const servers = isMember ? host.servers().filter(({ id }) => !mesh.connected.includes(id)) : me.initialConfigs;
     const addresses = new Set([...servers.map(({ peerAddress }) => peerAddress), ...callers]);
     return [...addresses].filter((address) => address !== '' && address !== me.peerAddress);
   }
@@ -117,7 +139,7 @@ export class Admission {
         if (this.cancelTick === null) return;
         const result = resultOf(address, outcome);
         results.push(result);
-        if (this.plane.isLeader && !('reason' in result)) this.consider(result);
+        if (this.host.isLeader() && !('reason' in result)) this.consider(result);
         if (results.length === addresses.length) this.endRound(results, connected);
       });
     }
@@ -125,11 +147,11 @@ export class Admission {
 
   private endRound(results: readonly CallResult[], connected: readonly NodeId[]): void {
     this.openRounds--;
-    const decision = decide(this.me, this.status, results);
+    const decision = decide(this.me, this.status, results, this.host.wording);
     if (decision.kind === 'keep') {
       for (const node of connected) this.cleared.add(node);
     } else if (decision.kind === 'wait') {
-      this.warn(`This config server has no log and waits: ${decision.reason}`);
+      this.warn(`This ${this.host.wording.name} has no log and waits: ${decision.reason}`);
     } else {
       this.stop();
       this.onChange(decision);
@@ -138,47 +160,43 @@ export class Admission {
 
   /** The leader has found this server at an address that it has called. */
   private consider(found: PeerStatus): void {
-    const { plane } = this;
+    const { host } = this;
     if (found.phase === 'waiting' && !this.isAdmitting) {
       this.isAdmitting = true;
-      plane.confirm((isConfirmed) => {
+      host.confirm((isConfirmed) => {
         this.isAdmitting = false;
         if (isConfirmed) this.admit(found);
       });
     }
-    const listed = plane.state.configs.find(({ peerAddress }) => peerAddress === found.peerAddress);
+    const listed = host.servers().find(({ peerAddress }) => peerAddress === found.peerAddress);
     if (found.phase === 'member' && listed !== undefined && !['', found.incarnation].includes(listed.incarnation)) {
       this.warn(
-        `The server at ${found.peerAddress} has another log than config server ${listed.id} had there: a former ` +
+        `The server at ${found.peerAddress} has another log than ${host.wording.name} ${listed.id} had there: a former ` +
           'one, or that of another cluster. It joins if it is restarted with an empty directory',
       );
     }
   }
 
-  private admit({ id: configuredId, peerAddress, incarnation }: PeerStatus): void {
-    const { me, mesh, plane } = this;
-    const { configs, view } = plane.state;
+  private admit(found: PeerStatus): void {
+    const { id: configuredId, incarnation, peerAddress } = found;
+    const { me, mesh, host } = this;
+    const configs = host.servers();
     if (configs.some((config) => config.incarnation === incarnation)) return;
     // The state has no address for a founder that has never reported one.
     const former =
       configs.find((config) => config.peerAddress === peerAddress) ??
       configs.find((config) => config.peerAddress === '' && config.id === configuredId);
-    if (former === undefined ? !isFounder(me, peerAddress) : [plane.id, ...mesh.connected].includes(former.id)) return;
-    // Each change raises the version, so no number is given twice.
-    let id = ASSIGNED_ID_MIN + view.version;
-    while (configs.some((config) => config.id === id)) id++;
-    const by = `config server ${plane.id}`;
-    const member = { id, peerAddress, incarnation, address: former?.address ?? '', zone: '' };
+    if (former === undefined ? !isFounder(me, peerAddress) : [host.raft().id, ...mesh.connected].includes(former.id))
+      return;
     this.isAdmitting = true;
-    if (former !== undefined) plane.propose({ does: 'remove-config', id: former.id }, by, () => undefined);
-    plane.propose({ does: 'add-config', member }, by, (outcome) => {
+    host.admit(found, former?.id ?? null, (refusal) => {
       this.isAdmitting = false;
-      if (outcome?.accepted === false) this.warn(`The server at ${peerAddress} is not admitted: ${outcome.message}`);
+      if (refusal !== null) this.warn(`The server at ${peerAddress} is not admitted: ${refusal}`);
     });
   }
 
   private warn(text: string): void {
-    const { clock, log } = this.plane.world;
+    const { clock, log } = this.host.world;
     if (clock.monotonicMs() < this.warnAtMs) return;
     this.warnAtMs = clock.monotonicMs() + WARNING_INTERVAL_MS;
     log('warning', text);

@@ -1,9 +1,9 @@
 /**
- * PeerStatus: what a config server says about itself when it is called (peers/peer-call.ts). It is sent as JSON.
+ * PeerStatus: what a member says about itself when it is called (peer-call.ts). It is sent as JSON.
  */
 import { CacheError, JsonFields } from '../../../base';
-import type { CallOutcome } from '../../../parts/peers';
-import type { ConfigMember } from '../state/records';
+import type { NodeId } from '../../../raft';
+import type { CallOutcome } from '../peer-call';
 
 const PHASES = [
   'waiting', // It has no number, and takes no part in Raft.
@@ -13,7 +13,29 @@ const PHASES = [
 ] as const;
 
 export type Phase = (typeof PHASES)[number];
-export type ListedServer = Pick<ConfigMember, 'id' | 'peerAddress' | 'incarnation'>;
+
+/** The numbers that a leader gives to servers that have lost their disks begin here, far from those of operators. */
+export const ASSIGNED_ID_MIN = 100_000;
+
+export interface ListedServer {
+  readonly id: NodeId;
+  readonly peerAddress: string;
+  /** Identifies its disk; '' if that is unknown. */
+  readonly incarnation: string;
+}
+
+/** A server as its settings describe it. */
+export interface Applicant extends Omit<ListedServer, 'incarnation'> {
+  /** The founders of its cluster. */
+  readonly initialConfigs: readonly Omit<ListedServer, 'incarnation'>[];
+  /** It is no founder. */
+  readonly isJoining: boolean;
+  /** Whether it waits from the start, instead of using the number in its settings. */
+  readonly needsAllFounders: boolean;
+}
+
+/** For the log: what a server is called, where the leader must have its address, and what follows the loss of all disks. */
+export type Wording = Readonly<Record<'name' | 'listing' | 'recovery', string>>;
 
 /** `id` is the number in its settings. */
 export interface PeerStatus extends ListedServer {
