@@ -31,6 +31,7 @@ export type CacheErrorCode =
   | 'NOT_LEADER' // only the leader can do this, and this node is not the leader
   | 'OUT_OF_MEMORY' // the keyspace has used all of its address space or the machine's memory; a script has exceeded its limit
   | 'PROTOCOL' // the peer sent invalid RESP
+  | 'DIVERGED' // the members of `startRaft` have not all applied the same commands
   | 'REPLY' // the peer answered with an error reply; `message` is that reply
   | 'TIMEOUT' // no reply in time; a script has exceeded its limit
   | 'UNKNOWN_OUTCOME'; // the operation may or may not have been executed, or may still be

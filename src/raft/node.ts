@@ -54,6 +54,12 @@ export class RaftNode {
   onLeader: (leader: NodeId, term: number) => void = () => {};
   /** Called if the storage has failed, or a snapshot cannot be read. The node has stopped, and its process must end. */
   onFailed: (error: Error) => void = () => {};
+  /** @internal While this returns false, the node takes no snapshots. */
+  mayCompact: () => boolean = () => true;
+  /** @internal Gets what the machine's `snapshot` throws. If it returns, the node tries again after as many entries. */
+  onSnapshotFailed: (error: unknown) => void = (error) => {
+    throw error;
+  };
 
   private readonly options: Required<RaftNodeOptions>;
   private readonly requests = new PendingRequests();
@@ -89,6 +95,10 @@ export class RaftNode {
 
   get id(): NodeId {
     return this.options.id;
+  }
+
+  /** @internal */ get isStarted(): boolean {
+    return this.startedCore !== null;
   }
 
   /** 'follower', 'pre-candidate', 'candidate' or 'leader'. */
@@ -396,8 +406,17 @@ export class RaftNode {
     const { compactAfterEntries, compactAfterBytes } = this.options;
     const isLong =
       this.appliedIndex - this.compactedIndex >= compactAfterEntries || this.bytesSinceCompaction >= compactAfterBytes;
-    if (!isLong || this.appliedIndex === this.compactedIndex) return false;
-    const snapshot = this.core.compact(this.appliedIndex, this.ports.machine.snapshot());
+    if (!isLong || this.appliedIndex === this.compactedIndex || !this.mayCompact()) return false;
+    let data: Uint8Array;
+    try {
+      data = this.ports.machine.snapshot();
+    } catch (error) {
+      this.compactedIndex = this.appliedIndex;
+      this.bytesSinceCompaction = 0;
+      this.onSnapshotFailed(error);
+      return false;
+    }
+    const snapshot = this.core.compact(this.appliedIndex, data);
     // The core already has a newer snapshot, received from a leader, which will replace this state.
     if (snapshot.index !== this.appliedIndex) return false;
     this.compactedIndex = this.appliedIndex;

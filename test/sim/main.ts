@@ -19,11 +19,12 @@ import type { RealVerdict } from './real-nodes/cluster';
 import { MACHINES_PROBES, simulateMachines } from './real-nodes/machines/machines';
 import { MAINTENANCE_PROBES, simulateMaintenance } from './real-nodes/maintenance/maintenance';
 import { MOVES_PROBES, simulateMoves } from './real-nodes/moves/simulation';
+import { SERVICE_PROBES, simulateService } from './real-nodes/service/service';
 import { DIRECT_PROBES } from './real-nodes/system/cluster-clients';
 import { simulateDirect, simulateSystem, SYSTEM_PROBES } from './real-nodes/system/system';
 
-/** The last five stages have real nodes. They are much slower, so they run only on request. */
-type Stage = ModelStage | 'system' | 'direct' | 'moves' | 'maintenance' | 'machines';
+/** The last six stages have real nodes. They are much slower, so they run only on request. */
+type Stage = ModelStage | 'system' | 'direct' | 'moves' | 'maintenance' | 'machines' | 'service';
 type Run = (stage: Stage, seed: number) => Promise<RealVerdict>;
 const PROBES = {
   ...MODEL_PROBES,
@@ -32,6 +33,7 @@ const PROBES = {
   moves: MOVES_PROBES,
   maintenance: MAINTENANCE_PROBES,
   machines: MACHINES_PROBES,
+  service: SERVICE_PROBES,
 };
 
 const EXIT = { liveness: 128, correctness: 129, repetition: 130, rarity: 131 } as const;
@@ -49,7 +51,7 @@ Options
   --minutes N   how long it runs (${DEFAULT_MINUTES})
   --seeds N     how many seeds it runs, instead of --minutes
   --seed S      the first seed (default: from the clock); alone: only this one
-  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system, direct, moves, maintenance or machines
+  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system, direct, moves, maintenance, machines or service
   --events N    how many events a seed has (5000)
   --jobs N      how many seeds run at once (default: one for each core)
   --bug NAME    switch on this failpoint
@@ -128,6 +130,7 @@ async function runHere(stage: Stage, seed: number): Promise<RealVerdict> {
   if (stage === 'direct') return simulateDirect(seed, values.log ? console.log : null);
   if (stage === 'maintenance') return simulateMaintenance(seed, {}, values.log ? console.log : null);
   if (stage === 'machines') return simulateMachines(seed, {}, values.log ? console.log : null);
+  if (stage === 'service') return simulateService(seed, values.log ? console.log : null);
   if (stage === 'moves') return simulateMoves(seed, values.log ? { print: console.log } : {});
   return simulate(stage, seed, events);
 }

@@ -7,7 +7,7 @@
 import Denque from 'denque';
 import { CacheError, MIB, type World } from '../../base';
 import type { NodeId } from '../../raft';
-import type { OnceMachine, Outcome } from './once-machine';
+import type { Extras, OnceMachine, Outcome } from './once-machine';
 
 const CHECK_MS = 50;
 const REPEAT_MS = 500;
@@ -16,8 +16,9 @@ const IN_FLIGHT_BYTES_MAX = MIB;
 
 interface Proposal {
   readonly number: number;
-  /** The command as JSON; null for a read. */
+  /** The command and its extras as JSON; null for a read. */
   readonly json: string | null;
+  readonly needsRoster: boolean;
   readonly settle: (outcome: Outcome) => void;
   readonly proposedMs: number;
 }
@@ -46,17 +47,25 @@ export class Proposer {
     machine.onApplied = (run, number, outcome) => run === this.run && this.applied(number, outcome);
   }
 
-  async propose(json: string | null): Promise<unknown> {
+  async propose(command: string | null, extras?: Extras): Promise<unknown> {
     if (this.failure !== null) throw this.failure;
+    const needsRoster = extras !== undefined;
+    const json = needsRoster ? `${command},${JSON.stringify(extras)}` : command;
     const outcome = await new Promise<Outcome>((settle) => {
-      this.pending.push({ number: this.nextNumber++, json, settle, proposedMs: this.world.clock.monotonicMs() });
+      this.pending.push({
+        number: this.nextNumber++,
+        json,
+        needsRoster,
+        settle,
+        proposedMs: this.world.clock.monotonicMs(),
+      });
       this.send();
     });
     if ('error' in outcome) throw outcome.error;
     return outcome.result;
   }
 
-  /** Must be called when the leader has changed. */
+  /** Must be called when the leader or the roster has changed. */
   repeat(): void {
     this.sentCount = this.sentBytes = 0;
     this.send();
@@ -73,7 +82,9 @@ export class Proposer {
     const { options, pending, run } = this;
     if (this.sentCount === 0) this.sentMs = this.world.clock.monotonicMs();
     while (this.sentCount < Math.min(pending.length, IN_FLIGHT_MAX) && this.sentBytes < IN_FLIGHT_BYTES_MAX) {
-      const { json, number } = pending.peekAt(this.sentCount++)!;
+      const { json, needsRoster, number } = pending.peekAt(this.sentCount)!;
+      if (needsRoster && this.machine.roster === null) return;
+      this.sentCount++;
       this.sentBytes += json?.length ?? 0;
       this.submit(
         `[${options.id},"${run}",${number},${pending.peekFront()!.number}${json === null ? '' : `,${json}`}]`,
@@ -105,10 +116,11 @@ export class Proposer {
   private check(): void {
     const nowMs = this.world.clock.monotonicMs();
     const { timeoutMs } = this.options;
+    const isHeld = this.machine.roster === null && this.pending.peekFront()?.needsRoster === true;
     this.endBefore(this.machine.nextOf(this.run));
     this.giveUpWhile(
       ({ proposedMs }) => nowMs - Math.max(proposedMs, this.appliedMs) > timeoutMs,
-      `no majority has answered within ${timeoutMs} ms; the log of this member says whom it cannot reach`,
+      `no majority has answered within ${timeoutMs} ms${isHeld ? ', or a member still runs version 0.3.0' : ''}; the log of this member says whom it cannot reach`,
     );
     if (nowMs - Math.max(this.sentMs, this.appliedMs) > REPEAT_MS) this.repeat();
   }

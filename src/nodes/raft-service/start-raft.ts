@@ -1,36 +1,30 @@
 /**
- * startRaft: joins a RaftNode, its DiskLog and a PeerMesh to a service.
- *
- * The directory has the folder `log`, and the file `members` with the version of the format and the ids of all members.
+ * startRaft: checks the options, and gives a program the calls of a Member.
  */
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import {
-  CacheError,
   checkOptions,
   demand,
   disposable,
   isPlainObject,
   MIB,
-  readWhole,
   realWorld,
-  replaceFile,
   silentLog,
   UINT32_MAX,
-  type Files,
   type Log,
+  type World,
 } from '../../base';
 import type { TcpAddress } from '../../net';
-import { parsePeerAddress, PeerMesh, peerSockets } from '../../parts/peers';
-import { DiskLog, membershipOf, NOBODY, RaftNode, type Transport } from '../../raft';
-import { exactJson, OnceMachine, type Machine } from './once-machine';
-import { Proposer } from './proposer';
+import { parsePeerAddress } from '../../parts/peers';
+import { Member } from './member';
+import { exactJson, type Machine } from './once-machine';
 
 export interface RaftServiceOptions<Command, Result, State = unknown> {
-  /** The id of this member in `peers`. */
+  /** The id of this member. */
   readonly id: number;
-  /** All members by their ids, each as `host:port`. Addresses may change between starts, but ids may not. */
+  /** The founders by their ids, each as `host:port`. Addresses may change between starts, but ids may not. */
   readonly peers: Readonly<Record<number, string>>;
+  /** The own address of a member that is no founder. It waits until `addMember` names it. */
+  readonly join?: string;
   /** A directory of this member alone. It is created if necessary. */
   readonly dir: string;
   readonly machine: Machine<Command, Result, State>;
@@ -43,28 +37,39 @@ export interface RaftServiceOptions<Command, Result, State = unknown> {
   /** A snapshot replaces the log after so many entries, or 8 MiB. The default is 10,000. */
   readonly snapshotEvery?: number;
   readonly log?: Log;
+  /** Called when `leader` has changed. */
+  readonly onLeader?: (leader: number | null) => void;
+  /** Called if members differ (DIVERGED), a snapshot fails, or this member stops because of its disk. The default prints the error. */
+  readonly onError?: (error: Error) => void;
 }
 
 export interface RaftService<Command, Result> extends AsyncDisposable {
   /** The id of the member that leads as far as this one knows; null during an election. */
   readonly leader: number | null;
+  /** The members, as far as this one knows. A new one `votes` when it has caught up. */
+  readonly members: readonly { id: number; address: string; votes: boolean; isConnected: boolean }[];
   /**
    * Has all members apply a command of up to 1 MiB, and resolves with the result of this one. Any member takes commands.
    * Its commands are applied once each and in their order, also if the leader changes.
-   * @throws CacheError UNKNOWN_OUTCOME, CLOSED, FILE_FAILED; what `apply` throws (rejects)
+   * A command with the `id` of one of the last 10,000 is not applied again, and gets the first result.
+   * @throws CacheError UNKNOWN_OUTCOME, DIVERGED, CLOSED, FILE_FAILED; what `apply` throws (rejects)
    */
-  propose(command: Command): Promise<Result>;
+  propose(command: Command, options?: { readonly id?: string }): Promise<Result>;
   /**
    * Calls `query` when the state includes all commands that had resolved anywhere before. It costs an entry of the log.
-   * @throws CacheError TIMEOUT, CLOSED, FILE_FAILED (rejects)
+   * @throws CacheError TIMEOUT, DIVERGED, CLOSED, FILE_FAILED (rejects)
    */
   read<Value>(query: () => Value): Promise<Value>;
+  /** Lets the member join that starts with this `id`, this address as `join`, and an empty directory. It is safe to repeat. */
+  addMember(id: number, address: string): Promise<void>;
+  /** It is refused if no majority would be left running. It is safe to repeat. */
+  removeMember(id: number): Promise<void>;
   stop(): Promise<void>;
 }
 
 /** A forwarded command is escaped once more, and must still fit into a frame. */
 const COMMAND_BYTES_MAX = MIB;
-const FORMAT = 'slotcache-raft 1';
+const ID_CHARS_MAX = 200;
 const LOOPBACK = /^(?:127\.|::1$|localhost$)/;
 
 /**
@@ -74,95 +79,78 @@ const LOOPBACK = /^(?:127\.|::1$|localhost$)/;
 export async function startRaft<Command, Result, State>(
   options: RaftServiceOptions<Command, Result, State>,
 ): Promise<RaftService<Command, Result>> {
-  const address = check(options);
-  const { dir, id, log = silentLog, peers, secret = '', snapshotEvery = 10_000, timeoutMs = 10_000 } = options;
-  const world = realWorld({ log });
-  const ids = Object.keys(peers).map(Number);
-  const clusterName = `${FORMAT}: ${ids.join(' ')}`;
-  claim(world.files, dir, clusterName);
-  const machine = new OnceMachine(options.machine);
-  const storage = new DiskLog(world.files, join(dir, 'log'), { id, random: world.random });
-  const mesh = new PeerMesh(
-    world,
-    { id, incarnation: '', clusterName, secret, peerName: 'member' },
-    peerSockets(world, null),
-  );
-  const transport: Transport = {
-    send: (message) => mesh.send(message.to, { kind: 'raft', message }),
-    onMessage() {},
-    onGone() {},
-  };
-  const node = new RaftNode(
-    world,
-    { machine, storage, transport },
-    { id, membership: membershipOf(ids), compactAfterEntries: snapshotEvery },
-  );
-  const proposer = new Proposer(world, { id, timeoutMs }, machine, wire(mesh, node, transport));
-  let stopped: Promise<void> | undefined;
-  const stop = (reason: Error = new CacheError('CLOSED', 'this member has stopped')): Promise<void> => {
-    proposer.stop(reason);
-    node.stop();
-    storage.close();
-    return (stopped ??= mesh.close());
-  };
-  node.onLeader = () => world.timers.endOfTurn(() => proposer.repeat());
-  node.onFailed = (error) => {
-    log('warning', `This member stops: ${error.message}`);
-    void stop(error);
-  };
-  try {
-    node.start();
-    mesh.reset(id, storage.incarnation);
-    await mesh.listen(address);
-    mesh.follow(ids.map((each) => ({ id: each, address: peers[each], incarnation: '' })));
-  } catch (error) {
-    await stop();
-    throw error;
-  }
-  return disposable({
-    get leader() {
-      return node.leader === NOBODY ? null : node.leader;
-    },
-    async propose(command: Command) {
-      const json = exactJson(command, 'a command');
-      if (Buffer.byteLength(json) > COMMAND_BYTES_MAX) throw new RangeError('a command has at most 1 MiB as JSON');
-      return proposer.propose(json) as Promise<Result>;
-    },
-    read: <Value>(query: () => Value) => proposer.propose(null).then(query),
-    stop: () => stop(),
-  });
+  const onError = options?.onError ?? ((error: Error) => options.log === undefined && console.error(error));
+  return startService(realWorld({ log: options?.log ?? silentLog }), { ...options, onError });
 }
 
-/** Passes the messages of the mesh to the node. Returns the function that brings an entry to the leader. */
-function wire(mesh: PeerMesh, node: RaftNode, transport: Transport): (entry: string) => void {
-  const append = (entry: string): void => node.propose(Buffer.from(entry), () => {});
-  mesh.onGone = (peer) => transport.onGone(peer);
-  mesh.onMessage = (_, message) => {
-    if (message.kind === 'raft') transport.onMessage(message.message);
-    else if (message.kind === 'request') message.request.words.forEach(append);
-  };
-  return (entry) => {
-    if (node.isLeader) append(entry);
-    else mesh.send(node.leader, { kind: 'request', number: 0, request: { words: [entry], by: '', requestId: '' } });
-  };
+export async function startService<Command, Result, State>(
+  world: World,
+  options: RaftServiceOptions<Command, Result, State>,
+): Promise<RaftService<Command, Result>> {
+  const address = check(options);
+  const member = new Member(world, options);
+  const { agreement, proposer } = member;
+  await member.start(address).catch(async (error: unknown) => {
+    await member.stop();
+    throw error;
+  });
+  return disposable({
+    get leader() {
+      return member.leader;
+    },
+    get members() {
+      return member.members;
+    },
+    async propose(command: Command, { id }: { readonly id?: string } = {}) {
+      const json = exactJson(command, 'a command');
+      if (Buffer.byteLength(json) > COMMAND_BYTES_MAX) throw new RangeError('a command has at most 1 MiB as JSON');
+      demand(
+        id === undefined || (typeof id === 'string' && id.length <= ID_CHARS_MAX),
+        `the id of a command is a text of up to ${ID_CHARS_MAX} characters`,
+      );
+      if (agreement.difference !== null) throw agreement.difference;
+      // A refusal counts only if the others refuse too.
+      return proposer.propose(json, id === undefined ? undefined : { id }).catch(async (error: unknown) => {
+        await agreement.confirm();
+        throw error;
+      }) as Promise<Result>;
+    },
+    async read<Value>(query: () => Value) {
+      await proposer.propose(null);
+      await agreement.confirm();
+      return query();
+    },
+    async addMember(id: number, address: string) {
+      demand(typeof id === 'number' && isId(String(id)), 'the id of a member is a whole number from 1 on');
+      demand([address, undefined].includes(options.peers[id]), `member ${id} has another address in \`peers\``);
+      checkAddresses([address], options.secret);
+      await proposer.propose('null', { change: { kind: 'add', id, address } });
+    },
+    async removeMember(id: number) {
+      await proposer.propose(null);
+      const voters = member.members.filter((each) => each.votes && each.id !== id);
+      const connected = voters.filter(({ isConnected }) => isConnected);
+      demand(2 * connected.length > voters.length, `without member ${id}, no majority would be running`);
+      await proposer.propose('null', { change: { kind: 'remove', id } });
+    },
+    stop: () => member.stop(),
+  });
 }
 
 /** Returns the address to listen on. */
 function check(options: RaftServiceOptions<unknown, unknown>): TcpAddress {
-  checkOptions('startRaft()', options, 'id peers dir machine secret listen timeoutMs snapshotEvery log'.split(' '));
-  const { dir, id, listen, machine, peers, secret = '', snapshotEvery = 1, timeoutMs = 1 } = options;
-  const isId = (text: string): boolean => /^[1-9]\d*$/.test(text) && Number(text) < UINT32_MAX;
+  checkOptions(
+    'startRaft()',
+    options,
+    'id peers join dir machine secret listen timeoutMs snapshotEvery log onLeader onError'.split(' '),
+  );
+  const { dir, id, join, listen, machine, peers, secret = '', snapshotEvery = 1, timeoutMs = 1 } = options;
   demand(isPlainObject(peers) && Object.keys(peers).every(isId), "`peers` has ids from 1 on: { 1: 'host:port', 2: … }");
-  demand(typeof id === 'number' && id in peers, '`id` must be a number, and one of the ids in `peers`');
-  const addresses = [listen ?? peers[id], ...Object.values(peers)].map(parsePeerAddress);
   demand(
-    addresses.every((each) => each !== null),
-    'the address of a member is host:port',
+    typeof id === 'number' && isId(String(id)) && id in peers === (join === undefined),
+    '`id` must be a number: one of the ids in `peers`, or another one together with `join`',
   );
-  demand(
-    secret !== '' || addresses.every(({ host }) => LOOPBACK.test(host)),
-    'members on several machines need a `secret`',
-  );
+  const addresses = checkAddresses([listen ?? join ?? peers[id], join ?? peers[id], ...Object.values(peers)], secret);
   demand(typeof secret === 'string' && typeof dir === 'string' && dir !== '', '`dir` and `secret` are texts');
   demand(snapshotEvery >= 1 && timeoutMs > 0, '`snapshotEvery` and `timeoutMs` are numbers above 0');
   const methods = ['apply', 'snapshot', 'restore'] as const;
@@ -175,18 +163,19 @@ function check(options: RaftServiceOptions<unknown, unknown>): TcpAddress {
   return addresses[0];
 }
 
-/** With another list of members, a majority of the new list need not know what one of the old list has decided. */
-function claim(files: Files, dir: string, members: string): void {
-  const path = join(dir, 'members');
-  makeDirectories(files, dir);
-  if (files.size(path) === null) replaceFile(files, path, `${members}\n`);
-  const saved = readWhole(files, path).toString().trim();
-  demand(saved === members, `the ids in \`peers\` cannot change, and ${path} has '${saved}'`);
+function isId(text: string): boolean {
+  return /^[1-9]\d*$/.test(text) && Number(text) < UINT32_MAX;
 }
 
-function makeDirectories(files: Files, dir: string): void {
-  if (existsSync(dir)) return;
-  makeDirectories(files, dirname(dir));
-  files.makeDirectory(dir);
-  files.syncDirectory(dirname(dir));
+function checkAddresses(texts: readonly string[], secret = ''): TcpAddress[] {
+  const addresses = texts.map(parsePeerAddress);
+  demand(
+    addresses.every((each) => each !== null),
+    'the address of a member is host:port',
+  );
+  demand(
+    secret !== '' || addresses.every(({ host }) => LOOPBACK.test(host)),
+    'members on several machines need a `secret`',
+  );
+  return addresses;
 }

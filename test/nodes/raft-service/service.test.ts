@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { startRaft } from 'slotcache';
@@ -36,7 +37,7 @@ function group() {
       ...options,
     });
     onTestFinished(() => raft.stop());
-    return { id, machine, raft, items: () => raft.read(() => machine.items) };
+    return { id, dir, machine, raft, items: () => raft.read(() => machine.items) };
   };
 }
 
@@ -79,6 +80,69 @@ test('repeated, early and abandoned entries are skipped, also after a snapshot',
     machine.restore(saved);
   }
   expect(list.items).toEqual([0, 1, 2, 5]);
+});
+
+test('a member without its disk waits for the one that has the commands, and then votes again', async () => {
+  const start = group();
+  const [first, second, third] = await Promise.all([1, 2, 3].map((id) => start(id)));
+  await third.raft.propose(1);
+  await third.raft.stop();
+  await first.raft.propose(10);
+  for (const { raft } of [first, second]) await raft.stop();
+  rmSync(second.dir, { recursive: true });
+  const [empty, stale] = await Promise.all([start(2), start(3, { timeoutMs: 1500 })]);
+  await expect(stale.items()).rejects.toMatchObject({ code: 'TIMEOUT' });
+  const whole = await start(1);
+  expect(await empty.items()).toEqual([1, 10]);
+  await until(() => [empty, stale].every(({ raft }) => raft.members.every(({ votes }) => votes)));
+  await whole.raft.stop();
+  expect(await empty.raft.propose(100)).toBe(3);
+});
+
+test('a member is replaced, the program follows the leader, and a command with an id applies once', async () => {
+  const start = group();
+  const leaders: unknown[] = [];
+  const [first, second] = await Promise.all([start(1, { onLeader: (id: unknown) => leaders.push(id) }), start(2)]);
+  expect(await first.raft.propose('a', { id: 'order 1' })).toBe(1);
+  await expect(first.raft.removeMember(2)).rejects.toThrow('no majority');
+  const address = `127.0.0.1:${freePort()}`;
+  const added = await start(4, { join: address });
+  await first.raft.removeMember(3);
+  await second.raft.addMember(4, address);
+  expect(await added.raft.propose('a', { id: 'order 1' })).toBe(1);
+  await expect.poll(() => second.raft.members.map(({ id, votes }) => votes && id)).toEqual([1, 2, 4]);
+  await first.raft.removeMember(2);
+  await expect.poll(() => second.items().catch(String)).toContain('was removed');
+  expect(await added.items()).toEqual(['a']);
+  await until(() => first.raft.leader !== null && leaders.at(-1) === first.raft.leader);
+});
+
+test('a member whose apply() alone throws answers nothing, until it restarts with other code', async () => {
+  const start = group();
+  const errors: string[] = [];
+  const onError = ({ message }: Error) => errors.push(message);
+  const machine = Object.assign(new List(), { apply: () => expect.unreachable('old code') });
+  const members = await Promise.all([start(1, { onError }), start(2, { onError }), start(3, { machine, onError })]);
+  const old = members[2];
+  await Promise.all(members.map(({ items }) => items()));
+  for (const call of [() => old.raft.propose('new'), old.items])
+    await expect(call()).rejects.toMatchObject({ code: 'DIVERGED' });
+  await expect.poll(() => errors.sort().join()).toMatch(/at member 3.*at member 3.*thrown here/);
+  await Promise.all(Array.from({ length: 400 }, () => members[0].raft.propose(1)));
+  await old.raft.stop();
+  expect(await (await start(3)).items()).toHaveLength(401);
+});
+
+test('a snapshot that fails is reported, and the members go on', async () => {
+  const errors: Error[] = [];
+  const { machine, raft } = await group()(1, {
+    peers: { 1: `127.0.0.1:${freePort()}` },
+    snapshotEvery: 3,
+    onError: (error: Error) => errors.push(error),
+  });
+  machine.items.push(new Date());
+  for (let i = 2; i < 10; i++) expect(await raft.propose(i)).toBe(i);
+  expect(String(errors[0])).toMatch(/a snapshot has failed.*no Date/);
 });
 
 test('a member with another secret makes no majority', async () => {

@@ -98,7 +98,14 @@ function checkFounder({ self, members, founders }: Round): Decision {
   const witness = members.find(({ configs }) => !configs.some(isOwn));
   if (isFailpointOn('founder-ignores-cluster')) return KEEP;
   if (witness !== undefined) return giveUp(`the cluster exists at ${witness.peerAddress}, and does not know this disk`);
-  if (members.length > 0) return KEEP;
+  // A member that has been away may never have heard of a former disk. A leader has, and so has one of all founders.
+  const absent = founders.find((other) => 'reason' in other);
+  const isVouched =
+    absent === undefined || members.some(({ isLeader }) => isLeader) || isFailpointOn('late-founder-trusted');
+  if (members.length > 0)
+    return isVouched
+      ? KEEP
+      : wait(`its cluster has no leader, and ${absent.peerAddress} may know it with another disk. Start that one`);
   const waiting = founders.find(({ phase }) => phase === 'waiting');
   if (waiting !== undefined) return giveUp(`${waiting.peerAddress} waits until all founders are empty`);
   const silent = founders.find(({ phase }) => phase === 'silent');

@@ -1,0 +1,105 @@
+/**
+ * Agreement: finds out whether `apply` has thrown for the same commands at all members.
+ *
+ * Each member tells the others how far it has applied the log, and at which of the last entries `apply` has thrown. A member
+ * *differs* if it has refused a command that another has applied, because a caller there may have been told of a success.
+ * The rule needs no majority, and the members that do not differ have applied the same commands.
+ */
+import { CacheError, JsonFields, pause, type World } from '../../base';
+import type { PeerMesh } from '../../parts/peers';
+import type { NodeId } from '../../raft';
+import type { OnceMachine, Refusals } from './once-machine';
+
+const TICK_MS = 50;
+const TICKS_PER_REPETITION = 20;
+/** A member of version 0.3.0 never reports. */
+const CONFIRMATION_MS_MAX = 1000;
+
+export class Agreement {
+  /** Why this member answers no more; null as long as it is not known to differ. */
+  difference: CacheError | null = null;
+  private readonly reports = new Map<NodeId, Refusals>();
+  private readonly reported = new Set<NodeId>();
+  private sentThrough = -1;
+  private ticks = 0;
+  private confirmedIndex = 0;
+  readonly stop: () => void;
+
+  /** @param idOf gives the id by which the program knows a member */
+  constructor(
+    private readonly world: World,
+    private readonly mesh: PeerMesh,
+    private readonly machine: OnceMachine,
+    private readonly idOf: (number: NodeId) => number | null,
+    private readonly onError: (error: Error) => void,
+  ) {
+    this.stop = world.timers.every(TICK_MS, () => this.tick());
+  }
+
+  take(from: NodeId, text: string): void {
+    try {
+      const fields = JsonFields.parse(text, 'the report');
+      this.reports.set(from, {
+        after: fields.number('after'),
+        through: fields.number('through'),
+        indexes: fields.numbers('indexes'),
+      });
+    } catch (error) {
+      if (!(error instanceof CacheError)) throw error;
+    }
+    this.compare();
+  }
+
+  /** Waits until the connected members have reached the last command that was refused here. Rejects if this member differs. */
+  async confirm(): Promise<void> {
+    const index = this.machine.refusals.indexes.at(-1) ?? 0;
+    const isBehind = (peer: NodeId): boolean => (this.reports.get(peer)?.through ?? 0) < index;
+    for (let waitedMs = 0; index > this.confirmedIndex; waitedMs += TICK_MS / 5) {
+      this.compare();
+      if (waitedMs >= CONFIRMATION_MS_MAX || !this.mesh.connected.some(isBehind)) this.confirmedIndex = index;
+      else await pause(this.world.timers, TICK_MS / 5);
+    }
+    if (this.difference !== null) throw this.difference;
+  }
+
+  private tick(): void {
+    const { refusals } = this.machine;
+    this.ticks++;
+    if (refusals.through === this.sentThrough && this.ticks % TICKS_PER_REPETITION !== 0) return;
+    this.sentThrough = refusals.through;
+    // Version 0.3.0 ignores messages of this kind.
+    const message = { kind: 'answer', number: 0, answer: JSON.stringify(refusals) } as const;
+    for (const peer of this.mesh.connected) this.mesh.send(peer, message);
+    this.compare();
+  }
+
+  private compare(): void {
+    const { lastError: cause, refusals: own } = this.machine;
+    for (const peer of this.reports.keys()) if (!this.mesh.connected.includes(peer)) this.reports.delete(peer);
+    for (const [peer, theirs] of this.reports) {
+      const name = `member ${this.idOf(peer) ?? peer}`;
+      const missed = this.difference === null ? onlyIn(own, theirs) : undefined;
+      if (missed !== undefined) {
+        const remedy =
+          'Restart this member with code that applies it, and with an empty directory if this error returns';
+        this.difference = new CacheError(
+          'DIVERGED',
+          `apply() has thrown here for entry ${missed}, but not at ${name}. ${remedy}`,
+          { cause },
+        );
+        this.onError(this.difference);
+      }
+      const theirMissed = onlyIn(theirs, own);
+      if (theirMissed === undefined) this.reported.delete(peer);
+      if (theirMissed === undefined || this.reported.has(peer)) continue;
+      this.reported.add(peer);
+      this.onError(new CacheError('DIVERGED', `apply() has thrown at ${name} for entry ${theirMissed}, but not here`));
+    }
+  }
+}
+
+/** The first entry that one member has refused and the other has applied. */
+function onlyIn({ indexes }: Refusals, other: Refusals): number | undefined {
+  const refused = new Set(other.indexes);
+  return indexes.find((index) => index > other.after && index <= other.through && !refused.has(index));
+}

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { setFailpoint } from '../../../../src/base';
+import { seedsUpTo } from '../../../rounds';
+import { simulateService } from './service';
+
+test.each(seedsUpTo(10))('the history of startRaft is linearizable, seed %i', async (seed) => {
+  const { fault, probes } = await simulateService(seed);
+  expect(fault).toBeNull();
+  expect(probes.get('commands')).toBeGreaterThan(0);
+});
+
+test.for(['disks-forgotten', 'late-founder-trusted'])('the stage finds the bug %s', async (bug, { onTestFinished }) => {
+  setFailpoint(bug);
+  onTestFinished(() => setFailpoint(null));
+  let rule: string | undefined;
+  for (let seed = 1; seed <= 100 && rule === undefined; seed++) rule = (await simulateService(seed)).fault?.rule;
+  expect(rule).toMatch(/order|stale|assert/);
+});
