@@ -31,7 +31,7 @@ export {
 export { addLongDoubles, formatLongDouble, isFiniteLongDouble, parseLongDouble } from './long-double';
 export { addDecimals, DECIMAL_SUM_BYTES_MAX, isShortDecimal, NO_SUM } from './long-double-sum';
 export { isFailpointOn } from './failpoints';
-export { Output, type ByteSink } from './output';
+export { Output, SharedBytes, type ByteSink } from './output';
 export { openFilesMax, ProcessGauge, residentBytes } from './system/process-gauge';
 export { quote, splitArguments, UNBALANCED, unquoteArguments } from './quoting';
 export { Random } from './random';
@@ -100,4 +100,3 @@ export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/dat
 export { MemoryAccount, tightBytesOf, type AccountOwner } from './system/memory-account';
 export { checkOptions, demand, isPlainObject } from './settings/options';
 export { JsonFields } from './json-fields';
-export { SharedBytes } from './shared-bytes';

@@ -12,7 +12,6 @@
 import { buffers } from './buffers';
 import { copyBytes, EMPTY_BUFFER } from './bytes';
 import { assert } from './errors';
-import type { SharedBytes } from './shared-bytes';
 
 /** Standard chunk size: four times the replies of a pipeline of 64 small GETs. */
 const CHUNK_BYTES = 16 * 1024;
@@ -287,3 +286,34 @@ function send(sink: ByteSink, chunk: Uint8Array, length: number): void {
 
 /** For sinks that keep a chunk until they have sent it. */
 const sent = (bytes: Uint8Array): void => buffers.release(bytes);
+
+/** Bytes that many outputs send, and that return to the pool when the last of them has done so. */
+export class SharedBytes {
+  /** What all of this thread take, and what their users believe they have. */
+  static storedBytes = 0;
+  static usedBytes = 0;
+
+  readonly bytes: Buffer;
+  private users = 0;
+
+  /** Copies the range. The caller is the first user. */
+  constructor(source: Uint8Array, start: number, end: number) {
+    this.bytes = buffers.take(end - start).subarray(0, end - start);
+    copyBytes(source, start, end, this.bytes, 0);
+    SharedBytes.storedBytes += end - start;
+    this.retain();
+  }
+
+  retain(): void {
+    this.users++;
+    SharedBytes.usedBytes += this.bytes.length;
+  }
+
+  readonly release = (): void => {
+    this.users--;
+    SharedBytes.usedBytes -= this.bytes.length;
+    if (this.users > 0) return;
+    SharedBytes.storedBytes -= this.bytes.length;
+    buffers.release(this.bytes);
+  };
+}

@@ -13,8 +13,8 @@ import { WriteQueue } from './native/write-queue';
 import { QUOTA_BYTES_MIN, SOCKET_BUFFERS, type KernelSocket } from './socket-buffers';
 
 const PIECE_BYTES = 64 * KIB;
-/** node:tls keeps two copies of each piece until the next turn. */
-const TLS_PIECE_BYTES = 16 * KIB;
+/** node:tls keeps buffers of the size of a piece for each connection. */
+const TLS_PIECE_BYTES = 8 * KIB;
 const COPIED_BYTES_MAX = 4 * KIB;
 const LONG_READ_BYTES = 16 * KIB;
 const STALLED_MS = 100;
@@ -90,12 +90,12 @@ export class PacedConnection implements Connection, ConnectionHandler {
     if (waiting === null || this.isRetryPlanned) return;
     while (waiting.unsentBytes > 0 && inner.unsentBytes === 0 && this.ending !== 'destroy') {
       const blockedMs = this.blockedSinceMs === null ? 0 : realClock.monotonicMs() - this.blockedSinceMs;
-      const wanted = Math.min(waiting.unsentBytes, this.isTls ? TLS_PIECE_BYTES : PIECE_BYTES);
+      const wanted = Math.min(waiting.unsentBytes, inner.writeShort === undefined ? TLS_PIECE_BYTES : PIECE_BYTES);
       const length = SOCKET_BUFFERS.roomIn(kernel, wanted, blockedMs > STALLED_MS);
       if (length === 0) return this.retryLater(blockedMs);
       this.blockedSinceMs = null;
       SOCKET_BUFFERS.add(kernel, length);
-      const piece = buffers.take(length > TLS_PIECE_BYTES ? PIECE_BYTES : TLS_PIECE_BYTES);
+      const piece = buffers.take(Math.max(length, TLS_PIECE_BYTES));
       waiting.moveTo(piece, length);
       if (inner.writeShort?.(piece, length) === true || inner.write(piece.subarray(0, length), release)) release(piece);
     }

@@ -70,7 +70,6 @@ class SocketBuffers {
 
   /** See `ProcessMemory.socketBytes`. */
   limit(budgetBytes: number, countsGroup: boolean): number {
-    if (process.platform !== 'linux') return 0;
     this.budgetBytes = budgetBytes;
     this.countsGroup = countsGroup;
     this.freeBytes = Math.min(this.freeBytes, budgetBytes / 2);

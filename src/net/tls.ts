@@ -32,9 +32,9 @@ import { nativeNetwork } from './transport-choice';
 /** Longest duration of a handshake; a peer that needs longer is disconnected. */
 const HANDSHAKE_MS_MAX = 30_000;
 /**
- * Writes below this length, one chunk of the output pool, are copied, so that the caller can reuse its chunk at once.
+ * Writes below this length are copied, so that the caller can reuse its chunk at once.
  */
-const COPIED_BYTES_MAX = 16 * 1024;
+const COPIED_BYTES_MAX = 8 * 1024;
 
 class TlsConnection extends SocketConnection {
   readonly isTls = true;

@@ -187,7 +187,7 @@ class DaemonProcess {
       memory: {
         limitBytes: memoryLimitBytes(),
         residentBytes: () => residentBytes(0),
-        socketBytes: (...given) => SOCKET_BUFFERS.limit(...given),
+        socketBytes: (...given) => (process.platform === 'linux' ? SOCKET_BUFFERS.limit(...given) : 0),
         economise,
       },
     });

@@ -48,6 +48,45 @@ export const READ_SCENARIOS: Record<string, Scenario> = {
         for (const { socket } of subscribers) socket.destroy();
       }),
   },
+  flood: {
+    does: 'four publishers send 1 GB to subscribers at all nodes, which pause in turn',
+    groups: [2, 2],
+    clusterClients: true,
+    async play(stage) {
+      const nodes = [...new Set([stage.front, ...(stage.options.isPeer ? [] : stage.cluster.servers)])];
+      const counts = nodes.map(() => -1);
+      for (const [i, node] of nodes.entries())
+        (await connectResp3(node, undefined, { push: () => counts[i]++ })).tell('SUBSCRIBE', 'news');
+      await until(() => counts.every((count) => count === 0));
+      // This subscriber may be closed, but until then the proxy needs the long messages too.
+      connect(stage.front.port, '127.0.0.1')
+        .on('error', () => undefined)
+        .resume()
+        .write('SUBSCRIBE other\r\n');
+      const count = 500;
+      const pair = Buffer.concat([
+        encodeCommand(['PUBLISH', 'other', NOISE.subarray(0, 500_000)]),
+        encodeCommand(['PUBLISH', 'news', 'x']),
+      ]);
+      const publishing = [stage.master, stage.master, stage.front, nodes.at(-1)!].map(async ({ port }) => {
+        const socket = connect(port, '127.0.0.1');
+        for (let i = 0; i < count; i++) socket.write(pair);
+        socket.write('QUIT\r\n');
+        const error = /-.*/.exec((await socket.toArray()).join(''));
+        stage.expect(error === null, String(error));
+      });
+      for (const node of [...nodes].reverse()) {
+        process.kill(node.process.pid, 'SIGSTOP');
+        await sleep(700);
+        process.kill(node.process.pid, 'SIGCONT');
+        await sleep(300);
+      }
+      await Promise.all(publishing);
+      await until('all arrive', () => counts.every((each) => each === 4 * count), 10_000).catch(() => undefined);
+      stage.values['lost'] = sum(counts, (each) => 4 * count - each);
+      stage.expect(stage.values['lost'] === 0, `of ${4 * count} messages, the subscribers got ${counts.join(', ')}`);
+    },
+  },
   stalled: {
     does: '100 and 400 clients ask for 20 MB each and never read, at a full cache',
     play: (stage) =>

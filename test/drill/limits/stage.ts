@@ -29,6 +29,7 @@ export interface Scenario {
   readonly does: string;
   /** The number of members of each group; one group of one by default. */
   readonly groups?: readonly number[];
+  readonly clusterClients?: boolean;
   play(stage: Stage): Promise<void>;
 }
 
@@ -74,12 +75,14 @@ export class Stage {
     this.scale = this.dataBytes / dataBytesIn(GIB);
     const size = options.isPeer ? ['--maxmemory', String(this.dataBytes)] : [...limit, '--maxmemory', 'auto'];
     this.serverFlags = [...size, '--save', '', '--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes'];
+    const mode = scenario.clusterClients === true ? ['--cluster-clients', 'yes'] : [];
     const groups = scenario.groups ?? [1];
     this.cluster = new Cluster(programs, this.folder.path, {
       configs: 1,
       groups,
       proxies: 1,
-      serverFlags: this.serverFlags,
+      configFlags: mode,
+      serverFlags: [...this.serverFlags, ...mode],
       proxyFlags: limit,
     });
   }

@@ -175,3 +175,15 @@ test.each([
   node.replication.syncs.tick();
   expect(node.statistics.outputLimitDisconnects).toBe(disconnects);
 });
+
+test('the tracking table gives way when memory is tight, and tells its clients', async () => {
+  const { fill, node, port } = await start();
+  const { readers } = node.tracing.tracking;
+  let invalidations = 0;
+  const reader = await connectResp3({ port }, undefined, { push: () => invalidations++ });
+  await reader.command('CLIENT', 'TRACKING', 'ON');
+  await reader.pipeline(Array.from({ length: 30_000 }, (_, i) => ['GET', `key:${i}`]));
+  expect(readers.size).toBe(30_000);
+  await fill(2000);
+  await until(() => readers.size < 10_000 && readers.size + invalidations === 30_000);
+});

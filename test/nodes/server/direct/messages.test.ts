@@ -4,12 +4,12 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { MIB, realTimers } from '../../../../src/base';
 import { Client } from '../../../../src/net';
-import { startCluster, type TestCluster } from '../../../../src/public/testing';
+import { startCluster, startServer, type TestCluster } from '../../../../src/public/testing';
 import { until } from '../../../harness/until';
 import { connect, IN_FIRST } from './cluster';
 
 const upTo = (length: number) => Array.from({ length }, (_, i) => i);
-const publish = (i: number, bytes = 0) => ['PUBLISH', IN_FIRST, String(i).padEnd(bytes)];
+const publish = (i: number) => ['PUBLISH', IN_FIRST, i];
 const start = () => startCluster({ clusterClients: true, configs: 1, proxies: 2 });
 
 async function subscribe({ host, port }: { host: string; port: number }) {
@@ -86,4 +86,29 @@ test('a failover closes the subscribers of its replicas and of the proxies', asy
   await cluster.kill(1);
   await cluster.settled();
   await expect.poll(() => subscribers.map(({ isClosed }) => isClosed)).toEqual([true, false, false, true, true]);
+});
+
+test('a broken link closes the subscribers behind it before they get a later message', async () => {
+  await using cluster = await start();
+  const [behind, beside] = [await subscribe(cluster.node('2 replica')), await subscribe(cluster.node(2))];
+  const [{ client }, { ask }] = [await connect(cluster.node(1)), await connect(cluster.node('2 replica'))];
+  await ask('CONFIG SET maxclients 1');
+  await client.pipeline([publish(0)]);
+  await until(async () => String(await client.command('INFO', 'everything')).includes('slotcache_message_gaps:1'));
+  await ask('CONFIG SET maxclients 100');
+  await client.pipeline([publish(1)]);
+  await expectAll([beside], 2);
+  await expect.poll(() => behind).toEqual({ isClosed: true, numbers: [] });
+});
+
+test('a full synchronisation closes the subscribers of a replica', async () => {
+  await using first = await startServer();
+  await using second = await startServer();
+  await using replica = await startServer();
+  const { ask } = await connect(replica);
+  await ask(`REPLICAOF ${first.host} ${first.port}`);
+  await until(async () => String(await ask('ROLE')).includes('connected'));
+  const subscriber = await subscribe(replica);
+  await ask(`REPLICAOF ${second.host} ${second.port}`);
+  await until(() => subscriber.isClosed);
 });
