@@ -22,6 +22,9 @@ const programs = {
   'bin/agent/balancer': 'src/programs/daemon/balancer/balancer.ts',
 };
 
+/** A bundler takes a chunk as a whole or not at all. A file that is also an entry point gets a chunk of its own. */
+const small = { 'small/slot-of': 'src/slots/slot-of.ts', 'small/encode-command': 'src/resp/encode-command.ts' };
+
 const IMPORT = /^import (?:(.*) from )?".*";\n/gm;
 const EXPORT = /^export \{(.*)\};\n/m;
 
@@ -66,11 +69,11 @@ const dropComments: typeof foldConstants = {
 };
 
 /** These dependencies are CommonJS, and every node needs them. */
-const REQUIRED = ['crc-32', 'denque', 'eventemitter3'];
+const REQUIRED = ['denque', 'eventemitter3'];
 const REQUIRING_FILE = 'dist/required.cjs';
 /** Node 21 to 22.2 lack `getBuiltinModule`, and bundlers do not understand every use of `createRequire`. */
-const GET_BUILTIN = `import { createRequire as $createRequire } from "module";
-const $builtin = process.getBuiltinModule ?? $createRequire(process.execPath);\n`;
+const GET_BUILTIN = `import $module from "module";
+const $builtin = process.getBuiltinModule ?? $module.createRequire(process.execPath);\n`;
 
 /** Turns the clause of an import into declarations that take their values from an expression. */
 const declarationsOf = (clause: string, value: string): string =>
@@ -142,7 +145,7 @@ const exportClass: typeof foldConstants = {
 
 /** scripts/build.mjs chooses one of these passes by its name. */
 const PASSES: Record<string, Options> = {
-  esm: { entry: { ...library, ...programs }, format: 'esm' },
+  esm: { entry: { ...library, ...programs, ...small }, format: 'esm' },
   // The addon is found by `createRequire`, which takes a URL or a path.
   cjs: {
     entry: library,

@@ -256,7 +256,7 @@ class RealWritableFile implements WritableFile {
   private writeRest(bytes: Uint8Array, start: number, done: (error: Error | null) => void): void {
     if (start === bytes.length) return done(null);
     write(this.file, bytes, start, bytes.length - start, this.size, (error, count) => {
-      if (error !== null) return done(error);
+      if (error) return done(error);
       this.size += count;
       this.writeRest(bytes, start + count, done);
     });
@@ -289,7 +289,8 @@ function attempt<T>(operation: string, path: string, run: () => T): T {
 
 /** The error for the callback of an operation on another thread; null if it succeeded. */
 function failureOf(operation: string, path: string, cause: unknown): CacheError | null {
-  return cause === null ? null : fileFailed(operation, path, cause);
+  // The callbacks of Deno get undefined for success.
+  return cause === null || cause === undefined ? null : fileFailed(operation, path, cause);
 }
 
 /** The result of `run`; null if the file or directory does not exist. */

@@ -14,7 +14,7 @@ import { systemNetwork, type Network } from './transport';
 import { Turn } from './turn';
 
 export interface ClientEvents {
-  /** A RESP3 push message, which is not the reply to a command. */
+  /** A published message, the confirmation of a subscription, or another push of RESP3. */
   push?: (message: PushReply) => void;
   /** The connection is closed. `error` is null after `close()`. */
   closed?: (error: Error | null) => void;
@@ -71,7 +71,7 @@ export class Client implements ConnectionHandler {
 
   /**
    * Sends a command and resolves with its reply. Rejects with REPLY for an error reply, with CLOSED if
-   * the connection is lost.
+   * the connection is lost. SUBSCRIBE and its relatives resolve with the confirmation of their last channel.
    */
   command(...args: CommandArgument[]): Promise<Reply> {
     if (this.requests.isClosed) return Promise.reject(closedError(null));

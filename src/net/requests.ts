@@ -20,6 +20,7 @@ import {
   type DecodeOptions,
   type Reply,
 } from '../resp';
+import { Confirmations, isSubscription } from './confirmations';
 import type { Connection } from './connection';
 
 export abstract class Requests<Request> {
@@ -96,12 +97,23 @@ export type RawHandler = (buffer: Uint8Array, start: number, end: number) => voi
 export class DecodedRequests extends Requests<ReplyHandler> {
   /** The request that stands for many commands, whose replies are not decoded. */
   private raw: { readonly done: ReplyHandler; readonly take: RawHandler; left: number } | null = null;
+  private confirmations: Confirmations | null = null;
 
   constructor(
     private readonly pushed: (message: PushReply) => void,
     private readonly options: DecodeOptions = {},
   ) {
     super();
+  }
+
+  override append(command: readonly CommandArgument[] | Uint8Array, request?: ReplyHandler): void {
+    if (request === undefined || ArrayBuffer.isView(command) || !isSubscription(command))
+      return super.append(command, request);
+    // The commands of a pipeline share their handler, and this one must be told from the others.
+    const own: ReplyHandler = (answer) => request(answer);
+    this.confirmations ??= new Confirmations();
+    this.confirmations.expect(own, command);
+    super.append(command, own);
   }
 
   /** Adds `count` encoded commands. `done` gets null after the last reply. Only one such batch may wait at a time. */
@@ -120,7 +132,9 @@ export class DecodedRequests extends Requests<ReplyHandler> {
       this.raw = null;
       return this.removeOldest()!(null);
     }
-    const reply = decodeReply(buffer, start, end, this.options);
+    const decoded = decodeReply(buffer, start, end, this.options);
+    const reply = this.confirmations === null ? decoded : this.confirmations.sort(decoded, this.oldest, this.pushed);
+    if (reply === undefined) return;
     if (reply instanceof PushReply) this.pushed(reply);
     else this.removeOldest()?.(reply instanceof ReplyError ? new CacheError('REPLY', reply.message) : reply);
   }

@@ -10,14 +10,8 @@ export {
 export { CommandParser } from '../resp/command-parser';
 export { DECODE_DEPTH_MAX, decodeReply, PushReply, ReplyError, type DecodeOptions, type Reply } from '../resp/decode';
 export { DOUBLE_TEXT_MAX, doubleText, writeDouble } from '../resp/double';
-export {
-  encodeCommand,
-  HEAD_BYTES_MAX,
-  writeBulk,
-  writeCommand,
-  writeHead,
-  type CommandArgument,
-} from '../resp/encode';
+export { HEAD_BYTES_MAX, writeBulk, writeCommand, writeHead } from '../resp/encode';
+export { encodeCommand, type CommandArgument } from '../resp/encode-command';
 export { encodeReply } from '../resp/encode-reply';
 export {
   COMMAND,

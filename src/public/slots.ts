@@ -1,5 +1,6 @@
 export { crc32 } from '../slots/crc32';
-export { SLOT_COUNT, slotOf, slotOfBytes, type SlotId } from '../slots/slot-of';
+export { SLOT_COUNT, slotOf, type SlotId } from '../slots/slot-of';
+export { slotOfBytes } from '../slots/slot-of-bytes';
 export {
   GROUP_ID_MAX,
   GROUP_MEMBERS_MAX,

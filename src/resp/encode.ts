@@ -1,14 +1,12 @@
 /**
  * Encodes commands for a server: for clients, for the proxy's own requests, for replication and for tests.
  *
- * `encodeCommand` returns a message that is sent once or kept as a constant; `writeCommand` appends to
- * an Output. Both write an array of bulk strings, the only form that every server accepts. Text is
- * encoded as UTF-8, numbers as decimal text.
+ * A command is an array of bulk strings, the only form that every server accepts. Text is encoded as UTF-8, numbers as
+ * decimal text.
  */
 import { isUint8Array } from 'node:util/types';
 import { copyBytes, copyShort, integerLength, widen, wordsOf, writeInteger, type Output } from '../base';
-
-export type CommandArgument = string | number | Uint8Array;
+import type { CommandArgument } from './encode-command';
 
 const CR = 13;
 const LF = 10;
@@ -17,24 +15,6 @@ const STAR = 42;
 
 /** Most bytes of a type byte, a count or length, and CR LF. */
 export const HEAD_BYTES_MAX = 24;
-
-/** Encodes a command, such as `['SET', 'visits', 1]`, into a new Buffer. Numbers must be safe integers or finite. */
-export function encodeCommand(args: readonly CommandArgument[]): Buffer {
-  let bytes = headLength(args.length);
-  for (const arg of args) {
-    const length = argumentLength(arg);
-    bytes += headLength(length) + length + 2;
-  }
-  const message = Buffer.allocUnsafe(bytes);
-  let at = writeHead(message, 0, STAR, args.length);
-  for (const arg of args) {
-    at = writeHead(message, at, DOLLAR, argumentLength(arg));
-    at = typeof arg === 'object' ? copyBytes(arg, 0, arg.length, message, at) : at + message.write(String(arg), at);
-    message[at++] = CR;
-    message[at++] = LF;
-  }
-  return message;
-}
 
 /** For words from a program without types. `encodeCommand` would send undefined as text. @throws TypeError */
 export function checkWords(words: readonly CommandArgument[]): readonly CommandArgument[] {
@@ -137,8 +117,4 @@ export function writeHead(target: Uint8Array, at: number, type: number, value: n
 /** The number of bytes that `writeHead` writes. */
 export function headLength(value: number): number {
   return integerLength(value) + 3;
-}
-
-function argumentLength(arg: CommandArgument): number {
-  return typeof arg === 'object' ? arg.length : Buffer.byteLength(String(arg));
 }

@@ -8,16 +8,8 @@ export { BatchedCommand, findFirstArgument, makeBatch, type CommandBatch, type R
 export { CommandParser } from './command-parser';
 export { decodeReply, PushReply, ReplyError, type DecodeOptions, type Reply } from './decode';
 export { DOUBLE_TEXT_MAX, doubleText, shortestText, writeDouble } from './double';
-export {
-  checkWords,
-  encodeCommand,
-  HEAD_BYTES_MAX,
-  headLength,
-  writeBulk,
-  writeCommand,
-  writeHead,
-  type CommandArgument,
-} from './encode';
+export { checkWords, HEAD_BYTES_MAX, headLength, writeBulk, writeCommand, writeHead } from './encode';
+export { encodeCommand, type CommandArgument } from './encode-command';
 export { encodeReplyLike, errorReplyText, isReplyError } from './encode-reply';
 export { COMMAND, defaultProtocolLimits, NEED_MORE, NO_LIMITS, REPLY, type ProtocolLimits } from './limits';
 export { ReplyParser } from './reply-parser';

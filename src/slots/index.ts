@@ -8,7 +8,8 @@ export {
 } from './capabilities';
 export { CLUSTER_SLOT_COUNT, CLUSTER_SLOTS_PER_SLOT, clusterSlotOf, slotContaining } from './cluster-slot';
 export { crc32 } from './crc32';
-export { SLOT_COUNT, slotOf, slotOfBytes, type SlotId } from './slot-of';
+export { SLOT_COUNT, slotOf, type SlotId } from './slot-of';
+export { slotOfBytes } from './slot-of-bytes';
 export {
   GROUP_ID_MAX,
   GROUP_MEMBERS_MAX,

@@ -13,7 +13,8 @@
 import { ascii, sameBytes } from '../base';
 import { clusterSlotOf, slotContaining } from './cluster-slot';
 import { refuse } from './groups';
-import { slotOfBytes, type SlotId } from './slot-of';
+import type { SlotId } from './slot-of';
+import { slotOfBytes } from './slot-of-bytes';
 
 /** The default prefixes of Bull and BullMQ, and of Bee-Queue. */
 export const JOB_QUEUE_RULES: readonly string[] = ['bull:*:', 'bq:*:'];

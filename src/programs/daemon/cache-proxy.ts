@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { fitClientsToOpenFiles } from '../../net';
 import { middlewareOf, ProxyNode, proxyMetrics, proxySettings } from '../../nodes/proxy';
 import { chooseTransport, type Daemon } from './daemon';
 import { inlineMore } from './node-flags';
+import { loadUserModule } from './user-module';
 import { Supervisor } from './workers/supervisor';
 import { workerLink } from './workers/worker';
 
@@ -29,7 +29,7 @@ export const proxyDaemon: Daemon<ProxyNode> = {
     if (values.middleware !== '') {
       // A flag is completed by the shell, so it is relative to the directory of the shell and not to `dir`.
       const path = resolve(settings.sourceOf('middleware') === 'line' ? directory : '.', values.middleware);
-      const loaded = (await import(pathToFileURL(path).href)) as { default?: unknown };
+      const loaded = await loadUserModule(path);
       node.middleware = middlewareOf([loaded.default].flat(), `the default export of ${path}`);
       if ('login' in loaded) node.useLogin(loaded.login, `the export \`login\` of ${path}`);
     }

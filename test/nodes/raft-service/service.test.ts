@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { startRaft } from 'slotcache';
@@ -23,10 +24,10 @@ class List {
 function group() {
   const folder = makeFolder();
   const peers = Object.fromEntries([1, 2, 3].map((id) => [id, `127.0.0.1:${freePort()}`]));
-  return async (id: number, options: object = {}) => {
+  return async (id: number, options: object = {}, version = startRaft) => {
     const machine = new List();
     const dir = join(folder, 'new', String(id));
-    const raft = await startRaft({
+    const raft = await version({
       id,
       peers,
       dir,
@@ -181,4 +182,31 @@ test('the counter of the guide survives kill -9 of each process, and of all', as
   }
   const counts = all.flatMap(({ stdout }) => stdout.match(/\d+(?=\n)/g)!);
   expect(new Set(counts).size).toBe(counts.length);
+});
+
+const RELEASE = process.env['SLOTCACHE_LAST_RELEASE'];
+
+test.skipIf(RELEASE === undefined)('a group of the last release is upgraded member by member', async () => {
+  const released = createRequire(import.meta.url)(join(RELEASE!, 'dist/raft/index.js')).startRaft;
+  const start = group();
+  const members = await Promise.all([1, 2, 3].map((id) => start(id, {}, released)));
+  const items: number[] = [];
+  const propose = async (at: typeof members) => {
+    for (const { raft } of at) {
+      await expect(raft.propose('bad')).rejects.toThrow('refused');
+      await Promise.all(Array.from({ length: 400 }, () => raft.propose(items[items.push(items.length) - 1])));
+    }
+  };
+  // A member that is away misses so much that it needs a snapshot, also one of the other version.
+  for (const [id, version] of [[1], [2], [3, released], [3]]) {
+    await propose(members);
+    await members[id - 1].raft.stop();
+    await propose(members.filter((each) => each.id !== id));
+    members[id - 1] = await start(id, {}, version);
+  }
+  await propose(members);
+  await members[0].raft.stop();
+  rmSync(members[0].dir, { recursive: true });
+  members[0] = await start(1);
+  for (const each of members) expect(await each.items()).toEqual(items);
 });

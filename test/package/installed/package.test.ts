@@ -2,11 +2,12 @@
  * The package as users get it from the last commit: packed in a fresh clone, or installed from git. It must work with
  * their compiler settings and their test runner.
  */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import manifest from '../../../package.json';
 import { ROOT } from '../../harness/daemon';
+import { freePort } from '../../harness/ports';
 import { PAGES } from './pages';
 import { emptyProject, install, pack, run } from './project';
 
@@ -69,6 +70,19 @@ describe('packed in a fresh clone', () => {
     );
     const options = `--noEmit --strict --target es2022 --types node --module ${module} --moduleResolution ${resolution}`;
     expect(await run(fromTarball, 'npx', '--no', '--', 'tsc', ...options.split(' '), 'all.ts')).toBe('');
+  });
+
+  test.each([
+    ['bun', '1.5.0', 'run'],
+    ['deno', '2.9.6', 'run --allow-all'],
+  ])('it works under %s %s', async (runtime, version, verb) => {
+    // These packages hold the programs, and need no script at their installation.
+    const [name, path] = runtime === 'bun' ? ['@oven/bun-linux-x64', 'bin/bun'] : ['@deno/linux-x64-glibc', 'deno'];
+    await install(fromTarball, `${name}@${version}`);
+    copyFileSync(join(import.meta.dirname, 'runtime-program.mjs'), join(fromTarball, 'program.mjs'));
+    const program = join(fromTarball, 'node_modules', name, path);
+    const output = await run(fromTarball, program, ...verb.split(' '), 'program.mjs', String(freePort()));
+    expect(output).toBe('saved 1 50 2 100\n');
   });
 
   test.each(['before', 'after'])('it works in Jest with timers that are faked %s it is loaded', async (when) => {

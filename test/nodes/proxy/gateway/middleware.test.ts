@@ -1,14 +1,14 @@
 /**
  * What middleware sees and may do, and what its clients notice.
  */
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
 import { connect, rateLimit, realWorld, ReplyError, startGateway, type Command, type Middleware } from 'slotcache';
 import { startServer } from 'slotcache/testing';
 import { MIB } from '../../../../src/base';
-import { build, Daemon, endAll } from '../../../harness/daemon';
+import { build, Daemon, endAll, ROOT } from '../../../harness/daemon';
 import { makeFolder } from '../../../harness/folder';
 import { freePort } from '../../../harness/ports';
 import { sleep, until } from '../../../harness/until';
@@ -221,4 +221,31 @@ test('the workers of cache-proxy load a file', async () => {
   expect([(await missing.ended).code, missing.log]).toEqual([1, expect.stringContaining('none.mjs')]);
   await start('./my #1.mjs').says(/Ready to accept/);
   for (let i = 0; i < 4; i++) expect(await (await connect(`127.0.0.1:${port}`)).command('GET', 'a')).toBe('missing');
+});
+
+const TENANT = "keyPrefix(() => 't:', { transparent: true })";
+const COMPILED = `Object.defineProperty(exports, '__esModule', { value: true }); exports.default = [require('slotcache').${TENANT}];`;
+
+test.each([
+  ['a.mjs', false, `import { keyPrefix } from 'slotcache/proxy'; export default [${TENANT}];`],
+  ['a.js', false, COMPILED],
+  ['a.js', true, COMPILED],
+])('%s finds the package; in a project: %s', async (file, isProject, source) => {
+  build();
+  await using server = await startServer();
+  const [folder, port] = [makeFolder(), freePort()];
+  const flags = `--port ${port} --bind 127.0.0.1 --group 1 127.0.0.1:${server.port} --middleware ${file}`.split(' ');
+  mkdirSync(join(folder, 'node_modules'));
+  if (isProject) symlinkSync(ROOT, join(folder, 'node_modules/slotcache'));
+  writeFileSync(join(folder, file), `${source}\n\nlet = = 1;`);
+  const wrong = new Daemon('dist/bin/cache-proxy.js', flags, folder);
+  expect([(await wrong.ended).code, wrong.log]).toEqual([1, expect.stringContaining(`${file}:3: Unexpected`)]);
+  writeFileSync(join(folder, file), source);
+  await new Daemon('dist/bin/cache-proxy.js', flags, folder).says(/Ready to accept/);
+  const [tenant, direct] = await Promise.all([port, server.port].map((each) => connect(`127.0.0.1:${each}`)));
+  await direct.command('SET', 'other', 1);
+  await tenant.command('EVAL', "redis.call('SET', KEYS[1] .. 'b', 1)", 1, '{a}');
+  expect(await direct.command('GET', 't:{a}b')).toBe('1');
+  expect(await tenant.pipeline([['DBSIZE'], ['FLUSHDB']])).toEqual([1, 'OK']);
+  expect(await direct.command('KEYS', '*')).toEqual(['other']);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { setFailpoint } from '../../../../src/base';
+import { setFailpoint } from '../../../../src/base/failpoints';
 import { seedsUpTo } from '../../../rounds';
 import { simulateService } from './service';
 
@@ -12,7 +12,8 @@ test.each(seedsUpTo(10))('the history of startRaft is linearizable, seed %i', as
 test.for(['disks-forgotten', 'late-founder-trusted'])('the stage finds the bug %s', async (bug, { onTestFinished }) => {
   setFailpoint(bug);
   onTestFinished(() => setFailpoint(null));
-  let rule: string | undefined;
-  for (let seed = 1; seed <= 100 && rule === undefined; seed++) rule = (await simulateService(seed)).fault?.rule;
-  expect(rule).toMatch(/order|stale|assert/);
+  const unsafe = /order|stale|assert/;
+  let rule = '';
+  for (let seed = 1; seed <= 100 && !unsafe.test(rule); seed++) rule = (await simulateService(seed)).fault?.rule ?? '';
+  expect(rule).toMatch(unsafe);
 });
