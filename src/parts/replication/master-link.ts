@@ -74,6 +74,8 @@ export class MasterLink {
   downSinceMs: number;
   /** Whether it has ever been connected. @internal */
   wasConnected = false;
+  /** Whether it has been connected since the last snapshot began, which may have replaced the data. @internal */
+  hasCopy = false;
   /** Whether the master answers PSYNC with empty lines, because it cannot begin the snapshot yet. @internal */
   isKeptWaiting = false;
   /** Why the last attempt has failed; '' once the master has accepted one. @internal */
@@ -247,6 +249,7 @@ export class MasterLink {
     if (this.state === 'connected') this.downSinceMs = this.world.clock.monotonicMs();
     this.wasTurnedAway = state === 'sync' || (state !== 'connected' && this.isLeftBehind);
     this.wasConnected ||= state === 'connected';
+    this.hasCopy = state === 'connected' || (this.hasCopy && state !== 'sync');
     if (state === 'sync' || state === 'connected') this.failure = '';
     this.state = state;
     this.isKeptWaiting = false;

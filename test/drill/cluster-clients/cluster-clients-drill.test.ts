@@ -61,6 +61,16 @@ test('clients notice nothing of a rebalance and 20 switches', async () => {
     }
     return [];
   });
+  const readers = ['ioredis', 'node-redis', 'redis-py', 'phpredis', 'redisc'].map(async (name) => {
+    const send = libraries.open(name, 'replicas', { host: '127.0.0.1', port: seed.port });
+    const errors: string[] = [];
+    for (let count = 0; !isOver; count++) {
+      const reply = await send('get', `${name}:${count % 50}`);
+      if (reply.startsWith('-')) errors.push(`${name}, read ${count}: ${reply}`);
+      await sleep(2);
+    }
+    return errors;
+  });
   for (const _ of upTo(2)) await cluster.addMember(3);
   await cluster.untilHealthy();
   await cluster.cachectl('rebalance', '--yes');
@@ -70,7 +80,7 @@ test('clients notice nothing of a rebalance and 20 switches', async () => {
     await cluster.untilHealthy();
   }
   isOver = true;
-  expect((await Promise.all(counters)).flat()).toEqual([]);
+  expect((await Promise.all([...counters, ...readers])).flat()).toEqual([]);
 
   const tool = (line: string) => outputOf(new Child(line.split(' ')));
   for (const key of ['foo', 'bar']) expect(await tool(`redis-cli -c -p ${seed.port} INCR ${key}`)).toBe('1\n');

@@ -200,7 +200,9 @@ export class DirectClients {
     const { replication, scripting } = this.node;
     const { isReplica, replicaRole } = replication;
     // A replica that waits for its data would answer with misses.
-    if (!session.acceptsReplica || !isReplica || !replicaRole.wasConnected || replicaRole.isLeftBehind) return false;
+    if (!session.acceptsReplica || !isReplica || !replicaRole.hasCopy) return false;
+    // After MOVED, ioredis chooses among the listed replicas again. So an old copy serves until the view leaves it out.
+    if (replicaRole.isLeftBehind && this.self?.health !== undefined) return false;
     // As in Redis, a script without flags runs here and fails at its first write. But a client may still take this node for
     // the master, and a planned switch must cause no error.
     const refused = this.waits.serves(session) ? MAY_WRITE : FLAG_WRITE;

@@ -162,6 +162,11 @@ export class ReplicaRole implements Flushable {
     return this.link.wasConnected;
   }
 
+  /** @internal Whether it has a whole copy of the data, however old. */
+  get hasCopy(): boolean {
+    return this.link.hasCopy && this.error === '';
+  }
+
   /** @internal Whether it knows that its master has gone on without it. */
   get isLeftBehind(): boolean {
     return this.link.isLeftBehind || this.error !== '';

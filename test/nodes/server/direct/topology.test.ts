@@ -28,6 +28,27 @@ test('a replica is listed only while it can serve', async () => {
   expect([await reader.ask('READONLY'), await reader.ask(`GET ${IN_FIRST}`)]).toEqual(['OK', '1']);
 });
 
+test('a replica that waits for a snapshot reads as long as it is listed', async () => {
+  await using cluster = await startCluster({ clusterClients: true, configs: 1, groups: 1, data: { [IN_FIRST]: '1' } });
+  const replica = cluster.node('1 replica');
+  const [master, reader] = [await connect(cluster.node(1)), await connect(replica)];
+  await reader.ask('READONLY');
+  await master.ask('CONFIG SET repl-diskless-sync-delay 600 repl-backlog-disk-size 0 repl-backlog-size 16384');
+  // The replica gets no new view, so it still lists itself.
+  await cluster.partition([replica], ['configs']);
+  // It cannot log in until the backlog has lost what it needs.
+  await reader.ask('CONFIG SET masteruser late masterauth secret');
+  await master.ask('CLIENT KILL TYPE replica');
+  for (let i = 0; i < 3; i++) await master.ask(`SET large ${'x'.repeat(2 ** 20)}`);
+  await master.ask('ACL SETUSER late on >secret +@all');
+  await expect.poll(() => master.ask('INFO replication')).toContain('wait_bgsave');
+  expect(await reader.ask(`GET ${IN_FIRST}`)).toBe('1');
+  const healed = cluster.heal();
+  await expect.poll(() => reader.ask(`GET ${IN_FIRST}`)).toMatch(/^-MOVED/);
+  await master.ask('CONFIG SET repl-diskless-sync-delay 0');
+  await healed;
+});
+
 test('all nodes tell the addresses and the zone that a node announces', async () => {
   await using cluster = await startCluster({ clusterClients: true, configs: 1, serverSettings: { zone: 'east' } });
   const [first, second] = [await connect(cluster.node(1)), await connect(cluster.node(2))];
