@@ -19,6 +19,8 @@ interface Event {
   readonly begin: (product: Product) => Promise<unknown>;
   /** The clients still run, so those with an old topology meet the node while it is empty or stale. */
   readonly end?: (product: Product) => Promise<unknown>;
+  /** A client that runs has no reason to ask for the topology, and so would not notice the event. */
+  readonly needsNewReaders?: true;
   readonly cutsWriters?: true;
   readonly stopsWrites?: true;
 }
@@ -50,13 +52,13 @@ const READS_BY_CHANCE = 2;
 const NOT_RUN = /\b(NOREPLICAS|READONLY|CLUSTERDOWN|MASTERDOWN|TRYAGAIN|LOADING|MOVED)\b/;
 
 const EVENTS: Readonly<Record<string, Event>> = {
+  'a new replica': { begin: (product) => product.addReplica(), needsNewReaders: true },
   'a dead replica': { begin: ({ replica }) => replica.kill(), end: ({ replica }) => replica.start() },
   'a frozen replica': {
     begin: (product) => product.setQuorum(1).then(() => product.replica.freeze()),
     end: (product) => product.setQuorum(0).then(() => product.replica.thaw()),
     stopsWrites: true,
   },
-  'a new replica': { begin: (product) => product.addReplica() },
   'a dead master': { begin: ({ master }) => master.kill(), end: ({ master }) => master.start(), cutsWriters: true },
   'a move': { begin: (product) => product.move(SLOT) },
 };
@@ -88,6 +90,10 @@ class Load {
           await expect.poll(() => send('get', key), { message: `${library} ${way}` }).toBe('1');
       }),
     );
+    return this.keepBusy(clients);
+  }
+
+  keepBusy(clients: ReturnType<Load['open']>): Promise<void>[] {
     return clients.map(async ({ role, run }) => {
       while (!this.isOver) await Promise.all([run(role === 'reader' ? 'get' : 'incr', KEYS[0]), sleep(PAUSE_MS)]);
     });
@@ -108,7 +114,7 @@ class Load {
     return (await Promise.all(failures)).flat();
   }
 
-  private open(role: Command['role']) {
+  open(role: Command['role']) {
     const pairs = libraries.names.flatMap((library) => Object.keys(this.product.ways).map((way) => ({ library, way })));
     // The cluster client of Jedis 5.1 cannot read from replicas.
     return pairs
@@ -161,6 +167,7 @@ async function play(event: Event, loads: readonly Load[], authority: string): Pr
     load.beforeMs = performance.now();
     await event.begin(load.product);
     load.eventMs = performance.now();
+    if (event.needsNewReaders) ends.push(...load.keepBusy(load.open('reader')));
   });
   await sleep(LATE_MS);
   const unable = await loads[0].startLate(event);
@@ -187,7 +194,13 @@ async function judgeWrites(name: string, { beforeMs, commands, eventMs }: Load, 
   const denied = writes.filter(({ reply, runs }) => runs > 0 && NOT_RUN.test(reply));
   expect.soft(misled, `${name}: writes that ran twice because of a reply`).toEqual([]);
   expect.soft(denied, `${name}: writes that ran although their error denies it`).toEqual([]);
-  if (EVENTS[name].stopsWrites) expect.soft(writes.some(({ reply }) => reply.includes('UNKNOWNOUTCOME'))).toBe(true);
+  if (EVENTS[name].stopsWrites)
+    expect
+      .soft(
+        writes.some(({ reply }) => reply.includes('UNKNOWNOUTCOME')),
+        `${name}: the quorum times out`,
+      )
+      .toBe(true);
   const repeats = own.map(({ library, runs }) => `${library} ran ${runs} times`).join(', ') || 'none';
   return `${writes.length} writes, ${misled.length} repeated after a reply, ${denied.length} denied; own repeats: ${repeats}`;
 }
@@ -197,6 +210,8 @@ function judgeReads(name: string, ours: Load, theirs: Load): string[] {
   const readsOf = ({ commands }: Load, way: string) =>
     commands.filter((each) => each.role === 'reader' && each.way === way);
   const failed = (reads: Command[]) => reads.filter(({ reply }) => reply !== '1');
+  const figuresOf = (reads: Command[]) =>
+    `${failed(reads).length} of ${reads.length} (${reads.filter(({ reply }) => reply === GLIDE_TIMEOUT).length} GLIDE timeouts)`;
   return Object.keys(ours.product.ways).map((way) => {
     const both = [readsOf(ours, way), readsOf(theirs, way.endsWith('replicas') ? 'replicas' : 'masters')];
     expect
@@ -213,7 +228,7 @@ function judgeReads(name: string, ours: Load, theirs: Load): string[] {
         .soft(here.length, `${name}: ${library} ${way} ${here.at(-1)?.reply}`)
         .toBeLessThanOrEqual(there.length + READS_BY_CHANCE);
     }
-    return `failed reads, ${way}: ${both.map((reads) => `${failed(reads).length} of ${reads.length}`).join('; Redis Cluster: ')}`;
+    return `failed reads, ${way}: ${both.map(figuresOf).join('; Redis Cluster: ')}`;
   });
 }
 

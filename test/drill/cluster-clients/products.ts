@@ -18,7 +18,7 @@ import type { Route, Seed } from './libraries';
 export interface Product {
   /** The ways in which clients use it, by their names. */
   readonly ways: Readonly<Record<string, readonly [Route, Seed]>>;
-  /** The first master and the first replica of group 1, which gets all faults. */
+  /** The members of group 1, which gets all faults. The replica runs from `addReplica` on. */
   readonly master: Node;
   readonly replica: Node;
   /** The master of group 3. */
@@ -45,37 +45,35 @@ function expose(node: Node, tls: Issued | null, flags: readonly string[] = BY_NA
 
 export async function startSlotcache(tls: Issued | null): Promise<Product & { readonly proxy: Node }> {
   const configFlags = ['--cluster-clients', 'yes'];
-  const shape = { configs: 1, groups: [2, 2, 2], proxies: 2, configFlags, serverFlags: [...configFlags, '--save', ''] };
+  const shape = { configs: 1, groups: [1, 2, 2], proxies: 2, configFlags, serverFlags: [...configFlags, '--save', ''] };
   const cluster = new Cluster(PROGRAMS, makeFolder(), shape);
   onTestFinished(() => cluster.stop());
   const seeds = cluster.servers.map((node) => expose(node, tls));
   const proxies = cluster.proxies.map((node) => expose(node, tls, []));
   await cluster.start();
   await askOf(cluster.proxies[1], ['CONFIG', 'SET', 'read-from', 'nearest']);
-  const [master, replica] = cluster.servers;
+  const [master, , , seed] = cluster.servers;
+  const replica = cluster.spareOf(1);
+  expose(replica, tls);
   return {
     ways: {
-      masters: ['masters', seeds[4]],
-      replicas: ['replicas', seeds[4]],
+      masters: ['masters', seeds[3]],
+      replicas: ['replicas', seeds[3]],
       proxy: ['proxy', proxies[0]],
       'proxy-replicas': ['proxy', proxies[1]],
     },
     master,
     replica,
-    seed: cluster.servers[4],
+    seed,
     proxy: cluster.proxies[0],
     setQuorum: (count) => askOf(master, ['CONFIG', 'SET', 'write-quorum', count]),
-    addReplica() {
-      const node = cluster.spareOf(1);
-      expose(node, tls);
-      return cluster.addMember(1, node);
-    },
+    addReplica: () => cluster.addMember(1, replica),
     move: (slot) => cluster.move(String(slotContaining(slot)), 3),
   };
 }
 
 export async function startRedisCluster(tls: Issued | null): Promise<Product> {
-  const busPorts = upTo(7).map(() => freePort());
+  const busPorts = upTo(6).map(() => freePort());
   const nodes = busPorts.map((busPort) => {
     const port = freePort();
     const flags = `--bind ${HOST} --port ${port} --cluster-enabled yes --cluster-port ${busPort} --cluster-node-timeout 3000`;
@@ -88,7 +86,8 @@ export async function startRedisCluster(tls: Issued | null): Promise<Product> {
   const seeds = nodes.map((node) => expose(node, tls));
   const add = async (index: number, ...role: (string | number)[]) => {
     await nodes[index].start();
-    for (let i = 0; i < index; i++) await askOf(nodes[index], ['CLUSTER', 'MEET', HOST, nodes[i].port, busPorts[i]]);
+    for (const [i, { isAlive, port }] of nodes.entries())
+      if (isAlive && i !== index) await askOf(nodes[index], ['CLUSTER', 'MEET', HOST, port, busPorts[i]]);
     await insist('the node has its role', () => askOf(nodes[index], ['CLUSTER', ...role]));
   };
   const follow = async (index: number, master: Node) =>
@@ -96,7 +95,7 @@ export async function startRedisCluster(tls: Issued | null): Promise<Product> {
   for (const i of [0, 1, 2]) {
     const [from, end] = [i, i + 1].map((n) => Math.round((n * CLUSTER_SLOT_COUNT) / 3));
     await add(2 * i, 'ADDSLOTSRANGE', from, end - 1);
-    await follow(2 * i + 1, nodes[2 * i]);
+    if (i > 0) await follow(2 * i + 1, nodes[2 * i]);
   }
   const [master, replica, , , seed] = nodes;
   return {
@@ -105,7 +104,7 @@ export async function startRedisCluster(tls: Issued | null): Promise<Product> {
     replica,
     seed,
     setQuorum: () => Promise.resolve(),
-    addReplica: () => follow(6, master),
+    addReplica: () => follow(1, master),
     async move(slot) {
       await askOf(seed, ['CLUSTER', 'MIGRATION', 'IMPORT', slot, slot]);
       await insist('the move has ended', async () =>
