@@ -62,8 +62,8 @@ const FEATURE_SETTINGS = {
   'metrics-show-keys': yesNo(false, {
     does: 'Shows the names of hot keys at `metrics-port`, instead of their CRC-32.',
   }),
-  'pubsub-gap': oneOf('close', ['ignore', 'close'], {
-    does: 'What happens to subscribers that may have missed messages because a master was lost.',
+  'pubsub-gap': oneOf('ignore', ['ignore', 'close'], {
+    does: 'What happens to subscribers that may have missed messages because a master was lost. With the cluster setting `strict-subscribers`, the default is `close`.',
   }),
   'pubsub-copied-max': integer(10_000, {
     does: 'How many channels are subscribed to at every master. With five groups or more, further ones go only to the owner of their slot.',

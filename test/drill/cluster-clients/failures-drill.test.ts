@@ -187,7 +187,8 @@ async function judgeWrites(name: string, { beforeMs, commands, eventMs }: Load, 
   const twice = writes.filter(({ runs }) => runs > 1);
   const own = twice.filter(({ endMs, library, runs, sentMs, way }) => {
     const wasCut = EVENTS[name].cutsWriters && sentMs < eventMs && endMs > beforeMs && runs === 2;
-    const hasTimedOut = library === 'Jedis' && endMs - sentMs >= (runs - 1) * JEDIS_TIMEOUT_MS;
+    const hasTimedOut =
+      library === 'Jedis' && !EVENTS[name].stopsWrites && endMs - sentMs >= (runs - 1) * JEDIS_TIMEOUT_MS;
     return !way.startsWith('proxy') && (wasCut || hasTimedOut);
   });
   const misled = twice.filter((write) => !own.includes(write));

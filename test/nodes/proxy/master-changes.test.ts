@@ -59,7 +59,6 @@ test.each(['switching', 'failing-over'] as const)(
     const [former, next] = await startPeers(2);
     await follow(next, former);
     const { node, say, text } = await startProxy([former]);
-    node.settings.set('pubsub-gap', ['ignore'], 'client');
     const [popper, reader, subscriber, watcher] = [text(), text(), text(), text()];
     await Promise.all(Array.from({ length: 300 }, (_, i) => say(`SET {k}${i} v`)));
     const [cursor, first] = (await say('SCAN 0 COUNT 150')) as [string, string[]];

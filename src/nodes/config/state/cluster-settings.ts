@@ -51,6 +51,12 @@ export const CLUSTER_SETTINGS = {
     most: 1,
     does: '1: a script gets an error for an undeclared key of another group. 0: that is only counted and logged.',
   },
+  'strict-subscribers': {
+    initial: 0,
+    least: 0,
+    most: 1,
+    does: '1: the default of `pubsub-gap` at the proxies is `close`.',
+  },
   'lag-limit-bytes': {
     initial: 0,
     least: 0,
@@ -139,6 +145,7 @@ export const NEW_CLUSTER_SETTINGS = {
   'down-after-ms': 3000,
   'strict-slots': 1,
   'strict-scripts': 1,
+  'strict-subscribers': 1,
   'move-may-evict': 0,
 } satisfies Partial<ClusterSettings>;
 

@@ -37,6 +37,7 @@ const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['strict-scripts', 1],
   ['move-may-evict', 1],
   ['failover-wait-ms', CAPABILITY_LEVELS['in-sync']],
+  ['strict-subscribers', CAPABILITY_LEVELS.machines],
 ]);
 
 const DUAL_WRITE_FIELDS = ['kind', 'masterName', 'seeds', 'feed', 'skipsUnknownKeys', 'access'] as const;

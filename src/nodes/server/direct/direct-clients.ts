@@ -12,7 +12,7 @@
  *
  * Only the members of a group wait for its master. At another node, the commands for healthy slots would wait too.
  */
-import { ascii, AwakeClock, isFailpointOn } from '../../../base';
+import { ascii, AwakeClock, isFailpointOn, Settings } from '../../../base';
 import {
   commands,
   FLAG_MAY_REPLICATE,
@@ -59,6 +59,9 @@ const NO_GROUP = 'CLUSTERDOWN This node is in no group';
 const CHANGING_SIDES = 'CLUSTERDOWN An import is changing sides';
 const IMPORTING = "ERR the data are at the other server of an import; use a proxy until 'cachectl import' has switched";
 
+/** The cluster client of Jedis sends a write again if it has no reply after 2 s, so the error must come before that. */
+const QUORUM_TIMEOUT_MS = 1500;
+
 export class DirectClients {
   view = ClusterView.empty;
   /** The group of this node, and its entry there. */
@@ -78,6 +81,8 @@ export class DirectClients {
     this.clock = new AwakeClock(node.world.clock, REVIEW_GAP_MS_MAX);
     this.messages = new MessageRelay(node, this);
     this.waits = new ForwardedWaits(node);
+    if (node.settings.sourceOf('write-quorum-timeout') === 'default')
+      Settings.derive(node.settings, 'write-quorum-timeout', QUORUM_TIMEOUT_MS);
   }
 
   stop(): void {

@@ -107,7 +107,7 @@ export const REPLICATION_SETTINGS = {
   // On a loaded machine, a healthy replica can be silent for over a second. The config servers allow it as long as this.
   'write-quorum-timeout': integer(3000, {
     min: 1,
-    does: 'Milliseconds that the reply to a write waits for `write-quorum`; then it is an error.',
+    does: 'Milliseconds that the reply to a write waits for `write-quorum`; then it is an error. With `cluster-clients`, the default is 1500.',
   }),
   'write-quorum-error': oneOf('unknownoutcome', ['unknownoutcome', 'noreplicas'], {
     does: 'Code of that error. `noreplicas` is that of version 0.3.0, after which go-redis and Redisson run the write again.',

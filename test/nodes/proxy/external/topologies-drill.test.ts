@@ -321,7 +321,6 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', () => {
 
   test('serves the other slots while the seed is dead, and then all', async () => {
     const { client, connect, isReachable, node, say } = await start();
-    node.settings.set('pubsub-gap', ['ignore'], 'client');
     const [dead, alive] = [tagAt(0, 'dead'), tagAt(1, 'dead')];
     const got: string[] = [];
     await connect()
