@@ -120,7 +120,10 @@ async function withWholeSeconds({ port }: { port: number }): Promise<AddressInfo
 describe.skipIf(oracleVersion === null)('an external server', () => {
   test.each(Object.entries(SERVERS))('with %s', async (_name, start) => {
     const redis = await start();
-    const stage = await startStage({ isPatient: true, proxy: { 'local-cache': 'bounded', 'hot-key-rate': '1' } });
+    const stage = await startStage({
+      isPatient: true,
+      proxy: { 'local-cache': 'bounded', 'hot-key-rate': '1', 'pubsub-gap': 'ignore' },
+    });
     const [proxy] = stage.proxies;
     const { node, port } = proxy;
     const caches = await startCaches(port);
@@ -155,7 +158,7 @@ describe.skipIf(oracleVersion === null)('an external server', () => {
 
   test('that blocks only for whole seconds and cannot unblock', async () => {
     const redis = await startRedis({ settings: without('HELLO', 'CLIENT') });
-    const stage = await startStage({ isPatient: true });
+    const stage = await startStage({ isPatient: true, proxy: { 'pubsub-gap': 'ignore' } });
     await stage.begin('from', await withWholeSeconds(redis));
     const serve = await startWaiters(stage.proxies[0].port, 'key');
     await until('the blocked clients', async () => (await infoOf(redis, 'blocked_clients')) === '3');
