@@ -1,5 +1,5 @@
 /**
- * ProxyMemory: keeps a proxy within `memory-limit`. It has no data to evict, so all its steps concern clients: their
+ * ProxyMemory: keeps a proxy within `memory-limit`. After the local cache and the tracking table, its steps concern clients: their
  * windows shrink (clients/flow.ts), long requests wait, and at last the clients that hold most are closed.
  */
 import { MemoryAccount, MIB, sum, type AccountOwner } from '../../base';
@@ -25,6 +25,7 @@ export class ProxyMemory implements AccountOwner {
   }
 
   measured(): void {
+    if (this.account.isTight && this.node.localCache.giveWay()) this.account.expectGarbage();
     this.clients.measured();
     this.node.tracing.tracking.measured(this.account, this.node.world);
   }

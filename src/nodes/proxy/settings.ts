@@ -58,7 +58,9 @@ const FEATURE_SETTINGS = {
   'local-cache': oneOf('off', ['off', 'bounded', 'strict'], {
     does: 'Answers GET of hot keys in the proxy. bounded: values are at most 100 ms old; strict: they are current.',
   }),
-  'local-cache-bytes': memory(16 * MIB, { does: 'Most bytes of values that the local cache holds.' }),
+  'local-cache-bytes': memory(16 * MIB, {
+    does: 'Most bytes of values that the local cache holds. Near `memory-limit` it holds none.',
+  }),
   'metrics-show-keys': yesNo(false, {
     does: 'Shows the names of hot keys at `metrics-port`, instead of their CRC-32.',
   }),

@@ -98,6 +98,17 @@ for (const program of rounds(programs.slice(0, 1), programs)) {
       await Promise.all([read(), new Promise((resolve) => setTimeout(resolve, 35))]);
       expect(await read()).toBeNull();
     });
+
+    test('the local cache holds nothing while memory is tight', async () => {
+      const { one } = await start({ 'local-cache': 'bounded', 'hot-key-rate': '1' });
+      const { localCache, memory } = one.node;
+      const read = async () => new Set(await Promise.all(Array.from({ length: 200 }, () => one.say(`GET ${LOWER}`))));
+      await one.say(`SET ${LOWER} hot`);
+      while (localCache.bytes === 0) await read();
+      memory.account.isTight = true;
+      memory.measured();
+      expect([await read(), localCache.bytes]).toEqual([new Set(['hot']), 0]);
+    });
   });
 }
 

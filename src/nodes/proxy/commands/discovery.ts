@@ -21,10 +21,12 @@ const NOT_A_SIBLING = 'ERR only proxies of the same cluster, or with the same re
 export const discoveryCommands: LocalCommands = {
   ASKING: inCluster(({ reply }) => reply.ok()),
   'CLUSTER KEYSLOT': inCluster((call) => call.reply.integer(clusterSlotAt(call.args, 2))),
+  'CLUSTER LINKS': inCluster(({ reply }) => reply.array(0)),
   'CLUSTER MYID': inCluster(({ reply }, nodes) => reply.text(nodes.find(({ isSelf }) => isSelf)!.id)),
   'CLUSTER NODES': inCluster(({ reply }, nodes) =>
     reply.verbatim(nodes.map((each) => nodeLine(each, nodes[0])).join('')),
   ),
+  'CLUSTER SAVECONFIG': inCluster(({ reply }) => reply.ok()),
   'CLUSTER SHARDS': inCluster(({ reply }, nodes) =>
     replyValue(reply, [{ slots: [0, LAST_SLOT], nodes: nodes.map(shardMember) }]),
   ),

@@ -114,6 +114,13 @@ export class LocalCache {
     }
   }
 
+  /** Drops the values, which stay away while memory is tight. Returns whether it had any. */
+  giveWay(): boolean {
+    if (this.bytes === 0) return false;
+    this.invalidate(null);
+    return true;
+  }
+
   /** Commands of this client have arrived. */
   received(reader: CacheReader): void {
     if (this.mode === 'strict') reader.floor = this.requests + 1;
@@ -155,9 +162,9 @@ export class LocalCache {
     if (reader.generation !== this.generation && !this.raiseFloor(session, reader, nowMs)) return session.isWaiting;
     const isValid = nowMs < entry.untilMs;
     if (isValid && link.confirmed >= reader.floor && nowMs - link.confirmedMs < STALE_MS_MAX) {
-      if (nowMs - link.askedMs > CONFIRM_EVERY_MS) link.confirm();
       reader.hasWaited = false;
       this.hit(session, entry.value!);
+      if (nowMs - link.askedMs > CONFIRM_EVERY_MS) link.confirm();
       return true;
     }
     if (isValid && nowMs - link.confirmedMs >= STALE_MS_MAX) this.staleReads++;
@@ -195,8 +202,9 @@ export class LocalCache {
     link.fetch(entry.key, entry.database, (value, ttlMs) => {
       entry.isFetching = false;
       entry.value = null;
-      if (!isError(value) && this.bytes + value.length <= this.node.settings.values['local-cache-bytes'])
-        entry.value = value;
+      const { memory, settings } = this.node;
+      const bytesMax = settings.values['local-cache-bytes'];
+      if (!isError(value) && !memory.account.isTight && this.bytes + value.length <= bytesMax) entry.value = value;
       // A server reports an expiry only when it notices it.
       entry.untilMs = nowMs + (entry.value === null || ttlMs < 0 ? VALUE_MS_MAX : Math.min(VALUE_MS_MAX, ttlMs));
     });
