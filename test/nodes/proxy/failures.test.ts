@@ -119,7 +119,7 @@ test('the proxy authenticates at servers, in both protocols', async () => {
   }
   cluster.servers[0].node.settings.assign({ requirepass: 'changed' });
   cluster.servers[0].breakLinks();
-  expect(await outcome(client.command('GET', ONE))).toBe(UNREACHABLE);
+  expect(await outcome(client.command('GET', ONE))).toBe(`${UNREACHABLE}: it refuses the password`);
 });
 
 test('new commands follow a new view while those in flight finish at their old server', async () => {
