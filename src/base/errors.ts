@@ -17,6 +17,7 @@ export class CacheError extends Error {
 }
 
 export type CacheErrorCode =
+  | 'APPLIED_BEFORE' // a repeated command of `startRaft` has succeeded earlier, and its result is not kept
   | 'BAD_AOF' // an append-only file or its manifest is damaged or incomplete
   | 'BAD_LOG' // the Raft log is damaged or incomplete
   | 'BAD_MESSAGE' // a peer sent bytes that are not a valid message or state

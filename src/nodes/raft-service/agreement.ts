@@ -1,8 +1,8 @@
 /**
  * Agreement: finds out whether `apply` has thrown for the same commands at all members.
  *
- * Each member tells the others how far it has applied the log, and at which of the last entries `apply` has thrown. A member
- * *differs* if it has refused a command that another has applied, because a caller there may have been told of a success.
+ * Each member tells the others how far it has applied the log, and at which of the last entries `apply` has thrown. The older
+ * ones are only counted. A member *differs* if it has refused a command that another has applied, because a caller there may have been told of a success.
  * The rule needs no majority, and the members that do not differ have applied the same commands.
  */
 import { CacheError, JsonFields, pause, type World } from '../../base';
@@ -14,6 +14,7 @@ const TICK_MS = 50;
 const TICKS_PER_REPETITION = 20;
 /** A member of version 0.3.0 never reports. */
 const CONFIRMATION_MS_MAX = 1000;
+const FIRST_REPORT_MS_MAX = 5000;
 
 export class Agreement {
   /** Why this member answers no more; null as long as it is not known to differ. */
@@ -43,6 +44,7 @@ export class Agreement {
         after: fields.number('after'),
         through: fields.number('through'),
         indexes: fields.numbers('indexes'),
+        count: fields.number('count'),
       });
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
@@ -60,6 +62,13 @@ export class Agreement {
       else await pause(this.world.timers, TICK_MS / 5);
     }
     if (this.difference !== null) throw this.difference;
+  }
+
+  /** Without a snapshot of a wrong state, the next start can apply the refused command. So a start first waits for a report. */
+  allowsSnapshot(): boolean {
+    this.compare();
+    const mayLearnMore = this.reports.size === 0 && this.ticks * TICK_MS < FIRST_REPORT_MS_MAX;
+    return this.difference === null && !(mayLearnMore && this.machine.lastError !== undefined);
   }
 
   private tick(): void {
@@ -84,7 +93,7 @@ export class Agreement {
           'Restart this member with code that applies it, and with an empty directory if this error returns';
         this.difference = new CacheError(
           'DIVERGED',
-          `apply() has thrown here for entry ${missed}, but not at ${name}. ${remedy}`,
+          `apply() has thrown here for ${missed}, but not at ${name}. ${remedy}`,
           { cause },
         );
         this.onError(this.difference);
@@ -93,13 +102,18 @@ export class Agreement {
       if (theirMissed === undefined) this.reported.delete(peer);
       if (theirMissed === undefined || this.reported.has(peer)) continue;
       this.reported.add(peer);
-      this.onError(new CacheError('DIVERGED', `apply() has thrown at ${name} for entry ${theirMissed}, but not here`));
+      this.onError(new CacheError('DIVERGED', `apply() has thrown at ${name} for ${theirMissed}, but not here`));
     }
   }
 }
 
-/** The first entry that one member has refused and the other has applied. */
-function onlyIn({ indexes }: Refusals, other: Refusals): number | undefined {
+/** Describes an entry that one member has refused and the other has applied. */
+function onlyIn(one: Refusals, other: Refusals): string | undefined {
   const refused = new Set(other.indexes);
-  return indexes.find((index) => index > other.after && index <= other.through && !refused.has(index));
+  const found = one.indexes.find((index) => index > other.after && index <= other.through && !refused.has(index));
+  if (found !== undefined) return `entry ${found}`;
+  const common = Math.min(one.through, other.through);
+  if ([one, other].some(({ after, count }) => count < 0 || after > common)) return undefined;
+  const countOf = ({ count, indexes }: Refusals): number => count - indexes.filter((index) => index > common).length;
+  return countOf(one) > countOf(other) ? 'an earlier entry' : undefined;
 }

@@ -156,8 +156,7 @@ export class Member {
     this.stopRun = () => storage.close();
     node.onLeader = () => world.timers.endOfTurn(() => this.attempt(() => this.leaderChanged()));
     node.onFailed = (error) => this.fail(error);
-    // Without a snapshot of the wrong state, the next start can apply the refused command.
-    node.mayCompact = () => this.agreement.difference === null;
+    node.mayCompact = () => this.agreement.allowsSnapshot();
     node.onSnapshotFailed = (cause) =>
       this.report(
         new CacheError('BAD_LOG', `a snapshot has failed, so the log grows until one succeeds: ${String(cause)}`, {

@@ -31,6 +31,8 @@ export interface Refusals {
   after: number;
   through: number;
   readonly indexes: number[];
+  /** How many there were since the roster began, which is at the same entry for all members; -1 before that. */
+  count: number;
 }
 
 export interface Extras {
@@ -55,7 +57,7 @@ export class OnceMachine implements StateMachine {
   onApplied: (run: string, number: number, outcome: Outcome) => void = () => {};
   onRoster: () => void = () => {};
   roster: Roster | null = null;
-  refusals: Refusals = { after: 0, through: 0, indexes: [] };
+  refusals: Refusals = { after: 0, through: 0, indexes: [], count: -1 };
   /** What `apply` has thrown last. */
   lastError: unknown;
   private runs: Run[] = [];
@@ -98,18 +100,24 @@ export class OnceMachine implements StateMachine {
     this.runs = saved.runs;
     this.roster = saved.roster ?? null;
     this.answers = new Map(saved.answers);
-    this.refusals = saved.refusals ?? { after: -1, through: 0, indexes: [] };
+    this.refusals = saved.refusals ?? { after: -1, through: 0, indexes: [], count: -1 };
     try {
       this.machine.restore(saved.state);
     } catch (cause) {
       throw new CacheError('BAD_LOG', `restore() has failed: ${String(cause)}`, { cause });
     }
-    if (this.roster !== null) this.onRoster();
+    this.rosterChanged();
   }
 
   private changeRoster(change: RosterChange): void {
     this.roster = changedRoster(this.roster, change);
-    if (this.roster !== null) this.onRoster();
+    this.rosterChanged();
+  }
+
+  private rosterChanged(): void {
+    if (this.roster === null) return;
+    this.refusals.count = Math.max(this.refusals.count, 0);
+    this.onRoster();
   }
 
   private outcomeOf(command: unknown, { change, id }: Extras): Outcome {
@@ -120,6 +128,7 @@ export class OnceMachine implements StateMachine {
     if ('error' in outcome) {
       this.lastError = outcome.error;
       refusals.indexes.push(refusals.through);
+      if (refusals.count >= 0) refusals.count++;
       if (refusals.indexes.length > REFUSALS_MAX) refusals.after = refusals.indexes.shift()!;
     }
     if (id !== undefined) answers.set(id, answerOf(outcome));
@@ -138,10 +147,12 @@ function attempt(work: () => unknown): Outcome {
 
 /** Returns '' for a result that cannot be kept. */
 function answerOf(outcome: Outcome): string {
-  if ('error' in outcome)
-    return JSON.stringify({
-      error: String((outcome.error as Error | null)?.message ?? outcome.error).slice(0, ANSWER_CHARS_MAX),
-    });
+  if ('error' in outcome) {
+    const { code, message = outcome.error, name } = Object(outcome.error) as Record<string, unknown>;
+    const kept = (field: unknown): unknown =>
+      typeof field === 'string' ? field.slice(0, ANSWER_CHARS_MAX) : typeof field === 'number' ? field : undefined;
+    return JSON.stringify({ error: kept(String(message)), name: kept(name), code: kept(code) });
+  }
   const { result = '' } = attempt(() => exactJson(outcome, 'a result')) as { result?: string };
   return result.length <= ANSWER_CHARS_MAX ? result : '';
 }
@@ -149,10 +160,13 @@ function answerOf(outcome: Outcome): string {
 function outcomeIn(answer: string): Outcome {
   if (answer === '')
     return {
-      error: new RangeError('this command was applied before, but only results of up to 4 KiB of JSON are kept'),
+      error: new CacheError(
+        'APPLIED_BEFORE',
+        'this command was applied before, but only results of up to 4 KiB of JSON are kept',
+      ),
     };
-  const { error, result } = JSON.parse(answer) as { error?: string; result?: unknown };
-  return error === undefined ? { result } : { error: new Error(error) };
+  const { error, result, ...fields } = JSON.parse(answer) as { error?: string; result?: unknown };
+  return error === undefined ? { result } : { error: Object.assign(new Error(error), fields) };
 }
 
 /** JSON.stringify alone would silently turn a Map into `{}`, and NaN into null. @throws TypeError */

@@ -52,7 +52,7 @@ export interface RaftService<Command, Result> extends AsyncDisposable {
    * Has all members apply a command of up to 1 MiB, and resolves with the result of this one. Any member takes commands.
    * Its commands are applied once each and in their order, also if the leader changes.
    * A command with the `id` of one of the last 10,000 is not applied again, and gets the first result.
-   * @throws CacheError UNKNOWN_OUTCOME, DIVERGED, CLOSED, FILE_FAILED; what `apply` throws (rejects)
+   * @throws CacheError UNKNOWN_OUTCOME, APPLIED_BEFORE, DIVERGED, CLOSED, FILE_FAILED; what `apply` throws (rejects)
    */
   propose(command: Command, options?: { readonly id?: string }): Promise<Result>;
   /**

@@ -4,3 +4,4 @@
  */
 export { confine, hasOnlyKeys, isHarmless, replyChangeOf, SWEEPS } from './rules';
 export { Tenant } from './tenant';
+export { isLease, leaseOf, withoutLeases } from './leases';

@@ -17,9 +17,9 @@ export const SWEEPS: readonly string[] = ['DBSIZE', 'FLUSHALL', 'FLUSHDB', 'RAND
 
 /** These show nothing of other tenants, and change nothing for them. */
 const HARMLESS = new RegExp(
-  '^(?:AUTH|ECHO|HELLO|PING|SELECT|TIME|UNWATCH|WAIT|WAITAOF|ASKING|READONLY|READWRITE|COMMAND.*|.* HELP|' +
+  '^(?:AUTH|ECHO|HELLO|LASTSAVE|PING|SELECT|TIME|UNWATCH|WAIT|WAITAOF|ASKING|READONLY|READWRITE|COMMAND.*|.* HELP|' +
     'ACL WHOAMI|SCRIPT (?:LOAD|EXISTS)|CLUSTER (?:INFO|NODES|SHARDS|SLOTS)|PROXY READ-YOUR-WRITES|' +
-    'CLIENT (?:CACHING|CAPA|[GS]ETNAME|GETREDIR|ID|INFO|NO-EVICT|NO-TOUCH|SETINFO|TRACKINGINFO))$',
+    'CLIENT (?:CACHING|CAPA|[GS]ETNAME|GETREDIR|ID|INFO|NO-EVICT|NO-TOUCH|SETINFO))$',
 );
 const NEVER = /^(?:MIGRATE|PFDEBUG|DEBUG )/;
 /** Clients ask for these when they connect. The others count the keys and commands of all tenants. */
@@ -82,6 +82,13 @@ const RULES_BY_NAMES: Readonly<Record<string, Rule>> = {
     reply: (reply, { stripAll }) => stripAll(reply),
   },
   'CLIENT TRACKING': { change: confineTracking },
+  'CLIENT TRACKINGINFO': {
+    change: () => ({}),
+    reply(reply, { stripAll }) {
+      if (reply instanceof Map) return new Map([...reply].map(([field, value]) => [field, stripAll(value)]));
+      return Array.isArray(reply) ? reply.map(stripAll) : reply;
+    },
+  },
   'CONFIG GET': {
     change: ({ args }, { isTransparent }) =>
       isTransparent && args.every((word) => PUBLIC_SETTINGS.test(word.toString('latin1', 0, 32))) ? {} : null,

@@ -210,3 +210,31 @@ test.skipIf(RELEASE === undefined)('a group of the last release is upgraded memb
   members[0] = await start(1);
   for (const each of members) expect(await each.items()).toEqual(items);
 });
+
+test('a member that has differed long ago answers no reads, and a repetition tells a success from a refusal', async () => {
+  const start = group();
+  const optionsOf = (...refused: string[]) => ({
+    snapshotEvery: 10_000,
+    onError() {},
+    machine: Object.assign(new List(), {
+      apply(item: string) {
+        if (refused.includes(item)) throw Object.assign(new RangeError(item), { code: 'HELD' });
+        return 1n;
+      },
+    }),
+  });
+  const [{ raft }, , third] = await Promise.all([1, 2, 3].map((id) => start(id, optionsOf('bad'))));
+  await third.raft.propose('good', { id: 'a' });
+  await expect(raft.propose('good', { id: 'a' })).rejects.toMatchObject({ code: 'APPLIED_BEFORE' });
+  for (let i = 0; i < 2; i++)
+    await expect(raft.propose('bad', { id: 'b' })).rejects.toMatchObject({
+      code: 'HELD',
+      message: 'bad',
+      name: 'RangeError',
+    });
+  await third.raft.stop();
+  await raft.propose('new');
+  await Promise.allSettled(Array.from({ length: 1100 }, () => raft.propose('bad')));
+  await expect((await start(3, optionsOf('bad', 'new'))).items()).rejects.toMatchObject({ code: 'DIVERGED' });
+  expect(await raft.read(() => 'current')).toBe('current');
+});

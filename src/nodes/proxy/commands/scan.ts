@@ -8,7 +8,7 @@
  * Our own servers scan slot by slot, and their cursor shows the slot. So a cluster of them is scanned in the order of the
  * slots, whichever group has them, and misses no key while slots move. With stock servers the groups are scanned in the
  * order of their numbers. After a switch of a dual write, the scan begins again. So does that of a whole database
- * after its move.
+ * after its move. A pattern that fixes a hash tag, as that of a tenant may, is scanned in its slot alone.
  */
 import { ascii, stringOfBytes } from '../../../base';
 import type { CommandArguments } from '../../../commands';
@@ -34,6 +34,8 @@ const SLOT_CURSORS = 2n ** 32n;
 const STAMPS = 8;
 /** Clients read a cursor as an unsigned integer of 64 bits. */
 const CURSORS = 2n ** 64n;
+const FIXED_TAG = /^[^*?[\\{]*\{[^*?[\\}]+\}/;
+const HEAD_BYTES_MAX = 256;
 const PING = encodeCommand(['PING']);
 const NO_KEYS = ascii('*0\r\n');
 
@@ -82,7 +84,7 @@ export function pageRequestOf(node: ProxyNode, database: number, lane: Lane, arg
   const isOfStock = view.group(groupOf(cursor))?.engine === 'redis';
   const stretch =
     areAllOurs && !isWhole
-      ? stretchBySlot(node, lane, isOfStock ? 0n : cursor)
+      ? stretchBySlot(node, lane, isOfStock ? 0n : cursor, node.isFollower ? onlySlotOf(view, args) : null)
       : stretchByGroup(node, owners, cursor, isWhole);
   if (stretch === null) return known((_, reply) => replyPage(reply, 0n, NO_KEYS));
   const { after, end, first, from, includes, server } = stretch;
@@ -104,9 +106,25 @@ export function pageRequestOf(node: ProxyNode, database: number, lane: Lane, arg
   return { server, merge, message: reencode(args, (at) => (at === 1 ? ascii(String(from)) : null)) };
 }
 
+/** Returns the slot of all keys that the pattern can match, or null. Each option has one value, and the last MATCH counts. */
+function onlySlotOf({ rules }: ClusterView, { argc, buffer, ends, starts }: CommandArguments): SlotId | null {
+  const headOf = (at: number): string =>
+    stringOfBytes(buffer, starts[at], Math.min(ends[at], starts[at] + HEAD_BYTES_MAX));
+  let patternAt = 0;
+  for (let at = 2; at + 1 < argc; at += 2) if (headOf(at).toUpperCase() === 'MATCH') patternAt = at + 1;
+  const fixed = FIXED_TAG.exec(headOf(patternAt));
+  return fixed && rules.slotOf(buffer, starts[patternAt], starts[patternAt] + fixed[0].length);
+}
+
 /** Returns the consecutive slots of one group at which the cursor stands. */
-function stretchBySlot({ backends, router }: ProxyNode, lane: Lane, cursor: bigint): Stretch | null {
-  const ranges = router.view.ranges();
+function stretchBySlot(
+  { backends, router }: ProxyNode,
+  lane: Lane,
+  cursor: bigint,
+  only: SlotId | null,
+): Stretch | null {
+  const owner = only === null ? null : router.view.ownerOf(only);
+  const ranges = owner === null ? router.view.ranges() : ([[only!, only!, owner.id]] as const);
   const slot = Number((cursor % SERVER_CURSORS) / SLOT_CURSORS);
   const at = ranges.findIndex(([, to]) => to >= slot);
   if (at < 0) return null;

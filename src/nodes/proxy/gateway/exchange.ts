@@ -159,7 +159,8 @@ export class Exchange implements ChainEnd, Request {
   }
 
   pass(message: Message): Promise<Reply> {
-    if (isSweep(message)) return this.sweep(message, this.caller!.inTransaction);
+    const { inTransaction } = this.caller!;
+    if (isSweep(message, inTransaction)) return this.sweep(message, inTransaction);
     return new Promise((resolve, reject) => {
       if (this.result !== null) throw new CacheError('CLOSED', 'the client already has a reply to this command');
       if (message.isReserved || (message.usesConnection && !this.isExclusive))
@@ -179,7 +180,7 @@ export class Exchange implements ChainEnd, Request {
   async send(message: Message): Promise<Reply> {
     if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
     if (message.usesConnection) throw new Error(`send() cannot run ${message.spec!.name}, which needs a connection`);
-    if (isSweep(message)) return this.sweep(message, false);
+    if (isSweep(message, false)) return this.sweep(message, false);
     const reply = this.sendAs(this.user, this.caller!.database, message);
     if (this.isLingering) this.session.lookAhead();
     return reply;
@@ -192,7 +193,8 @@ export class Exchange implements ChainEnd, Request {
     const refusal = denial === null ? node.dispatch.hooks?.denialOf(spec!) : `NOPERM ${denial}`;
     if (refusal != null) throw new ReplyError(refusal);
     const sweep = new Sweep(node, limits.tenant!, spec!.name, this.caller!.database);
-    if (isQueued) return sweep.queue((words) => this.pass(Message.of(words)));
+    const pattern = spec!.name === 'KEYS' ? bytes.buffer.subarray(bytes.starts[1], bytes.ends[1]) : undefined;
+    if (isQueued) return sweep.queue((words) => this.pass(Message.of(words)), pattern);
     return sweep.run((database, words) => {
       // After the client has got an error it may write again, and those keys must stay.
       if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
@@ -295,8 +297,8 @@ function inCleanContext<Result>(work: () => Result): Result {
   return CLEAN_CONTEXT.runInAsyncScope(() => new AsyncResource('SlotcacheCommand').runInAsyncScope(work));
 }
 
-function isSweep({ limits, name }: Message): boolean {
-  return limits.tenant !== null && SWEEPS.includes(name!);
+function isSweep({ limits, name }: Message, isQueued: boolean): boolean {
+  return limits.tenant !== null && (SWEEPS.includes(name!) || (isQueued && name === 'KEYS'));
 }
 
 function contentOfBulk(reply: Buffer): Buffer | null {

@@ -3,7 +3,7 @@
  *
  * AUTH and HELLO wait for it just before they are dispatched. Its verdict is left in the session, where AccessControl takes it.
  */
-import { asBuffer, decodeUtf8, encodeUtf8 } from '../../../base';
+import { asBuffer, checkOptions, decodeUtf8, encodeUtf8 } from '../../../base';
 import { parseAuth, parseHello, type Credentials } from '../../../commands';
 import { Guest, type User } from '../../../parts/acl';
 import type { ProxyNode } from '../proxy-node';
@@ -56,7 +56,13 @@ export async function userFor(
   const verdict = await node.login!({ user, password, isValid: owner() !== null, client });
   if (verdict === undefined) return owner();
   if (!verdict) return null;
-  if (typeof verdict !== 'string') return guestOf(verdict.user, verdict.rules);
+  if (typeof verdict !== 'string') {
+    // A mistyped or missing list of rules must not give all rights.
+    checkOptions('the result of login()', verdict, ['user', 'rules']);
+    if ('rules' in verdict && !Array.isArray(verdict.rules))
+      throw new TypeError('login() has returned `rules` that are no list');
+    return guestOf(verdict.user, verdict.rules);
+  }
   const known = node.users.get(encodeUtf8(verdict));
   if (known === undefined)
     throw new Error(`login() has returned the unknown user '${verdict}'; return { user } for such a one`);

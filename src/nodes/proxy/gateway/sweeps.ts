@@ -4,14 +4,14 @@
  * Servers keep no index of prefixes, so the keys are found by SCAN, in pages that delay no other client for long.
  * In a transaction that is impossible, and one command that looks at all keys takes their place.
  */
-import type { Tenant } from '../../../parts/tenants';
+import { isLease, type Tenant } from '../../../parts/tenants';
 import { ReplyError, type CommandArgument, type Reply } from '../../../resp';
 import type { ProxyNode } from '../proxy-node';
-import { isLease } from './included/read-through';
 
 type Send = (database: number, words: readonly CommandArgument[]) => Promise<Reply>;
 
 const PAGE_KEYS = 2000;
+const LIST_MATCHING = "return redis.call('KEYS', ARGV[1])";
 const DELETE_MATCHING =
   "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis.call('UNLINK', key) end return redis.status_reply('OK')";
 
@@ -40,17 +40,24 @@ export class Sweep {
     return name === 'DBSIZE' ? count : name === 'RANDOMKEY' ? chosen : 'OK';
   }
 
-  async queue(pass: (words: readonly CommandArgument[]) => Promise<Reply>): Promise<Reply> {
+  /** @param pattern given if the command is KEYS */
+  async queue(
+    pass: (words: readonly CommandArgument[]) => Promise<Reply>,
+    pattern: Uint8Array = this.tenant.addToPattern(),
+  ): Promise<Reply> {
     const { database, name, node, tenant } = this;
     const { routingKey } = tenant;
     if (!name.startsWith('FLUSH')) {
-      const keys = ((await pass(['KEYS', tenant.addToPattern()])) as Buffer[]).filter((key) => !isLease(key));
+      // KEYS would concern all slots, and so could not join the other commands of a tenant in a cluster.
+      const list = routingKey !== null && node.isFollower ? ['EVAL_RO', LIST_MATCHING, 1, routingKey] : ['KEYS'];
+      const keys = ((await pass([...list, pattern])) as Buffer[]).filter((key) => !isLease(key));
+      if (name === 'KEYS') return keys;
       return name === 'DBSIZE' ? keys.length : (keys[node.world.random.below(keys.length || 1)] ?? null);
     }
     const isInOneGroup = routingKey !== null || node.backends.ownersOf(database, 2).length === 1;
     if (name === 'FLUSHALL' || !isInOneGroup)
       throw new ReplyError(`ERR a tenant must send this ${name} outside of MULTI`);
-    return pass(['EVAL', DELETE_MATCHING, ...(routingKey === null ? [0] : [1, routingKey]), tenant.addToPattern()]);
+    return pass(['EVAL', DELETE_MATCHING, ...(routingKey === null ? [0] : [1, routingKey]), pattern]);
   }
 
   private async *pagesOf(database: number, send: Send): AsyncIterable<Buffer[]> {

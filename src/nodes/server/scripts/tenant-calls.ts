@@ -5,7 +5,15 @@
 import { asBuffer, type Random } from '../../../base';
 import { findKeys, KeyPositions, type CommandSpec } from '../../../commands';
 import { Table, type LuaValue } from '../../../lua';
-import { confine, hasOnlyKeys, isHarmless, replyChangeOf, SWEEPS, type Tenant } from '../../../parts/tenants';
+import {
+  confine,
+  hasOnlyKeys,
+  isHarmless,
+  replyChangeOf,
+  SWEEPS,
+  withoutLeases,
+  type Tenant,
+} from '../../../parts/tenants';
 import type { ReceivedCommand, Reply } from '../../../resp';
 
 /** A command that runs in place of a call. */
@@ -57,9 +65,10 @@ export function substituteOf(
   const change = confine({ name, args: all.slice(first), keys: positions.map((at) => all[at]) }, tenant);
   if (change === null || name === 'FLUSHALL') return null;
   if (SWEEPS.includes(name)) return sweepOf(tenant, name, random);
+  const strip = replyChangeOf(name, tenant);
   return {
     words: change.args === undefined ? prefixed : [...words.slice(0, first), ...change.args.map(textOf)],
-    reply: replyChangeOf(name, tenant),
+    reply: name === 'KEYS' || name === 'SCAN' ? (keys) => strip!(withoutLeases(keys)) : strip,
   };
 }
 
@@ -69,7 +78,7 @@ function sweepOf(tenant: Tenant, name: string, random: Random): Substitute {
   return {
     words,
     reply(reply) {
-      keys = reply as Buffer[];
+      keys = (name === 'FLUSHDB' ? reply : withoutLeases(reply)) as Buffer[];
       if (name === 'RANDOMKEY') return keys.length === 0 ? null : tenant.strip(keys[random.below(keys.length)]);
       return name === 'DBSIZE' ? keys.length : 'OK';
     },

@@ -205,3 +205,40 @@ test('the login hook decides who a client is, sees failures, and RESET ends its 
   expect(await client.ask('INCR a; RESET; INCR a', 'NOAUTH')).toMatch(/^:1 \+RESET -NOAUTH/);
   expect(seen).toEqual(['default false', 'root false', 'default false', 'x false', 'root true', 'default false']);
 });
+
+test('a tenant with a slot scans only that, and lists its keys in a transaction', async () => {
+  await using cluster = await startCluster({ configs: 1, groups: 3, replicas: 0 });
+  const { as } = await open({ configServers: [cluster.node('config leader')], use: [byUser('{$}:')] });
+  const [ada, bob] = [await as('ada'), await as('bob')];
+  await ada.command('SET', 'only', 1);
+  await bob.pipeline(Array.from({ length: 5000 }, (_, i) => ['SET', i, 1]));
+  expect([await ada.command('SCAN', 0), await bob.command('DBSIZE')]).toEqual([['0', ['only']], 5000]);
+  const lines = ['MULTI', 'RANDOMKEY', 'SET second 1', 'KEYS s*', 'DBSIZE', 'FLUSHDB', 'DBSIZE', 'EXEC'];
+  expect((await ada.pipeline(lines.map((line) => line.split(' ')))).at(-1)).toEqual([
+    'only',
+    'OK',
+    ['second'],
+    2,
+    'OK',
+    0,
+  ]);
+});
+
+test('neither scripts nor events show the leases of readThrough', async () => {
+  const { as, server, textAs } = await open({
+    use: [byUser(), readThrough({ load: () => null, missingTtlMs: 60_000 })],
+  });
+  await (await connect(server.url)).command('CONFIG', 'SET', 'notify-keyspace-events', 'KEA');
+  const [ada, listener] = [await as('ada'), await textAs('ada')];
+  await listener.ask('PSUBSCRIBE __key*', ':1');
+  await ada.command('GET', 'missing');
+  await ada.command('SET', 'last', 1);
+  expect(await listener.until('set last')).not.toContain('loading');
+  const script = "return {redis.call('DBSIZE'), redis.call('KEYS', '*'), redis.call('SCAN', 0, 'COUNT', 9999)[2]}";
+  expect(await ada.command('EVAL', script, 0)).toEqual([1, ['last'], ['last']]);
+});
+
+test.each([{ rule: ['+get'] }, { rules: undefined }])('a login with %o gives no rights', async (rest) => {
+  const { as } = await open({ login: ({ user }) => ({ user, ...rest }) });
+  await expect(as('ada')).rejects.toThrow('could not be checked');
+});

@@ -11,6 +11,7 @@
 import { randomUUID } from 'node:crypto';
 import { CacheError, realTimers } from '../../../../base';
 import { commands } from '../../../../commands';
+import { isLease, leaseOf, withoutLeases } from '../../../../parts/tenants';
 import type { Reply } from '../../../../resp';
 import type { Command, Middleware } from '../middleware';
 
@@ -32,7 +33,6 @@ export interface ReadThroughOptions {
 
 type Options = ReadThroughOptions | (Partial<ReadThroughOptions> & Required<Pick<ReadThroughOptions, 'loadMany'>>);
 
-const LEASE_SUFFIX = Buffer.from(':slotcache-loading');
 const ABSENT = 'absent';
 const LEASE_MS = 3000;
 const RENEW_EVERY_MS = 500;
@@ -81,7 +81,9 @@ export function readThrough(options: Options): Middleware {
       const ending = Promise.all(keys.filter(isLoaded).map((key) => send('DEL', leaseOf(key)))).catch(ignore);
       if (REMOVES.has(name)) await ending;
     }
-    if (inTransaction || (name !== 'GET' && name !== 'MGET')) return withoutLeases(name, await next(command), send);
+    if (name === 'PSUBSCRIBE' || (name === 'SUBSCRIBE' && command.args.some((each) => each.includes('__key'))))
+      client.onPush(hideEvents);
+    if (inTransaction || (name !== 'GET' && name !== 'MGET')) return hideLeases(name, await next(command), send);
     const listOf = (reply: Reply): Reply[] => (name === 'GET' ? [reply] : (reply as Reply[]));
     // Behind another load of its client, `next` may wait for its turn. The keys of this command are loaded meanwhile.
     const early = loading.get(client) && keys.some(isLoaded) ? send(name, ...keys).then(listOf) : null;
@@ -116,12 +118,10 @@ function checkReadThrough(options: Options): void {
     );
 }
 
-function withoutLeases(name: string, reply: Reply, send: Send, triesLeft = RANDOM_KEY_TRIES): Reply | Promise<Reply> {
-  const shown = (keys: Reply): Reply => (Array.isArray(keys) ? keys.filter((key) => !isLease(key)) : keys);
-  if (name === 'KEYS') return shown(reply);
-  if (name === 'SCAN' && Array.isArray(reply)) return reply.map(shown);
+function hideLeases(name: string, reply: Reply, send: Send, triesLeft = RANDOM_KEY_TRIES): Reply | Promise<Reply> {
+  if (name === 'KEYS' || name === 'SCAN') return withoutLeases(reply);
   if (name !== 'RANDOMKEY' || !isLease(reply)) return reply;
-  return triesLeft === 0 ? null : send(name).then((other) => withoutLeases(name, other, send, triesLeft - 1));
+  return triesLeft === 0 ? null : send(name).then((other) => hideLeases(name, other, send, triesLeft - 1));
 }
 
 /** The loads of one command. `loadMany` is called when each of its misses has either asked for a load, or needs none for now. */
@@ -268,16 +268,11 @@ class Miss {
   }
 }
 
-function leaseOf(key: Buffer): Buffer {
-  return Buffer.concat([key, LEASE_SUFFIX]);
-}
-
-export function isLease(key: Reply): boolean {
-  return (
-    Buffer.isBuffer(key) &&
-    key.at(-1) === LEASE_SUFFIX.at(-1) &&
-    LEASE_SUFFIX.equals(key.subarray(-LEASE_SUFFIX.length))
-  );
+/** The name of the key ends the channel of a keyspace event, or is its message. */
+function hideEvents(push: readonly Reply[]): readonly Reply[] | null {
+  const [channel, message] = push.slice(-2);
+  const isEvent = Buffer.isBuffer(channel) && Buffer.isBuffer(message) && channel.toString('latin1', 0, 5) === '__key';
+  return isEvent && (isLease(channel) || isLease(message)) ? null : push;
 }
 
 /** A missing right is reported, because the gateway would otherwise never store anything, and nobody would notice. */

@@ -23,7 +23,9 @@ export class TenantList {
   private add(text: string, user: string): Tenant {
     const { byText, isTransparent, sorted } = this;
     if (typeof text !== 'string' || text === '')
-      throw new TypeError('the function of keyPrefix() has returned no prefix');
+      throw new TypeError(
+        'the function of keyPrefix() has returned no prefix; it must return a text or null, and no promise',
+      );
     if (sorted.length === TENANTS_MAX) {
       sorted.length = 0;
       byText.clear();
