@@ -356,7 +356,10 @@ export class Dispatch {
       const hasPropagated = journal.offset !== journalBefore && (spec.flags & FLAG_WRITE) !== 0;
       journal.endUnit(!FINDS_ANY_KEYS[spec.id]);
       // EXEC and EVAL are not writes by their own flags. A changed `lastWriteOffset` shows that a command in them wrote.
-      if ((hasPropagated || session.lastWriteOffset !== lastWriteOffset) && !this.call.isReplay) {
+      // SLOTCACHE WRITTEN changes it only for WAIT.
+      const hasWritten =
+        hasPropagated || (session.lastWriteOffset !== lastWriteOffset && spec.name !== 'SLOTCACHE WRITTEN');
+      if (hasWritten && !this.call.isReplay) {
         this.holdReply(session, repliesBefore);
       }
     }

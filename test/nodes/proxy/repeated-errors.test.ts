@@ -51,3 +51,14 @@ test('a script that has written gets no CLUSTERDOWN', async () => {
   expect(await after('GET')).toMatch(/^-CLUSTERDOWN/);
   expect(await after('INCR')).toMatch(/^-ERR the script has written/);
 });
+
+test('WAIT is no write, so it does not wait for the quorum', async () => {
+  await using cluster = await startCluster({ ...CALM, groups: 1 });
+  const [direct, proxied] = [await connect(cluster.node(1)), await connect(cluster.node('proxy'))];
+  await direct.ask('CONFIG SET write-quorum 1 write-quorum-timeout 60000');
+  expect(await proxied.ask('SET a 1')).toBe('OK');
+  await direct.ask('CONFIG SET write-quorum-timeout 200');
+  await cluster.kill('1 replica');
+  await expect.poll(() => direct.ask('WAIT 1 20')).toBe(0);
+  expect(await proxied.ask('WAIT 1 20')).toBe(0);
+});

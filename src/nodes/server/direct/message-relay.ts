@@ -32,7 +32,10 @@ const UNSENT_BYTES_MAX = GIB;
 const SHARED_BYTES_MIN = 64 * KIB;
 const LINE_END = ascii('\r\n');
 const RETRY_MS = 100;
+const IDLE_RETRY_MS = 1000;
+/** In a large cluster, idle links take turns. */
 const PING_EVERY_MS = 2000;
+const PING_MS_PER_PEER = 100;
 /** A node in these states refuses PING, but delivers messages. Older versions do not know MISSED. */
 const UNWELL = /^(?:BUSY|LOADING|MASTERDOWN|MISCONF|ERR unknown subcommand) /;
 
@@ -53,6 +56,10 @@ export class MessageRelay {
 
   get unsentBytes(): number {
     return sum(this.peers, ({ unsentBytes }) => unsentBytes);
+  }
+
+  get pingEveryMs(): number {
+    return Math.max(PING_EVERY_MS, PING_MS_PER_PEER * this.peers.length);
   }
 
   follow(): void {
@@ -135,7 +142,7 @@ export class MessageRelay {
   }
 }
 
-/** The messages for one member. Its connection is opened for the first one. */
+/** The messages for one member. Its connection is opened before the first one, so that the member notices if this node dies. */
 class Peer implements Flushable, MessageSink {
   inTurn = false;
   private readonly writer = new ReplyWriter(new Output());
@@ -215,8 +222,9 @@ class Peer implements Flushable, MessageSink {
     if (this.isOverflowing) this.fail('it reads too slowly');
     this.flush();
     const nowMs = this.node.world.clock.monotonicMs();
+    if (this.link === null && nowMs >= this.dueMs + IDLE_RETRY_MS) this.connect();
     if (this.isOpen && this.pinged === null && (this.unconfirmed !== 0 || nowMs >= this.dueMs)) {
-      this.dueMs = nowMs + PING_EVERY_MS;
+      this.dueMs = nowMs + this.relay.pingEveryMs;
       this.pinged = this.unconfirmed;
       this.unconfirmed = 0;
       this.link!.request(['PING'], () => (this.pinged = null));

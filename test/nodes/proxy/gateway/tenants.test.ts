@@ -238,7 +238,7 @@ test('neither scripts nor events show the leases of readThrough', async () => {
   expect(await ada.command('EVAL', script, 0)).toEqual([1, ['last'], ['last']]);
 });
 
-test.each([{ rule: ['+get'] }, { rules: undefined }])('a login with %o gives no rights', async (rest) => {
+test.each<object>([{ rule: ['+get'] }, { rules: undefined }])('a login with %o gives no rights', async (rest) => {
   const { as } = await open({ login: ({ user }) => ({ user, ...rest }) });
   await expect(as('ada')).rejects.toThrow('could not be checked');
 });

@@ -101,11 +101,25 @@ test.each([[{ settings: { 'strict-subscribers': 0 } }], [{ proxySettings: { 'pub
   },
 );
 
+test('the first messages of a node arrive although it dies before their receiver wakes', async () => {
+  await using cluster = await start();
+  const subscriber = await subscribe(cluster.node('2 replica'));
+  const [{ client }, { ask }] = [await connect(cluster.node('1 replica')), await connect(cluster.node('2 replica'))];
+  await expect.poll(() => ask('INFO commandstats')).toContain('slotcache|missed:calls=3');
+  await cluster.freeze('2 replica');
+  await client.pipeline([publish(0)]);
+  await client.command('PING');
+  await cluster.kill('1 replica');
+  await cluster.heal();
+  await until(() => subscriber.isClosed || subscriber.numbers.length === 1);
+});
+
 test('a broken link closes the subscribers behind it before they get a later message', async () => {
   await using cluster = await start();
   const [behind, beside] = [await subscribe(cluster.node('2 replica')), await subscribe(cluster.node(2))];
   const [{ client }, { ask }] = [await connect(cluster.node(1)), await connect(cluster.node('2 replica'))];
   await ask('CONFIG SET maxclients 1');
+  await ask('CLIENT KILL TYPE normal');
   await client.pipeline([publish(0)]);
   await until(async () => String(await client.command('INFO', 'everything')).includes('slotcache_message_gaps:1'));
   await ask('CONFIG SET maxclients 100');
