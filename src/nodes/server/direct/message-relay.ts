@@ -159,7 +159,7 @@ class Peer implements Flushable, MessageSink {
 
   constructor(
     private readonly node: DataNode,
-    private readonly relay: { gaps: number },
+    private readonly relay: { gaps: number; readonly pingEveryMs: number },
     readonly group: Group,
     readonly member: Member,
   ) {}
