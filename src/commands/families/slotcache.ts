@@ -188,7 +188,7 @@ export const SLOTCACHE_COMMANDS = {
   },
   'SLOTCACHE REPEAT': {
     usage: 'name',
-    flags: 'admin noscript no_multi loading stale',
+    flags: 'noscript no_multi loading stale no_auth',
     reply: 'integer',
     does: 'Sends a proxy its messages since this node has replaced the named master. Returns 0 if they are no longer kept.',
     since: '7.2.0',

@@ -171,6 +171,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
 
   'SLOTCACHE REPEAT'(call) {
     const { node, reply, session } = call;
+    if (!session.authenticated) return reply.error(NO_AUTH);
     if (!session.isLink) return reply.error('NOPERM Only a proxy that has sent SLOTCACHE LINK can ask this.');
     reply.integer(Number(node.broker.repeatFirstMessages(session, call.shortText(2))));
   },
