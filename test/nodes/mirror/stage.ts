@@ -124,7 +124,9 @@ export function startWriters(proxies: readonly Peer[]) {
       expect((await ended).filter(({ status }) => status === 'rejected')).toEqual([]);
       const read = () =>
         Promise.all([peer.say('LRANGE', 'log', '0', '-1'), ...counts.map((_, i) => peer.say('GET', `count:${i}`))]);
-      await expect.poll(read, { timeout: 30_000 }).toEqual([pushed, ...counts.map(String)]);
+      await expect
+        .poll(read, { timeout: 30_000 })
+        .toEqual([pushed, ...counts.map((count) => (count === 0 ? null : String(count)))]);
     },
   };
 }
