@@ -24,8 +24,10 @@ const HARMLESS = new RegExp(
 const NEVER = /^(?:MIGRATE|PFDEBUG|DEBUG )/;
 /** Clients ask for these when they connect. The others count the keys and commands of all tenants. */
 const INFO_SECTIONS = ['server', 'persistence', 'replication', 'cluster'];
+/** Job queues and caches read the eviction policy and the hits without naming a section. */
+const USUAL_SECTIONS = [...INFO_SECTIONS, 'clients', 'memory', 'stats'];
 /** A transparent tenant may also ask for the counters, as the user of one database can. They have no names of keys. */
-const SHARED_SECTIONS = 'SERVER PERSISTENCE REPLICATION CLUSTER MEMORY CLIENTS STATS CPU COMMANDSTATS'.split(' ');
+const SHARED_SECTIONS = [...USUAL_SECTIONS, 'cpu', 'commandstats'].map((name) => name.toUpperCase());
 /** Frameworks check these settings. They are no secrets. */
 const PUBLIC_SETTINGS = /^(?:appendonly|databases|maxmemory(?:-policy)?|notify-keyspace-events|save|timeout)$/i;
 
@@ -99,13 +101,7 @@ const RULES_BY_NAMES: Readonly<Record<string, Rule>> = {
     change({ args }, { isTransparent }) {
       if (!isTransparent) return { args: INFO_SECTIONS };
       const asked = args.filter((word) => isWord(word, ...SHARED_SECTIONS));
-      // Job queues and caches read the eviction policy and the hits without naming a section.
-      return {
-        args:
-          asked.length > 0 && asked.length === args.length
-            ? asked
-            : [...INFO_SECTIONS, 'clients', 'memory', 'stats', ...asked],
-      };
+      return { args: asked.length > 0 && asked.length === args.length ? asked : [...USUAL_SECTIONS, ...asked] };
     },
   },
 };

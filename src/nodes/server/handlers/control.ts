@@ -6,7 +6,7 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, NUMBER, OUTCOMES, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
+ * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, MISSED, NUMBER, OUTCOMES, REPEAT, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
  * list of commands need no new ones. Their handlers check the login.
  */
 import { asBuffer, noHeapRoomFor } from '../../../base';
