@@ -16,7 +16,7 @@ import { freePort } from '../test/harness/ports';
 import { insist, sleep, until } from '../test/harness/until';
 import { newCluster } from './managed-groups';
 import { newestPeers } from './peers';
-import { BenchError, scratchDirectory, ServerProcess, type Program } from './processes';
+import { BenchError, proportionalBytesOf, scratchDirectory, ServerProcess, type Program } from './processes';
 import { CACHE_SERVER, inDirectory } from './programs';
 import { CLIENTS, medianLatencyMicros, redisBenchmark } from './redis-benchmark';
 import { circumstances, figure, judge, median, type Options, type Report, type Target } from './table';
@@ -55,7 +55,8 @@ export async function benchCluster(options: Options): Promise<Report> {
     proxy: () => loadedRows(valkey, 'no', rounds, requests),
     file: () => loadedRows(valkey, 'yes', rounds, requests),
     direct: () => directRows(valkey, rounds, requests),
-    clients: () => clusterClientRows(valkey, rounds, requests),
+    clients: () => clusterClientRows(valkey, 'no', rounds, requests),
+    'clients-file': () => clusterClientRows(valkey, 'yes', rounds, requests),
     failover: () => failoverRows(valkey, Math.min(rounds, 3)),
   };
   if (options.only?.some((name) => !(name in parts)))
@@ -134,16 +135,27 @@ async function directRows(valkey: Program, rounds: number, requests: number): Pr
   }
 }
 
-async function clusterClientRows(valkey: Program, rounds: number, requests: number): Promise<string[][]> {
-  const peers = await startValkeyCluster(valkey, 'no');
-  const cluster = newCluster({ ...CLUSTER_CLIENTS, groups: [2, 2] });
+async function clusterClientRows(
+  valkey: Program,
+  appendonly: string,
+  rounds: number,
+  requests: number,
+): Promise<string[][]> {
+  const peers = await startValkeyCluster(valkey, appendonly);
+  const cluster = newCluster({
+    ...CLUSTER_CLIENTS,
+    groups: [2, 2],
+    serverFlags: ['--save', '', '--appendonly', appendonly],
+  });
   try {
     await cluster.start();
     const sides: Side[] = [
       { port: cluster.servers[0].port, flags: ['--cluster'], pids: cluster.all.map((node) => node.process.pid) },
       { port: peers[0].port, flags: ['--cluster'], pids: peers.map(({ pid }) => pid) },
     ];
-    const rows = await compare(sides, CLIENT_CASES, ', direct cluster clients', rounds, requests);
+    const files = appendonly === 'yes' ? ', append-only file' : '';
+    const rows = await compare(sides, CLIENT_CASES, `, direct cluster clients${files}`, rounds, requests);
+    if (appendonly === 'yes') return rows;
     for (const words of [
       ['SET', FIRST_KEY, 'x'.repeat(VALUE_BYTES)],
       ['GET', FIRST_KEY],
@@ -243,11 +255,6 @@ async function startValkeyCluster(valkey: Program, appendonly: string, masters =
 
 function cpuSecondsOfAll(pids: readonly number[]): number {
   return sum(pids.map((pid) => cpuSecondsOf(pid)));
-}
-
-/** Pages that several processes share count for each with its part. */
-function proportionalBytesOf(pid: number): number {
-  return 1024 * Number(/^Pss:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))![1]);
 }
 
 function rowOf(title: string, ours: readonly number[], peer: readonly number[], target: Target | null): string[] {

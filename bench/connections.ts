@@ -6,13 +6,12 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../test/harness/ports';
 import { describeRounds, middleOf, ratioOf } from './cost-comparison';
 import { expectReply, infoField } from './gauge';
-import { BenchError, type Program, run, scratchDirectory, type ServerProcess } from './processes';
-import { bothTransports, CACHE_SERVER, REDIS_SERVER, withServers, withSettings } from './programs';
+import { BenchError, type Program, type ServerProcess } from './processes';
+import { bothTransports, CACHE_SERVER, newCertificate, REDIS_SERVER, withServers, withSettings } from './programs';
 import { CLIENTS, type Load, redisBenchmarkInSlices } from './redis-benchmark';
 import { type Cost, costOf, inRounds, longRounds, pacedLoad, type Schedule, type Series, slicedRounds } from './rounds';
 import { circumstances, figure, judge, type Options, type Report, type Target } from './table';
@@ -103,10 +102,7 @@ async function burst(server: ServerProcess, count: number): Promise<Cost> {
 }
 
 async function getOverTls(programs: readonly Program[], schedule: Schedule, requests: number): Promise<Series[]> {
-  const [cert, key] = ['tls.crt', 'tls.key'].map((name) => join(scratchDirectory(), name));
-  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench'.split(' ');
-  await run('openssl', [...request, '-keyout', key, '-out', cert], 'install it (Debian package openssl)');
-  const settings = ['--tls-cert-file', cert, '--tls-key-file', key, '--tls-auth-clients', 'no'];
+  const { cert, settings } = await newCertificate();
   const ports = programs.map(() => freePort());
   const secured = programs.map((program, i) => withSettings(program, ...settings, '--tls-port', String(ports[i])));
   const load = { words: ['--tls', '--cacert', cert, 'GET', 'key'], pipeline: 1, range: 1, requests };

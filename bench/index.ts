@@ -35,6 +35,8 @@ import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
 import { benchRestore } from './restore';
 import { benchProxy } from './proxy';
+import { benchProduction } from './rates/production';
+import { benchTails } from './rates/tails';
 import { benchReclaim } from './reclaim';
 import { benchReplication } from './replication';
 import { benchFeatures } from './features';
@@ -59,6 +61,8 @@ const USAGE = `npm run bench -- [question] [options]
 Questions
   basket       CPU in the workloads of applications: cache-server, Redis and Valkey; proxy and server together
   cluster      CPU and memory of all processes of a cluster, idle and under load, beside a Valkey Cluster
+  production   three times slotcache node at fixed rates: CPU and latency, beside Valkey with Sentinel and HAProxy
+  tails        p99.9 in the first seconds, after a promotion, and while a server grows, evicts or saves, beside Valkey
   unusual      CPU with unusual data and settings: cache-server and Redis
   server       CPU per operation: cache-server with both transports, Redis and Valkey
   proxy        CPU per operation: cache-proxy with both transports and twemproxy
@@ -108,8 +112,8 @@ Otherwise the default leaves out the benches from failover on, which run drills.
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
-  --only TEXT  for basket, unusual and cliffs: the workloads whose name contains TEXT; may be repeated
-               for cluster: idle, proxy, file, direct, clients or failover
+  --only TEXT  for basket, unusual, tails and cliffs: the workloads whose name contains TEXT; may be repeated
+               for cluster: idle, proxy, file, direct, clients, clients-file or failover
                for machines: reboot, crash, dump or move
   --against D  for builds: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
@@ -120,7 +124,7 @@ Options
   --help       this text
 
 Programs
-  Debian's redis-server, nutcracker, lua5.1, haproxy, chromium, openssl and iproute2
+  Debian's redis-server, nutcracker, lua5.1, haproxy, gcc, chromium, openssl and iproute2
   for kubernetes, on the PATH: conda-forge's kubernetes-server, kubernetes-client, kubernetes-helm and etcd
 
 Environment
@@ -149,6 +153,8 @@ const DRILLS: ReadonlyMap<string, Bench> = new Map([
 const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['basket', benchBasket],
   ['cluster', benchCluster],
+  ['production', benchProduction],
+  ['tails', benchTails],
   ['unusual', benchUnusual],
   ['server', benchServer],
   ['proxy', benchProxy],

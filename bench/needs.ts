@@ -15,10 +15,11 @@ const IN_NAMESPACES = ['failover', 'stock', 'kubernetes'];
 
 const NEEDS: readonly Need[] = [
   ...programs(['redis-server', 'redis-benchmark'], null),
-  ...programs(['nutcracker'], ['proxy', 'gateway']),
-  ...programs(['openssl'], ['connections', 'kubernetes']),
+  ...programs(['nutcracker'], ['proxy', 'gateway', 'tails']),
+  ...programs(['openssl'], ['connections', 'kubernetes', 'production']),
   ...programs(['lua5.1'], ['scripts']),
-  ...programs(['haproxy'], ['platform']),
+  ...programs(['haproxy'], ['platform', 'production']),
+  ...programs(['cc'], ['production', 'tails']),
   ...programs(['chromium'], ['console']),
   ...programs(['ip'], IN_NAMESPACES),
   ...programs(['kubelet', 'kubectl', 'helm', 'etcd'], ['kubernetes']),
@@ -29,6 +30,8 @@ const NEEDS: readonly Need[] = [
     [
       'basket',
       'cluster',
+      'production',
+      'tails',
       'unusual',
       'server',
       'memory',

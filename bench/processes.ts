@@ -12,13 +12,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { cpuSecondsOf } from '../src/platform/agent/metrics/system';
 import { Child, killChildren } from '../test/harness/child';
 import { freePort } from '../test/harness/ports';
 import { lastLine } from '../test/harness/report';
 import { until, within } from '../test/harness/until';
 
-/** USER_HZ, the unit of the times in /proc/<pid>/stat, is 100 on every Linux that Node runs on. */
-const CLOCK_TICK_MICROS = 10_000;
 const HAS_SCHEDSTAT = existsSync('/proc/self/schedstat');
 const START_MS_MAX = 10_000;
 const STOP_MS_MAX = 5_000;
@@ -60,16 +59,44 @@ export function stopAll(): void {
   scratch = null;
 }
 
-/** A started server, with its measurements by the operating system. */
-export class ServerProcess {
+export class CpuMeter {
   /** CPU time by thread. A thread that has ended keeps its last figure, so the sum never decreases. */
   private readonly threadNanos = new Map<string, number>();
+
+  constructor(private readonly pid: number) {}
+
+  /** User + system time of all threads since the start. A kernel without schedstat counts it in steps of 10 ms. */
+  micros(): number {
+    if (!HAS_SCHEDSTAT) return 1e6 * cpuSecondsOf(this.pid);
+    const folder = `/proc/${this.pid}/task`;
+    for (const thread of readdirSync(folder)) {
+      try {
+        this.threadNanos.set(thread, Number.parseInt(readFileSync(`${folder}/${thread}/schedstat`, 'latin1'), 10));
+      } catch (error) {
+        // The thread has ended since the directory was read.
+        if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+      }
+    }
+    return [...this.threadNanos.values()].reduce((sum, nanos) => sum + nanos, 0) / 1000;
+  }
+}
+
+/** Pages that several processes share count for each with its part. */
+export function proportionalBytesOf(pid: number): number {
+  return 1024 * Number(/^Pss:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))![1]);
+}
+
+/** A started server, with its measurements by the operating system. */
+export class ServerProcess {
+  private readonly meter: CpuMeter;
 
   constructor(
     readonly name: string,
     readonly port: number,
     private readonly child: Child,
-  ) {}
+  ) {
+    this.meter = new CpuMeter(child.pid);
+  }
 
   /** Starts `program`, on a free port by default. Resolves when it accepts connections. @throws BenchError */
   static async start(program: Program, atPort?: number): Promise<ServerProcess> {
@@ -85,30 +112,9 @@ export class ServerProcess {
     return this.child.pid;
   }
 
-  /** User + system time of all threads since the start, in microseconds. The scheduler counts it in nanoseconds. */
   cpuMicros(): number {
-    if (!HAS_SCHEDSTAT) return this.cpuMicrosByTicks();
     this.expectRunning();
-    for (const thread of readdirSync(`/proc/${this.child.pid}/task`)) {
-      try {
-        this.threadNanos.set(thread, Number.parseInt(this.proc(`task/${thread}/schedstat`), 10));
-      } catch (error) {
-        // The thread has ended since the directory was read.
-        if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
-      }
-    }
-    return [...this.threadNanos.values()].reduce((sum, nanos) => sum + nanos, 0) / 1000;
-  }
-
-  /** The same in steps of 10 ms, for kernels without schedstat. */
-  private cpuMicrosByTicks(): number {
-    const fields = this.proc('stat');
-    // The second field is the name in parentheses, which may contain spaces. The third field follows the last
-    // parenthesis.
-    const afterName = fields.slice(fields.lastIndexOf(')') + 2).split(' ');
-    const userTicks = Number(afterName[11]);
-    const systemTicks = Number(afterName[12]);
-    return (userTicks + systemTicks) * CLOCK_TICK_MICROS;
+    return this.meter.micros();
   }
 
   /** Resident memory in bytes. */

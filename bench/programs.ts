@@ -7,7 +7,7 @@
  */
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { BenchError, type Program, scratchDirectory, ServerProcess } from './processes';
+import { BenchError, type Program, run, scratchDirectory, ServerProcess } from './processes';
 import type { Options } from './table';
 
 const BUILD_FIRST = 'build first: npm run build';
@@ -67,6 +67,15 @@ export function daemon(name: string, portSetting: string, ...args: string[]): Pr
 /** Returns a program with more settings. If a setting is given twice, the last one applies. */
 export function withSettings(program: Program, ...settings: string[]): Program {
   return { ...program, serve: (port) => [...program.serve(port), ...settings] };
+}
+
+/** Makes a self-signed certificate. Returns its file, and the settings of a server that presents it. */
+export async function newCertificate(): Promise<{ cert: string; settings: string[] }> {
+  const [cert, key] = ['tls.crt', 'tls.key'].map((name) => join(scratchDirectory(), name));
+  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench'.split(' ');
+  await run('openssl', [...request, '-keyout', key, '-out', cert], 'install it (Debian package openssl)');
+  const settings = ['--tls-cert-file', cert, '--tls-key-file', key, '--tls-auth-clients', 'no'];
+  return { cert, settings };
 }
 
 /** Returns a data server that keeps its files in `directory`. */

@@ -1,0 +1,101 @@
+/** The three machines of the guide to production, at three addresses of the loopback interface. */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { HOUR_MS, realTimers, sum } from '../src/base';
+import type { Client } from '../src/net';
+import { logIn } from '../src/operations';
+import { Child } from '../test/harness/child';
+import { insist, sleep } from '../test/harness/until';
+import { BenchError, failureOf, scratchDirectory } from './processes';
+import { noise } from './size/writer';
+
+const HOSTS = ['127.0.72.1', '127.0.72.2', '127.0.72.3'];
+
+/** Runs `work` when the cluster is healthy, and then kills all its processes. */
+export async function withMachines<Result>(
+  work: (machines: Machine[]) => Promise<Result>,
+  flags: readonly string[] = [],
+): Promise<Result> {
+  const directory = mkdtempSync(join(scratchDirectory(), 'machines-'));
+  writeFileSync(join(directory, 'secret'), noise(64), { mode: 0o600 });
+  const machines = HOSTS.map((host) => new Machine(directory, host, flags));
+  const crashAll = (): void => machines.forEach((machine) => machine.crash());
+  process.prependOnceListener('exit', crashAll);
+  try {
+    for (const machine of machines) machine.start();
+    await machines[0].untilHealthy();
+    return await work(machines);
+  } finally {
+    process.off('exit', crashAll);
+    crashAll();
+  }
+}
+
+export class Machine {
+  private readonly dir: string;
+  private child!: Child;
+
+  constructor(
+    private readonly parent: string,
+    readonly host: string,
+    private readonly flags: readonly string[],
+  ) {
+    this.dir = join(parent, host);
+  }
+
+  start(): void {
+    const flags = ['--peers', HOSTS.join(), '--host', this.host, '--dir', this.dir, ...this.flags];
+    const secret = ['--secret-file', join(this.parent, 'secret')];
+    this.child = new Child([process.execPath, resolve('dist/bin/slotcache.js'), 'node', ...flags, ...secret]);
+  }
+
+  async stop(forMs: number): Promise<void> {
+    await this.child.end('SIGTERM');
+    await sleep(forMs);
+  }
+
+  /** The daemons outlive their supervisor, so they are found by their working directories. */
+  get pids(): number[] {
+    const isOurs = (pid: number): boolean => {
+      try {
+        return pid === this.child.pid || readlinkSync(`/proc/${pid}/cwd`).startsWith(this.dir);
+      } catch {
+        // The process has ended, or belongs to another user.
+        return false;
+      }
+    };
+    return readdirSync('/proc').map(Number).filter(isOurs);
+  }
+
+  crash(): void {
+    void this.child.kill();
+    spawnSync('kill', ['-KILL', ...this.pids.map(String)]);
+  }
+
+  get fullSyncs(): number {
+    const folder = join(this.dir, 'nodes', 'group-1');
+    const logs = readdirSync(folder).filter((name) => name.endsWith('.log'));
+    if (logs.length === 0) throw new BenchError(`${folder} has no log`);
+    return sum(logs, (name) => readFileSync(join(folder, name), 'utf8').split('Full resync from master').length - 1);
+  }
+
+  async cachectl(...words: string[]): Promise<string> {
+    const run = new Child([process.execPath, resolve('dist/bin/cachectl.js'), '--node-dir', this.dir, ...words]);
+    if ((await run.ended).code !== 0) throw failureOf('cachectl', run);
+    return run.stdout;
+  }
+
+  async untilHealthy(): Promise<void> {
+    await insist('the cluster is healthy', () => sleep(1000).then(() => this.cachectl('check')), HOUR_MS / 4);
+  }
+
+  async url(): Promise<URL> {
+    return new URL((await this.cachectl('url')).trim());
+  }
+
+  async connect(): Promise<Client> {
+    const { hostname, password, port, username } = await this.url();
+    return logIn(realTimers, { host: hostname, port: Number(port), username, password: decodeURIComponent(password) });
+  }
+}

@@ -1,0 +1,76 @@
+/** Sends requests at a fixed rate with load.c, which is compiled at its first use. */
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { Child } from '../../test/harness/child';
+import { BenchError, failureOf, run, scratchDirectory } from '../processes';
+
+const PAUSE_MS_MAX = 5;
+/** More late requests than these would be most of the slowest thousandth. */
+const LATE_SHARE_MAX = 0.0005;
+const ATTEMPTS_MAX = 12;
+
+export const LOAD_METHOD = `A program in C sends single requests at even intervals over 32 connections. A latency counts from when the request was due. A round is discarded if that program was paused for over ${PAUSE_MS_MAX} ms, or has sent over ${100 * LATE_SHARE_MAX} % of the requests more than 1 ms late.`;
+
+export interface Traffic {
+  readonly perSecond: number;
+  readonly seconds: number;
+  readonly keys: number;
+  readonly valueBytes: number;
+  readonly writePercent: number;
+}
+
+/** All times are in ms. */
+export interface Latencies {
+  readonly p50: number;
+  readonly p99: number;
+  readonly p999: number;
+  readonly longest: number;
+  /** Whether the load itself was paused, so that these figures say little about the server. */
+  readonly wasPaused: boolean;
+}
+
+/**
+ * @param to a URL, or a port of 127.0.0.1
+ * @param during begins with the traffic, which ends with it
+ */
+export async function send(to: URL | number, traffic: Traffic, during?: () => Promise<unknown>): Promise<Latencies> {
+  const program = join(scratchDirectory(), 'load');
+  if (!existsSync(program))
+    await run('cc', ['-O2', '-o', program, resolve('bench/rates/load.c')], 'install it (Debian package gcc)');
+  const { hostname, password, port, username } = typeof to === 'number' ? new URL(`redis://127.0.0.1:${to}`) : to;
+  const numbers = [traffic.perSecond, traffic.seconds, traffic.keys, traffic.valueBytes, traffic.writePercent];
+  const login = password === '' ? [] : [username || 'default', decodeURIComponent(password)];
+  const load = new Child([program, hostname, port, ...numbers.map(String), ...login]);
+  if (during !== undefined) {
+    await load.says(/begun/);
+    await during().finally(() => load.kill('SIGTERM'));
+  }
+  if ((await load.ended).code !== 0) throw failureOf('the load', load);
+  const result = JSON.parse(load.stdout) as Latencies & { pauseMs: number; lateShare: number };
+  return { ...result, wasPaused: result.pauseMs > PAUSE_MS_MAX || result.lateShare > LATE_SHARE_MAX };
+}
+
+/** Lets several sides take turns, and repeats each turn in which the load was paused. */
+export class Rounds {
+  discarded = 0;
+
+  /** Returns the results by side, then by round. @throws BenchError if the machine is too noisy */
+  async run<Result extends Latencies>(count: number, sides: readonly (() => Promise<Result>)[]): Promise<Result[][]> {
+    const results = sides.map((): Result[] => []);
+    const order = [...sides.keys()];
+    for (let round = 0; round < count; round++) {
+      for (const side of order) results[side].push(await this.undisturbed(sides[side]));
+      order.reverse();
+    }
+    return results;
+  }
+
+  private async undisturbed<Result extends Latencies>(measure: () => Promise<Result>): Promise<Result> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const result = await measure();
+      if (!result.wasPaused) return result;
+      this.discarded++;
+    }
+    throw new BenchError(`the load was paused in ${ATTEMPTS_MAX} rounds in a row; use a quieter machine`);
+  }
+}

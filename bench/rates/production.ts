@@ -1,0 +1,181 @@
+/**
+ * What does the setup of the guide to production cost at the rates that most clusters see? There nearly each request wakes each
+ * process on its way, which a benchmark at full speed hides.
+ */
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { sum } from '../../src/base';
+import { askOf, infoOf } from '../../test/harness/node';
+import { freePort } from '../../test/harness/ports';
+import { sleep, until } from '../../test/harness/until';
+import { REDIS_SENTINEL } from '../control';
+import { withMachines, type Machine } from '../machine';
+import { newestPeers } from '../peers';
+import { CpuMeter, proportionalBytesOf, scratchDirectory, ServerProcess, type Program } from '../processes';
+import { CACHE_SERVER, inDirectory, newCertificate, withSettings } from '../programs';
+import { circumstances, figure, judge, median, type Options, type Report, type Target } from '../table';
+import { LOAD_METHOD, Rounds, send, type Latencies } from './fixed-rate';
+
+const MIX = { keys: 100_000, valueBytes: 300, writePercent: 20 };
+const RATES = new Map<number, Target | null>([
+  [4000, { must: 2.4, aim: 1.8 }],
+  [1000, null],
+]);
+const IDLE_CPU: Target = { must: 4.5, aim: 2 };
+const KINDS = {
+  proxies: 'cache-proxy',
+  'data nodes': 'cache-server',
+  'config servers': 'cache-config',
+  supervisors: 'slotcache.js',
+};
+
+/** One way for clients into a cluster. */
+interface Side {
+  readonly entry: URL | number;
+  /** The processes of the cluster, by kind. */
+  readonly pids: readonly (readonly number[])[];
+}
+
+/** `percents` of a core are by kind of process. */
+type Sample = Latencies & { readonly percents: number[] };
+
+export async function benchProduction(options: Options): Promise<Report> {
+  const [, valkey] = newestPeers();
+  const [settleSeconds, count, seconds] = options.quick ? [15, 1, 4] : [60, 5, 4];
+  const rounds = new Rounds();
+  const peer = await startSentinelSetup(valkey);
+  const rows: string[][] = [];
+  const parts: string[][] = [];
+  const addCpu = (title: string, percents: number[][][], target: Target | null): void => {
+    const totals = percents.map((side) => side.map((each) => sum(each)));
+    rows.push(rowOf(`${title}: % of a core`, totals, 1, target));
+    parts.push([title, ...percents[0][0].map((_, kind) => figure(median(percents[0].map((each) => each[kind])), 1))]);
+  };
+  await withMachines(async (machines) => {
+    const ours = await sidesOf(machines);
+    const clusters = [ours[0], ...peer.sides];
+    await sleep(1000 * settleSeconds);
+    const idle = clusters.map((): number[][] => []);
+    for (let round = 0; round < count; round++) {
+      const meters = clusters.map(startMeter);
+      await sleep(1000 * seconds);
+      meters.forEach((read, i) => idle[i].push(read()));
+    }
+    addCpu('idle', idle, IDLE_CPU);
+    const megabytes = clusters.map(({ pids }) => [sum(pids.flat(), proportionalBytesOf) / 1e6]);
+    rows.push(rowOf('idle: proportional memory (PSS), MB', megabytes, 0, null));
+    for (const [perSecond, target] of RATES) {
+      const turns = [...ours, ...peer.sides].map((side) => async (): Promise<Sample> => {
+        const read = startMeter(side);
+        return { ...(await send(side.entry, { ...MIX, perSecond, seconds })), percents: read() };
+      });
+      const results = await rounds.run(count + 1, turns);
+      const proxied = results[0].map((_, round) => meanOf(ours.map((__, i) => results[i][round])));
+      const samples = [proxied, ...results.slice(ours.length)];
+      const title = `${figure(perSecond)} requests/s`;
+      const later = <Field extends keyof Sample>(field: Field) =>
+        samples.map((side) => side.slice(1).map((each) => each[field]));
+      if (target !== null)
+        addCpu(
+          `${title}, first round`,
+          samples.map(([first]) => [first.percents]),
+          null,
+        );
+      addCpu(title, later('percents'), target);
+      rows.push(rowOf(`${title}: median latency, ms`, later('p50'), 2, null));
+      rows.push(rowOf(`${title}: p99.9, ms`, later('p999'), 2, null));
+    }
+  }).finally(() => Promise.all(peer.processes.map((each) => each.kill())));
+  return {
+    name: 'production',
+    title: 'Three machines at fixed rates, and Valkey with Sentinel',
+    method: [
+      'Ours is three times `slotcache node` with its defaults. The peer is a Valkey with two replicas, append-only files and three Sentinels. Both use TLS between their processes, and not for clients. All processes count, and share these cores.',
+      `Clients use each of our proxies in turn. Those of Valkey go to its master, directly or through one HAProxy. ${MIX.writePercent} % of the requests write ${MIX.valueBytes} bytes, and the others read.`,
+      `${LOAD_METHOD} Discarded: ${rounds.discarded}.`,
+      `The idle figures begin ${settleSeconds} s after the start. Each way in gets ${seconds} s of a round. A figure is the median of the ${count} rounds after the first, and the ratio compares with Valkey without HAProxy.`,
+      ...(await circumstances([CACHE_SERVER, valkey, haproxy(0, '')], options)),
+    ],
+    columns: ['case', 'slotcache', 'Valkey', 'behind HAProxy', 'ratio', 'must', 'aim', ''],
+    rows,
+    details: [{ columns: ['slotcache, % of a core', ...Object.keys(KINDS)], rows: parts }],
+  };
+}
+
+function sidesOf(machines: readonly Machine[]): Promise<Side[]> {
+  const all = machines.flatMap((machine) => machine.pids);
+  const pids = Object.values(KINDS).map((program) =>
+    all.filter((pid) => readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes(program)),
+  );
+  if (pids.flat().length !== all.length) throw new Error('a process of a machine is not counted exactly once');
+  return Promise.all(machines.map(async (machine) => ({ entry: await machine.url(), pids })));
+}
+
+/** The returned function tells the percent of a core that each kind of process has used since this call. */
+function startMeter({ pids }: Side): () => number[] {
+  const meters = pids.map((kind) => kind.map((pid) => new CpuMeter(pid)));
+  const read = (): number[] => meters.map((kind) => sum(kind, (meter) => meter.micros()));
+  const before = read();
+  const startMs = performance.now();
+  return () => read().map((micros, i) => (micros - before[i]) / (performance.now() - startMs) / 10);
+}
+
+function meanOf(samples: readonly Sample[]): Sample {
+  const mean = (of: (sample: Sample) => number): number => sum(samples, of) / samples.length;
+  const percents = samples[0].percents.map((_, kind) => mean((each) => each.percents[kind]));
+  return { ...samples[0], p50: mean(({ p50 }) => p50), p999: mean(({ p999 }) => p999), percents };
+}
+
+function rowOf(title: string, sides: readonly number[][], digits: number, target: Target | null): string[] {
+  const ratio = median(sides[0].map((each, round) => each / sides[1][round]));
+  return [title, ...sides.map((side) => figure(median(side), digits)), figure(ratio, 2), ...judge(ratio, target)];
+}
+
+async function startSentinelSetup(valkey: Program): Promise<{ processes: ServerProcess[]; sides: Side[] }> {
+  const { cert, settings } = await newCertificate();
+  const tls = [...settings, '--tls-ca-cert-file', cert, '--tls-replication', 'yes'];
+  const start = (program: Program, tlsPort = freePort()): Promise<ServerProcess> =>
+    ServerProcess.start(withSettings(program, ...tls, '--tls-port', String(tlsPort)));
+  const server = (...flags: string[]): Program =>
+    inDirectory(valkey, mkdtempSync(join(scratchDirectory(), 'valkey-')), '--appendonly', 'yes', ...flags);
+  const masterPort = freePort();
+  const processes = [await start(server('--repl-diskless-sync-delay', '0'), masterPort)];
+  while (processes.length < 3) {
+    const replica = await start(server('--replicaof', '127.0.0.1', String(masterPort)));
+    await until(async () => (await infoOf(replica))?.master_link_status === 'up');
+    processes.push(replica);
+  }
+  while (processes.length < 6) {
+    const sentinel = await start({ ...REDIS_SENTINEL, command: valkey.command });
+    await askOf(sentinel, ['SENTINEL', 'MONITOR', 'group', '127.0.0.1', masterPort, 2]);
+    processes.push(sentinel);
+  }
+  for (const sentinel of processes.slice(3))
+    await until(async () => (await infoOf(sentinel))?.master0.includes('slaves=2,sentinels=3'));
+  const balancer = await ServerProcess.start(haproxy(masterPort, cert));
+  const pids = processes.map(({ pid }) => pid);
+  const sides = [
+    { entry: processes[0].port, pids: [pids] },
+    { entry: balancer.port, pids: [pids, [balancer.pid]] },
+  ];
+  return { processes: [...processes, balancer], sides };
+}
+
+function haproxy(masterPort: number, authorityFile: string): Program {
+  return {
+    name: 'HAProxy',
+    command: 'haproxy',
+    serve(port) {
+      const file = join(scratchDirectory(), 'haproxy.cfg');
+      const timeouts = ['connect', 'client', 'server'].map((name) => `timeout ${name} 1m`);
+      const server = `server master 127.0.0.1:${masterPort} ssl ca-file ${authorityFile}`;
+      writeFileSync(
+        file,
+        ['global', 'maxconn 1000', 'listen valkey', `bind 127.0.0.1:${port}`, ...timeouts, server, ''].join('\n'),
+      );
+      return ['-f', file];
+    },
+    versionFlag: '-v',
+    remedy: 'install it (Debian package haproxy)',
+  };
+}
