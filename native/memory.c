@@ -32,6 +32,16 @@ static napi_value trimMalloc(napi_env env, napi_callback_info info) {
   return number(env, malloc_trim == NULL ? 0 : malloc_trim(0));
 }
 
+/* Changes V8's count of the memory outside its heap, by the first number of bytes less the second. */
+static napi_value countExternal(napi_env env, napi_callback_info info) {
+  size_t count = 2;
+  napi_value arguments[2];
+  napi_get_cb_info(env, info, &count, arguments, NULL, NULL);
+  int64_t added = integer(env, arguments[0]), removed = integer(env, arguments[1]), total;
+  if (added < 0 || removed < 0) return number(env, -EINVAL);
+  return number(env, napi_adjust_external_memory(env, added - removed, &total) == napi_ok ? 0 : -EINVAL);
+}
+
 /* Writes the memory of a socket's send queue and receive queue into an Int32Array. Returns 0 or a negative errno. */
 static napi_value socketBytes(napi_env env, napi_callback_info info) {
   size_t count = 2, length;
@@ -72,10 +82,11 @@ __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_e
   napi_property_descriptor methods[] = {
       {.utf8name = "dropPages", .method = dropPages},
       {.utf8name = "trimMalloc", .method = trimMalloc},
+      {.utf8name = "countExternal", .method = countExternal},
       {.utf8name = "socketBytes", .method = socketBytes},
       {.utf8name = "limitReceiving", .method = limitReceiving},
       {.utf8name = "dropOnClose", .method = dropOnClose},
   };
-  napi_define_properties(env, exports, 5, methods);
+  napi_define_properties(env, exports, sizeof methods / sizeof *methods, methods);
   return exports;
 }

@@ -1,5 +1,5 @@
 /*
- * The server side of TLS for the native transport: turns received bytes into plain text, and plain text into records.
+ * TLS for the native transport: turns received bytes into plain text, and plain text into records.
  *
  * It does no I/O and contains no cryptography: it calls the OpenSSL of the Node process, as node:tls does.
  * src/net/native/tls-addon.ts documents each function. It is a file of its own, so that sockets.c also loads in a Node
@@ -107,7 +107,9 @@ static const char *text(napi_env env, napi_value value) {
 /* Without a password of its own, OpenSSL would ask for one on the terminal. */
 #define READ_PEM(read, bio) read(bio, NULL, NULL, "")
 
+/* A client may have neither a certificate nor a key. */
 static bool useChain(SSL_CTX *context, BIO *pem) {
+  if (BIO_eof(pem)) return true;
   X509 *certificate = READ_PEM(PEM_read_bio_X509, pem);
   bool isUsed = certificate != NULL && SSL_CTX_use_certificate(context, certificate) == 1;
   X509_free(certificate);
@@ -119,6 +121,7 @@ static bool useChain(SSL_CTX *context, BIO *pem) {
 }
 
 static bool useKey(SSL_CTX *context, BIO *pem) {
+  if (BIO_eof(pem)) return true;
   EVP_PKEY *key = READ_PEM(PEM_read_bio_PrivateKey, pem);
   bool isUsed = key != NULL && SSL_CTX_use_PrivateKey(context, key) == 1;
   EVP_PKEY_free(key);
@@ -175,7 +178,7 @@ static bool configure(napi_env env, SSL_CTX *context, napi_value *values) {
 static napi_value createContext(napi_env env, napi_callback_info info) {
   Call call;
   readCall(env, info, ARGUMENTS_MAX, &call);
-  SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+  SSL_CTX *context = SSL_CTX_new(TLS_method());
   bool isUsable = context != NULL && configure(env, context, call.values);
   ERR_clear_error();
   if (!isUsable) SSL_CTX_free(context);
@@ -315,6 +318,22 @@ static napi_value encrypt(napi_env env, napi_callback_info info) {
   return number(env, isWritten ? count : fail(call.handle));
 }
 
+static napi_value greet(napi_env env, napi_callback_info info) {
+  Call call;
+  readCall(env, info, 2, &call);
+  SSL *session = begin(&call, (Range){0}, arrayOf(env, call.values[1]));
+  if (session == NULL) return number(env, FAILED);
+  bool isWritten = SSL_in_before(session);
+  if (isWritten) {
+    SSL_set_connect_state(session);
+    /* No context can turn this check off. */
+    SSL_set_verify(session, SSL_VERIFY_PEER, NULL);
+    isWritten = SSL_get_error(session, SSL_do_handshake(session)) == SSL_ERROR_WANT_READ;
+  }
+  int32_t count = finish(call.codec);
+  return number(env, isWritten ? count : fail(call.handle));
+}
+
 static napi_value notifyClose(napi_env env, napi_callback_info info) {
   Call call;
   readCall(env, info, 2, &call);
@@ -360,7 +379,7 @@ __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_e
   napi_property_descriptor methods[] = {
       METHOD("context", createContext), METHOD("open", openSession),        METHOD("decrypt", decrypt),
       METHOD("encrypt", encrypt),       METHOD("notifyClose", notifyClose), METHOD("failure", failureOf),
-      METHOD("free", freeHandle),
+      METHOD("free", freeHandle),       METHOD("greet", greet),
   };
   napi_define_properties(env, exports, sizeof methods / sizeof *methods, methods);
   return exports;

@@ -18,7 +18,7 @@ export { isLoopback, type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles, RESERVED_FILES } from './open-files';
 export { connect, listen, networkOf, systemNetwork, type Network } from './transport';
 export { makeBatchThreads } from './native/addon';
-export { currentTransport, useTransport, type Transport } from './transport-choice';
+export { atEndOfTurn, currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, peerCheckOf, TlsGate } from './tls';
 export { clientTls, externalTls, namingOf, serverTls, type TlsContext } from './tls-context';
 export { readCertificates } from './tls-files';

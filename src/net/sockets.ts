@@ -29,6 +29,8 @@ export interface ListenOptions {
   mode?: number;
   /** Seconds without traffic after which the operating system probes the peer; 0 for never. */
   keepAliveSeconds?: number;
+  /** @internal A worker of node:cluster does not share this port with the other workers. */
+  isExclusive?: boolean;
 }
 
 export abstract class SocketConnection implements Connection {
@@ -108,13 +110,17 @@ export abstract class SocketConnection implements Connection {
 /**
  * Starts listening. Resolves with the address, including the port if the system chose it; rejects with LISTEN_FAILED.
  */
-export function startListening(server: net.Server, address: Address, backlog = BACKLOG): Promise<Address> {
+export function startListening(
+  server: net.Server,
+  address: Address,
+  { backlog = BACKLOG, isExclusive = false }: ListenOptions,
+): Promise<Address> {
   return new Promise((resolve, reject) => {
     const fail = (cause: Error): void =>
       reject(new CacheError('LISTEN_FAILED', `cannot listen on ${addressText(address)}: ${cause.message}`, { cause }));
     server.once('error', fail);
     // "::" must not occupy the IPv4 port too, because `bind` has a separate address for IPv4.
-    server.listen({ ...toNodeAddress(address), ipv6Only: true, backlog }, () => {
+    server.listen({ ...toNodeAddress(address), ipv6Only: true, backlog, exclusive: isExclusive }, () => {
       server.off('error', fail);
       server.on('error', () => undefined); // a failed accept (EMFILE) must not end the process
       const bound = server.address();

@@ -98,7 +98,7 @@ export async function listenOverNode(
     if (onRead === null) socket.on('data', (chunk: Buffer) => connection.handler.received(chunk, 0, chunk.length));
   };
   const server = net.createServer((socket) => handleSocket(socket, null));
-  const listener = listenerOf(server, await startListening(server, address, options.backlog), options);
+  const listener = listenerOf(server, await startListening(server, address, options), options);
   if (HAS_NODE_INTERNALS) acceptWithSharedBuffer(server, handleSocket);
   return listener;
 }

@@ -41,7 +41,7 @@ export interface TlsContext {
 }
 
 /** The options that the native transport applies too. A new one must also be added to native/tls-addon.ts. */
-interface ServerOptions extends Identity, ProtocolOptions {
+export interface ServerOptions extends Identity, ProtocolOptions {
   readonly ca?: string[];
   readonly dhparam?: string;
   readonly sessionTimeout: number;
@@ -62,6 +62,11 @@ export interface TlsGateEvents {
   /** The native transport is chosen, but node:tls is used. Called once for each context. */
   fellBack?(reason: string): void;
 }
+
+type ClientOptions = Partial<Identity> & ProtocolOptions & { readonly ca: string[] };
+
+/** The options of each context of {@link clientTls}, which node:tls does not give back. */
+export const NODE_CLIENT_OPTIONS = new WeakMap<SecureContext, ClientOptions>();
 
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 const SHOWN_NAMES_CHARS_MAX = 100;
@@ -105,15 +110,13 @@ export function serverTls(settings: TlsSettings): ServerTls {
  * @throws CacheError BAD_SETTING if a file is unusable or no authority is configured
  */
 export function clientTls(settings: TlsSettings): TlsContext {
-  return { secureContext: createSecureContext(clientTlsOptions(settings)) };
-}
-
-/** The options of {@link clientTls} as plain data, which can be sent to another thread. */
-export function clientTlsOptions(settings: TlsSettings): SecureContextOptions {
   const identity = clientIdentityOf(settings);
   const ca = authoritiesOf(settings);
   if (ca === null) throw missingAuthorities('connections to other nodes are under TLS');
-  return checked({ ...identity, ...commonOptions(settings), ca });
+  const options = checked({ ...identity, ...commonOptions(settings), ca });
+  const secureContext = createSecureContext(options);
+  NODE_CLIENT_OPTIONS.set(secureContext, options);
+  return { secureContext };
 }
 
 /**

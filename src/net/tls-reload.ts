@@ -7,10 +7,10 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import type { SecureContextOptions } from 'node:tls';
 import { CacheError, integer, type World } from '../base';
 import type { TlsGate } from './tls';
-import { clientTls, clientTlsOptions, serverTls, type ServerTls, type TlsContext } from './tls-context';
+import { clientTls, NODE_CLIENT_OPTIONS, serverTls, type ServerTls, type TlsContext } from './tls-context';
 import { tlsSettings, type TlsSettings } from './tls-settings';
 
 export const TLS_RELOAD_SETTINGS = {
@@ -23,7 +23,7 @@ type Interval = { readonly 'tls-auto-reload-interval'?: number };
 type ReloadSettings = TlsSettings & Interval;
 
 /** The interval may change at any time, so it is compared with the clock this often. */
-const CHECK_EVERY_MS = 250;
+const CHECK_EVERY_MS = 200;
 const SETTING_NAMES = Object.keys(tlsSettings()) as (keyof TlsSettings)[];
 
 /** Renews the context of a gate, which is `current` at first, until the returned function is called. */
@@ -71,29 +71,30 @@ export function reloadingClientTls(world: World, settings: ReloadSettings): TlsC
   };
 }
 
-/** For the settings of each node: the last usable options, and the values from which they were made. */
-const LAST_USABLE = new WeakMap<TlsSettings, { readonly basis: string; readonly options: SecureContextOptions }>();
+/** For the settings of each node: the last usable context, and the values from which it was made. */
+const LAST_USABLE = new WeakMap<TlsSettings, { basis: string; context: TlsContext; read: () => TlsContext }>();
 
 /**
  * Reads the files for an outgoing connection. While they are being replaced, it returns what they had before.
  * @throws CacheError BAD_SETTING if they have never been usable
  */
-export function latestClientTlsOptions(settings: TlsSettings): SecureContextOptions {
+export function latestClientTls(settings: TlsSettings): TlsContext {
   const basis = JSON.stringify(settings, SETTING_NAMES);
+  const last = LAST_USABLE.get(settings);
+  const read = last?.read ?? cachedByFiles(settings, clientTls);
   try {
-    const options = clientTlsOptions(settings);
-    LAST_USABLE.set(settings, { basis, options });
-    return options;
+    const context = read();
+    LAST_USABLE.set(settings, { basis, context, read });
+    return context;
   } catch (error) {
-    const last = LAST_USABLE.get(settings);
     if (last?.basis !== basis) throw error;
-    return last.options;
+    return last.context;
   }
 }
 
-/** The context of {@link latestClientTlsOptions}. */
-export function latestClientTls(settings: TlsSettings): TlsContext {
-  return { secureContext: createSecureContext(latestClientTlsOptions(settings)) };
+/** The options of {@link latestClientTls} as plain data, which can be sent to another thread. */
+export function latestClientTlsOptions(settings: TlsSettings): SecureContextOptions {
+  return NODE_CLIENT_OPTIONS.get(latestClientTls(settings).secureContext)!;
 }
 
 /** Making a context stops the event loop for milliseconds. So it is made again only if a setting or a file differs. */

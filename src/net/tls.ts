@@ -6,13 +6,15 @@
  * session tickets of the former context are not accepted. A socket becomes a connection only after its
  * handshake. Until then it is limited in time and number, and closing the gate closes it.
  *
- * With the native transport, the gate passes its sockets on to native/tls-acceptor.ts.
+ * With the native transport, the gate passes its sockets on to native/tls-acceptor.ts, and native/tls-connector.ts opens
+ * the connections to other nodes.
  */
 import * as net from 'node:net';
 import tls, { type ConnectionOptions } from 'node:tls';
 import { asBuffer } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
 import { NativeTlsAcceptor } from './native/tls-acceptor';
+import { HANDSHAKE_MS_MAX } from './native/tls-connection';
 import { StreamWriter } from './stream-writer';
 import { lookupOf } from './name-cache';
 import {
@@ -29,8 +31,6 @@ import type { ServerTls, TlsContext, TlsGateEvents } from './tls-context';
 import { reasonOf } from './tls-files';
 import { nativeNetwork } from './transport-choice';
 
-/** Longest duration of a handshake; a peer that needs longer is disconnected. */
-const HANDSHAKE_MS_MAX = 30_000;
 /**
  * Writes below this length are copied, so that the caller can reuse its chunk at once.
  */
@@ -150,7 +150,7 @@ export async function listenForTls(
     if (gate.nativeSockets >= options.socketsMax) socket.destroy();
     else gate.take(socket);
   });
-  const bound = await startListening(server, address, options.backlog);
+  const bound = await startListening(server, address, options);
   return {
     kind: 'tls',
     address: bound,
@@ -180,6 +180,7 @@ export function connectUnderTls(
   opened: (connection: Connection) => void,
   context: TlsContext,
 ): void {
+  if (nativeNetwork()?.tlsConnector.connect(address, handler, opened, context) === true) return;
   // `onread` is in Node's documentation of tls.connect, but not in its types.
   const options: ConnectionOptions & Pick<net.TcpSocketConnectOpts, 'onread'> = {
     ...toNodeAddress(address),

@@ -1,5 +1,5 @@
 /**
- * Listens and connects over the transport that is chosen (transport-choice.ts). Outgoing TLS always uses node:tls.
+ * Listens and connects over the transport that is chosen (transport-choice.ts).
  */
 import type { World } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';

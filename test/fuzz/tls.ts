@@ -19,6 +19,7 @@ const SIGNATURES = [
   ['decrypt', 'nbnnbbt'],
   ['encrypt', 'nbnnb'],
   ['notifyClose', 'nb'],
+  ['greet', 'nb'],
   ['failure', 'n'],
 ] as const;
 

@@ -22,7 +22,15 @@ import {
   type RunningServer,
 } from '../../src/public';
 import { realTimers, type SettingsInput } from '../../src/base';
-import { Client, clientTls, currentTransport, useTransport } from '../../src/net';
+import {
+  Client,
+  clientTls,
+  connect,
+  currentTransport,
+  diagnoseAny,
+  useTransport,
+  type Connection,
+} from '../../src/net';
 import { serverTls } from '../../src/net/tls-context';
 import { TlsGate } from '../../src/net/tls';
 import { serverSettings, type ServerSettings } from '../../src/nodes/server';
@@ -101,6 +109,12 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
     clients.push(client);
     return client;
   }
+
+  const causeOfFailure = () =>
+    open().then(
+      () => 'it has connected',
+      ({ message }: Error) => diagnoseAny(message, { password: '', tls: '' }).cause,
+    );
 
   /** A socket of node:tls that trusts the authority and accepts any name in the certificate. */
   function openSocket(options: tls.ConnectionOptions = {}): tls.TLSSocket {
@@ -259,6 +273,39 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
     expect(await own.command('PING')).toBe('PONG');
   });
 
+  test('our client refuses a server whose certificate has expired or is for clients, and says why', async () => {
+    const cases = [
+      [authority.issue('old-server', '', -1), 'has expired'],
+      [authority.issue('only-client', '', 2, 'extendedKeyUsage=clientAuth'), 'not valid for this use'],
+      [foreignPair, 'does not trust'],
+    ] as const;
+    for (const [{ cert, key }, cause] of cases)
+      for (const version of ['TLSv1.2', 'TLSv1.3']) {
+        const server = await start({ 'tls-cert-file': cert, 'tls-key-file': key, 'tls-protocols': version });
+        expect(await causeOfFailure()).toContain(cause);
+        await server.stop();
+      }
+  });
+
+  test.each(['', '-ERR unknown command\r\n'])('our client recognises a plain port that answers %j', async (answer) => {
+    const plain = net.createServer((socket) =>
+      socket.on('error', () => undefined).once('data', () => socket.end(answer)),
+    );
+    await once(plain.listen(port, '127.0.0.1'), 'listening');
+    expect(await causeOfFailure().finally(() => plain.close())).toContain('does not speak TLS');
+  });
+
+  test('our client uses that transport too, also without a certificate of its own', async () => {
+    await start({ 'tls-auth-clients': 'no' });
+    const settings = serverSettings();
+    settings.assign({ 'tls-ca-cert-file': authority.cert });
+    const connection = await new Promise<Connection>((opened, closed) =>
+      connect({ host: '127.0.0.1', port }, { received: () => undefined, closed }, opened, clientTls(settings.values)),
+    );
+    connection.destroy();
+    expect(connection.constructor.name).toBe(transport === 'native' ? 'NativeTlsConnection' : 'TlsConnection');
+  });
+
   test('an intermediate authority is sent with a certificate, and accepted from a client', async () => {
     const intermediate = authority.intermediate('intermediate');
     const [ours, theirs] = [intermediate.issue('chained-server'), intermediate.issue('chained-client')];
@@ -267,6 +314,8 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
     await start({ 'tls-cert-file': ours.cert, 'tls-key-file': ours.key });
     expect(await isServed(pemOf(theirs))).toBe(true);
     expect(await isServed(withoutChain)).toBe(false);
+    const client = await open({ 'tls-client-cert-file': theirs.cert, 'tls-client-key-file': theirs.key });
+    expect(await client.command('PING')).toBe('PONG');
   });
 
   test('an expired client certificate is refused', async () => {

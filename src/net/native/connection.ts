@@ -142,7 +142,8 @@ export class NativeConnection implements Connection, Polled, Sender {
     if (rest < end && this.state !== 'closed') this.queue().copy(buffer, rest, end);
   }
 
-  private leaveOutbox(): void {
+  /** Sends its short write now, and not at the end of the turn. */
+  leaveOutbox(): void {
     if (this.isInOutbox) this.poller.outbox.flush();
   }
 

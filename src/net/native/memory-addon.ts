@@ -8,6 +8,8 @@ export interface MemoryAddon {
   /** Returns 0, or a negative errno. */
   readonly dropPages: (bytes: Uint8Array) => number;
   readonly trimMalloc: () => number;
+  /** Changes V8's count of the memory outside its heap. */
+  readonly countExternal: (addedBytes: number, removedBytes: number) => number;
   /** Writes the bytes of the send queue and of the receive queue. */
   readonly socketBytes: (fd: number, sizes: Int32Array) => number;
   readonly limitReceiving: (fd: number, bytes: number) => number;

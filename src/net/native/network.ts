@@ -14,9 +14,11 @@ import { NativeListener } from './listener';
 import { Poller } from './poller';
 import { loadTlsAddon } from './tls-addon';
 import { TlsCodec } from './tls-connection';
+import { NativeTlsConnector } from './tls-connector';
 
 export class NativeNetwork {
   readonly poller: Poller;
+  readonly tlsConnector = new NativeTlsConnector(this);
   private codec: TlsCodec | null = null;
 
   /**
@@ -45,7 +47,7 @@ export class NativeNetwork {
       const connection = this.connectionOf(socket, path);
       if (connection !== null) connection.handler = accept(connection);
     });
-    const listener = listenerOf(server, await startListening(server, address, options.backlog), options);
+    const listener = listenerOf(server, await startListening(server, address, options), options);
     // The server goes on accepting if closing it would remove its file, or if the primary of a cluster owns the port.
     const fd = path === null && !cluster.isWorker ? this.poller.adopt(server) : -1;
     if (fd < 0) return listener;
@@ -53,8 +55,15 @@ export class NativeNetwork {
     return new NativeListener(this.poller, fd, listener.address, options, accept);
   }
 
-  connect(address: Address, handler: ConnectionHandler, opened: (connection: Connection) => void): void {
+  /** @param limitMs 0 leaves the limit to the system */
+  connect(
+    address: Address,
+    handler: ConnectionHandler,
+    opened: (connection: NativeConnection) => void,
+    limitMs = 0,
+  ): void {
     const socket = net.connect({ ...toNodeAddress(address), lookup: lookupOf(address) });
+    socket.setTimeout(limitMs, () => socket.destroy(new Error('no connection in time')));
     awaitOpening(socket, 'connect', handler, () => {
       const fd = this.takeOver(socket);
       if (fd < 0) return handler.closed(systemError('connect', fd));

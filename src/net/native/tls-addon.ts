@@ -5,8 +5,8 @@
  * returns FAILED.
  */
 import { constants, createPrivateKey } from 'node:crypto';
-import type { ServerTls } from '../tls-context';
-import { isSuite } from '../tls-files';
+import type { ServerOptions, ServerTls } from '../tls-context';
+import { isSuite, type ProtocolOptions } from '../tls-files';
 import { openAddon } from './addon';
 
 /** The states of a session, besides 0 during its handshake. ENDED: the peer has sent `close_notify`. */
@@ -32,6 +32,8 @@ export interface TlsAddon {
   ): number;
   /** Returns a session that waits for a ClientHello. */
   open(context: number): number;
+  /** Makes a new session the client, which checks the chain of its peer. Writes the ClientHello, and returns its length. */
+  greet(session: number, records: Uint8Array): number;
   /**
    * Consumes all of `input[start, end)`, and returns the state of the session. `counts` gets the number of bytes in
    * `plain`, and that of the bytes in `records`, which must be sent to the peer. `plain` needs room for the input and
@@ -66,15 +68,21 @@ export function loadTlsAddon(folder?: string): TlsAddon {
   return openAddon<TlsAddon>('tls', folder);
 }
 
+type ContextSettings = Pick<ServerTls, 'clientCertificates'> & {
+  readonly options: ProtocolOptions & Partial<ServerOptions>;
+};
+
 /** A context with the same effect as the options have on node:tls. @throws Error if the addon cannot use them */
-export function contextOf(addon: TlsAddon, { options, clientCertificates }: ServerTls): number {
+export function contextOf(addon: TlsAddon, { options, clientCertificates }: ContextSettings): number {
   const ciphers = options.ciphers.split(':');
   const { key, passphrase } = options;
   const texts = [
     ciphers.filter((name) => !isSuite(name)).join(':'),
     ciphers.filter(isSuite).join(':'),
-    options.cert,
-    createPrivateKey(passphrase === undefined ? key : { key, passphrase }).export({ type: 'pkcs8', format: 'pem' }),
+    options.cert ?? '',
+    key === undefined
+      ? ''
+      : createPrivateKey(passphrase === undefined ? key : { key, passphrase }).export({ type: 'pkcs8', format: 'pem' }),
     options.ca?.join('\n') ?? '',
     options.dhparam ?? '',
   ];
@@ -83,7 +91,7 @@ export function contextOf(addon: TlsAddon, { options, clientCertificates }: Serv
     VERSION_NUMBERS[options.maxVersion],
     (options.secureOptions | (options.honorCipherOrder ? constants.SSL_OP_CIPHER_SERVER_PREFERENCE : 0)) >>> 0,
     VERIFY_MODES[clientCertificates],
-    options.sessionTimeout,
+    options.sessionTimeout ?? 0,
     ...texts.map((text) => Buffer.from(`${String(text)}\0`)),
   );
   if (context === FAILED) throw new Error('it cannot use these settings');

@@ -1,5 +1,5 @@
 /**
- * NativeTlsConnection: the server side of TLS over a NativeConnection. It is the handler of that socket, and a
+ * NativeTlsConnection: either side of TLS over a NativeConnection. It is the handler of that socket, and a
  * connection for the node, which gets it only after the handshake.
  *
  * Each read is decrypted as a whole and each write is encrypted at once. So bytes wait in the socket, not
@@ -11,6 +11,10 @@ import type { NativeConnection } from './connection';
 import { READ_BYTES_MAX } from './addon';
 import { ENDED, FAILED, OPEN, type TlsAddon } from './tls-addon';
 
+/** Longest duration of a handshake; a peer that needs longer is disconnected. */
+export const HANDSHAKE_MS_MAX = 30_000;
+/** The reason if the peer has closed the connection during the handshake. */
+export const HUNG_UP = 'socket hang up';
 const RECORD_BYTES_MAX = 16 * 1024;
 /** Longer writes are encrypted in pieces. With their headers they fit into four blocks of the pool of buffers. */
 const PIECE_BYTES = 3 * RECORD_BYTES_MAX;
@@ -72,6 +76,14 @@ export class NativeTlsConnection implements Connection, ConnectionHandler {
     return this.socket.unsentBytes;
   }
 
+  /** Begins the handshake as the client. */
+  greet(): void {
+    const { addon, records } = this.codec;
+    const count = addon.greet(this.session, records);
+    if (count === FAILED) this.abort(addon.failure(this.session));
+    else this.sendRecords(count, true);
+  }
+
   received(buffer: Uint8Array, start: number, end: number): void {
     if (this.hasPeerEnded) return;
     const { addon, plain, records, counts } = this.codec;
@@ -115,7 +127,7 @@ export class NativeTlsConnection implements Connection, ConnectionHandler {
     const { failure, handler } = this;
     this.isReadable = this.isWritable = false;
     this.codec.addon.free(this.session);
-    this.events.closed(handler === null ? (failure ?? error?.message ?? 'socket hang up') : null);
+    this.events.closed(handler === null ? (failure ?? error?.message ?? HUNG_UP) : null);
     handler?.closed(failure === null ? error : new Error(`TLS: ${failure}`));
   }
 
@@ -142,8 +154,10 @@ export class NativeTlsConnection implements Connection, ConnectionHandler {
   private sendRecords(count: number, mayWait: boolean): void {
     const { socket } = this;
     const { records } = this.codec;
-    // While bytes wait anyway, `writeShort` packs short writes together.
-    if ((mayWait || socket.unsentBytes > 0) && socket.writeShort(records, count)) return;
+    if (socket.writeShort(records, count)) {
+      if (!mayWait) socket.leaveOutbox();
+      return;
+    }
     const copy = buffers.take(Math.max(count, RECORD_BYTES_MAX));
     copyBytes(records, 0, count, copy, 0);
     if (socket.write(copy.subarray(0, count), release)) release(copy);
