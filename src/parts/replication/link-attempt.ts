@@ -45,6 +45,7 @@ export interface AttemptListener {
 export class LinkAttempt implements ConnectionHandler {
   isHeld = false;
   private isPaused = false;
+  private cancelRest: (() => void) | null = null;
   private connection: Connection | null = null;
   private readonly line = new LinkLine();
   private transfer: Transfer | null = null;
@@ -103,12 +104,21 @@ export class LinkAttempt implements ConnectionHandler {
     this.continueReading();
   }
 
-  /** Leaves the next bytes in the socket for a moment. Under TLS, the length of a chunk does not show whether more wait. */
+  /** Leaves the next bytes in the socket for a moment. With node:tls, the length of a chunk does not show whether more wait. */
   rest(timers: Timers, durationMs: number): void {
     const { connection } = this;
-    if (connection?.writeShort === undefined || connection.isTls === true) return;
+    if (connection?.writeShort === undefined) return;
     connection.pauseReading();
-    timers.after(durationMs, () => this.continueReading());
+    this.cancelRest?.();
+    this.cancelRest = timers.after(durationMs, () => this.endRest());
+  }
+
+  endRest(): void {
+    if (this.cancelRest === null) return;
+    this.cancelRest();
+    this.cancelRest = null;
+    // This applies no bytes that were kept, because a command may be running.
+    if (!this.isHeld && !this.isPaused) this.connection?.resumeReading();
   }
 
   private continueReading(): void {

@@ -16,7 +16,7 @@ import { addressText, type Address } from '../../net';
 import { encodeCommand } from '../../resp';
 import { Handshake, type HandshakeEnd, type Introduction } from './handshake';
 import { LinkAttempt, type Connect } from './link-attempt';
-import { REST_MS, type ReadPacer } from './read-pacer';
+import type { ReadPacer } from './read-pacer';
 import type { Transfer } from './transfer';
 
 /** The state as in ROLE and INFO. */
@@ -185,6 +185,11 @@ export class MasterLink {
     this.attempt?.release();
   }
 
+  /** @internal Reads the stream again at once, if the pacer has left it in the socket. */
+  endRest(): void {
+    this.attempt?.endRest();
+  }
+
   /** Like `hold` and `release`, but independent of them. A paused link does not reconnect either. */
   setPaused(isPaused: boolean): void {
     this.isPaused = isPaused;
@@ -217,8 +222,8 @@ export class MasterLink {
       stream: (buffer, from, to) => {
         assert(this.state === 'connected', 'the stream waits for the snapshot that it follows');
         user.stream(buffer, from, to);
-        if (readBytes > 0 && this.pacer?.restsAfter(readBytes, this.lastIoMs))
-          this.attempt?.rest(world.timers, REST_MS);
+        const restMs = readBytes > 0 ? (this.pacer?.restMsAfter(readBytes, this.lastIoMs) ?? 0) : 0;
+        if (restMs > 0) this.attempt?.rest(world.timers, restMs);
         readBytes = 0;
       },
       protocolError: (reason) => this.fail(reason),

@@ -5,14 +5,17 @@
  * bytes that wait are in the socket of the replica, so the death of the master loses none of them. A sparse stream, a
  * heavy one, and one for which somebody waits are read at once.
  */
-export const REST_MS = 2;
-const DENSE_GAP_MS_MAX = 1;
+const REST_MS = 2;
+/** A thin stream needs longer to collect some commands, and is far from filling the socket. */
+const THIN = { restMs: 10, chunkBytesMax: 8 * 1024 };
+const DENSE_GAP_MS_MAX = 3;
 /** A longer chunk may have filled the socket, and then the master has more. */
 const CHUNK_BYTES_MAX = 60 * 1024;
 const HEAVY_MS = 5;
 const AWAITED_MS = 1000;
 
 export class ReadPacer {
+  private restMs = 0;
   private denseUntilMs = -Infinity;
   private eagerUntilMs = -Infinity;
 
@@ -21,11 +24,15 @@ export class ReadPacer {
     this.eagerUntilMs = nowMs + AWAITED_MS;
   }
 
-  /** Must be called for each chunk. Returns whether the next one should be read only after `REST_MS`. */
-  restsAfter(bytes: number, nowMs: number): boolean {
+  /** Must be called for each chunk. Returns after how long the next one should be read. */
+  restMsAfter(bytes: number, nowMs: number): number {
     if (bytes > CHUNK_BYTES_MAX) this.eagerUntilMs = Math.max(this.eagerUntilMs, nowMs + HEAVY_MS);
     const rests = nowMs < this.denseUntilMs && nowMs >= this.eagerUntilMs;
-    this.denseUntilMs = nowMs + DENSE_GAP_MS_MAX + (rests ? REST_MS : 0);
-    return rests;
+    // Only a chunk that has collected during a rest shows that the stream is thin.
+    const isThin = this.restMs > 0 && bytes <= THIN.chunkBytesMax;
+    if (rests) this.restMs = isThin ? THIN.restMs : REST_MS;
+    else this.restMs = 0;
+    this.denseUntilMs = nowMs + DENSE_GAP_MS_MAX + this.restMs;
+    return this.restMs;
   }
 }

@@ -32,6 +32,7 @@ export function replicationFields(node: DataNode): Fields {
   const { values } = settings;
   const { backlog } = feeds;
   const fields: Fields = { role: isReplica ? 'slave' : 'master', ...(isReplica ? linkFields(node) : {}) };
+  replication.replicaRole.noteAsked();
   fields.connected_slaves = feeds.all.length;
   if (values['min-replicas-to-write'] > 0 && values['min-replicas-max-lag'] > 0) {
     fields.min_slaves_good_slaves = feeds.countGood(values['min-replicas-max-lag']);

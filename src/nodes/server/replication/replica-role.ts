@@ -259,6 +259,11 @@ export class ReplicaRole implements Flushable {
     this.link.acknowledge();
   }
 
+  /** @internal Whoever asks for the offset may promote this node next. By then it must have read all that has arrived. */
+  noteAsked(): void {
+    this.link.endRest();
+  }
+
   private acknowledgeSoon(): void {
     this.needsAcknowledgement = true;
     this.pacer.noteAwaited(this.link.lastIoMs);
