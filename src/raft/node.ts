@@ -63,6 +63,7 @@ export class RaftNode {
 
   private readonly options: Required<RaftNodeOptions>;
   private readonly requests = new PendingRequests();
+  private readonly patientReads: ((isCurrent: boolean) => void)[] = [];
   private readonly health = new LocalHealth(GRACE);
   /** The time by which timers were overdue. It does not count, because this process could not listen then. */
   private skippedMs = 0;
@@ -167,6 +168,7 @@ export class RaftNode {
     this.ports.transport.onMessage = () => {};
     this.ports.transport.onGone = () => {};
     this.ports.storage.close();
+    this.admitPatientReads();
     this.requests.loseAll();
     this.requests.answer();
     this.transfer?.finish(false);
@@ -191,8 +193,20 @@ export class RaftNode {
    */
   read(done: (isCurrent: boolean) => void): void {
     if (!this.isRunning) return done(false);
+    this.admitPatientReads();
     this.requests.read(done);
     this.wake();
+  }
+
+  /** @internal Like `read`, but it waits for the next round of heartbeats instead of causing one. */
+  readWithNextRound(done: (isCurrent: boolean) => void): void {
+    const isRoundNear = this.isLeader && !this.core.isAlone && this.options.heartbeatMs <= DEFAULTS.heartbeatMs;
+    if (this.isRunning && isRoundNear) this.patientReads.push(done);
+    else this.read(done);
+  }
+
+  private admitPatientReads(): void {
+    for (const done of this.patientReads.splice(0)) this.requests.read(done);
   }
 
   /** @internal Whether this node leads, and that member has the log. */
@@ -305,6 +319,7 @@ export class RaftNode {
    */
   private requestReads(): void {
     if (!this.requests.hasNewReads || this.cancelReadDelay !== null) return;
+    this.admitPatientReads();
     const nowMs = this.now();
     const needsNoRound = this.options.readsByLease || votersOf(this.core.membership).length === 1;
     const waitMs = needsNoRound ? 0 : this.readsRequestedAtMs + READ_GAP_MS - nowMs;
@@ -474,6 +489,9 @@ export class RaftNode {
       this.lastTimer = { atMs, skippedMs };
       this.core.graceMs = health.graceMs;
       this.timerAtMs = Infinity;
+      // This timer may have been set for a heartbeat that a read has replaced since.
+      if (!this.isLeader || this.core.isAlone || this.now() >= this.core.wakeAtMs) this.admitPatientReads();
+      this.requestReads();
       this.core.tick(this.now());
       this.act();
     });

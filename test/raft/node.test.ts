@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { setFailpoint } from '../../src/base/failpoints';
 import type { Outcome } from '../../src/raft/pending-requests';
+import { Rounds } from '../../src/raft/rounds';
 import { NodeCluster, type Member } from './node-cluster';
 
 afterEach(() => setFailpoint(null));
@@ -89,6 +90,30 @@ describe('three nodes', () => {
     const reads = [leader.read(), leader.read()];
     time.until(() => reads[1].isCurrent !== null);
     for (const read of reads) expect(read).toEqual({ isCurrent: true, words: ['one', 'two'] });
+  });
+
+  test('let patient reads share the regular rounds, and refuse them without a majority or after a stop', () => {
+    const cluster = new NodeCluster(3);
+    const { leader, time } = cluster;
+    time.run(500);
+    const rounds = vi.spyOn(Rounds.prototype, 'begin');
+    const answers: boolean[] = [];
+    const read = () => leader.node.readWithNextRound((isCurrent) => answers.push(isCurrent));
+    for (let i = 0; i < 100; i++) {
+      read();
+      time.run(10);
+    }
+    expect(rounds.mock.calls.length).toBeLessThan(25);
+    rounds.mockRestore();
+    time.run(100);
+    expect(answers.splice(0)).toEqual(Array(100).fill(true));
+    cluster.cut(leader.id);
+    read();
+    time.run(2000);
+    const { node } = cluster.members.find((each) => each.node.isLeader)!;
+    node.readWithNextRound((isCurrent) => answers.push(isCurrent));
+    node.stop();
+    expect(answers).toEqual([false, false]);
   });
 
   test('refuse reads at a leader that is cut off', () => {

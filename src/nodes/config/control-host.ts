@@ -129,6 +129,8 @@ export interface MonitorPart extends ControlPart {
 export interface LeaseManagerPart extends ControlPart {
   renewServer(runId: string, version: number): LeaseAnswer;
   renewProxy(runId: string, version: number): LeaseAnswer;
+  /** @internal Whether this renewal may be answered a heartbeat later, without delaying any write or failover. */
+  isRoutine?(runId: string, version: number): boolean;
   /** The lease and view version of a proxy or data node. */
   describe(runId: string): Figures;
 }

@@ -16,6 +16,7 @@
  * be old before. `leaderSinceMs` counts from the election nevertheless, because leases are counted from there.
  */
 import { CacheError, type World } from '../../base';
+import { atEndOfTurn } from '../../net';
 import {
   BootstrapLog,
   MembershipReconciler,
@@ -137,7 +138,8 @@ export class ControlPlane implements ControlHost {
       onGone: () => undefined,
     };
     this.raft = new RaftNode(
-      world,
+      // With the native transport, this saves an iteration of the event loop for each message.
+      { ...world, timers: { ...world.timers, endOfTurn: (task) => atEndOfTurn(world.timers, task) } },
       { storage: this.storage, transport: this.transport, machine: this.machine },
       {
         id,
@@ -305,10 +307,19 @@ export class ControlPlane implements ControlHost {
     if (request.words.join(' ') === KNOWS_LEVEL) return answered({ kind: 'value', value: LEVEL });
     if (request.words.join(' ') === KNOWS_PROGRESS) return answered({ kind: 'value', value: this.readiness.progress });
     if (!this.isRunning || !this.raft.isLeader) return answered({ kind: 'not-leader' });
-    this.raft.read((isCurrent) => {
+    const confirmed = (isCurrent: boolean): void => {
       if (isCurrent) this.execute(request, from, answered);
       else answered({ kind: 'not-leader' });
-    });
+    };
+    if (this.isRoutine(request.words)) this.raft.readWithNextRound(confirmed);
+    else this.raft.read(confirmed);
+  }
+
+  /** Whether a daemon sends this request all the time, and nothing waits for its answer. */
+  private isRoutine([noun, verb, , runId, version, option]: readonly string[]): boolean {
+    if (noun === 'NODE') return verb === 'REPORT';
+    const isPlainRenewal = noun === 'LEASE' && verb === 'RENEW' && option !== 'REPORT';
+    return isPlainRenewal && this.parts.leases.isRoutine?.(runId, Number(version)) === true;
   }
 
   proposeNamed(

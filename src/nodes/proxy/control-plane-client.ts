@@ -1,7 +1,7 @@
 /**
  * ControlPlaneClient: lets a proxy follow the config servers: which view it uses, and whether it may send commands.
  *
- * The proxy renews a *lease* ten times a second; lease-fence.ts says which servers rely on it. Shortly before the lease
+ * The proxy renews a *lease* ten times a second unless it is at rest; lease-fence.ts says which servers rely on it. Shortly before the lease
  * ends, new commands for those are parked, so that the ones in flight can still be answered. The clock is checked at
  * the beginning of each turn and again before anything is sent. So a process that was stopped in between acknowledges
  * nothing that it must not. (Promises F1 and F2 of docs/reference/guarantees.md.)
@@ -40,6 +40,8 @@ export interface ControlPlaneHost {
   readonly world: World;
   readonly settings: ProxySettings;
   readonly runId: string;
+  readonly statistics: { readonly commands: number };
+  readonly fence: { readonly isNeeded: boolean };
   readonly workers: { readonly number: number };
   readonly external: { readonly report: string | null };
   readonly heldSlots: { readonly report: string | null };
@@ -73,6 +75,9 @@ export class ControlPlaneClient implements ViewFollower {
   private cluster = '';
   private storedView: StoredView | null = null;
   private busy: readonly string[] = [];
+  /** The count of commands when the last renewal was answered. */
+  private commands = 0;
+  private wasUsed = true;
   private answeredMs = -Infinity;
   private leaderVersion = Infinity;
   private onCaughtUp = (): void => undefined;
@@ -164,6 +169,8 @@ export class ControlPlaneClient implements ViewFollower {
   renewed(sentMs: number, arrivedMs: number, answer: readonly Reply[]): void {
     const { busy = [], leaseMs, refusal } = readProxyAnswer(answer);
     this.uses.repeat();
+    this.wasUsed = this.commands !== this.host.statistics.commands;
+    this.commands = this.host.statistics.commands;
     this.busy = busy;
     this.answeredMs = arrivedMs;
     this.leaderVersion = Number(answer[1]);
@@ -175,6 +182,19 @@ export class ControlPlaneClient implements ViewFollower {
     if (refusal !== '' && refusal !== this.refusalReason)
       this.host.world.log('warning', `The config servers grant no lease: ${refusal}`);
     this.refusalReason = refusal;
+  }
+
+  /** @internal Nothing relies on the lease of a proxy without commands, if all its servers fence themselves. */
+  isAtRest(): boolean {
+    const { fence, statistics } = this.host;
+    const isUnused = !this.wasUsed && statistics.commands === this.commands;
+    return (
+      isUnused &&
+      this.mayServe &&
+      !fence.isNeeded &&
+      this.busy.length === 0 &&
+      this.versionInForce >= this.leaderVersion
+    );
   }
 
   private granted(sentMs: number, arrivedMs: number, leaseMs: number): void {

@@ -15,6 +15,8 @@ import type { ProxyNode } from './proxy-node';
 import type { Backend } from './servers/backend';
 
 export class LeaseFence {
+  /** Whether a server relies on the lease, or a change that is under way. */
+  isNeeded = true;
   private isLapsed = false;
   private selfFencing = new Set<string>();
   /** The sessions whose output waits for a lease. */
@@ -45,9 +47,11 @@ export class LeaseFence {
   }
 
   /** Must be called before the connections follow the view. */
-  follow({ dualWrite, groups }: ClusterView): void {
+  follow({ dualWrite, groups, moves }: ClusterView): void {
     const members = dualWrite === null ? groups.flatMap((group) => group.members) : [];
     this.selfFencing = new Set(members.filter((member) => serverCan(member, 'group-lease')).map(({ id }) => id));
+    const isChanging = dualWrite !== null || moves.length > 0 || groups.some(({ state }) => state !== 'serving');
+    this.isNeeded = isChanging || this.selfFencing.size < members.length;
   }
 
   lapse(): void {

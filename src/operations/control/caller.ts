@@ -35,7 +35,8 @@ export class Caller {
     return this.attempt((client) => client.command(...sent), retry).then(plainOf);
   });
   private connection: Promise<Client> | null = null;
-  private next = 0;
+  /** How many servers were given up. Calls that fail together give up only one. */
+  private switches = 0;
 
   constructor(
     private readonly options: CallerOptions,
@@ -82,28 +83,36 @@ export class Caller {
       for (let tries = 0; asksOnce ? tries < servers.length : !ended.signal.aborted; tries++) {
         // Every server was tried. Waits a little, because the reason (an election, for example) may pass.
         if (tries > 0 && tries % servers.length === 0) await sleep(timers, PAUSE_MS);
-        const { name } = servers[this.next];
+        const { switches } = this;
+        const { name } = this.server;
         let client: Client | null = null;
         try {
           client = await inTime(this.connected());
           return await inTime(send(client));
         } catch (thrown) {
-          const error = await this.passing(refusalOf(thrown), client, retry);
+          const error = await this.passing(refusalOf(thrown), name, client, retry);
           mayBeDone ||= client !== null && retry === 'with-id' && !isRefusal(error, 'no-quorum');
           // For a failed connection the cause is enough, because the output names the server anyway.
           if (!(ended.signal.aborted && reasons.has(name)))
             reasons.set(name, error.cause instanceof Error ? error.cause.message : error.message);
+          if (this.switches !== switches) continue;
           this.close();
-          this.next = (this.next + 1) % servers.length;
+          this.switches++;
         }
       }
     } finally {
-      ended.abort();
+      // Without a reason, each call would make an error with a stack.
+      ended.abort(null);
     }
     const lines = Array.from(reasons, ([server, reason]) => `${server}: ${this.explained(reason)}`);
     const outcome = mayBeDone ? 'the outcome is unknown' : 'no config server could reply in time';
     const text = asksOnce ? `${outcome}: ${lines.join('; ')}` : [`${outcome}:`, ...lines].join('\n  ');
     throw new Refusal(text, mayBeDone ? 'unknown-outcome' : 'unreachable');
+  }
+
+  private get server(): CallerOptions['servers'][number] {
+    const { servers } = this.options;
+    return servers[this.switches % servers.length];
   }
 
   private explained(reason: string): string {
@@ -114,8 +123,7 @@ export class Caller {
   }
 
   /** Returns an error after which the next server is asked, and throws any other. `client` is null if nothing was sent. */
-  private async passing(error: unknown, client: Client | null, retry: Retry): Promise<CacheError> {
-    const { name } = this.options.servers[this.next];
+  private async passing(error: unknown, name: string, client: Client | null, retry: Retry): Promise<CacheError> {
     if (!(error instanceof CacheError)) throw error;
     if (isRefusal(error, 'unknown-command') && (client === null || (await this.lacksStatus(client))))
       throw new Refusal(`${name} is not a config server; --servers takes those, usually on port 6390`);
@@ -135,14 +143,13 @@ export class Caller {
 
   private connected(): Promise<Client> {
     if (this.connection !== null) return this.connection;
-    const { servers, timers } = this.options;
     const closed = (error: Error | null): void => {
       // A connection that this side has abandoned does not count as lost.
       if (this.connection !== connection) return;
       this.connection = null;
       this.events.closed?.(error);
     };
-    const connection = logIn(timers, servers[this.next], { events: { ...this.events, closed } });
+    const connection = logIn(this.options.timers, this.server, { events: { ...this.events, closed } });
     this.connection = connection;
     return connection;
   }

@@ -27,20 +27,26 @@ export async function readFacts(
   initial: Counts = { groups: 1, replicas: 0, configCount: 1 },
 ): Promise<Facts> {
   const view = await control.view();
-  const shape = await control.read('SHAPE GET');
-  const rows = new Map((await control.read('NODE LIST')).map((row) => [row.id, row]));
-  const configs = (await control.read('CONFIG LIST')).map(({ health, id, role, 'peer-address': address }) => ({
+  // Reads that are sent together share one round of Raft's heartbeats.
+  const [shape, nodeRows, configRows, proxyRows, machines] = await Promise.all([
+    control.read('SHAPE GET'),
+    control.read('NODE LIST'),
+    control.read('CONFIG LIST'),
+    control.read('PROXY LIST'),
+    clusterCan(view, 'machines') ? control.read('MACHINE LIST') : Promise.resolve([]),
+  ]);
+  const rows = new Map(nodeRows.map((row) => [row.id, row]));
+  const configs = configRows.map(({ health, id, role, 'peer-address': address }) => ({
     host: addressOf(address).host,
     id,
     isUp: health !== 'down',
     votes: role === 'leader' || role === 'voter',
   }));
   // The workers of a proxy are listed as `host:port/number`.
-  const proxies = (await control.read('PROXY LIST')).map(({ id }) => ({
+  const proxies = proxyRows.map(({ id }) => ({
     host: addressOf(id.split('/')[0]).host,
     address: id,
   }));
-  const machines = clusterCan(view, 'machines') ? await control.read('MACHINE LIST') : [];
   const namesOf = (...states: string[]): string[] =>
     machines.filter(({ state }) => states.includes(state)).map(({ host }) => host);
   // A machine that was removed while it was down may return with the only copy of a group, which must then move.

@@ -20,7 +20,7 @@
  * A slow link is not a dead one, and a new TLS handshake adds to the load that has made it slow. So the limits follow what
  * connections and answers have needed lately, and grow each time that they are exceeded.
  *
- * The link is *calm* while each renewal is answered before the next is due. A follower that holds no lease and waits for
+ * The link is *calm* while each renewal is answered before the next is due. A follower that needs no lease and waits for
  * nothing then renews less often. It misses nothing, because views are pushed, and it renews at once for each.
  *
  * Without a connection the follower continues with its last view, because a failure of the control plane must not
@@ -83,7 +83,7 @@ export interface ViewFollower {
   password(): string;
   /** What it has to say about a dual write or a move; null if it knows of none, because older config servers refuse it. */
   report?(): string | null;
-  /** Whether it holds no lease, and expects no other answer before the next view. @internal */
+  /** Whether it needs no lease, and expects no other answer before the next view. @internal */
   isAtRest?(): boolean;
   /**
    * Returns the command that registers the follower; null if it need not register. It is sent over the first
@@ -406,7 +406,9 @@ export class ViewLink {
   }
 
   private renewIfDue(): void {
-    const maySkip = this.isRegistered && this.skippedRenewals < SKIPPED_RENEWALS_MAX;
+    // Followers at rest renew at the same times of day, so that the config servers wake once for them.
+    const isTheirTime = Math.round(this.world.clock.wallMs() / RENEW_EVERY_MS) % (SKIPPED_RENEWALS_MAX + 1) === 0;
+    const maySkip = this.isRegistered && !isTheirTime && this.skippedRenewals < SKIPPED_RENEWALS_MAX;
     if (this.isCalm && maySkip && this.follower.isAtRest?.() === true) {
       this.skippedRenewals++;
       return;

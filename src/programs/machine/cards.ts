@@ -38,6 +38,8 @@ export interface NoCard {
 }
 
 const ANSWER_MS_MAX = 3000;
+/** A connection outlasts the pause between two rounds, because a handshake costs more than a round. */
+const KEPT_MS = 15_000;
 const CARD_BYTES_MAX = 64 * KIB;
 const CONNECTIONS_MAX = 1024;
 const CALLERS_MAX = 16;
@@ -70,7 +72,7 @@ export class Cards {
   /** @param address null for all */
   async serve(address: string | null, own: () => Card): Promise<void> {
     const { certificate: cert, key } = this.tls;
-    const options = { cert, key, handshakeTimeout: ANSWER_MS_MAX };
+    const options = { cert, key, handshakeTimeout: ANSWER_MS_MAX, keepAliveTimeout: KEPT_MS };
     this.server = createServer(options, (request, response) => {
       const { authorization = '', from } = request.headers;
       if (!this.admits(authorization)) return void response.writeHead(403, { connection: 'close' }).end();

@@ -56,6 +56,9 @@ export interface Surroundings {
 
 const CALM_ROUND_MS = 2000;
 const BUSY_ROUND_MS = 500;
+/** After so many rounds without news they become rarer. Neither a failover nor the restart of a daemon waits for one. */
+const CALM_ROUNDS_MAX = 15;
+const RESTING_ROUND_MS = 5000;
 /** After this time a daemon has read its new certificates, and a connection that was being opened has logged in. */
 const KEYS_SETTLE_MS = 1000 * TLS_RELOAD_SECONDS + 1500;
 /** A sole peer waits so long before it founds a cluster, because one that it has founded before would ask for its card. */
@@ -178,7 +181,9 @@ export class Machine {
 
   private async playRounds(): Promise<void> {
     const { daemons, site, troubles } = this;
+    let calmRounds = 0;
     while (!this.ended.signal.aborted) {
+      const version = this.facts?.view.version;
       this.lastIntents = this.intents;
       this.intents = new Set();
       this.isBusy = false;
@@ -193,7 +198,11 @@ export class Machine {
       for (const fault of daemons.faults) troubles.note(daemonTrouble(site, this.facts, fault));
       troubles.sweep();
       const isBusy = this.isBusy || this.printedUrl === '' || this.intents.size > 0;
-      await pause(this.world.timers, isBusy ? BUSY_ROUND_MS : CALM_ROUND_MS);
+      const isSame = !isBusy && troubles.isEmpty && version === this.facts?.view.version;
+      // A sole founder that has lost its disk relies on being asked for its card soon.
+      calmRounds = isSame && this.record!.peers.length > 1 ? calmRounds + 1 : 0;
+      const calmMs = calmRounds > CALM_ROUNDS_MAX ? RESTING_ROUND_MS : CALM_ROUND_MS;
+      await pause(this.world.timers, isBusy ? BUSY_ROUND_MS : calmMs);
     }
   }
 

@@ -6,8 +6,10 @@
  */
 import { mkdirSync, statSync } from 'node:fs';
 import {
+  alignedTimers,
   CacheError,
   parseCommandLine,
+  realClock,
   realTimers,
   realWorld,
   VERSION,
@@ -19,6 +21,7 @@ import { readMemory, stopNodes, tlsContextOf } from '../../platform/agent';
 import { settingsHelp } from '../daemon/help';
 import { trimWhenIdle } from '../daemon/idle-memory';
 import { makeLog } from '../daemon/log';
+import { tuneV8 } from '../daemon/node-flags';
 import { firstKeysOf } from './admission';
 import { Cards } from './cards';
 import { readKey } from './credentials';
@@ -96,8 +99,9 @@ async function serve(options: MachineOptions): Promise<void> {
   process.stdout.on('error', () => undefined);
   process.on('SIGHUP', () => undefined);
   const log = makeLog(null, { values: options, roleMark: () => 'M', usesOutput: () => true });
-  trimWhenIdle(realTimers);
-  const world = realWorld({ log });
+  const world = realWorld({ log, timers: alignedTimers(realTimers, realClock) });
+  tuneV8();
+  trimWhenIdle(world.timers);
   const machine = new Machine(world, site, surroundingsOf(world, site));
   for (const signal of ['SIGTERM', 'SIGINT'] as const)
     process.on(signal, () => {

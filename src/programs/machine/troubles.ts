@@ -21,6 +21,10 @@ export class Troubles {
 
   constructor(private readonly world: World) {}
 
+  get isEmpty(): boolean {
+    return this.entries.size === 0;
+  }
+
   get reported(): Trouble[] {
     return [...this.entries.values()].filter(({ isReported }) => isReported).map(({ trouble }) => trouble);
   }

@@ -148,3 +148,18 @@ test('a proxy without a lease gets none for a view from before a hold', () => {
   expect(valuesOf(host.leases.renewProxy(PROXY, hold - 1))).toContain(refusal);
   expect(valuesOf(host.leases.renewProxy(PROXY, hold))).not.toContain(refusal);
 });
+
+test.each(['slotcache', 'redis'] as const)('with %s, no renewal that a fence waits for is routine', (engine) => {
+  const host = leading(engine);
+  const { version } = host.state.view;
+  const holders = ['run of 10.0.0.1:7010', 'run of 10.0.0.1:7011', PROXY];
+  const routine = () => holders.map((runId) => host.leases.isRoutine(runId, version));
+  expect(routine()).toEqual([false, false, false]);
+  for (const runId of holders.slice(0, 2)) host.leases.renewServer(runId, version);
+  host.leases.renewProxy(PROXY, version);
+  expect(routine()).toEqual([false, true, engine === 'slotcache']);
+  host.time.run(500);
+  expect(routine()).toEqual([false, true, false]);
+  beginFailover(host);
+  expect(routine()).toEqual([false, false, false]);
+});

@@ -29,6 +29,9 @@ import type { ForkPoint } from '../state/records';
 import type { ConfigState } from '../state/state';
 import { MemberIndex } from './member-index';
 
+/** A lease with so much time left is not in a hurry. */
+const AMPLE_LEASE_MS = 400;
+
 /** A change that proxies must obey before it goes on. `mark` tells it from earlier changes of its subject. */
 interface Barrier {
   readonly subject: string;
@@ -122,6 +125,19 @@ export class LeaseManager implements LeaseManagerPart {
   /** Grants leases to the group again. Called when the change was refused or has ended. */
   resume(group: number): void {
     this.suspendedGroups.delete(group);
+  }
+
+  /** @internal A fence counts from the answer. So a master is never kept waiting, nor is a proxy that fences stock servers. */
+  isRoutine(runId: string, version: number): boolean {
+    const { state } = this.host;
+    if (version !== state.view.version || state.failovers.size > 0) return false;
+    const member = this.memberIndex.of(state, runId);
+    if (member !== null) return member.group.master!.id !== member.id && this.servers.versionOf(member.id) === version;
+    return (
+      this.proxies.versionOf(runId) === version &&
+      (this.proxies.grantedMs(runId) ?? -Infinity) + state.settings['lease-ms'] - this.nowMs > AMPLE_LEASE_MS &&
+      state.view.groups.every(({ engine }) => engine === 'slotcache')
+    );
   }
 
   renewServer(runId: string, version: number): LeaseAnswer {
