@@ -7,6 +7,7 @@
  * result is correct (Clinger, How to read floating point numbers accurately, 1990), and this path allocates nothing.
  */
 import { asBuffer, type Bytes } from './bytes';
+import { assert } from './errors';
 
 /** Longest number, without its sign, whose digits can be exact. */
 const SHORT_MAX = 16;
@@ -87,9 +88,12 @@ function latin1(buffer: Uint8Array, start: number, end: number): string {
  * first gets a fraction or passes 2^31, and compile all code that uses the class again. For a class that every command
  * uses, that takes seconds of CPU in the middle of a load (measured, Node 20).
  */
-export function storeAsDoubles<Name extends string>(owner: Record<NoInfer<Name>, number>, ...names: Name[]): void {
+export function storeAsDoubles(instance: object, ...names: string[]): void {
+  // The compiler cannot check the names, because most of these fields are private.
+  const owner = instance as Record<string, unknown>;
   for (const name of names) {
     const value = owner[name];
+    assert(typeof value === 'number', 'the field exists');
     owner[name] = 0.5;
     owner[name] = value;
   }

@@ -5,7 +5,7 @@
  * a replayed journal and a simulation see theirs. A keyspace never waits and starts nothing by itself: `ExpiryCycle`
  * and `reclaim` do a limited part of the background work, and the user calls them when a turn has time left.
  */
-import type { Bytes, Random } from '../base';
+import { storeAsDoubles, type Bytes, type Random } from '../base';
 import { SLOT_COUNT } from '../slots';
 import { Compression } from './compression/compression';
 import { Database, INTERNAL_DATABASE } from './database';
@@ -151,6 +151,7 @@ export class Keyspace {
   readonly types: ValueTypes;
 
   constructor(options: KeyspaceOptions, types: readonly ValueType[]) {
+    storeAsDoubles(this, 'probedHashEnd');
     this.random = options.random;
     this.hash = new KeyHash(options.random);
     this.lookahead = new Lookahead(this);

@@ -18,6 +18,7 @@ import {
   DATA_FACTOR,
   MemoryAccount,
   MIB,
+  storeAsDoubles,
   sum,
   tightBytesOf,
   type AccountOwner,
@@ -71,6 +72,7 @@ export class NodeMemory implements AccountOwner {
   };
 
   constructor(private readonly node: DataNode) {
+    storeAsDoubles(this, 'startupBytes', 'peak', 'evictionEndMs');
     const { arena } = node.keyspace;
     this.account = new MemoryAccount(node.world, this);
     this.clients = new ClientMemory(node, this.account);

@@ -6,8 +6,8 @@
 import type { ModelPolicy } from './model-policies';
 import { ENTRIES, NEVER, type SampledKeys } from './sampled-keys';
 
-/** After a change of `maxmemory`, a model may have to drop nearly all its keys, which takes too long for one turn. */
-const VICTIMS_AT_ONCE_MAX = 512;
+/** A model may have to drop many keys. Each event goes on with that, so that no command waits long for it. */
+const VICTIMS_AT_ONCE_MAX = 8;
 
 export class ModelCache {
   count = 0;

@@ -11,7 +11,7 @@
  * A model has room for the sampled keys of the node, plus the sample's share of the difference in memory. So what is
  * not in the sample, such as one huge key, takes the same room at each size.
  */
-import { Random } from '../../../base';
+import { Random, storeAsDoubles } from '../../../base';
 import { SLOT_COUNT } from '../../../slots';
 import {
   blockBytes,
@@ -40,6 +40,9 @@ const HASHES = 2 ** 32;
 const REFILL_TICKS_MAX = 5000 / TICK_MS;
 const REFILLS_REMEMBERED = 1024;
 const RESIZE_EVERY = 16;
+/** While the rate falls, it does so by this factor after so many events. */
+const STEP_FACTOR = 63 / 64;
+const STEP_EVERY = 64;
 /** The limits of one call of `maintain`. */
 const SURVEYED_TABLES_MAX = 128;
 const SURVEYED_PAGES_OF_TABLE_MAX = 8;
@@ -78,12 +81,15 @@ export class Simulation implements KeyProbe {
   private nextHash = 0;
   private nextSwept = 0;
   private untilResize = 0;
+  private wantedRate = 1;
+  private untilStep = 0;
 
   constructor(
     readonly keyspace: Keyspace,
     private readonly memoryBytesMax: number,
     policy: Exclude<EvictionPolicy, 'noeviction'>,
   ) {
+    storeAsDoubles(this, 'rate', 'wantedRate', 'events', 'sampledReads', 'heldBytes', 'avoidableMisses', 'refills');
     const { keys, random } = this;
     const policyOf = (model: ModelCache) => MODEL_POLICIES[policy]({ keys, keyspace, model, random });
     this.models = FACTORS.map((_, i) => new ModelCache(keys, 1 << i, policy.startsWith('volatile'), policyOf));
@@ -96,7 +102,7 @@ export class Simulation implements KeyProbe {
 
   read(database: Database, record: Address, isUse: boolean): void {
     const { keys, models } = this;
-    this.events++;
+    this.countEvent();
     this.sampledReads++;
     const entry = this.entryOf(database);
     if (entry === 0) return;
@@ -130,7 +136,7 @@ export class Simulation implements KeyProbe {
 
   written(database: Database, record: Address): void {
     if (database.index < 0) return;
-    this.events++;
+    this.countEvent();
     const { records } = this.keyspace;
     const table = this.tableOf(database);
     const known = this.keys.find(table, database.hash);
@@ -194,22 +200,41 @@ export class Simulation implements KeyProbe {
     this.makeRoom();
   }
 
+  /** The rate falls in steps during the next events, because forgetting half of the keys takes milliseconds. */
   halveRate(): void {
-    this.rate /= 2;
-    this.events = this.untilResize = 0;
-    const hashEnd = HASHES * this.rate;
-    this.keyspace.probedHashEnd = hashEnd;
-    for (let entry = 1; entry < ENTRIES; entry++) if (this.keys.hashes[entry] >= hashEnd) this.forget(entry);
+    if (this.rate === this.wantedRate) this.wantedRate /= 2;
+    this.events = 0;
+    this.lowerRate();
+  }
+
+  private lowerRate(rate = Math.max(this.wantedRate, this.rate * STEP_FACTOR)): void {
+    const { hashes, holders } = this.keys;
+    const hashEnd = HASHES * rate;
+    for (let entry = 1; entry < ENTRIES; entry++)
+      if (holders[entry] !== 0 && hashes[entry] >= hashEnd) this.forget(entry);
     for (const model of this.models) {
-      model.coldBytes /= 2;
-      model.bytesMax /= 2;
+      model.coldBytes *= rate / this.rate;
+      model.bytesMax *= rate / this.rate;
     }
+    this.rate = rate;
+    this.keyspace.probedHashEnd = hashEnd;
+    this.untilResize = 0;
+    this.untilStep = STEP_EVERY;
+  }
+
+  /** Must come before the entry of the event is looked up, because its key may leave the sample. */
+  private countEvent(): void {
+    this.events++;
+    if (this.rate === this.wantedRate) return;
+    this.untilStep--;
+    if (this.untilStep <= 0) this.lowerRate();
   }
 
   /** Lets `maintain` give the present keys of a database to the models. */
   private seed(database: Database): void {
     if (database.size === 0) return;
-    while (database.size * this.rate > ENTRIES) this.halveRate();
+    while (database.size * this.wantedRate > ENTRIES) this.wantedRate /= 2;
+    this.lowerRate(this.wantedRate);
     this.unsurveyed[this.idOf(database)].fill(-1);
     if (this.nextHash !== 0) this.unsurveyed[Math.floor(this.nextSurveyed / SLOT_COUNT)].fill(-1);
     this.nextSurveyed = this.nextHash = 0;
