@@ -208,7 +208,7 @@ class DaemonProcess {
     const supervisor = daemon.supervisor?.(log, launch);
     try {
       this.node = supervisor ?? (await daemon.make(world, launch.configFile, launch));
-      await this.start(this.node, supervisor ? undefined : daemon.metrics);
+      await this.start(world, this.node, supervisor ? undefined : daemon.metrics);
     } catch (error) {
       // A stop during the start makes the start fail; that is no error.
       if (this.isStopping) return;
@@ -221,7 +221,7 @@ class DaemonProcess {
     trimWhenIdle(world.timers);
   }
 
-  private async start(node: Node, metrics: Daemon['metrics']): Promise<void> {
+  private async start(world: World, node: Node, metrics: Daemon['metrics']): Promise<void> {
     const { worker } = this.daemon;
     node.once?.('shutdown', () => this.isStopping || this.stop());
     node.once?.('failed', () => process.exit(1));
@@ -233,7 +233,7 @@ class DaemonProcess {
       const source = metrics.of(node);
       const isReady = (): boolean =>
         this.isListening && !this.isStopping && node.isShuttingDown !== true && source.isReady();
-      serve = () => serveMetrics(host, port, { ...source, isReady }, this.log, worker);
+      serve = () => serveMetrics(host, port, { ...source, isReady }, world, worker);
     }
     // A worker that is starting must not answer /ready for the others.
     if (!worker) await serve?.();

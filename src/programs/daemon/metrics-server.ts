@@ -3,9 +3,10 @@
  * reads, and shows no keys unless a setting says so. It is loaded only if `metrics-port` is set.
  */
 import { collectDefaultMetrics, Registry } from 'prom-client';
-import { VERSION, type Log } from '../../base';
+import { HOUR_MS, VERSION, type World } from '../../base';
 import { LatencyWindow, type MetricsSource } from '../../parts/metrics';
 import { familiesOf, familiesText, openHttpPort, type Family, type Page, type Sample } from '../../parts/prometheus';
+import { LoopLag } from './loop-lag';
 import type { WorkerLink } from './workers/worker';
 
 /** The daemon keeps few open files for other uses than clients. */
@@ -15,15 +16,16 @@ export async function serveMetrics(
   host: string,
   port: number,
   source: MetricsSource,
-  log: Log,
+  world: World,
   worker: WorkerLink | null = null,
 ): Promise<void> {
   const workerLabel = worker === null ? {} : { worker: worker.number };
   const ofProcess = new Registry();
   ofProcess.setDefaultLabels(workerLabel);
-  collectDefaultMetrics({ register: ofProcess });
+  collectDefaultMetrics({ register: ofProcess, eventLoopMonitoringPrecision: HOUR_MS });
+  new LoopLag(world).fill(ofProcess);
   const window = source.latency === undefined ? null : new LatencyWindow(source.latency);
-  setInterval(() => window?.step(), LatencyWindow.STEP_MS).unref();
+  world.timers.every(LatencyWindow.STEP_MS, () => window?.step());
 
   async function collect(): Promise<Family[]> {
     const ofDaemon: Sample[] = [
@@ -49,7 +51,7 @@ export async function serveMetrics(
       return source.isReady() ? [200, 'ready\n'] : [503, 'not ready\n'];
     },
   };
-  const server = (await openHttpPort({ host, port, ...LIMITS }, pages, log)).unref();
+  const server = (await openHttpPort({ host, port, ...LIMITS }, pages, world.log)).unref();
   if (worker === null) return;
   worker.metrics = collect;
   worker.onRetire = () => void server.close();

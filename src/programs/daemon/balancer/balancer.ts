@@ -7,7 +7,7 @@ import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { Backend } from '../../../platform/agent';
-import type { Log } from '../../../base';
+import { realWorld, type Log } from '../../../base';
 import type { Sample } from '../../../parts/prometheus';
 import { serveMetrics } from '../metrics-server';
 import { CheckedBackend } from './checked-backend';
@@ -109,7 +109,7 @@ function* samples(): Iterable<Sample> {
 async function start(): Promise<void> {
   const { address, port, metricsPort, socket } = read();
   // This port comes first: a second process fails here, before it takes the socket of the first.
-  await serveMetrics(address, metricsPort, { isReady: () => usable().length > 0, samples }, log);
+  await serveMetrics(address, metricsPort, { isReady: () => usable().length > 0, samples }, realWorld({ log }));
   rmSync(socket, { force: true });
   await once(createServer(answerReload).listen(socket), 'listening');
   chmodSync(socket, 0o600);
