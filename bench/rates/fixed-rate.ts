@@ -4,12 +4,11 @@ import { join, resolve } from 'node:path';
 import { Child } from '../../test/harness/child';
 import { BenchError, failureOf, run, scratchDirectory } from '../processes';
 
-const PAUSE_MS_MAX = 5;
 /** More late requests than these would be most of the slowest thousandth. */
 const LATE_SHARE_MAX = 0.0005;
 const ATTEMPTS_MAX = 12;
 
-export const LOAD_METHOD = `A program in C sends single requests at even intervals over 32 connections. A latency counts from when the request was due. A round is discarded if that program was paused for over ${PAUSE_MS_MAX} ms, or has sent over ${100 * LATE_SHARE_MAX} % of the requests more than 1 ms late.`;
+export const LOAD_METHOD = `A program in C sends single requests at even intervals over 32 connections. A latency counts from when the request was due. A round is discarded if that program was paused, so that it sent over ${100 * LATE_SHARE_MAX} % of the requests more than 1 ms late.`;
 
 export interface Traffic {
   readonly perSecond: number;
@@ -46,8 +45,8 @@ export async function send(to: URL | number, traffic: Traffic, during?: () => Pr
     await during().finally(() => load.kill('SIGTERM'));
   }
   if ((await load.ended).code !== 0) throw failureOf('the load', load);
-  const result = JSON.parse(load.stdout) as Latencies & { pauseMs: number; lateShare: number };
-  return { ...result, wasPaused: result.pauseMs > PAUSE_MS_MAX || result.lateShare > LATE_SHARE_MAX };
+  const result = JSON.parse(load.stdout) as Latencies & { lateShare: number };
+  return { ...result, wasPaused: result.lateShare > LATE_SHARE_MAX };
 }
 
 /** Lets several sides take turns, and repeats each turn in which the load was paused. */

@@ -5,13 +5,12 @@
  * SIGTERM ends it early. It is written in C, because the timers of Node count whole milliseconds: requests would leave
  * in groups, and share their wake-ups in the server.
  *
- * A latency counts from when the request was due. `pauseMs` is the longest delay of a request in this program, and
- * `lateShare` is the part of the requests that it has sent more than a millisecond late.
+ * A latency counts from when the request was due. `lateShare` is the part of the requests that this program has sent
+ * more than a millisecond late.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -59,16 +58,20 @@ static void openLink(Link *link, int argc, char **argv) {
   if (connect(link->fd, (void *)&address, sizeof address) < 0) fail("cannot connect");
   setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
   if (argc > 9) dprintf(link->fd, "AUTH %s %s\r\n", argv[8], argv[9]);
-  else dprintf(link->fd, "PING\r\n");
+  else dprintf(link->fd, "*1\r\n$4\r\nPING\r\n");
   if (read(link->fd, link->input, BUFFER_BYTES) <= 0 || link->input[0] != '+') fail("the server refuses the client");
 }
 
 static void sendRequest(Link *link, long keys, int valueBytes, int writePercent) {
   static char request[BUFFER_BYTES];
-  long key = random() % keys;
-  int length = random() % 100 < writePercent
-                   ? sprintf(request, "*3\r\n$3\r\nSET\r\n$11\r\nkey:%07ld\r\n$%d\r\n%0*ld\r\n", key, valueBytes, valueBytes, key)
-                   : sprintf(request, "*2\r\n$3\r\nGET\r\n$11\r\nkey:%07ld\r\n", key);
+  int isWrite = random() % 100 < writePercent;
+  const char *start = isWrite ? "*3\r\n$3\r\nSET" : "*2\r\n$3\r\nGET";
+  int length = sprintf(request, "%s\r\n$11\r\nkey:%07ld\r\n", start, random() % keys);
+  if (isWrite) {
+    length += sprintf(request + length, "$%d\r\n", valueBytes);
+    memset(request + length, 'x', valueBytes);
+    length += valueBytes + sprintf(request + length + valueBytes, "\r\n");
+  }
   if (write(link->fd, request, length) != length) fail("cannot send");
 }
 
@@ -90,7 +93,6 @@ static void readReplies(Link *link) {
 int main(int argc, char **argv) {
   if (argc < 8) fail("arguments are missing");
   long total = atof(argv[3]) * atof(argv[4]), sent = 0, late = 0;
-  double pauseMs = 0;
   int epoll = epoll_create1(0);
   gapMs = 1000 / atof(argv[3]);
   latencies = memset(malloc(total * sizeof *latencies), 1, total * sizeof *latencies);
@@ -109,19 +111,17 @@ int main(int argc, char **argv) {
     double delayMs = nowMs() - startMs - sent * gapMs;
     if (delayMs > PATIENCE_MS) fail("replies are missing");
     if (sent < total && delayMs >= 0) {
-      if (delayMs > pauseMs) pauseMs = delayMs;
       late += delayMs > 1;
       sendRequest(&links[sent++ % LINKS], atol(argv[5]), atoi(argv[6]), atoi(argv[7]));
       if (isStopped) total = sent;
       continue;
     }
     struct timespec limit = {0, 1e6 * (sent < total ? -delayMs : 100)};
-    if (ppoll(&(struct pollfd){epoll, POLLIN}, 1, &limit, NULL) <= 0) continue;
     struct epoll_event ready[LINKS];
-    for (int i = epoll_wait(epoll, ready, LINKS, 0) - 1; i >= 0; i--) readReplies(ready[i].data.ptr);
+    for (int i = epoll_pwait2(epoll, ready, LINKS, &limit, NULL) - 1; i >= 0; i--) readReplies(ready[i].data.ptr);
   }
   sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0});
   qsort(latencies, total, sizeof *latencies, ascending);
-  printf("{\"p50\":%.3f,\"p99\":%.3f,\"p999\":%.3f,\"longest\":%.3f,\"pauseMs\":%.3f,\"lateShare\":%f}\n", latencies[total / 2],
-         latencies[total * 99 / 100], latencies[total * 999 / 1000], latencies[total - 1], pauseMs, (double)late / total);
+  printf("{\"p50\":%.3f,\"p99\":%.3f,\"p999\":%.3f,\"longest\":%.3f,\"lateShare\":%f}\n", latencies[total / 2],
+         latencies[total * 99 / 100], latencies[total * 999 / 1000], latencies[total - 1], (double)late / total);
 }

@@ -22,6 +22,8 @@ const RATES = new Map<number, Target | null>([
   [1000, null],
 ]);
 const IDLE_CPU: Target = { must: 4.5, aim: 2 };
+/** This is the longest period of any routine work. */
+const IDLE_ROUND_MS = 5000;
 const KINDS = {
   proxies: 'cache-proxy',
   'data nodes': 'cache-server',
@@ -55,15 +57,9 @@ export async function benchProduction(options: Options): Promise<Report> {
     const ours = await sidesOf(machines);
     const clusters = [ours[0], ...peer.sides];
     await sleep(1000 * settleSeconds);
-    const idle = clusters.map((): number[][] => []);
-    for (let round = 0; round < count; round++) {
-      const meters = clusters.map(startMeter);
-      await sleep(1000 * seconds);
-      meters.forEach((read, i) => idle[i].push(read()));
-    }
-    addCpu('idle', idle, IDLE_CPU);
+    addCpu('idle, soon after the start', await idlePercents(clusters, count), null);
     const megabytes = clusters.map(({ pids }) => [sum(pids.flat(), proportionalBytesOf) / 1e6]);
-    rows.push(rowOf('idle: proportional memory (PSS), MB', megabytes, 0, null));
+    rows.push(rowOf('empty: proportional memory (PSS), MB', megabytes, 0, null));
     for (const [perSecond, target] of RATES) {
       const turns = [...ours, ...peer.sides].map((side) => async (): Promise<Sample> => {
         const read = startMeter(side);
@@ -85,6 +81,8 @@ export async function benchProduction(options: Options): Promise<Report> {
       rows.push(rowOf(`${title}: median latency, ms`, later('p50'), 2, null));
       rows.push(rowOf(`${title}: p99.9, ms`, later('p999'), 2, null));
     }
+    await sleep(2 * IDLE_ROUND_MS);
+    addCpu('idle', await idlePercents(clusters, count), IDLE_CPU);
   }).finally(() => Promise.all(peer.processes.map((each) => each.kill())));
   return {
     name: 'production',
@@ -93,7 +91,7 @@ export async function benchProduction(options: Options): Promise<Report> {
       'Ours is three times `slotcache node` with its defaults. The peer is a Valkey with two replicas, append-only files and three Sentinels. Both use TLS between their processes, and not for clients. All processes count, and share these cores.',
       `Clients use each of our proxies in turn. Those of Valkey go to its master, directly or through one HAProxy. ${MIX.writePercent} % of the requests write ${MIX.valueBytes} bytes, and the others read.`,
       `${LOAD_METHOD} Discarded: ${rounds.discarded}.`,
-      `The idle figures begin ${settleSeconds} s after the start. Each way in gets ${seconds} s of a round. A figure is the median of the ${count} rounds after the first, and the ratio compares with Valkey without HAProxy.`,
+      `The idle clusters are measured ${settleSeconds} s after the start, while V8 still compiles, and again after all rounds. Each way in gets ${seconds} s of a round. A figure is the median of the ${count} rounds after the first, and the ratio compares with Valkey without HAProxy.`,
       ...(await circumstances([CACHE_SERVER, valkey, haproxy(0, '')], options)),
     ],
     columns: ['case', 'slotcache', 'Valkey', 'behind HAProxy', 'ratio', 'must', 'aim', ''],
@@ -118,6 +116,16 @@ function startMeter({ pids }: Side): () => number[] {
   const before = read();
   const startMs = performance.now();
   return () => read().map((micros, i) => (micros - before[i]) / (performance.now() - startMs) / 10);
+}
+
+async function idlePercents(clusters: readonly Side[], rounds: number): Promise<number[][][]> {
+  const percents = clusters.map((): number[][] => []);
+  for (let round = 0; round < rounds; round++) {
+    const meters = clusters.map(startMeter);
+    await sleep(IDLE_ROUND_MS);
+    meters.forEach((read, i) => percents[i].push(read()));
+  }
+  return percents;
 }
 
 function meanOf(samples: readonly Sample[]): Sample {

@@ -27,6 +27,11 @@ type Scenario = (program: Program) => Promise<Latencies>;
 
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'first seconds': (program) => withServer(program, [], ({ port }) => send(port, USUAL)),
+  'steady, after 8 s': (program) =>
+    withServer(program, [], async ({ port }) => {
+      await send(port, { ...USUAL, seconds: 8 });
+      return send(port, USUAL);
+    }),
   'after a promotion': (program) => (program === CACHE_SERVER ? promotedMember() : promotedReplica(program)),
   'growing by 20 MB/s': (program) =>
     withServer(program, [], async ({ port }) => {
@@ -34,8 +39,8 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       return send(port, GROWING);
     }),
   'evicting, from the first key on': (program) =>
-    withServer(program, ['--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru'], async (server) => {
-      await send(server.port, GROWING);
+    withServer(program, ['--maxmemory', '60mb', '--maxmemory-policy', 'allkeys-lru'], async (server) => {
+      await send(server.port, { ...GROWING, seconds: 2 });
       const latencies = await send(server.port, GROWING);
       if ((await infoField(server, 'evicted_keys', 'stats')) === 0) throw new BenchError('no key was evicted');
       return latencies;
@@ -45,16 +50,17 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
 export async function benchTails(options: Options): Promise<Report> {
   const [, valkey] = newestPeers();
   const programs = [options.calibrate ? valkey : CACHE_SERVER, valkey];
-  const [count, saves] = options.quick ? [3, 1] : [7, 3];
+  const [count, longCount] = options.quick ? [3, 1] : [5, 3];
   const rounds = new Rounds();
   const isWanted = (name: string): boolean => options.only?.some((part) => name.includes(part)) ?? true;
   const rows: string[][] = [];
   for (const [name, scenario] of Object.entries(SCENARIOS).filter(([each]) => isWanted(each))) {
     const sides = programs.map((program) => () => scenario(program));
     rows.push(rowOf(name, await rounds.run(count, sides), BESIDE_VALKEY));
+    console.error(rows.at(-1)!.join('  '));
   }
   if (isWanted('proxy')) rows.push(rowOf('a new proxy, and twemproxy', await newProxies(valkey, rounds, count), null));
-  if (isWanted('save')) rows.push(...(await saveRows(programs, rounds, saves)));
+  if (isWanted('save')) rows.push(...(await saveRows(programs, rounds, longCount)));
   return {
     name: 'tails',
     title: 'The slowest requests when the work changes',
@@ -62,7 +68,7 @@ export async function benchTails(options: Options): Promise<Report> {
       `${figure(USUAL.perSecond)} requests a second for ${USUAL.seconds} s, or until the save has ended. ${USUAL.writePercent} % are writes; while a server grows or evicts, all are. Each round has new processes, whose traffic begins after ${FOUND_AFTER_MS / 1000} s.`,
       `${LOAD_METHOD} Discarded: ${rounds.discarded}.`,
       'Our promoted replica belongs to a cluster with one config server. The peer is Valkey unless the row names another.',
-      `Times are in ms. They are medians of ${count} rounds, and of ${saves} for a save, with the range of the rounds in parentheses.`,
+      `Times are in ms. They are medians of ${count} rounds, and of ${longCount} for a save, with the range of the rounds in parentheses.`,
       ...(await circumstances(programs, options)),
     ],
     columns: ['case', 'p99.9', 'p99.9 of the peer', 'longest', 'longest of the peer', 'ratio', 'must', 'aim', ''],
