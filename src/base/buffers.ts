@@ -64,6 +64,8 @@ export class BufferPool {
   /** @internal Is told before this thread takes megabytes at once, from a pool or as scratch. It may throw. */
   static onLargeTake: ((bytes: number, isScratch: boolean) => void) | null = null;
 
+  /** @internal */ onNewSlab: ((bytes: number) => void) | null = null;
+
   /** From the oldest to the newest. The first one with room is used, so that the newest ones become free. */
   private readonly slabs: PooledSlab[] = [];
   private readonly slabOf = new WeakMap<ArrayBufferLike, PooledSlab>();
@@ -173,6 +175,7 @@ export class BufferPool {
 
   private addSlab(bytes: number): PooledSlab {
     const memory = new ArrayBuffer(bytes);
+    this.onNewSlab?.(bytes);
     const slab = new PooledSlab(memory);
     this.slabs.push(slab);
     this.slabOf.set(memory, slab);

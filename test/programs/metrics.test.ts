@@ -4,8 +4,10 @@
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { readExposition } from '../../src/platform/admin/alerts/exposition';
 import { METRICS } from '../../src/parts/prometheus/catalogue';
+import { isTriedNode } from '../../src/programs/daemon/node-flags';
 import { build, connectTo, Daemon, endAll } from '../harness/daemon';
 import { freePort } from '../harness/ports';
+import { HAS_ADDON } from '../net/transports';
 
 beforeAll(build);
 afterEach(endAll);
@@ -68,3 +70,13 @@ test('a config server is ready when it has a leader', async () => {
   await expect.poll(() => config.status('/ready')).toBe(200);
   expect(await config.metrics()).toContain('slotcache_config_is_leader 1\n');
 });
+
+test.runIf(HAS_ADDON && isTriedNode())(
+  'a growing keyspace does not make V8 collect its whole heap again and again',
+  async () => {
+    const { client, metrics } = await start('server', '--save', '');
+    for (let i = 0; i < 1000; i++) await client.command('SETRANGE', `key:${i}`, 500_000, 'x');
+    const [, collections = 0] = /gc_duration_seconds_count{kind="major"} (\d+)/.exec(await metrics()) ?? [];
+    expect(Number(collections)).toBeLessThan(4);
+  },
+);

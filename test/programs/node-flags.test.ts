@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
-import { nodeFlags } from '../../src/programs/daemon/node-flags';
+import { setFlagsFromString } from 'node:v8';
+import { expect, test, vi } from 'vitest';
+import { economise, inlineMore, nodeFlags, preferSmallHeap, tuneV8 } from '../../src/programs/daemon/node-flags';
+
+vi.mock('node:v8');
 
 test.each([
   [1, '', ['--v8-pool-size=1']],
@@ -10,4 +13,17 @@ test.each([
   [2, '--v8_pool_size 8', []],
 ])('%i cores and NODE_OPTIONS=%j', (cores, nodeOptions, flags) => {
   expect(nodeFlags(cores, nodeOptions)).toEqual(flags);
+});
+
+test.each([
+  ['20.19.0', true],
+  ['26.1.0', true],
+  ['25.0.0', false],
+  ['28.0.0', false],
+])('on Node %s, flags of V8 are set: %s', (node, isTried) => {
+  const versions = vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, node });
+  vi.mocked(setFlagsFromString).mockClear();
+  for (const set of [tuneV8, inlineMore, economise, preferSmallHeap]) set(true);
+  versions.mockRestore();
+  expect(vi.mocked(setFlagsFromString).mock.calls.length > 0).toBe(isTried);
 });

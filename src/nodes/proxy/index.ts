@@ -8,3 +8,4 @@ export { proxyMetrics } from './reports/metrics';
 export { proxySettings, type ProxySettings } from './settings';
 export type { WorkerChannel, WorkerQuestion } from './workers/workers';
 export { middlewareOf } from './gateway/middleware';
+export { warmUpProxy } from './warm-up';

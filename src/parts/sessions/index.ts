@@ -33,3 +33,4 @@ export { trackingHandlers } from './tracking-handlers';
 export { waitHandlers } from './wait-handlers';
 export { ClientMemory, clientParts, UNREAD_BYTES_MAX } from './client-memory';
 export { FanOut } from './fan-out';
+export { Rehearsal } from './rehearsal';

@@ -1,7 +1,8 @@
 import { resolve } from 'node:path';
 import { fitClientsToOpenFiles } from '../../net';
-import { middlewareOf, ProxyNode, proxyMetrics, proxySettings } from '../../nodes/proxy';
+import { middlewareOf, ProxyNode, proxyMetrics, proxySettings, warmUpProxy } from '../../nodes/proxy';
 import { chooseTransport, type Daemon } from './daemon';
+import { prepareForTraffic } from './first-traffic';
 import { inlineMore } from './node-flags';
 import { loadUserModule } from './user-module';
 import { Supervisor } from './workers/supervisor';
@@ -24,6 +25,7 @@ export const proxyDaemon: Daemon<ProxyNode> = {
       ? new Supervisor(values.workers, log, directory, stdin, values['shutdown-timeout'] * 1000)
       : null,
   async make(world, configFile, { directory }) {
+    await prepareForTraffic(world.log, () => warmUpProxy(world));
     const node = new ProxyNode(world, settings);
     node.configFile = configFile;
     if (values.middleware !== '') {

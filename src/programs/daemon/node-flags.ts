@@ -2,6 +2,16 @@ import { availableParallelism } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 
 const NODE_DEFAULT_THREADS = 4;
+/** In another version of Node, a flag of V8 may be unknown or have another effect. It then runs with its defaults. */
+const TRIED_VERSIONS = [20, 22, 24, 26];
+
+export function isTriedNode(): boolean {
+  return TRIED_VERSIONS.includes(Number.parseInt(process.versions.node, 10));
+}
+
+function setFlag(flag: string): void {
+  if (isTriedNode()) setFlagsFromString(flag);
+}
 
 /**
  * Flags of Node for daemons and workers. A running process cannot change them: see thread-count.ts.
@@ -21,13 +31,13 @@ export function nodeFlags(cores = availableParallelism(), nodeOptions = process.
 export function tuneV8(): void {
   // Keeps warmed-up code compiled. By default V8 drops the bytecode of functions that were not called for a
   // while. The next call, such as a save after a quiet minute, would then take a millisecond longer.
-  setFlagsFromString('--no-flush-bytecode');
+  setFlag('--no-flush-bytecode');
   // Code that all five kinds of collections share stays fast. By default V8 gives up at the fifth class.
-  setFlagsFromString('--max-valid-polymorphic-map-count=10');
+  setFlag('--max-valid-polymorphic-map-count=10');
   // When a field of integers gets a double, V8 deprecates the map of its object. A field of another object can keep that map as its
   // type, and then every compilation of code that stores there is aborted, without end. That doubled the cost of all
   // commands (measured, Node 20).
-  setFlagsFromString('--no-track-field-types');
+  setFlag('--no-track-field-types');
 }
 
 /**
@@ -35,17 +45,17 @@ export function tuneV8(): void {
  * which saves about 9 % of CPU over many workloads (measured, Node 26). Compiling then takes longer and needs more memory.
  */
 export function inlineMore(): void {
-  setFlagsFromString('--max-inlined-bytecode-size=1000');
-  setFlagsFromString('--max-inlined-bytecode-size-cumulative=6000');
-  setFlagsFromString('--max-inlined-bytecode-size-absolute=20000');
+  setFlag('--max-inlined-bytecode-size=1000');
+  setFlag('--max-inlined-bytecode-size-cumulative=6000');
+  setFlag('--max-inlined-bytecode-size-absolute=20000');
 }
 
 /** Keeps the young generation of the heap at its size. It would grow to 64 MiB (measured, Node 26). */
 export function economise(): void {
-  setFlagsFromString('--semi-space-growth-factor=1');
+  setFlag('--semi-space-growth-factor=1');
 }
 
 /** While this is on, V8 soon compacts the heap in steps, and keeps its young generation small. */
 export function preferSmallHeap(isOn: boolean): void {
-  setFlagsFromString(isOn ? '--optimize-for-size' : '--no-optimize-for-size');
+  setFlag(isOn ? '--optimize-for-size' : '--no-optimize-for-size');
 }

@@ -3,14 +3,28 @@
  */
 import { expect, test, vi } from 'vitest';
 import { realWorld } from '../../../src/base';
-import { warmUp } from '../../../src/nodes/server';
+import { warmUpProxy } from '../../../src/nodes/proxy';
+import { serverSettings, warmUp } from '../../../src/nodes/server';
+import { ReplyWriter } from '../../../src/resp';
 
-test('at a millisecond for each command, it ends after two seconds and the pipelines under way', async () => {
+test('at a millisecond for each command, it ends after 700 ms and the pipelines under way', async () => {
   let commands = 0;
   const world = realWorld({ clock: { wallMs: () => commands, monotonicMs: () => commands } });
-  // The warm-up draws one of 20,000 keys for each command.
-  vi.spyOn(world.random, 'below').mockImplementation((limit) => (limit === 20_000 ? commands++ % limit : 0));
+  // The warm-up draws one of 500 keys for each command.
+  vi.spyOn(world.random, 'below').mockImplementation((limit) => (limit === 500 ? commands++ % limit : 0));
   await warmUp(world);
-  expect(commands).toBeGreaterThanOrEqual(2000);
-  expect(commands).toBeLessThan(3000);
+  expect(commands).toBeGreaterThanOrEqual(700);
+  expect(commands).toBeLessThan(800);
+});
+
+test('a server that evicts and a proxy answer without an error, and write no file', async () => {
+  const settings = serverSettings();
+  settings.assign({ 'maxmemory-policy': 'allkeys-s3fifo' });
+  const log = vi.fn();
+  const world = realWorld({ log });
+  const create = vi.spyOn(world.files, 'create');
+  const answers = vi.spyOn(ReplyWriter.prototype, 'error');
+  await warmUp(world, settings);
+  await warmUpProxy(world);
+  for (const spy of [log, create, answers]) expect(spy).not.toHaveBeenCalled();
 });
