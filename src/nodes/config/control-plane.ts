@@ -15,7 +15,7 @@
  * `isLeader` is true only after this node has applied everything that its predecessors decided, because its state may
  * be old before. `leaderSinceMs` counts from the election nevertheless, because leases are counted from there.
  */
-import { CacheError, type World } from '../../base';
+import { CacheError, type Timers, type World } from '../../base';
 import { atEndOfTurn } from '../../net';
 import {
   BootstrapLog,
@@ -137,9 +137,15 @@ export class ControlPlane implements ControlHost {
       onMessage: () => undefined,
       onGone: () => undefined,
     };
-    this.raft = new RaftNode(
+    const { clock, log, random } = world;
+    const timers: Timers = {
+      every: (intervalMs, task) => world.timers.every(intervalMs, task),
+      after: (delayMs, task, isAwaited) => world.timers.after(delayMs, task, isAwaited),
       // With the native transport, this saves an iteration of the event loop for each message.
-      { ...world, timers: { ...world.timers, endOfTurn: (task) => atEndOfTurn(world.timers, task) } },
+      endOfTurn: (task) => atEndOfTurn(world.timers, task),
+    };
+    this.raft = new RaftNode(
+      { clock, log, random, timers },
       { storage: this.storage, transport: this.transport, machine: this.machine },
       {
         id,

@@ -15,7 +15,7 @@ import type { ProxyNode } from './proxy-node';
 import type { Backend } from './servers/backend';
 
 export class LeaseFence {
-  /** Whether a server relies on the lease, or a change that is under way. */
+  /** Whether a server relies on the lease, or a change is under way. */
   isNeeded = true;
   private isLapsed = false;
   private selfFencing = new Set<string>();

@@ -157,9 +157,10 @@ test.each(['slotcache', 'redis'] as const)('with %s, no renewal that a fence wai
   expect(routine()).toEqual([false, false, false]);
   for (const runId of holders.slice(0, 2)) host.leases.renewServer(runId, version);
   host.leases.renewProxy(PROXY, version);
-  expect(routine()).toEqual([false, true, engine === 'slotcache']);
+  expect(routine()).toEqual([false, false, engine === 'slotcache']);
   host.time.run(500);
-  expect(routine()).toEqual([false, true, false]);
+  expect(routine()).toEqual([false, false, false]);
+  host.leases.renewProxy(PROXY, version);
   beginFailover(host);
   expect(routine()).toEqual([false, false, false]);
 });

@@ -2,11 +2,30 @@ import { expect, test } from 'vitest';
 import { ReadPacer } from '../../../src/parts/replication';
 
 const restsAt = (pacer: ReadPacer, times: number[], bytes = 300) =>
-  times.map((nowMs) => pacer.restMsAfter(bytes, nowMs));
+  times.map((nowMs) => {
+    pacer.noteCommands(10);
+    return pacer.restMsAfter(bytes, nowMs);
+  });
 
-test('a replica rests only while its stream is dense, and longer while that is thin', () => {
-  expect(restsAt(new ReadPacer(), [0, 5, 5.2, 7.5, 18, 40])).toEqual([0, 0, 2, 10, 10, 0]);
-  expect(restsAt(new ReadPacer(), [0, 5, 5.2, 7.5, 18], 20_000)).toEqual([0, 0, 2, 2, 0]);
+test('a replica rests only while its stream is dense', () => {
+  expect(restsAt(new ReadPacer(), [0, 5, 5.2, 7.5, 20])).toEqual([0, 0, 2, 2, 0]);
+});
+
+test.each([
+  [500, 300, 10],
+  [800, 300, 8],
+  [4000, 70, 2],
+  [800, 10_000, 2],
+])('at %i commands a second of %i bytes, it rests for %i ms', (perSecond, bytes, expectedMs) => {
+  const pacer = new ReadPacer();
+  let restMs = 0;
+  for (let nowMs = 0; nowMs < 1000;) {
+    const commands = Math.max(1, (restMs * perSecond) / 1000);
+    nowMs += (1000 * commands) / perSecond;
+    pacer.noteCommands(commands);
+    restMs = pacer.restMsAfter(commands * bytes, nowMs);
+  }
+  expect(restMs).toBe(expectedMs);
 });
 
 test('a heavy stream is read at once', () => {

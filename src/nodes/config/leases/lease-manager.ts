@@ -127,12 +127,10 @@ export class LeaseManager implements LeaseManagerPart {
     this.suspendedGroups.delete(group);
   }
 
-  /** @internal A fence counts from the answer. So a master is never kept waiting, nor is a proxy that fences stock servers. */
+  /** @internal Fences and silences count from the answer. So no data node is kept waiting, nor is a proxy that fences stock servers. */
   isRoutine(runId: string, version: number): boolean {
     const { state } = this.host;
     if (version !== state.view.version || state.failovers.size > 0) return false;
-    const member = this.memberIndex.of(state, runId);
-    if (member !== null) return member.group.master!.id !== member.id && this.servers.versionOf(member.id) === version;
     return (
       this.proxies.versionOf(runId) === version &&
       (this.proxies.grantedMs(runId) ?? -Infinity) + state.settings['lease-ms'] - this.nowMs > AMPLE_LEASE_MS &&

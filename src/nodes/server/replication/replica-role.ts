@@ -381,6 +381,7 @@ export class ReplicaRole implements Flushable {
     this.lookups = lookups;
     const startMs = end - start === STREAM_PIECE_BYTES ? this.node.world.clock.monotonicMs() : null;
     if (applier.received(buffer, start, end)) {
+      this.pacer.noteCommands(applier.commands);
       if (startMs !== null) this.limitTurn(startMs);
       if (this.error !== '' && applier.offset > this.errorOffset) this.error = '';
     } else if (applier.failure === null) {

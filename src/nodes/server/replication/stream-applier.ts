@@ -53,6 +53,8 @@ export class StreamApplier {
   offset = 0;
   /** The stream offset up to which bytes were received. */
   readOffset = 0;
+  /** How many commands the last call of `received` has found. */
+  commands = 0;
 
   private parser = new CommandParser(STREAM_LIMITS);
   private readonly replayer: Replayer;
@@ -100,6 +102,7 @@ export class StreamApplier {
     const { node, parser } = this;
     this.readOffset += end - start;
     this.failure = null;
+    this.commands = 0;
     node.beginBatch();
     parser.feed(buffer, start, end);
     const isStream = this.runCommands(parser);
@@ -136,6 +139,7 @@ export class StreamApplier {
     const { buffer, commandStart, commandEnd } = command;
     // The parser does not check these bytes. If bytes of the stream were lost, they differ.
     if (buffer[commandEnd - 2] !== CR || buffer[commandEnd - 1] !== LF) return false;
+    this.commands++;
     this.parsedOffset += commandEnd - commandStart;
     const endsUnit = replayer.isInTransaction ? isNamed(command, 'exec') : !isNamed(command, 'multi');
     const offsetBefore = this.offset;
