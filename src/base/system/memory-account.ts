@@ -110,7 +110,7 @@ export class MemoryAccount {
     if (this.limitBytes === bytesMin)
       this.world.log(
         'warning',
-        `The memory limit is too low to be kept: this node needs ${Math.ceil(bytesMin / MIB)} MiB`,
+        `The memory limit is too low to be kept: this node needs ${Math.ceil(bytesMin / MIB)} MiB, and has ${Math.floor(shareOf(limitBytes) / MIB)}. Raise 'memory-limit', or let fewer workers share it`,
       );
     if (this.limitBytes <= SMALL_LIMIT_BYTES_MAX) memory.economise?.();
     HEAP.account = this;

@@ -179,8 +179,10 @@ export class ControlPlaneClient implements ViewFollower {
       this.onCaughtUp();
     }
     if (leaseMs > 0) this.granted(sentMs, arrivedMs, leaseMs);
+    // The first renewal leaves before the first view has come.
+    const isStarting = this.sendUntilMs === -Infinity;
     if (refusal !== '' && refusal !== this.refusalReason)
-      this.host.world.log('warning', `The config servers grant no lease: ${refusal}`);
+      this.host.world.log(isStarting ? 'notice' : 'warning', `The config servers grant no lease: ${refusal}`);
     this.refusalReason = refusal;
   }
 

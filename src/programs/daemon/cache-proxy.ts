@@ -25,7 +25,7 @@ export const proxyDaemon: Daemon<ProxyNode> = {
       ? new Supervisor(values.workers, log, directory, stdin, values['shutdown-timeout'] * 1000)
       : null,
   async make(world, configFile, { directory }) {
-    await prepareForTraffic(world.log, () => warmUpProxy(world));
+    await prepareForTraffic(world, values, () => warmUpProxy(world));
     const node = new ProxyNode(world, settings);
     node.configFile = configFile;
     if (values.middleware !== '') {

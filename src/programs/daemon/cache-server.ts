@@ -29,7 +29,7 @@ export const serverDaemon: Daemon<DataNode> = {
   metrics: { at: values, of: serverMetrics },
   check: (log) => fitClientsToOpenFiles(settings, log, false) ?? chooseTransport(values.transport, log),
   async make(world, configFile) {
-    await prepareForTraffic(world.log, () => warmUp(world, settings));
+    await prepareForTraffic(world, values, () => warmUp(world, settings));
     const node = new DataNode(world, settings, configFile);
     if (currentTransport() === 'native' && isTriedNode()) announceInAdvance(node.keyspace.arena.pool);
     warnOfMemoryLimit(settings, world.log);

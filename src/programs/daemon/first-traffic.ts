@@ -1,14 +1,25 @@
 /** Prepares a data node or a proxy for its first clients. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
-import type { Log } from '../../base';
+import { MIB, type World } from '../../base';
 import { currentTransport, makeBatchThreads } from '../../net';
 
+/** A warm-up leaves a process about 10 MiB larger, which one with a lower limit needs for its work. */
+const LIMIT_BYTES_MIN = 200 * MIB;
 const LOAD_FILE = '/proc/loadavg';
 
-/** Must come before the node is made, so that its objects get the shapes for which the code was compiled. */
-export async function prepareForTraffic(log: Log, warmUp: () => Promise<void>): Promise<void> {
-  if (!isOverloaded()) await warmUp();
+/**
+ * Must come before the node is made, so that its objects get the shapes for which the code was compiled.
+ * @param settings the workers of a proxy share its memory limit
+ */
+export async function prepareForTraffic(
+  { log, memory }: World,
+  settings: { readonly 'memory-limit': number; readonly workers?: number },
+  warmUp: () => Promise<void>,
+): Promise<void> {
+  const limitBytes =
+    (settings['memory-limit'] || (memory?.limitBytes ?? Infinity)) / Math.max(1, settings.workers ?? 1);
+  if (limitBytes >= LIMIT_BYTES_MIN && !isOverloaded()) await warmUp();
   const reason = currentTransport() === 'native' ? useBatchThreads() : null;
   if (reason !== null) log('verbose', `Background threads keep their scheduling policy: ${reason}`);
 }

@@ -24,6 +24,15 @@ test('reads are sent to the next master, unless they would see a later write', (
   expect(client.text.match(/^../gm)).toEqual(['-U', '+b', '-U', '+b', '-U']);
 });
 
+test('a later message does not keep a read from the next master', () => {
+  const { client, cluster } = fake();
+  cluster.a.isHeld = true;
+  cluster.ask(client, `GET ${LOWER}\r\nPUBLISH ${LOWER} hello\r\n`);
+  cluster.push({ epoch: 2, master: 'b' });
+  cluster.pass(50);
+  expect(client.text.match(/^../gm)).toEqual(['+b', '-U']);
+});
+
 test('a write that the server has not run is sent again', () => {
   const { client, cluster } = fake();
   cluster.a.answer = ([name]) => (name === 'INCR' ? '-READONLY replica\r\n' : '+OK\r\n');

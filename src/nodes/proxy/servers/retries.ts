@@ -353,6 +353,8 @@ function changesOnlyData(node: ProxyNode, orphans: readonly Orphan[], index: num
 }
 
 function keysOf(spec: CommandSpec, command: ReceivedCommand): (string | null)[] {
+  // A message changes no key. It still counts as a later write, so that no earlier one is resent after it.
+  if (spec.name === 'PUBLISH') return [''];
   if (command.argc > COMPARED_KEYS_MAX && spec.firstKey !== spec.lastKey) return [null];
   const keys = spec.movableKeys ? [] : [...eachKeyName(spec, command, COMPARED_KEY_BYTES_MAX)];
   return keys.length === 0 ? [null] : keys;
