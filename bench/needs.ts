@@ -23,7 +23,7 @@ const NEEDS: readonly Need[] = [
   ...programs(['chromium'], ['console']),
   ...programs(['ip'], IN_NAMESPACES),
   ...programs(['kubelet', 'kubectl', 'helm', 'etcd'], ['kubernetes']),
-  ['root', () => process.getuid?.() === 0, IN_NAMESPACES],
+  ['root', () => process.getuid?.() === 0, [...IN_NAMESPACES, 'production', 'tails']],
   [
     'SLOTCACHE_PEERS',
     () => newestPeers().every(({ command }) => existsSync(command)),

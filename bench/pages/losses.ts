@@ -39,8 +39,14 @@ const LOSSES: readonly Loss[] = [
     'Each command passes through the proxy too.',
   ],
   [
+    'Three machines at usual rates',
+    'production',
+    ratio(/requests.s: %/),
+    'Each request wakes the proxy twice, and is encrypted on its way to the master.',
+  ],
+  [
     'An idle cluster',
-    'cluster',
+    'production',
     ratio(/^idle: %/),
     'For a fast failover, leases are renewed ten times a second, and Raft has twenty heartbeats.',
   ],
@@ -174,7 +180,7 @@ const LOSSES: readonly Loss[] = [
     'The longest wait while keys are added',
     'memory',
     pair(/^longest silence/, ' ms'),
-    'V8 collects garbage whenever the data have grown by 64 MiB, and its threads compete for the cores.',
+    'The threads of V8 compete for the cores.',
   ],
   [
     'A save',

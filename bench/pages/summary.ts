@@ -9,7 +9,7 @@ const LIST = new Intl.ListFormat('en-GB');
 
 /** The benches from which the headline figures are taken. */
 export const HEADLINE_BENCHES =
-  'cluster basket server proxy memory compression misses snapshot platform sentinel failover'.split(' ');
+  'production cluster basket server proxy memory compression misses snapshot platform sentinel failover'.split(' ');
 
 export function headlines(measured: Measurements): string {
   const of = measured.figures.bind(measured);
@@ -21,10 +21,18 @@ export function headlines(measured: Measurements): string {
   const longer = waits.filter((ms, i) => ms > peerWaits[i]).length;
   const killed = (name: string): string => spanOf(of(name, /^master killed/, /median|result/), 0, ' ms');
   const idle = (column: RegExp): string =>
-    `${spanOf(of('cluster', /^idle: %/, column), 1, ' % of a core')}; ${spanOf(of('cluster', /PSS/, column), 0, ' MB')}`;
+    `${spanOf(of('production', /^idle: %/, column), 1, ' % of a core')}; ${spanOf(of('production', /PSS/, column), 0, ' MB')}`;
+  const loaded = (column: RegExp): string =>
+    spanOf(of('production', /^4,000 requests.s: %/, column), 0, ' % of a core');
   const rows = [
     [
-      'CPU of a whole cluster per SET or GET',
+      'CPU of three machines at 4,000 requests a second',
+      loaded(/^slotcache$/),
+      `${loaded(/^Valkey/)} (Valkey with Sentinel)`,
+    ],
+    ['the same machines when idle', idle(/^slotcache$/), idle(/^Valkey/)],
+    [
+      'CPU of a whole cluster per SET or GET at full speed',
       spanOf(of('cluster', /pipeline(?!.*direct)/, /^ratio$/), 2),
       '1 (Valkey Cluster)',
     ],
@@ -33,7 +41,6 @@ export function headlines(measured: Measurements): string {
       spanOf(of('cluster', /direct cluster clients/, /^ratio$/), 2),
       '1 (Valkey Cluster)',
     ],
-    ['all processes of an idle cluster', idle(/^slotcache/), idle(/^Valkey/)],
     [
       `server CPU in ${measured.section('basket').tables[1].rows.length} application workloads`,
       `geometric mean ${basket(/^geometric/)}; worst ${basket(/^worst/)}`,

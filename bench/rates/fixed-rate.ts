@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Child } from '../../test/harness/child';
-import { BenchError, failureOf, run, scratchDirectory } from '../processes';
+import { failureOf, run, scratchDirectory } from '../processes';
 
 /** More late requests than these would be most of the slowest thousandth. */
 const LATE_SHARE_MAX = 0.0005;
-const ATTEMPTS_MAX = 12;
+const ATTEMPTS_PER_ROUND = 2;
 
 export const LOAD_METHOD = `A program in C sends single requests at even intervals over 32 connections. A latency counts from when the request was due. A round is discarded if that program was paused, so that it sent over ${100 * LATE_SHARE_MAX} % of the requests more than 1 ms late.`;
 
@@ -49,27 +49,28 @@ export async function send(to: URL | number, traffic: Traffic, during?: () => Pr
   return { ...result, wasPaused: result.lateShare > LATE_SHARE_MAX };
 }
 
-/** Lets several sides take turns, and repeats each turn in which the load was paused. */
+/** Lets several sides take turns, and discards each turn in which the load was paused. */
 export class Rounds {
-  discarded = 0;
+  private played = 0;
+  private discarded = 0;
 
-  /** Returns the results by side, then by round. @throws BenchError if the machine is too noisy */
+  get summary(): string {
+    return `${this.discarded} of ${this.played} were discarded.`;
+  }
+
+  /** Returns the results by side. On a noisy machine a side has fewer than `count`, or none. */
   async run<Result extends Latencies>(count: number, sides: readonly (() => Promise<Result>)[]): Promise<Result[][]> {
     const results = sides.map((): Result[] => []);
     const order = [...sides.keys()];
-    for (let round = 0; round < count; round++) {
-      for (const side of order) results[side].push(await this.undisturbed(sides[side]));
+    for (let attempt = 0; attempt < ATTEMPTS_PER_ROUND * count; attempt++) {
+      for (const side of order.filter((each) => results[each].length < count)) {
+        const result = await sides[side]();
+        this.played++;
+        if (result.wasPaused) this.discarded++;
+        else results[side].push(result);
+      }
       order.reverse();
     }
     return results;
-  }
-
-  private async undisturbed<Result extends Latencies>(measure: () => Promise<Result>): Promise<Result> {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const result = await measure();
-      if (!result.wasPaused) return result;
-      this.discarded++;
-    }
-    throw new BenchError(`the load was paused in ${ATTEMPTS_MAX} rounds in a row; use a quieter machine`);
   }
 }

@@ -13,7 +13,7 @@ import { withMachines, type Machine } from '../machine';
 import { newestPeers } from '../peers';
 import { CpuMeter, proportionalBytesOf, scratchDirectory, ServerProcess, type Program } from '../processes';
 import { CACHE_SERVER, inDirectory, newCertificate, withSettings } from '../programs';
-import { circumstances, figure, judge, median, type Options, type Report, type Target } from '../table';
+import { circumstances, figure, judge, median, NONE, type Options, type Report, type Target } from '../table';
 import { LOAD_METHOD, Rounds, send, type Latencies } from './fixed-rate';
 
 const MIX = { keys: 100_000, valueBytes: 300, writePercent: 20 };
@@ -48,38 +48,71 @@ export async function benchProduction(options: Options): Promise<Report> {
   const peer = await startSentinelSetup(valkey);
   const rows: string[][] = [];
   const parts: string[][] = [];
-  const addCpu = (title: string, percents: number[][][], target: Target | null): void => {
-    const totals = percents.map((side) => side.map((each) => sum(each)));
-    rows.push(rowOf(`${title}: % of a core`, totals, 1, target));
-    parts.push([title, ...percents[0][0].map((_, kind) => figure(median(percents[0].map((each) => each[kind])), 1))]);
+  const addCpu = (title: string, percents: number[][], target: Target | null): void => {
+    rows.push(
+      rowOf(
+        `${title}: % of a core`,
+        percents.map((side) => sum(side)),
+        1,
+        target,
+      ),
+    );
+    parts.push([title, ...percents[0].map((each) => figure(each, 1))]);
+    console.error(rows.at(-1)!.join('  '));
   };
   await withMachines(async (machines) => {
     const ours = await sidesOf(machines);
     const clusters = [ours[0], ...peer.sides];
     await sleep(1000 * settleSeconds);
     addCpu('idle, soon after the start', await idlePercents(clusters, count), null);
-    const megabytes = clusters.map(({ pids }) => [sum(pids.flat(), proportionalBytesOf) / 1e6]);
+    const megabytes = clusters.map(({ pids }) => sum(pids.flat(), proportionalBytesOf) / 1e6);
     rows.push(rowOf('empty: proportional memory (PSS), MB', megabytes, 0, null));
     for (const [perSecond, target] of RATES) {
       const turns = [...ours, ...peer.sides].map((side) => async (): Promise<Sample> => {
         const read = startMeter(side);
         return { ...(await send(side.entry, { ...MIX, perSecond, seconds })), percents: read() };
       });
-      const results = await rounds.run(count + 1, turns);
-      const proxied = results[0].map((_, round) => meanOf(ours.map((__, i) => results[i][round])));
-      const samples = [proxied, ...results.slice(ours.length)];
       const title = `${figure(perSecond)} requests/s`;
-      const later = <Field extends keyof Sample>(field: Field) =>
-        samples.map((side) => side.slice(1).map((each) => each[field]));
-      if (target !== null)
+      const byCluster = (samples: Sample[]): Sample[] => [
+        combine(samples.slice(0, ours.length), mean),
+        ...samples.slice(ours.length),
+      ];
+      if (target !== null) {
+        const first: Sample[] = [];
+        for (const turn of turns) first.push(await turn());
         addCpu(
           `${title}, first round`,
-          samples.map(([first]) => [first.percents]),
+          byCluster(first).map(({ percents }) => percents),
           null,
         );
-      addCpu(title, later('percents'), target);
-      rows.push(rowOf(`${title}: median latency, ms`, later('p50'), 2, null));
-      rows.push(rowOf(`${title}: p99.9, ms`, later('p999'), 2, null));
+      }
+      const results = await rounds.run(target === null ? Math.ceil(count / 2) : count, turns);
+      if (results.some((side) => side.length === 0)) {
+        rows.push([`${title}: the load was paused in all rounds`, NONE, NONE, NONE, NONE, ...judge(null, target)]);
+        continue;
+      }
+      const samples = byCluster(results.map((side) => combine(side, median)));
+      addCpu(
+        title,
+        samples.map(({ percents }) => percents),
+        target,
+      );
+      rows.push(
+        rowOf(
+          `${title}: median latency, ms`,
+          samples.map(({ p50 }) => p50),
+          2,
+          null,
+        ),
+      );
+      rows.push(
+        rowOf(
+          `${title}: p99.9, ms`,
+          samples.map(({ p999 }) => p999),
+          2,
+          null,
+        ),
+      );
     }
     await sleep(2 * IDLE_ROUND_MS);
     addCpu('idle', await idlePercents(clusters, count), IDLE_CPU);
@@ -90,8 +123,8 @@ export async function benchProduction(options: Options): Promise<Report> {
     method: [
       'Ours is three times `slotcache node` with its defaults. The peer is a Valkey with two replicas, append-only files and three Sentinels. Both use TLS between their processes, and not for clients. All processes count, and share these cores.',
       `Clients use each of our proxies in turn. Those of Valkey go to its master, directly or through one HAProxy. ${MIX.writePercent} % of the requests write ${MIX.valueBytes} bytes, and the others read.`,
-      `${LOAD_METHOD} Discarded: ${rounds.discarded}.`,
-      `The idle clusters are measured ${settleSeconds} s after the start, while V8 still compiles, and again after all rounds. Each way in gets ${seconds} s of a round. A figure is the median of the ${count} rounds after the first, and the ratio compares with Valkey without HAProxy.`,
+      `${LOAD_METHOD} ${rounds.summary}`,
+      `The idle clusters are measured ${settleSeconds} s after the start, while V8 still compiles, and again after all rounds. Each way in gets ${seconds} s of a round. A figure is the median of up to ${count} rounds after the first, and the ratio compares with Valkey without HAProxy.`,
       ...(await circumstances([CACHE_SERVER, valkey, haproxy(0, '')], options)),
     ],
     columns: ['case', 'slotcache', 'Valkey', 'behind HAProxy', 'ratio', 'must', 'aim', ''],
@@ -118,25 +151,25 @@ function startMeter({ pids }: Side): () => number[] {
   return () => read().map((micros, i) => (micros - before[i]) / (performance.now() - startMs) / 10);
 }
 
-async function idlePercents(clusters: readonly Side[], rounds: number): Promise<number[][][]> {
-  const percents = clusters.map((): number[][] => []);
-  for (let round = 0; round < rounds; round++) {
-    const meters = clusters.map(startMeter);
-    await sleep(IDLE_ROUND_MS);
-    meters.forEach((read, i) => percents[i].push(read()));
-  }
-  return percents;
+async function idlePercents(clusters: readonly Side[], rounds: number): Promise<number[][]> {
+  const meters = clusters.map(startMeter);
+  await sleep(rounds * IDLE_ROUND_MS);
+  return meters.map((read) => read());
 }
 
-function meanOf(samples: readonly Sample[]): Sample {
-  const mean = (of: (sample: Sample) => number): number => sum(samples, of) / samples.length;
-  const percents = samples[0].percents.map((_, kind) => mean((each) => each.percents[kind]));
-  return { ...samples[0], p50: mean(({ p50 }) => p50), p999: mean(({ p999 }) => p999), percents };
+function mean(values: readonly number[]): number {
+  return sum(values) / values.length;
 }
 
-function rowOf(title: string, sides: readonly number[][], digits: number, target: Target | null): string[] {
-  const ratio = median(sides[0].map((each, round) => each / sides[1][round]));
-  return [title, ...sides.map((side) => figure(median(side), digits)), figure(ratio, 2), ...judge(ratio, target)];
+function combine(samples: readonly Sample[], middle: typeof mean): Sample {
+  const of = (field: (sample: Sample) => number): number => middle(samples.map(field));
+  const percents = samples[0].percents.map((_, kind) => of((each) => each.percents[kind]));
+  return { ...samples[0], p50: of(({ p50 }) => p50), p999: of(({ p999 }) => p999), percents };
+}
+
+function rowOf(title: string, sides: readonly number[], digits: number, target: Target | null): string[] {
+  const ratio = sides[0] / sides[1];
+  return [title, ...sides.map((side) => figure(side, digits)), figure(ratio, 2), ...judge(ratio, target)];
 }
 
 async function startSentinelSetup(valkey: Program): Promise<{ processes: ServerProcess[]; sides: Side[] }> {

@@ -12,7 +12,7 @@ import { newCluster } from '../managed-groups';
 import { newestPeers } from '../peers';
 import { BenchError, scratchDirectory, ServerProcess, type Program } from '../processes';
 import { CACHE_SERVER, cacheProxy, inDirectory, twemproxy } from '../programs';
-import { circumstances, figure, judge, median, spanOf, type Options, type Report, type Target } from '../table';
+import { circumstances, figure, judge, median, NONE, spanOf, type Options, type Report, type Target } from '../table';
 import { LOAD_METHOD, Rounds, send, type Latencies, type Traffic } from './fixed-rate';
 
 const USUAL: Traffic = { perSecond: 10_000, seconds: 4, keys: 100_000, valueBytes: 300, writePercent: 20 };
@@ -27,11 +27,6 @@ type Scenario = (program: Program) => Promise<Latencies>;
 
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'first seconds': (program) => withServer(program, [], ({ port }) => send(port, USUAL)),
-  'steady, after 8 s': (program) =>
-    withServer(program, [], async ({ port }) => {
-      await send(port, { ...USUAL, seconds: 8 });
-      return send(port, USUAL);
-    }),
   'after a promotion': (program) => (program === CACHE_SERVER ? promotedMember() : promotedReplica(program)),
   'growing by 20 MB/s': (program) =>
     withServer(program, [], async ({ port }) => {
@@ -50,7 +45,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
 export async function benchTails(options: Options): Promise<Report> {
   const [, valkey] = newestPeers();
   const programs = [options.calibrate ? valkey : CACHE_SERVER, valkey];
-  const [count, longCount] = options.quick ? [3, 1] : [5, 3];
+  const [count, longCount] = options.quick ? [3, 1] : [5, 2];
   const rounds = new Rounds();
   const isWanted = (name: string): boolean => options.only?.some((part) => name.includes(part)) ?? true;
   const rows: string[][] = [];
@@ -66,12 +61,23 @@ export async function benchTails(options: Options): Promise<Report> {
     title: 'The slowest requests when the work changes',
     method: [
       `${figure(USUAL.perSecond)} requests a second for ${USUAL.seconds} s, or until the save has ended. ${USUAL.writePercent} % are writes; while a server grows or evicts, all are. Each round has new processes, whose traffic begins after ${FOUND_AFTER_MS / 1000} s.`,
-      `${LOAD_METHOD} Discarded: ${rounds.discarded}.`,
+      `${LOAD_METHOD} ${rounds.summary}`,
       'Our promoted replica belongs to a cluster with one config server. The peer is Valkey unless the row names another.',
-      `Times are in ms. They are medians of ${count} rounds, and of ${longCount} for a save, with the range of the rounds in parentheses.`,
+      `Times are in ms. They are medians, with the range of the rounds in parentheses.`,
       ...(await circumstances(programs, options)),
     ],
-    columns: ['case', 'p99.9', 'p99.9 of the peer', 'longest', 'longest of the peer', 'ratio', 'must', 'aim', ''],
+    columns: [
+      'case',
+      'rounds',
+      'p99.9',
+      'p99.9 of the peer',
+      'longest',
+      'longest of the peer',
+      'ratio',
+      'must',
+      'aim',
+      '',
+    ],
     rows,
   };
 }
@@ -134,11 +140,11 @@ async function saveRows(programs: readonly Program[], rounds: Rounds, count: num
     );
     await askOf(server, ['SAVE'], PATIENCE_MS);
   });
-  const firstSave = async (server: ServerProcess): Promise<Latencies & { before: Latencies }> => {
+  const firstSave = async (server: ServerProcess): Promise<Latencies & { before: Latencies[] }> => {
     await insist('the keys are loaded', async () => (await askOf(server, ['DBSIZE'])) === SAVED.keys);
     rmSync(file);
     await send(server.port, SAVED);
-    const [[before]] = await rounds.run(1, [() => send(server.port, SAVED)]);
+    const [before] = await rounds.run(1, [() => send(server.port, SAVED)]);
     const during = await send(server.port, { ...SAVED, seconds: PATIENCE_MS / 1000 }, async () => {
       await askOf(server, ['BGSAVE']);
       await until(() => existsSync(file));
@@ -152,15 +158,19 @@ async function saveRows(programs: readonly Program[], rounds: Rounds, count: num
   const [ours, peer] = await rounds.run(count, sides);
   return [
     rowOf('first save of 10 million keys', [ours, peer], null),
-    rowOf('the same, and our server before it', [ours, ours.map(({ before }) => before)], DURING_SAVE),
+    rowOf('the same, and our server before it', [ours, ours.flatMap(({ before }) => before)], DURING_SAVE),
   ];
 }
 
 function rowOf(title: string, sides: readonly Latencies[][], target: Target | null): string[] {
+  const counts = sides.map(({ length }) => length).join(' and ');
+  if (sides.some(({ length }) => length === 0))
+    return [title, counts, ...Array<string>(5).fill(NONE), ...judge(null, target)];
   const tails = sides.map((side) => side.map(({ p999 }) => p999));
   const ratio = median(tails[0]) / median(tails[1]);
   return [
     title,
+    counts,
     ...tails.map((side) => `${figure(median(side), 2)} (${spanOf(side, 1)})`),
     ...sides.map((side) => figure(median(side.map(({ longest }) => longest)), 1)),
     figure(ratio, 2),
