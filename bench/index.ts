@@ -36,7 +36,7 @@ import { BenchError, stopAll } from './processes';
 import { benchRestore } from './restore';
 import { benchProxy } from './proxy';
 import { benchProduction } from './rates/production';
-import { benchTails } from './rates/tails';
+import { benchSaving, benchTails } from './rates/tails';
 import { benchReclaim } from './reclaim';
 import { benchReplication } from './replication';
 import { benchFeatures } from './features';
@@ -62,7 +62,8 @@ Questions
   basket       CPU in the workloads of applications: cache-server, Redis and Valkey; proxy and server together
   cluster      CPU and memory of all processes of a cluster, idle and under load, beside a Valkey Cluster
   production   three times slotcache node at fixed rates: CPU and latency, beside Valkey with Sentinel and HAProxy
-  tails        p99.9 in the first seconds, after a promotion, and while a server grows, evicts or saves, beside Valkey
+  tails        p99.9 in the first seconds, after a promotion, and while a server grows or evicts, beside Valkey
+  saving       p99.9 during the first save of ten million keys, beside the time before it and Valkey
   unusual      CPU with unusual data and settings: cache-server and Redis
   server       CPU per operation: cache-server with both transports, Redis and Valkey
   proxy        CPU per operation: cache-proxy with both transports and twemproxy
@@ -155,6 +156,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['cluster', benchCluster],
   ['production', benchProduction],
   ['tails', benchTails],
+  ['saving', benchSaving],
   ['unusual', benchUnusual],
   ['server', benchServer],
   ['proxy', benchProxy],

@@ -51,6 +51,12 @@ const LOSSES: readonly Loss[] = [
     'For a fast failover, leases are renewed ten times a second, and Raft has twenty heartbeats.',
   ],
   [
+    'The slowest requests when the work changes',
+    'tails',
+    ratio(/./, 'p99.9'),
+    'V8 compiles on another thread, and beside the load and the server no core is free for it.',
+  ],
+  [
     'A script that runs once',
     'unusual',
     ratio(/^a script/),

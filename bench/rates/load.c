@@ -2,7 +2,9 @@
  * load HOST PORT RATE SECONDS KEYS VALUE_BYTES WRITE_PERCENT [USER PASSWORD]
  *
  * Sends GET and SET at even intervals, whether or not replies arrive, and prints their latencies in ms as JSON.
- * SIGTERM ends it early. It is written in C, because the timers of Node count whole milliseconds: requests would leave
+ * SIGTERM ends it early. Such a round is long and nearly always has a pause, so it leaves out the seconds that have one.
+ *
+ * It is written in C, because the timers of Node count whole milliseconds: requests would leave
  * in groups, and share their wake-ups in the server.
  *
  * A latency counts from when the request was due. `lateShare` is the part of the requests that this program has sent
@@ -32,7 +34,9 @@ typedef struct {
 } Link;
 
 static Link links[LINKS];
+/* By request. */
 static float *latencies;
+static char *isLate;
 static long answered;
 static double startMs, gapMs;
 static volatile sig_atomic_t isStopped;
@@ -84,10 +88,25 @@ static void readReplies(Link *link) {
     if (*at == '-') fail(strndup(at, next - at));
     next += *at == '$' && at[1] != '-' ? atol(at + 1) + 3 : 1;
     if (next > end) break;
-    latencies[answered++] = elapsedMs - (link->replies++ * LINKS + (link - links)) * gapMs;
+    long request = link->replies++ * LINKS + (link - links);
+    latencies[request] = elapsedMs - request * gapMs;
+    answered++;
   }
   link->filled = end - at;
   memmove(link->input, at, link->filled);
+}
+
+/* Removes the seconds that have a late request, except the first, in which the work has begun. Returns the new count. */
+static long dropPausedSeconds(long count, long perSecond) {
+  long kept = 0;
+  for (long from = 0; from < count; from += perSecond) {
+    long length = count - from < perSecond ? count - from : perSecond;
+    if (from > 0 && memchr(isLate + from, 1, length) != NULL) continue;
+    memmove(latencies + kept, latencies + from, length * sizeof *latencies);
+    memmove(isLate + kept, isLate + from, length);
+    kept += length;
+  }
+  return kept;
 }
 
 int main(int argc, char **argv) {
@@ -96,6 +115,7 @@ int main(int argc, char **argv) {
   int epoll = epoll_create1(0);
   gapMs = 1000 / atof(argv[3]);
   latencies = memset(malloc(total * sizeof *latencies), 1, total * sizeof *latencies);
+  isLate = memset(malloc(total), 1, total);
   for (Link *link = links; link < links + LINKS; link++) {
     openLink(link, argc, argv);
     epoll_ctl(epoll, EPOLL_CTL_ADD, link->fd, &(struct epoll_event){EPOLLIN, {.ptr = link}});
@@ -111,7 +131,7 @@ int main(int argc, char **argv) {
     double delayMs = nowMs() - startMs - sent * gapMs;
     if (delayMs > PATIENCE_MS) fail("replies are missing");
     if (sent < total && delayMs >= 0) {
-      late += delayMs > 1;
+      isLate[sent] = delayMs > 1;
       sendRequest(&links[sent++ % LINKS], atol(argv[5]), atoi(argv[6]), atoi(argv[7]));
       if (isStopped) total = sent;
       continue;
@@ -121,6 +141,8 @@ int main(int argc, char **argv) {
     for (int i = epoll_pwait2(epoll, ready, LINKS, &limit, NULL) - 1; i >= 0; i--) readReplies(ready[i].data.ptr);
   }
   sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0});
+  if (isStopped) total = dropPausedSeconds(total, atol(argv[3]));
+  for (long i = 0; i < total; i++) late += isLate[i];
   qsort(latencies, total, sizeof *latencies, ascending);
   printf("{\"p50\":%.3f,\"p99\":%.3f,\"p999\":%.3f,\"longest\":%.3f,\"lateShare\":%f}\n", latencies[total / 2],
          latencies[total * 99 / 100], latencies[total * 999 / 1000], latencies[total - 1], (double)late / total);

@@ -23,6 +23,19 @@ const DURING_SAVE: Target = { must: 2, aim: 1 };
 /** Clients need about so long to find a new process. */
 const FOUND_AFTER_MS = 1000;
 
+const COLUMNS = [
+  'case',
+  'rounds',
+  'p99.9',
+  'p99.9 of the peer',
+  'longest',
+  'longest of the peer',
+  'ratio',
+  'must',
+  'aim',
+  '',
+];
+
 type Scenario = (program: Program) => Promise<Latencies>;
 
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
@@ -45,7 +58,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
 export async function benchTails(options: Options): Promise<Report> {
   const [, valkey] = newestPeers();
   const programs = [options.calibrate ? valkey : CACHE_SERVER, valkey];
-  const [count, longCount] = options.quick ? [3, 1] : [5, 2];
+  const count = options.quick ? 3 : 5;
   const rounds = new Rounds();
   const isWanted = (name: string): boolean => options.only?.some((part) => name.includes(part)) ?? true;
   const rows: string[][] = [];
@@ -55,29 +68,34 @@ export async function benchTails(options: Options): Promise<Report> {
     console.error(rows.at(-1)!.join('  '));
   }
   if (isWanted('proxy')) rows.push(rowOf('a new proxy, and twemproxy', await newProxies(valkey, rounds, count), null));
-  if (isWanted('save')) rows.push(...(await saveRows(programs, rounds, longCount)));
   return {
     name: 'tails',
     title: 'The slowest requests when the work changes',
     method: [
-      `${figure(USUAL.perSecond)} requests a second for ${USUAL.seconds} s, or until the save has ended. ${USUAL.writePercent} % are writes; while a server grows or evicts, all are. Each round has new processes, whose traffic begins after ${FOUND_AFTER_MS / 1000} s.`,
+      `${figure(USUAL.perSecond)} requests a second for ${USUAL.seconds} s. ${USUAL.writePercent} % are writes; while a server grows or evicts, all are. Each round has new processes, whose traffic begins after ${FOUND_AFTER_MS / 1000} s.`,
       `${LOAD_METHOD} ${rounds.summary}`,
       'Our promoted replica belongs to a cluster with one config server. The peer is Valkey unless the row names another.',
       `Times are in ms. They are medians, with the range of the rounds in parentheses.`,
       ...(await circumstances(programs, options)),
     ],
-    columns: [
-      'case',
-      'rounds',
-      'p99.9',
-      'p99.9 of the peer',
-      'longest',
-      'longest of the peer',
-      'ratio',
-      'must',
-      'aim',
-      '',
+    columns: COLUMNS,
+    rows,
+  };
+}
+
+export async function benchSaving(options: Options): Promise<Report> {
+  const programs = [CACHE_SERVER, newestPeers()[1]];
+  const rounds = new Rounds();
+  const rows = await saveRows(programs, rounds, options.quick ? 1 : 2);
+  return {
+    name: 'saving',
+    title: 'The slowest requests during a first save',
+    method: [
+      `The load and the figures are as in the benchmark \`tails\`, with values of ${SAVED.valueBytes} bytes. A new process loads the keys, and serves for ${2 * SAVED.seconds} s before BGSAVE.`,
+      `Of a save, the first second counts, and each later one in which the load was not paused. Of the rounds, ${rounds.summary}`,
+      ...(await circumstances(programs, options)),
     ],
+    columns: COLUMNS,
     rows,
   };
 }
