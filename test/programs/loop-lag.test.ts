@@ -14,7 +14,7 @@ test('an idle process shows the figures of a timer of 10 ms, but has that timer 
   const pass = (ms: number) => {
     for (const endMs = nowMs + ms; nowMs < endMs;) {
       nowMs += 10;
-      for (const [interval, task] of tasks) if (nowMs % interval === 0) task();
+      for (const [interval, task] of new Map(tasks)) if (nowMs % interval === 0) task();
     }
   };
   const register = new Registry();
