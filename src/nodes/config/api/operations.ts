@@ -329,6 +329,8 @@ export class Operations {
   private awaitsReport(request: DualWriteRequest): boolean {
     const { dualWrite } = this.host.parts;
     if (dualWrite === undefined) return false;
+    // The leader's own change, such as the choice of a mirror, would make the state refuse this one.
+    if (dualWrite.isProposing) return true;
     if (request.verb === 'SET-MODE') return dualWrite.isBlockedByProbe;
     if (request.verb !== 'START') return false;
     return dualWrite.startBlocker(needsNewNodes({ ...request.fields, access: request.access })) !== '';

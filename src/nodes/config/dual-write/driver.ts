@@ -49,7 +49,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private newMirrorMs = -Infinity;
   /** When this leader first saw this version of the dual write. */
   private seen = { version: -1, atMs: 0 };
-  private isProposing = false;
+  /** @internal */ isProposing = false;
   private cancelTick: (() => void) | null = null;
 
   constructor(
