@@ -108,7 +108,7 @@ export const MUTANTS: readonly Mutant[] = [
   cluster('lower-offset-chosen', 'F5 F6', 1084, 3000),
   cluster('restarted-master-goes-on', 'F4 F5 F6', 5, 1000),
   cluster('second-failover-of-fresh-master', 'F3', 109, 500),
-  cluster('end-without-role-check', 'F3', 40, 400),
+  { ...cluster('end-without-role-check', 'F3', 3, 400), events: 5000 },
   cluster('demoted-master-not-repointed', 'liveness', 31, 50),
   cluster('request-applied-twice', 'C2', 2, 20),
 ];
