@@ -33,7 +33,7 @@ const LONGEST = [
  */
 const ISOLATED = [
   /\/(base\/buffers|server\/blocking|testing\/(drop-in|examples|faked-timers)|transcripts\/transcripts)\./,
-  /\/(arena|register-kernel|conformance|without-webassembly)\.test\.ts$/,
+  /\/(arena|register-kernel|conformance|without-webassembly|node-flags|warm-up|loop-lag)\.test\.ts$/,
 ];
 
 /**
