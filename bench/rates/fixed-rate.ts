@@ -28,14 +28,19 @@ export interface Latencies {
   readonly wasPaused: boolean;
 }
 
+export async function loadProgram(): Promise<string> {
+  const program = join(scratchDirectory(), 'load');
+  if (!existsSync(program))
+    await run('cc', ['-O2', '-o', program, resolve('bench/rates/load.c')], 'install it (Debian package gcc)');
+  return program;
+}
+
 /**
  * @param to a URL, or a port of 127.0.0.1
  * @param during begins with the traffic, which ends with it
  */
 export async function send(to: URL | number, traffic: Traffic, during?: () => Promise<unknown>): Promise<Latencies> {
-  const program = join(scratchDirectory(), 'load');
-  if (!existsSync(program))
-    await run('cc', ['-O2', '-o', program, resolve('bench/rates/load.c')], 'install it (Debian package gcc)');
+  const program = await loadProgram();
   const { hostname, password, port, username } = typeof to === 'number' ? new URL(`redis://127.0.0.1:${to}`) : to;
   const numbers = [traffic.perSecond, traffic.seconds, traffic.keys, traffic.valueBytes, traffic.writePercent];
   const login = password === '' ? [] : [username || 'default', decodeURIComponent(password)];

@@ -14,7 +14,7 @@ import { newestPeers } from '../peers';
 import { CpuMeter, proportionalBytesOf, scratchDirectory, ServerProcess, type Program } from '../processes';
 import { CACHE_SERVER, inDirectory, newCertificate, withSettings } from '../programs';
 import { circumstances, figure, judge, median, NONE, type Options, type Report, type Target } from '../table';
-import { LOAD_METHOD, Rounds, send, type Latencies } from './fixed-rate';
+import { LOAD_METHOD, loadProgram, Rounds, send, type Latencies } from './fixed-rate';
 
 const MIX = { keys: 100_000, valueBytes: 300, writePercent: 20 };
 const RATES = new Map<number, Target | null>([
@@ -45,6 +45,8 @@ export async function benchProduction(options: Options): Promise<Report> {
   const [, valkey] = newestPeers();
   const [settleSeconds, count, seconds] = options.quick ? [15, 1, 4] : [60, 5, 4];
   const rounds = new Rounds();
+  // The time of the compiler must not count for the first round.
+  await loadProgram();
   const peer = await startSentinelSetup(valkey);
   const rows: string[][] = [];
   const parts: string[][] = [];

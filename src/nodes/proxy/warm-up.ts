@@ -2,7 +2,7 @@
  * Warm-up: makes V8 compile the path of a command before the first client connects. A temporary proxy serves a rehearsal,
  * in front of a server that only pretends to store keys. No command reaches the real servers.
  */
-import { silentLog, type World } from '../../base';
+import { asBuffer, silentLog, type World } from '../../base';
 import {
   addressText,
   connect,
@@ -51,7 +51,7 @@ function pretend(connection: Connection): ConnectionHandler {
   let count = 0;
   return {
     received(buffer, start, end) {
-      const stars = (buffer as Buffer).toString('latin1', start, end).match(/\*/g) ?? [];
+      const stars = asBuffer(buffer).toString('latin1', start, end).match(/\*/g) ?? [];
       connection.write(Buffer.from(stars.map(() => REPLIES[count++ % REPLIES.length]).join('')));
     },
     closed: () => undefined,

@@ -5,7 +5,7 @@
  * other one. So keys, values and pipelines have all usual lengths. The sockets are real, because code that was compiled
  * for a fake connection is discarded too.
  */
-import type { World } from '../../base';
+import { asBuffer, type World } from '../../base';
 import { connect, type Address, type Connection } from '../../net';
 import { encodeCommand, type CommandArgument } from '../../resp';
 
@@ -36,10 +36,11 @@ export class Rehearsal {
     const { clock, random, timers } = this.world;
     return new Promise((resolve, reject) => {
       let connection: Connection | null = null;
+      // The first two replies are those of AUTH and PING.
       let missing = 2;
       const cancelLimit = timers.after(DURATION_MS_MAX, () => connection?.destroy());
       const received = (buffer: Uint8Array, start: number, end: number): void => {
-        missing -= (buffer as Buffer).toString('latin1', start, end).match(REPLY_START)?.length ?? 0;
+        missing -= asBuffer(buffer).toString('latin1', start, end).match(REPLY_START)?.length ?? 0;
         if (missing > 0) return;
         if (rounds === 0 || clock.monotonicMs() >= this.endMs) return connection!.end();
         rounds--;
