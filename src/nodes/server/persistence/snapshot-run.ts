@@ -2,7 +2,7 @@
  * SnapshotRun: makes one snapshot, for a file or for replicas, in slices between the turns of the event loop.
  *
  * A slice takes about a quarter of a millisecond, after the replies of a turn have left. While no client sends commands,
- * slices follow each other without a pause. While clients are busy, a pause of 1 ms follows every second slice.
+ * slices follow each other without a pause. While clients are busy, a pause of 1 ms follows each half millisecond of work.
  * Without the pause, clients compete with the snapshot for CPU: with 20,000 operations a second on two cores, half of
  * them waited 1.3 ms instead of 0.3 (measured).
  *
@@ -16,6 +16,11 @@ import type { Throttle } from '../memory/throttle';
 import type { Statistics } from '../statistics';
 
 const SLICE_MS = 0.25;
+/**
+ * With at most so many commands from one pause to the next, a request waits mostly for the slice, which is then shorter.
+ * Under more load the turns are long, and short slices would only delay the snapshot.
+ */
+const LIGHT_LOAD = { commandsMax: 64, sliceMs: 0.08 };
 /** While clients are busy, a pause follows so much work. */
 const WORK_MS = 0.5;
 const PAUSE_MS = 1;
@@ -40,6 +45,7 @@ export class SnapshotRun {
   readonly beganMs: number;
   private readonly snapshot: Snapshot;
   private isOver = false;
+  private sliceMs = LIGHT_LOAD.sliceMs;
   private sliceEndMs = 0;
   /** The count of commands when a pause was last considered. */
   private commandsSeen = 0;
@@ -102,7 +108,7 @@ export class SnapshotRun {
     node.turn.flush();
     const startMs = clock.monotonicMs();
     const isPressed = node.throttle.level !== 'nobody';
-    this.sliceEndMs = startMs + (isPressed ? PRESSED_SLICE_MS : SLICE_MS);
+    this.sliceEndMs = startMs + (isPressed ? PRESSED_SLICE_MS : this.sliceMs);
     snapshot.run(this.isTimeUp);
     const durationMs = clock.monotonicMs() - startMs;
     node.statistics.sawTurn(durationMs);
@@ -118,6 +124,7 @@ export class SnapshotRun {
     if (this.workedMs < WORK_MS) return false;
     const { commands } = this.node.statistics;
     const isBusy = commands !== this.commandsSeen;
+    this.sliceMs = isBusy && commands - this.commandsSeen <= LIGHT_LOAD.commandsMax ? LIGHT_LOAD.sliceMs : SLICE_MS;
     this.commandsSeen = commands;
     this.workedMs = 0;
     return isBusy;
