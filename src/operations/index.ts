@@ -4,6 +4,9 @@
  */
 export { badInput, pack, unpack } from './backup/archive';
 export { backUp } from './backup/back-up';
+export type { Destination } from './backup/destinations/destination';
+export { DirectoryDestination } from './backup/destinations/directory';
+export { DESTINATION_SETTINGS, destinationOf } from './backup/destinations/settings';
 export { snapshotOf } from './backup/fetch-rdb';
 export {
   divisionOf,
@@ -16,6 +19,7 @@ export {
   type Layout,
 } from './backup/layout';
 export { checkRdb, loadRdb, type FileSize } from './backup/load-rdb';
+export { FIRST_BACKUP_SHARE, periodMs, periodRule } from './backup/period';
 export { requirePlainRoom } from './backup/room';
 export { hasKeys, restore, type RestoreContext } from './backup/restore';
 export { findSurvivors } from './backup/survivors';

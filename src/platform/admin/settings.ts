@@ -12,7 +12,7 @@ import {
   type Setting,
 } from '../../base';
 import { TLS_RELOAD_SETTINGS } from '../../net';
-import { DESTINATION_SETTINGS } from './backups/destinations/settings';
+import { DESTINATION_SETTINGS } from '../../operations';
 import { isWebhookUrl, urlsOf } from './webhook';
 
 const { daemonize, logfile, loglevel, pidfile, ...others } = daemonSettings();

@@ -12,7 +12,7 @@ import { pack, notFound } from '../../../src/operations';
 import { adminSettings, type ClusterSpec, type Plan } from '../../../src/platform/admin';
 import { serveHttp } from '../../../src/platform/admin/api/http-server';
 import { checked } from '../../../src/platform/admin/api/inputs';
-import { destinationOf } from '../../../src/platform/admin/backups/destinations/settings';
+import { destinationOf } from '../../../src/operations/backup/destinations/settings';
 import { BackupKeeper } from '../../../src/platform/admin/backups/keeper';
 import { decodeManifest, encodeManifest } from '../../../src/platform/admin/backups/manifest';
 import { BACKUPS, type Backup } from '../../../src/platform/admin/backups/records';

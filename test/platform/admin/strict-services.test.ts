@@ -13,7 +13,7 @@ import { adminSettings } from '../../../src/platform/admin';
 import { Delivery } from '../../../src/platform/admin/alerts/delivery';
 import { MESSAGES } from '../../../src/platform/admin/alerts/messages';
 import type { Receiver } from '../../../src/platform/admin/alerts/receivers';
-import { destinationOf } from '../../../src/platform/admin/backups/destinations/settings';
+import { destinationOf } from '../../../src/operations/backup/destinations/settings';
 import { makeFolder } from '../../harness/folder';
 
 type Answer = [status: number, body: string | Buffer] | 'lost';

@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { S3Client } from '../../../src/platform/admin/backups/destinations/s3-client';
+import { S3Client } from '../../../src/operations/backup/destinations/s3-client';
 import { realWorld } from '../../../src/base';
 import { Child } from '../../harness/child';
 import { makeFolder } from '../../harness/folder';

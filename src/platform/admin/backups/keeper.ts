@@ -3,15 +3,15 @@
  * destination. Starting has a loop of its own, so that a slow destination delays no backup.
  */
 import { HOUR_MS, MINUTE_MS } from '../../../base';
+import { destinationOf, periodMs } from '../../../operations';
 import type { Sample } from '../../../parts/prometheus';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Planner } from '../plans/planner';
 import { startRounds } from '../rounds';
 import { PLANS, TASKS, type TaskEngine } from '../tasks/engine';
 import { isOpen } from '../tasks/machine';
-import { destinationOf } from './destinations/settings';
 import { BACKUPS } from './records';
-import { backupDueAtMs, expiriesOf, periodMs, SCHEDULER } from './schedule';
+import { backupDueAtMs, expiriesOf, SCHEDULER } from './schedule';
 import { checkFiles, deleteBackup, finishRemoval, REMOVALS, scan, verify, type Scan, type Storage } from './storage';
 import { Transfers } from './transfers';
 

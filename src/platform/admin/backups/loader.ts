@@ -12,10 +12,9 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { CacheError, realWorld, replaceFileLater, type World } from '../../../base';
 import type { Client } from '../../../net';
-import { checkRdb, loadRdb, Problem, type FileSize } from '../../../operations';
+import { checkRdb, DirectoryDestination, loadRdb, Problem, type FileSize } from '../../../operations';
 import { connectWith, type Access } from '../clusters/access';
 import type { Platform } from '../platform';
-import { DirectoryDestination } from './destinations/directory';
 import type { Backup } from './records';
 import { pathOf, placeOf } from './storage';
 

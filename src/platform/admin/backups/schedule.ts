@@ -3,7 +3,8 @@
  * the admin neither repeats nor skips one.
  */
 import * as v from 'valibot';
-import { DAY_MS, groupBy, HOUR_MS, MINUTE_MS } from '../../../base';
+import { groupBy } from '../../../base';
+import { FIRST_BACKUP_SHARE, periodMs, periodRule } from '../../../operations';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Store } from '../store';
 import { BACKUPS, type Backup } from './records';
@@ -11,25 +12,10 @@ import { BACKUPS, type Backup } from './records';
 /** The author of scheduled tasks. No account can have this name. */
 export const SCHEDULER = '(schedule)';
 
-const UNIT_MS: Readonly<Record<string, number>> = { m: MINUTE_MS, h: HOUR_MS, d: DAY_MS };
-/** A new cluster gets this part of the interval to be filled before its first backup: an hour, with daily backups. */
-const FIRST_SHARE = 1 / 24;
-
 /** The schema of a field of the spec. @param endless its word for no limit */
 export function period(endless: 'never' | 'forever') {
-  const message = `must be a time such as 30m, 6h or 7d, or ${endless}`;
-  return v.pipe(
-    v.string(message),
-    v.trim(),
-    v.toLowerCase(),
-    v.regex(new RegExp(`^([1-9]\\d{0,3}[mhd]|${endless})$`), message),
-  );
-}
-
-/** Returns null for no limit. */
-export function periodMs(text = ''): number | null {
-  const match = /^(\d+)([mhd])$/.exec(text);
-  return match && Number(match[1]) * UNIT_MS[match[2]];
+  const { message, pattern } = periodRule(endless);
+  return v.pipe(v.string(message), v.trim(), v.toLowerCase(), v.regex(pattern, message));
 }
 
 /** The newest backup of this cluster that is not known to be bad. */
@@ -42,7 +28,7 @@ export function backupDueAtMs(store: Store, cluster: ClusterRecord): number | nu
   const everyMs = periodMs(cluster.spec['backup-every']);
   if (everyMs === null) return null;
   const last = lastBackupOf(store, cluster);
-  return last === undefined ? cluster.createdAtMs + FIRST_SHARE * everyMs : last.createdAtMs + everyMs;
+  return last === undefined ? cluster.createdAtMs + FIRST_BACKUP_SHARE * everyMs : last.createdAtMs + everyMs;
 }
 
 export interface Expiry {

@@ -8,13 +8,11 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import { Problem } from '../../../operations';
+import { destinationOf, Problem, type Destination } from '../../../operations';
 import { NAME_PATTERN } from '../../agent';
 import { CacheError } from '../../../base';
 import type { Platform } from '../platform';
 import { Table } from '../store';
-import type { Destination } from './destinations/destination';
-import { destinationOf } from './destinations/settings';
 import { decodeManifest, encodeManifest, type Manifest } from './manifest';
 import { BACKUPS, type Backup } from './records';
 

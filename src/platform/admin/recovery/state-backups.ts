@@ -8,7 +8,7 @@
  * own installation, so an empty one cannot displace those that it should be restored from.
  */
 import { DAY_MS, MINUTE_MS } from '../../../base';
-import { notFound, Problem } from '../../../operations';
+import { destinationOf, notFound, Problem, type Destination } from '../../../operations';
 import type { Sample } from '../../../parts/prometheus';
 import { ACCOUNTS, TOKENS, type Account, type Token } from '../access/accounts';
 import type { Audit } from '../access/audit';
@@ -17,8 +17,6 @@ import { ANNOUNCEMENTS } from '../addresses/records';
 import { ALERTS } from '../alerts/records';
 import { ANALYSES } from '../analyses/records';
 import type { Handlers } from '../api/routes';
-import type { Destination } from '../backups/destinations/destination';
-import { destinationOf } from '../backups/destinations/settings';
 import { BACKUPS } from '../backups/records';
 import { REMOVALS } from '../backups/storage';
 import { CLUSTERS } from '../clusters/records';

@@ -6,7 +6,7 @@
  * when the file is written again or removed.
  */
 import { createHash } from 'node:crypto';
-import { CacheError, MIB, type Pieces, type Saved } from '../../../../base';
+import { CacheError, MIB, type Pieces, type Saved } from '../../../base';
 import type { Destination } from './destination';
 import { RANGE_NOT_SATISFIABLE, textsOf, type S3Client } from './s3-client';
 

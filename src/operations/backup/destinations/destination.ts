@@ -1,10 +1,10 @@
 /**
  * Destination: where backups are kept, a directory or a bucket of S3.
  *
- * A path has parts with `/` between them, such as `backups/4be1/manifest.json`. The admin makes all paths; none comes
+ * A path has parts with `/` between them, such as `backups/4be1/manifest.json`. Our programs make all paths; none comes
  * from a request unchecked. A file is there as a whole or not at all. Every failure is a CacheError without secrets.
  */
-import type { Pieces, Saved } from '../../../../base';
+import type { Pieces, Saved } from '../../../base';
 
 export interface Destination {
   /** The directory or the URL, for people. */

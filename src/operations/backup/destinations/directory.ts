@@ -2,13 +2,13 @@
  * A destination that is a directory, usually a mounted disk of another machine.
  *
  * The directory itself is never created: if it is missing, its disk is probably not mounted, and backups would land on
- * the admin's own disk without anybody noticing.
+ * the machine's own disk without anybody noticing.
  */
 import { createReadStream } from 'node:fs';
 import { access, mkdir, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { fileFailed, MIB, replaceFileLater, type Files, type Pieces, type Saved } from '../../../../base';
+import { fileFailed, MIB, replaceFileLater, type Files, type Pieces, type Saved } from '../../../base';
 import type { Destination } from './destination';
 
 export class DirectoryDestination implements Destination {

@@ -13,8 +13,10 @@ import {
   secret,
   systemReason,
   text,
-} from '../../../../base';
-import type { Platform } from '../../platform';
+  type Settings,
+  type withSecretFiles,
+  type World,
+} from '../../../base';
 import type { Destination } from './destination';
 import { DirectoryDestination } from './directory';
 import { S3Destination } from './s3';
@@ -46,8 +48,13 @@ export const DESTINATION_SETTINGS = {
   }),
 } as const;
 
+/** Paths are relative to `dir`. */
+export type DestinationSettings = Settings<
+  ReturnType<typeof withSecretFiles<typeof DESTINATION_SETTINGS>>
+>['values'] & { readonly dir: string };
+
 /** Contacts nothing. Errors do not repeat a URL, which may have a password. @throws CacheError BAD_SETTING */
-export function destinationOf({ settings, world }: Pick<Platform, 'settings' | 'world'>): Destination {
+export function destinationOf({ settings, world }: { settings: DestinationSettings; world: World }): Destination {
   const given = settings['backup-destination'];
   if (!/^\w{2,}:/.test(given)) return new DirectoryDestination(world.files, resolve(settings.dir, given));
   const [, name, folder] = S3_URL.exec(given) ?? refuse('backup-destination must be a directory or s3://bucket/prefix');

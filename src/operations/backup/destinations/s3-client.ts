@@ -6,9 +6,9 @@
  */
 import { createHash, createHmac, subtle } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import { backOffMs, CacheError, collect, MIB, pause, type World } from '../../../../base';
-import { timeText } from '../../../../parts/documents';
-import { httpResponse } from '../../../../net';
+import { backOffMs, CacheError, collect, MIB, pause, type World } from '../../../base';
+import { timeText } from '../../../parts/documents';
+import { httpResponse } from '../../../net';
 
 export interface Bucket {
   readonly endpoint: URL;
