@@ -18,6 +18,7 @@ const programs = {
   ...Object.fromEntries(Object.keys(manifest.bin).map((name) => [`bin/${name}`, `bin/${name}.ts`])),
   'bin/cluster/end-with-parent': 'src/programs/local/end-with-parent.ts',
   'bin/cluster/reaper': 'src/programs/local/reaper.ts',
+  'bin/cluster/backup-taker': 'src/programs/machine/backup-taker.ts',
   'bin/admin/loader': 'src/programs/daemon/backup-loader.ts',
   'bin/agent/balancer': 'src/programs/daemon/balancer/balancer.ts',
 };

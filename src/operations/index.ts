@@ -6,7 +6,8 @@ export { badInput, pack, unpack } from './backup/archive';
 export { backUp } from './backup/back-up';
 export type { Destination } from './backup/destinations/destination';
 export { DirectoryDestination } from './backup/destinations/directory';
-export { DESTINATION_SETTINGS, destinationOf } from './backup/destinations/settings';
+export { DESTINATION_SETTINGS, destinationOf, type DestinationSettings } from './backup/destinations/settings';
+export { dumpOf, Dumps } from './backup/dumps';
 export { snapshotOf } from './backup/fetch-rdb';
 export {
   divisionOf,
@@ -22,6 +23,7 @@ export { checkRdb, loadRdb, type FileSize } from './backup/load-rdb';
 export { FIRST_BACKUP_SHARE, periodMs, periodRule } from './backup/period';
 export { requirePlainRoom } from './backup/room';
 export { hasKeys, restore, type RestoreContext } from './backup/restore';
+export { restoreControlSettings, setupIn, type Setup } from './backup/setup';
 export { findSurvivors } from './backup/survivors';
 export type { OperationContext } from './context';
 export { Caller, patientClient, type CallerOptions } from './control/caller';

@@ -5,5 +5,5 @@ export { csvOf, csvOfTable } from './csv';
 export type { Cell, Column, Document, Fact, Section } from './document';
 export { htmlOf } from './html';
 export { tableOf, type ColumnOf } from './table';
-export { timeText } from './time-text';
+export { parseTime, timeText } from './time-text';
 export { bytesText, cellText, countText, durationText, percentText, printable, type Unit } from './units';

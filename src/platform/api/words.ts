@@ -98,6 +98,7 @@ export const CONTROL_WORDS = {
   // These two talk to data nodes and proxies, and their argument is a file.
   dump: (args) => [...args],
   restore: (args) => [...args],
+  dumps: () => [],
   raw: (words) => [...words],
 } satisfies Record<string, Words>;
 

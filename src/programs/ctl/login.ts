@@ -3,7 +3,7 @@
  */
 import { realTimers, Settings } from '../../base';
 import { addressText, clientTls, listenerSettings, type Address, type TlsContext } from '../../net';
-import type { CallerOptions } from '../../operations';
+import type { CallerOptions, DestinationSettings } from '../../operations';
 
 export type TcpAddress = Extract<Address, { port: number }>;
 
@@ -22,6 +22,8 @@ export interface ConfigLogin extends TlsFlags {
   readonly proxy?: TcpAddress & { readonly password: string; readonly path?: string };
   /** The directory of that machine. */
   readonly directory?: string;
+  /** Where that machine keeps its scheduled backups. */
+  readonly backups?: DestinationSettings;
 }
 
 export function callerOptions(login: ConfigLogin, timeoutMs: number): CallerOptions {

@@ -12,6 +12,7 @@ import { JsonFields, KIB } from '../../base';
 import { httpRequest } from '../../net';
 import type { ConfigSeat, Host } from '../../operations/machines/layout';
 import type { NodeTls } from '../../platform/agent';
+import type { BackupState } from './backups';
 import { acceptedOf, cardTokenOf, tlsOf, type Keys } from './credentials';
 
 export interface Card extends Host {
@@ -28,6 +29,8 @@ export interface Card extends Host {
   /** The fingerprints of the keys that any of its daemons may use, and of those that all of them accept. */
   readonly uses: readonly string[];
   readonly accepts: readonly string[];
+  /** It is missing if the machine takes no backups. */
+  readonly backup?: BackupState;
 }
 
 /** A machine that has given no card. `isForeign`: it has answered, but with other credentials or under another name. */
@@ -129,6 +132,7 @@ export class Cards {
 
 function parseCard(text: string): Card {
   const fields = JsonFields.parse(text, 'its answer');
+  const backup = fields.has('backup') && fields.fields('backup');
   return {
     host: fields.text('host'),
     zone: fields.text('zone'),
@@ -143,5 +147,12 @@ function parseCard(text: string): Card {
     groups: fields.numbers('groups'),
     uses: fields.texts('uses'),
     accepts: fields.texts('accepts'),
+    ...(backup && {
+      backup: {
+        lastMs: backup.number('lastMs'),
+        failedAtMs: backup.number('failedAtMs'),
+        isTaking: backup.any('isTaking') === true,
+      },
+    }),
   };
 }

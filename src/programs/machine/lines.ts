@@ -41,7 +41,7 @@ export async function checkLines(
   return { ...entrance, files };
 }
 
-function checkedFile(option: string, path: string): string {
+export function checkedFile(option: string, path: string): string {
   if (!isAbsolute(path)) refuse(`${option} '${path}': give an absolute path, because each daemon has its own folder`);
   try {
     accessSync(path, constants.R_OK);

@@ -6,10 +6,11 @@ import type { MachineLogin } from '../ctl/machine-login';
 import { applicationPasswordOf, internalPasswordOf } from './credentials';
 import { AUTHORITIES_FILE } from './daemons';
 import type { MachineRecord } from './record';
+import { destinationSettingsOf } from './settings';
 import type { Site } from './site';
 
 export function loginOf(site: Site, { configs, isRecovering, keys }: MachineRecord, outage: string): MachineLogin {
-  const { host, localAddress, plainPort, ports, proxySocket, tlsPort } = site;
+  const { host, localAddress, options, plainPort, ports, proxySocket, tlsPort } = site;
   const password = internalPasswordOf(keys.used);
   const others = configs.map((seat) => seat.host).filter((other) => other !== host);
   const servers = others.length < configs.length ? [localAddress, ...others] : others;
@@ -24,6 +25,7 @@ export function loginOf(site: Site, { configs, isRecovering, keys }: MachineReco
       ...(proxySocket !== null && { path: proxySocket }),
     },
     application: { host, port: plainPort || tlsPort, tlsPort, password: applicationPasswordOf(keys.used) },
+    ...(options['backup-destination'] !== '' && { backups: destinationSettingsOf(options) }),
     ...(outage !== '' && { outage }),
     ...(isRecovering === true && { isRecovering }),
   };

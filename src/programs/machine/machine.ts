@@ -11,6 +11,7 @@
 import { join } from 'node:path';
 import { pause, sleep, VERSION, type World } from '../../base';
 import type { Caller, ChangeRequest, ConfigClient } from '../../operations';
+import { periodMs } from '../../operations/backup/period';
 import { isRefusal } from '../../operations/control/refusal';
 import { readFacts, type Facts } from '../../operations/machines/facts';
 import { firstHostOf, on, type Layout } from '../../operations/machines/layout';
@@ -23,6 +24,8 @@ import { clusterCan } from '../../slots';
 import { RECOVERY_REQUEST, writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
 import { applicationUserOf, passwordRule, urlOf } from '../ctl/url';
 import { admit, firstKeysOf, foundingOf, keysAfterAbsence } from './admission';
+import type { BackupJob, BackupOutcome } from './backup-job';
+import { Backups } from './backups';
 import type { Card, Cards } from './cards';
 import { acceptedOf, applicationPasswordOf, crossSigned, fingerprintOf, type Keys } from './credentials';
 import { Daemons } from './daemons';
@@ -50,6 +53,7 @@ export interface Surroundings {
   readKey(): string;
   readMemory(): { totalBytes: number; availableBytes: number };
   connect(login: MachineLogin, tls: NodeTls): Connection;
+  readonly runBackupJob: (job: BackupJob) => Promise<BackupOutcome>;
   /** Is called when applications can connect, and after a change of the secret. */
   printUrl(url: string): void;
 }
@@ -68,6 +72,8 @@ const FIRST_ADDED_ID = 1000;
 const ADDED_IDS = 90_000;
 
 export class Machine {
+  /** It is null without a schedule. */
+  readonly backups: Backups | null;
   private readonly cards: Surroundings['cards'];
   private readonly daemons: Daemons;
   private readonly troubles: Troubles;
@@ -104,6 +110,8 @@ export class Machine {
     this.daemons = new Daemons(world, site, surroundings.processes);
     this.troubles = new Troubles(world);
     this.review = new Review(site, this.troubles);
+    const hasSchedule = site.options['backup-destination'] !== '' && periodMs(site.options['backup-every']) !== null;
+    this.backups = hasSchedule ? new Backups(world, site, surroundings.runBackupJob) : null;
   }
 
   /** Resolves after `stop`, when all daemons have ended. Rejects with BAD_SETTING if the machine does not fit the others. */
@@ -172,6 +180,7 @@ export class Machine {
       configs,
       dataBytes: site.dataBytes,
       groups: this.daemons.groups,
+      ...(this.backups && { backup: this.backups.state }),
       uses: [keys.used, settledKeys.used].map(fingerprintOf),
       accepts: acceptedOf(keys)
         .filter((key) => acceptedOf(settledKeys).includes(key))
@@ -241,6 +250,7 @@ export class Machine {
     if (this.ended.signal.aborted) return;
     // Without the cards of all founders, the machines would place the first groups differently.
     if (!facts.isFormed && layout.hosts.length < this.record!.peers.length) return;
+    if (facts.isFormed && facts.hosts.includes(site.host)) this.backups?.step(facts, all, this.troubles);
     const plan = planOf(layout);
     await this.placeDaemons(facts, layout, plan);
     await this.enlist(facts, layout);
@@ -249,6 +259,7 @@ export class Machine {
     this.applyRecord();
     this.review.ofMemory(layout, daemons.promisedBytes, this.surroundings.readMemory());
     this.review.ofCluster(facts, layout, plan, this.record!, missing);
+    this.review.ofBackups(all);
     await this.changeCluster(facts, layout, plan);
   }
 

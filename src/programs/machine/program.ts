@@ -23,6 +23,7 @@ import { trimWhenIdle } from '../daemon/idle-memory';
 import { makeLog } from '../daemon/log';
 import { tuneV8 } from '../daemon/node-flags';
 import { firstKeysOf } from './admission';
+import { runBackupJob } from './backup-job';
 import { Cards } from './cards';
 import { readKey } from './credentials';
 import { Machine, type Surroundings } from './machine';
@@ -129,8 +130,9 @@ function surroundingsOf(world: World, site: Site): Surroundings {
       const logins = servers.map((server) => ({ ...server, ...access, name: `${server.host}:${server.port}` }));
       return new Caller({ timers: world.timers, servers: logins, timeoutMs: CALL_MS_MAX, asksOnce: true });
     },
-    // More people may read a log than may use the cache.
     readMemory,
+    runBackupJob,
+    // More people may read a log than may use the cache.
     printUrl: (url) => world.log('notice', `Ready: ${withoutCredentials(url)} ('cachectl url' shows the password)`),
   };
 }

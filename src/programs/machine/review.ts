@@ -8,7 +8,7 @@ import { wantedLayoutOf, type Facts } from '../../operations/machines/facts';
 import { firstHostOf, on, type Layout } from '../../operations/machines/layout';
 import type { Plan } from '../../operations/machines/placement';
 import { bytesText } from '../../parts/documents';
-import type { NoCard } from './cards';
+import type { Card, NoCard } from './cards';
 import type { MachineRecord } from './record';
 import { memoryTroubles, placementNotes, placementTroubles, replicaTroubles } from './self-check';
 import type { Site } from './site';
@@ -54,6 +54,13 @@ export class Review {
     const basis = JSON.stringify([wanted?.hosts, facts.groups, facts.replicas, facts.draining, replaced]);
     if (basis !== this.capacity.basis) this.capacity = { basis, notes: wanted ? capacityNotes(wanted, replaced) : [] };
     this.notes = [...placementNotes(layout), ...this.capacity.notes];
+  }
+
+  /** This is only a note, because the machines get their flags one after the other. */
+  ofBackups(cards: readonly Card[]): void {
+    const { host } = this.site;
+    if (on(cards, host)[0].backup === undefined && cards.some(({ backup }) => backup !== undefined))
+      this.notes = [...this.notes!, `${host} takes no backups. Give it the --backup flags of the other machines.`];
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * The settings of `slotcache node`, and the ports that follow from them.
  */
-import { resolve } from 'node:path';
+import { isAbsolute, resolve } from 'node:path';
 import {
   assignmentLine,
   CacheError,
@@ -14,10 +14,13 @@ import {
   settingsFromDisk,
   shownWord,
   text,
+  withSecretFiles,
   yesNo,
   type CommandLine,
   type Directives,
 } from '../../base';
+import { DESTINATION_SETTINGS, type DestinationSettings } from '../../operations/backup/destinations/settings';
+import { periodRule } from '../../operations/backup/period';
 import { GROUPS_MAX, isZone } from '../../slots';
 import { USUAL_DIRECTORY } from '../ctl/machine-login';
 
@@ -39,6 +42,11 @@ function peersFault(peers: readonly string[]): string | null {
   if (peers.length > PEERS_MAX) return 'name three or five machines; further ones join with the same line';
   if (new Set(peers.map((peer) => peer.toLowerCase())).size < peers.length) return 'a machine is named twice';
   return peers.map(nameFault).find((fault) => fault !== null) ?? null;
+}
+
+function period(initial: string, endless: 'never' | 'forever', does: string) {
+  const { message, pattern } = periodRule(endless);
+  return text(initial, { check: (given) => (pattern.test(given) ? null : message), does });
 }
 
 const { loglevel, 'log-format': logFormat } = daemonSettings();
@@ -89,6 +97,14 @@ const table = {
   'replace-after': integer(60, {
     does: 'Seconds after which the daemons of a silent machine are rebuilt on the others; 0 for never.',
   }),
+  'backup-every': period('1d', 'never', 'Time between two backups, such as `30m`, `6h` or `1d`; or `never`.'),
+  'backup-keep': period('7d', 'forever', 'How long a backup is kept, or `forever`. The newest one always stays.'),
+  ...withSecretFiles(DESTINATION_SETTINGS),
+  'backup-destination': text('', {
+    check: (given) =>
+      /^(s3:|$)/.test(given) || isAbsolute(given) ? null : 'must be an absolute path or s3://bucket/prefix',
+    does: 'Where scheduled backups go: a directory that all machines share, or `s3://bucket/prefix`. Empty: none are made.',
+  }),
   loglevel,
   'log-format': logFormat,
 } as const;
@@ -126,6 +142,9 @@ export function readOptions(commandLine: CommandLine): MachineOptions {
   if (peers.length === 0) refuse('--peers is missing: name the first three machines, as in --peers a,b,c');
   if (values['secret-file'] === '')
     refuse("--secret-file is missing: make one with 'openssl rand -hex 32', and copy it to each machine");
+  const stray = Object.keys(table).find((name) => name.startsWith('backup-') && settings.sourceOf(name) !== 'default');
+  if (settings.sourceOf('backup-destination') === 'default' && stray !== undefined)
+    refuse(`--${stray} needs --backup-destination`);
   const replicas = settings.sourceOf('replicas') === 'default' && peers.length === 1 ? 0 : values.replicas;
   if (replicas >= peers.length) refuse(`${replicas} replicas need ${replicas + 1} machines in --peers`);
   return {
@@ -138,6 +157,12 @@ export function readOptions(commandLine: CommandLine): MachineOptions {
     wantsNoReplicas: values.replicas === 0,
     lines,
   };
+}
+
+export function destinationSettingsOf(options: MachineOptions): DestinationSettings {
+  return Object.fromEntries(
+    Object.entries(options).filter(([name]) => /^(backup-|dir$)/.test(name)),
+  ) as DestinationSettings;
 }
 
 export function lineText([name, ...words]: Line): string {

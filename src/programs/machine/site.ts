@@ -8,12 +8,13 @@ import { once } from 'node:events';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
-import { formatMemory, GIB, memoryLimitBytes, MIB, realFiles, systemReason } from '../../base';
+import { formatMemory, GIB, memoryLimitBytes, MIB, realFiles, realWorld, systemReason } from '../../base';
 import { isLoopback } from '../../net';
+import { destinationOf } from '../../operations/backup/destinations/settings';
 import { NODE_BYTES_MIN } from '../../operations/machines/memory';
 import { freePort, portOwner } from '../local/ports';
 import { readKey, weaknessOf } from './credentials';
-import { checkLines, type Entrance } from './lines';
+import { checkedFile, checkLines, type Entrance } from './lines';
 import { readRecord, type MachineRecord } from './record';
 import { portsOf, refuse, type MachineOptions, type Ports } from './settings';
 
@@ -78,6 +79,7 @@ export async function examineSite(options: MachineOptions): Promise<Site> {
     options,
     ports,
     ...given,
+    files: [...given.files, ...checkBackupFiles(options)],
     proxySocket: given.plainPort === 0 ? socketOf(options) : null,
     cores: availableParallelism() / sharers,
     host,
@@ -110,6 +112,14 @@ async function tlsNamesOf(options: MachineOptions, host: string, record: Machine
     ...options['tls-names'],
   ];
   return [...new Set(names)].filter((name) => name !== '' && !name.includes(':'));
+}
+
+/** A destination that cannot be reached becomes a finding, because it must not keep the machine from serving. */
+function checkBackupFiles(options: MachineOptions): string[] {
+  destinationOf({ settings: options, world: realWorld() });
+  return Object.entries(options).flatMap(([name, path]) =>
+    /^backup-.*-file$/.test(name) && path !== '' ? checkedFile(`--${name}`, path as string) : [],
+  );
 }
 
 function socketOf({ dir, lines }: MachineOptions): string {

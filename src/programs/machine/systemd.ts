@@ -19,7 +19,7 @@ import {
 } from 'node:fs';
 import { Agent } from 'node:https';
 import { isIPv6 } from 'node:net';
-import { dirname, join } from 'node:path';
+import { dirname, isAbsolute, join } from 'node:path';
 import { realTimers, sleep, type CommandLine } from '../../base';
 import { httpRequest } from '../../net';
 import { SERVICE_SETTINGS } from '../ctl/machine-login';
@@ -64,6 +64,11 @@ export async function installService(commandLine: CommandLine, options: MachineO
         `the user ${USER} cannot read ${path}. Run 'chgrp ${USER} ${path}; chmod g+r ${path}', and check its folders`,
       );
   }
+  const backups = [options['backup-destination']].filter((path) => isAbsolute(path));
+  for (const path of backups) {
+    if (spawnSync('runuser', ['-u', USER, '--', 'test', '-d', path, '-a', '-w', path]).status === 1)
+      refuse(`the user ${USER} cannot write to ${path}. Mount that directory, and run 'chown ${USER} ${path}'`);
+  }
   // The umask of root must not keep the service out of the new folders.
   process.umask(0o022);
   mkdirSync(dir, { recursive: true });
@@ -83,8 +88,9 @@ export async function installService(commandLine: CommandLine, options: MachineO
     chownSync(path, 0, group);
     chmodSync(path, 0o640);
   }
-  writeUnit(SERVICE, program, [SERVICE_SETTINGS], dir);
-  writeUnit(DAEMONS_SERVICE, program, ['stop-daemons', dir], dir);
+  // With a hyphen, the service also starts while that path is missing.
+  writeUnit(SERVICE, program, [SERVICE_SETTINGS], [dir, ...backups.map((path) => `-${path}`)]);
+  writeUnit(DAEMONS_SERVICE, program, ['stop-daemons', dir], [dir]);
   run('systemctl', 'daemon-reload');
   run('systemctl', 'enable', SERVICE);
   run('systemctl', 'restart', SERVICE);
@@ -95,11 +101,11 @@ export async function installService(commandLine: CommandLine, options: MachineO
   console.log("When all peers run, 'cachectl url' prints the URL for applications.");
 }
 
-function writeUnit(name: string, program: string, words: readonly string[], dir: string): void {
+function writeUnit(name: string, program: string, words: readonly string[], writable: readonly string[]): void {
   const command = [process.execPath, program, 'node', ...words].map((word) => quoted(word).replaceAll('$', '$$$$'));
   const unit = readFileSync(join(dirname(program), '../../deploy/systemd', name), 'utf8')
     .replace(/(?<=^Exec\w+=).*/m, () => command.join(' '))
-    .replace(/(?<=^ReadWritePaths=).*/m, () => quoted(dir));
+    .replace(/(?<=^ReadWritePaths=).*/m, () => writable.map(quoted).join(' '));
   writeFileSync(join(UNITS, name), unit);
 }
 

@@ -19,16 +19,18 @@ import {
   backUp,
   badInput,
   checkRdb,
+  destinationOf,
+  dumpOf,
+  Dumps,
   findSurvivors,
   hasKeys,
-  layoutOf,
   loadRdb,
   logIn,
-  pack,
   Problem,
   readManifest,
   requirePlainRoom,
   restore,
+  setupIn,
   snapshotOf,
   STANDALONE_LAYOUT,
   unpack,
@@ -36,12 +38,15 @@ import {
   type Layout,
   type NodeLogin,
   type RestoreContext,
+  type Setup,
 } from '../../../operations';
 import { isAddress } from '../../../parts/views';
 import { EXIT, Failure } from '../failure';
 import { tlsOf, type ConfigLogin, type TcpAddress } from '../login';
 import { countText } from '../move-texts';
+import { textOf } from '../present';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { restoreLayout, restoreSettings, restoreUsers } from './setup';
 
 interface Input {
   readonly name: string;
@@ -50,6 +55,7 @@ interface Input {
 
 interface Unpacked {
   layout: Layout;
+  setup: Setup | null;
   readonly files: (FileSize & { path: string; sha256: string; skipsUnknownKeys: boolean })[];
 }
 
@@ -76,18 +82,13 @@ export async function dump(context: VerbContext, path: string | undefined, optio
     }));
     return { snapshots, view };
   };
-  const { snapshots, view } =
+  const sources =
     (standalone ?? survivor) === undefined
       ? await backUp({ ...operation, loginAt, prefersReplicas: false })
       : await withoutConfigs();
-  async function* files(): AsyncIterable<Pieces> {
-    yield [Buffer.from(JSON.stringify(view === null ? STANDALONE_LAYOUT : layoutOf(view)))];
-    for await (const { member, pieces } of snapshots) {
-      context.say(`reading ${member}`);
-      yield pieces;
-    }
-  }
-  await save(pack(files())).catch(askForPassword('the data nodes', '--server-password-file'));
+  await save(dumpOf(sources, (line) => context.say(line))).catch(
+    askForPassword('the data nodes', '--server-password-file'),
+  );
   context.say('the dump is complete');
 }
 
@@ -108,10 +109,7 @@ export async function restoreFiles(
   paths: readonly string[],
   options: VerbOptions,
 ): Promise<void> {
-  const inputs: Input[] = paths.map((name) => ({ name, read: () => createReadStream(name) }));
-  if (inputs.length === 0 && context.pipes?.read) inputs.push({ name: 'standard input', read: context.pipes.read });
-  if (inputs.length === 0)
-    throw new Failure(EXIT.usage, 'name a file, or redirect the input (kubectl exec: -i without -t)');
+  const inputs = await inputsOf(context, paths, valuesOf(options).backup);
   const target = await targetOf(context, options);
   const { connect, report, signal, world } = target;
   const flushes = options.flush === true;
@@ -125,7 +123,16 @@ export async function restoreFiles(
     throw new Failure(EXIT.refused, `a restore needs a folder in ${tmpdir()}: ${systemReason(error)}; set TMPDIR`);
   });
   try {
-    const { files, layout } = await unpackInto(world, directory, inputs, options.skipUnknownKeys === true);
+    const { files, layout, setup } = await unpackInto(world, directory, inputs, options.skipUnknownKeys === true);
+    const withSettings = options.withSettings === true;
+    if (withSettings && (setup === null || target.control === null))
+      throw new Failure(
+        EXIT.usage,
+        '--with-settings needs a cluster, and a dump that has settings; nothing was restored',
+      );
+    // An application may have begun to write while the backup was unpacked.
+    if (withSettings) await restoreLayout(context.control, layout, await hasKeys(target));
+    const refused = withSettings ? await restoreSettings(context.control, setup!) : [];
     const set = target.control === null ? 'CONFIG SET' : 'cachectl settings set';
     if (options.force !== true)
       await requirePlainRoom(target, files, () => `run '${set} value-compression yes' first, or give --force`);
@@ -139,10 +146,42 @@ export async function restoreFiles(
     };
     const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
     const evictions = restored.evicted > 0 ? `; ${countText(restored.evicted)} keys were evicted` : '';
-    context.show(restored, `restored ${countText(restored.keys)} keys${evictions}`);
+    if (withSettings) await restoreUsers(context.control, setup!);
+    else if (options.backup !== undefined) context.say('users and settings stay as they are; see --with-settings');
+    const more = withSettings ? ', with users and settings' : '';
+    context.show(restored, `restored ${countText(restored.keys)} keys${more}${evictions}`);
+    if (refused.length > 0) throw new Failure(EXIT.refused, ['these settings were left out:', ...refused].join('\n  '));
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+async function inputsOf(context: VerbContext, paths: readonly string[], backup: string | undefined): Promise<Input[]> {
+  if (backup !== undefined) {
+    if (paths.length > 0) throw new Failure(EXIT.usage, 'give either files or --backup');
+    const dumps = dumpsOf(context);
+    const { name } = await dumps.find(backup);
+    context.say(`reading ${name}`);
+    return [{ name, read: () => dumps.read(name) }];
+  }
+  if (paths.length > 0) return paths.map((name) => ({ name, read: () => createReadStream(name) }));
+  if (context.pipes?.read) return [{ name: 'standard input', read: context.pipes.read }];
+  throw new Failure(EXIT.usage, 'name a file, or redirect the input (kubectl exec: -i without -t)');
+}
+
+export async function listDumps(context: VerbContext): Promise<void> {
+  const dumps = dumpsOf(context);
+  const rows = [];
+  for await (const { atMs, cluster, name } of dumps.list()) rows.push({ name, 'at-ms': atMs, cluster });
+  context.show(rows, rows.length === 0 ? `${dumps.destination.name} has no backup yet` : textOf(rows));
+}
+
+function dumpsOf(context: VerbContext): Dumps {
+  const { backups: settings } = loginOf(context);
+  if (settings === undefined)
+    throw new Failure(EXIT.usage, "this needs a machine on which 'slotcache node' has a --backup-destination");
+  const operation = operationOf(context);
+  return new Dumps(destinationOf({ settings, world: operation.world }), operation);
 }
 
 /** Stays with a proxy until it refuses a connection. */
@@ -172,7 +211,7 @@ async function unpackInto(
   inputs: readonly Input[],
   skipsUnknownKeys: boolean,
 ): Promise<Unpacked> {
-  const unpacked: Unpacked = { layout: STANDALONE_LAYOUT, files: [] };
+  const unpacked: Unpacked = { layout: STANDALONE_LAYOUT, setup: null, files: [] };
   const keep = async (pieces: Pieces): Promise<void> => {
     const path = join(directory, String(unpacked.files.length));
     const { sha256 } = await replaceFileLater(world.files, path, pieces);
@@ -188,8 +227,13 @@ async function unpackInto(
       if (magic.startsWith('\x1f\x8b')) throw badInput('is compressed; unpack it with gunzip');
       if (inputs.length > 1) throw badInput('is not an RDB file, and a dump must be restored alone');
       for await (const pieces of unpack(all)) {
-        if (unpacked.layout === STANDALONE_LAYOUT) unpacked.layout = (await readManifest(pieces)).layout;
-        else await keep(pieces);
+        if (unpacked.layout !== STANDALONE_LAYOUT) {
+          await keep(pieces);
+          continue;
+        }
+        const { fields, layout } = await readManifest(pieces);
+        unpacked.layout = layout;
+        unpacked.setup = setupIn(fields);
       }
       if (unpacked.files.length === 0) throw badInput('has no data');
     } catch (error) {

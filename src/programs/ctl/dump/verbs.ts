@@ -10,7 +10,7 @@ import { change, read, type Verb } from '../verb';
 const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password'] as const;
 
 export const DUMP_VERBS: readonly Verb[] = [
-  read('dump', '[file]', 'back up the keys and functions of all groups, to a file or standard output', {
+  read('dump', '[file]', 'back up the keys, functions, users and settings, to a file or standard output', {
     options: [
       [
         '--server-password-file <file>',
@@ -24,8 +24,13 @@ export const DUMP_VERBS: readonly Verb[] = [
     ],
     steps: async (context, [path], options) => (await import('./steps')).dump(context, path, options).catch(fail),
   }),
+  read('dumps', '', 'on a machine of slotcache node: list the scheduled backups, newest first', {
+    steps: async (context) => (await import('./steps')).listDumps(context).catch(fail),
+  }),
   change('restore', '[files...]', 'load a dump or RDB files, or one from standard input, into a cluster of any shape', {
     options: [
+      ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
+      ['--with-settings', 'also restore users, settings, slot rules and database modes'],
       ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
       ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
       ['--replace', 'even if the cluster has keys; those with the same names are replaced'],

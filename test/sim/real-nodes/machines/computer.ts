@@ -89,6 +89,7 @@ export class Computer {
       readKey: () => this.key ?? missingFile(),
       connect: (login) => connect(host, login),
       readMemory: () => ({ totalBytes: this.dataBytes, availableBytes: this.hasGreedyProgram ? 0 : this.dataBytes }),
+      runBackupJob: () => Promise.reject(new Error('no backups are simulated')),
       printUrl: () => undefined,
     });
     const ended = machine.run().then(

@@ -3,7 +3,7 @@
  */
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { backUp, layoutOf, notFound, requirePlainRoom, restore } from '../../../../operations';
+import { backUp, layoutOf, notFound, requirePlainRoom, restore, restoreControlSettings } from '../../../../operations';
 import { connectorOf, loadInProcess, type LoadJob } from '../../backups/loader';
 import { BACKUPS, type Backup } from '../../backups/records';
 import {
@@ -113,7 +113,7 @@ async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
   const { commonSettings = {}, spec } = job.backup;
   const users = await usersIn(platform, job.backup);
   const proxies = nodesOf(cluster, 'proxy');
-  await restoreControlSettings(context, job.backup);
+  await restoreControlSettings(control, job.backup.controlSettings);
   if (job.backup.isCompressed !== false)
     await checkFiles(
       context,
@@ -126,17 +126,6 @@ async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
     if (cluster.spec.settings[name] === spec.settings[name])
       await control.ask(proxies[0], ['CONFIG', 'SET', name, value]);
   await restoreUsers(context, users);
-}
-
-/** Goes by the names that this release knows, in its order, in which `lease-ms` follows the setting that changes it. */
-async function restoreControlSettings(context: StepContext, { controlSettings = {} }: Backup): Promise<void> {
-  const read = () => context.control.read('SETTINGS');
-  let present = await read();
-  for (const name of Object.keys(present)) {
-    if ((controlSettings[name] ?? present[name]) === present[name]) continue;
-    await context.change('SET', name, controlSettings[name]);
-    present = await read();
-  }
 }
 
 function jobOf(context: StepContext, id: string): LoadJob {
