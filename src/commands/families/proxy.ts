@@ -72,6 +72,12 @@ export const PROXY_COMMANDS = {
     'OK',
     'Sets whether this client reads only from replicas that have its writes.',
   ),
+  'PROXY READY': declare(
+    '',
+    'OK',
+    'Fails unless a load balancer should send clients here. It needs no password.',
+    'no_auth no_multi',
+  ),
   'PROXY SLOTSTATS': declare('', 'map', 'Returns the number of commands for each slot so far.', 'admin'),
   'PROXY SLOWLOG': declare('[count]', 'map[]', 'Lists slow commands, with the time of each stage.', 'admin'),
   'SENTINEL GET-MASTER-ADDR-BY-NAME': declare(

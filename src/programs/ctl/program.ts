@@ -25,6 +25,7 @@ import type { AdminContext, PlatformVerb } from './platform/verb';
 import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
 import { fitTables, textOf, withChoicesListed } from './present';
 import type { Terminal } from './terminal';
+import type { Wishes } from './url';
 import type { VerbContext, Verb, VerbOptions } from './verb';
 import { VERBS } from './verbs';
 
@@ -132,13 +133,13 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
       'on a machine of slotcache node: wait until the cluster serves, and print the URL for applications; with --tls, that of the TLS port',
     )
     .option('--only', 'end all other passwords of the user default, such as that of a former secret')
-    .action(async ({ only }: { only?: boolean }, command: Command) => {
-      const common = command.optsWithGlobals<CommonOptions>();
-      const limitMs = (common.timeout ?? LONG_TIMEOUT_SECONDS) * 1000;
-      const url = await (
-        await import('./url')
-      ).awaitUrl(common.nodeDir, limitMs, { isOnly: only === true, wantsTls: common.tls === true });
-      outputOf(terminal, common).show({ url }, url);
+    .option('--sentinel', 'print what a client in Sentinel mode needs, as variables for its environment')
+    .addOption(new Option('--haproxy', 'print a whole configuration for HAProxy').conflicts('sentinel'))
+    .action(async (_, command: Command) => {
+      const options = command.optsWithGlobals<CommonOptions & Wishes>();
+      const limitMs = (options.timeout ?? LONG_TIMEOUT_SECONDS) * 1000;
+      const { text, value } = await (await import('./url')).awaitUrl(options.nodeDir, limitMs, options);
+      outputOf(terminal, options).show(value, text);
     });
   program
     .command('completion')

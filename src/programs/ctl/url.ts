@@ -2,14 +2,17 @@
  * `cachectl url`: the URL for applications, on a machine of `slotcache node`.
  */
 import { createHash } from 'node:crypto';
-import { realTimers, sleep } from '../../base';
+import { realTimers, sleep, within } from '../../base';
 import { addressText } from '../../net';
 import { Caller } from '../../operations/control/caller';
 import { ConfigClient } from '../../operations/control/client';
 import { isRefusal } from '../../operations/control/refusal';
+import { logIn } from '../../operations/login';
+import { readFacts } from '../../operations/machines/facts';
 import { User } from '../../parts/acl';
 import { memberProblem } from '../../parts/views';
 import type { ClusterView } from '../../slots';
+import { forHaproxy, forSentinel } from './entrances';
 import { EXIT, Failure } from './failure';
 import { callerOptions } from './login';
 import { findMachineLogin, type MachineLogin } from './machine-login';
@@ -17,11 +20,12 @@ import { findMachineLogin, type MachineLogin } from './machine-login';
 const POLL_MS = 250;
 const CALL_MS_MAX = 5000;
 
-/** `isOnly`: all other passwords of the applications end. */
-type Wishes = Readonly<Record<'isOnly' | 'wantsTls', boolean>>;
+/** The options of the verb. With `only`, all other passwords of the applications end. */
+export type Wishes = Readonly<Partial<Record<'only' | 'tls' | 'sentinel' | 'haproxy', boolean>>>;
+type Shown = { readonly value: object; readonly text: string };
 
 /** Waits until the cluster has formed, and the proxy of this machine serves. */
-export async function awaitUrl(directory: string | undefined, limitMs: number, wishes: Wishes): Promise<string> {
+export async function awaitUrl(directory: string | undefined, limitMs: number, wishes: Wishes): Promise<Shown> {
   const endMs = performance.now() + limitMs;
   let reason = "no 'slotcache node' runs on this machine, or it waits for its peers; its log says for which";
   while (performance.now() < endMs) {
@@ -43,8 +47,8 @@ export async function awaitUrl(directory: string | undefined, limitMs: number, w
 
 async function readUrl(
   login: NonNullable<ReturnType<typeof findMachineLogin>>,
-  { isOnly, wantsTls }: Wishes,
-): Promise<string | null> {
+  { haproxy = false, only: isOnly = false, sentinel = false, tls: wantsTls = false }: Wishes,
+): Promise<Shown | null> {
   const control = new ConfigClient((words, retry) => Caller.send(callerOptions(login, CALL_MS_MAX), words, retry));
   if (wantsTls && !login.application.tlsPort)
     throw new Failure(EXIT.refused, 'the proxy of this machine has no tls-port');
@@ -64,7 +68,25 @@ async function readUrl(
     view.groups.every(({ state }) => state === 'serving') &&
     (await control.read('NODE LIST')).every((row) => row.role !== 'master' || memberProblem(row) === null) &&
     (await control.read('PROXY LIST')).some((row) => row.id.split('/')[0] === own && row['lease-left-ms'] > 0);
-  return user !== null && isServing ? urlOf(login, user, wantsTls) : null;
+  if (user === null || !isServing) return null;
+  const url = urlOf(login, user, wantsTls);
+  if (!haproxy && !sentinel) return { value: { url }, text: url };
+
+  // A machine that is down now is named too, because the result is kept in files.
+  const { draining, hosts } = await readFacts(control);
+  const parts = new URL(url);
+  const proxies = hosts
+    .filter((host) => !draining.includes(host))
+    .sort()
+    .map((host) => ({ host, port: Number(parts.port) }));
+  return haproxy ? forHaproxy(parts, proxies) : forSentinel(parts, proxies, await masterNameOf(login));
+}
+
+async function masterNameOf({ proxy }: MachineLogin): Promise<string> {
+  const client = await logIn(realTimers, proxy, { protocol: 2, limitMs: CALL_MS_MAX });
+  const asking = client.command('CONFIG', 'GET', 'sentinel-master-name') as Promise<string[]>;
+  const [, names] = await within(realTimers, CALL_MS_MAX, 'the proxy', asking).finally(() => client.close());
+  return names.trim().split(' ')[0];
 }
 
 /** The URL has no password if the operator has given the user another one. */

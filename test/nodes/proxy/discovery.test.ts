@@ -51,6 +51,7 @@ test('all proxies name one master, and publish the next under the name that a cl
   const rest = proxies.filter((each) => each !== master);
   const [jedis, lettuce] = rest.map(({ text }) => text());
   await jedis.ask('PROXY CARD wrong id', 'NOAUTH');
+  await jedis.ask('PROXY READY', '+OK');
   await jedis.ask('AUTH pw; SUBSCRIBE +switch-master', ':1');
   await lettuce.ask('HELLO 3 AUTH default pw; PSUBSCRIBE *', 'psubscribe');
   const sentinels = [{ host: HOST, port: master.port }];

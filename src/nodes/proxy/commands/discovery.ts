@@ -16,6 +16,7 @@ import { clusterSlotAt, type ProxyAddress } from '../routing/siblings';
 import { replyValue, type LocalCall, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
 const LAST_SLOT = CLUSTER_SLOT_COUNT - 1;
+const NOT_READY = 'ERR this proxy cannot serve all groups now';
 const NOT_A_SIBLING = 'ERR only proxies of the same cluster, or with the same requirepass, get the card';
 
 export const discoveryCommands: LocalCommands = {
@@ -52,6 +53,8 @@ export const discoveryCommands: LocalCommands = {
       reply.text(JSON.stringify(node.siblings.cardFor(askerId)));
     else reply.error(session.authenticated ? NOT_A_SIBLING : NO_AUTH);
   },
+
+  'PROXY READY': ({ node, reply }) => (node.sentinel.isReady() ? reply.ok() : reply.error(NOT_READY)),
 
   ROLE: ({ node, reply, session }) =>
     replyValue(reply, session.mode === 'sentinel' ? ['sentinel', node.sentinel.listedNames] : ['master', 0, []]),

@@ -20,6 +20,7 @@ import type { SiblingLink } from './sibling-link';
 const CHANNEL = '+switch-master';
 /** With so many names, a card stays below the output limit of a client that has not logged in. */
 const NAMES_MAX = 100;
+const SHARED_CHECK_MS = 200;
 
 export class Sentinel {
   /** The proxy that is named; null for this one. */
@@ -28,6 +29,7 @@ export class Sentinel {
   private choiceOfWorker: Choice | null = null;
   private readonly askedNames = new Set<string>();
   private readonly readiness: Readiness;
+  private lastCheck = { atMs: -Infinity, isReady: false };
   private readyChecks: number | null = null;
 
   constructor(private readonly node: ProxyNode) {
@@ -49,8 +51,16 @@ export class Sentinel {
     return drain.isLeaving || (drain.isFinishing && workers.channel === null) ? GONE : (this.readyChecks ?? 0);
   }
 
+  /** Anybody may ask this. Readiness counts its checks and may ask the masters, so questions in quick succession share one. */
+  isReady(): boolean {
+    const nowMs = this.node.world.clock.monotonicMs();
+    if (nowMs - this.lastCheck.atMs >= SHARED_CHECK_MS)
+      this.lastCheck = { atMs: nowMs, isReady: this.readiness.check() };
+    return this.lastCheck.isReady;
+  }
+
   checkHealth(): void {
-    const step = this.readiness.check() ? 1 : -1;
+    const step = this.isReady() ? 1 : -1;
     this.readyChecks = Math.max(0, Math.min(HEALTHY, (this.readyChecks ?? step * HEALTHY) + step));
   }
 

@@ -21,9 +21,9 @@ export type Caller = Pick<Command, 'client' | 'database' | 'inTransaction' | 'pr
 
 /** Middleware may add commands. Other characters could make a name look like that of a known command. */
 const OWN_NAME = /^[\w.:-]{1,64}$/;
-/** Middleware does not get these. They decide how the replies of other commands arrive, or come from another proxy. */
+/** Middleware does not get these. They decide how the replies of other commands arrive, or come from a proxy or a load balancer. */
 const IS_RESERVED = commands.all.map(({ name }) =>
-  /^(?:MULTI|EXEC|DISCARD|RESET|QUIT|CLIENT REPLY|PROXY CARD)$/.test(name),
+  /^(?:MULTI|EXEC|DISCARD|RESET|QUIT|CLIENT REPLY|PROXY CARD|PROXY READY)$/.test(name),
 );
 const USES_CONNECTION = commands.all.map(
   ({ family, name }) =>
