@@ -221,9 +221,12 @@ export const CATALOGUE = {
     uptime_seconds: gauge('seconds', 'The age of the process when its metrics were read.'),
   },
   slotcache_node_: {
-    up: gauge('boolean', 'Whether the node answers its agent.'),
+    up: gauge('boolean', 'Whether the node answers its supervisor.'),
     restarts_total: counter('count', 'Starts after an unexpected end.'),
     resident_bytes: gauge('bytes', 'Resident memory of the process, without its workers.'),
+  },
+  slotcache_machine_: {
+    backup_timestamp_seconds: gauge('seconds', 'When the newest scheduled backup began; 0 if none is known.'),
   },
   slotcache_agent_: {
     info: gauge('info', 'The version of the agent, and the name of its host.', 'version name'),

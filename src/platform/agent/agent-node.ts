@@ -14,12 +14,11 @@ import { whyUnusable } from './balancers/haproxy';
 import { ClusterCopies } from './cluster-copies';
 import { checkCommand } from './command-checks';
 import { Installation, type Programs } from './installation';
-import { agentMetrics, HostGauge, probeNode, residentBytesOf } from './metrics';
+import { agentMetrics, HostGauge, probeNode, withResidentBytes } from './metrics';
 import { Nodes } from './nodes';
 import { findProgram } from './processes';
-import { clusterOfNode, type AgentCommand, type HostReport, type NodeStatus } from './protocol';
+import { clusterOfNode, type AgentCommand, type HostReport } from './protocol';
 import type { AgentSettings } from './settings';
-import type { SupervisedNode } from './supervised-node';
 
 const HTTP_LIMITS = { connectionsMax: 256, idleMsMax: 30_000 };
 const COMMANDS = 'ensure restart certify stop remove busy-ports describe log scrape begin-fault end-fault'.split(' ');
@@ -171,7 +170,7 @@ export class AgentNode extends EventEmitter {
 
   private report(): HostReport {
     const { address, haproxy } = this.installation;
-    const nodes = [...this.nodes.byId.values()].map(statusOf);
+    const nodes = [...this.nodes.byId.values()].map(({ status }) => withResidentBytes(status));
     return {
       address,
       port: this.addresses[0].port,
@@ -189,7 +188,7 @@ export class AgentNode extends EventEmitter {
   private metrics(): string {
     return agentMetrics(this.gauge, {
       identity: this.link.identity,
-      nodes: [...this.nodes.byId.values()].map((node) => ({ spec: node.spec, status: statusOf(node) })),
+      nodes: [...this.nodes.byId.values()].map((node) => ({ spec: node.spec, status: withResidentBytes(node.status) })),
       operations: this.operations,
       heartbeatAgeMs: this.world.clock.monotonicMs() - this.link.answeredMs,
     });
@@ -197,15 +196,13 @@ export class AgentNode extends EventEmitter {
 
   private async probe(id: string): Promise<string | null> {
     const node = this.nodes.byId.get(id);
-    return node === undefined ? null : probeNode(this.world, this.installation.address, node.spec, statusOf(node));
+    return node === undefined
+      ? null
+      : probeNode(this.world, this.installation.address, node.spec, withResidentBytes(node.status));
   }
 
   private async scrape(): Promise<Record<string, string>> {
     const probes = [...this.nodes.byId.keys()].map(async (id) => [id, (await this.probe(id)) ?? ''] as const);
     return { '': this.metrics(), ...Object.fromEntries(await Promise.all(probes)) };
   }
-}
-
-function statusOf({ status }: SupervisedNode): NodeStatus {
-  return { ...status, residentBytes: status.pid === 0 ? 0 : residentBytesOf(status.pid) };
 }

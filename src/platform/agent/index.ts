@@ -46,4 +46,5 @@ export { Installation } from './installation';
 export { tlsContextOf } from './node-tls';
 export { Nodes } from './nodes';
 export { readEnd, readState, writeState } from './state-files';
+export { probeNode, withResidentBytes } from './metrics';
 export { readMemory } from './metrics/system';

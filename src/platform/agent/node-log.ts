@@ -7,6 +7,9 @@ import { readEnd } from './state-files';
 const LOG_BYTES_MAX = 8 * MIB;
 const KEPT_BYTES = 2 * MIB;
 const READ_BYTES_MAX = 256 * KIB;
+const LEGACY_LINE = /^\d+:\w \d+ \w+ \d+ [\d:.]+ (.) (.*)$/;
+/** A line in the `log-format` json or logfmt. */
+const STRUCTURED_LINE = /^(?:\{"pid"|pid=).*?level\W+(\w+)\W+message(?:":|=)"(.*)"\}?$/;
 const CAUSE_CHARACTERS_MAX = 1000;
 
 export function lastLines(files: Files, path: string, count: number): string {
@@ -33,10 +36,10 @@ export function causeInLog(files: Files, path: string, offset: number): string {
   const text = readEnd(files, path, Math.min(READ_BYTES_MAX, Math.max(0, (files.size(path) ?? 0) - offset)));
   const lines = text.toString().split('\n');
   const causes = lines.flatMap((line) => {
-    const [, level = '#', message = line] = /^\d+:\w \d+ \w+ \d+ [\d:.]+ (.) (.*)$/.exec(line) ?? [];
+    const [, level = '#', message = line] = LEGACY_LINE.exec(line) ?? STRUCTURED_LINE.exec(line) ?? [];
     // A report of a bad directive repeats the line, which may have a password.
     const shown = message.replace(/^>>> '(\S+) .*/, '$1:').trim();
-    return level === '#' && shown !== '' && !shown.startsWith('at ') ? [shown] : [];
+    return ['#', 'warning'].includes(level) && shown !== '' && !shown.startsWith('at ') ? [shown] : [];
   });
   return causes.join(' ').slice(-CAUSE_CHARACTERS_MAX) || 'its log shows no cause';
 }

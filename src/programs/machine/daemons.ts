@@ -204,6 +204,7 @@ export class Daemons {
     const port = kind === 'server' ? ports.ofGroup(Number(own['group'])) : ports[kind];
     const all: Directives = {
       zone,
+      ...(options['log-format'] !== 'legacy' && { 'log-format': options['log-format'] }),
       ...this.defaultsOf(kind, common),
       ...own,
       ...loginDirectivesOf(secretsOf(common.keys), kind),

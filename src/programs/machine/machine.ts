@@ -29,6 +29,7 @@ import { Backups } from './backups';
 import type { Card, Cards } from './cards';
 import { acceptedOf, applicationPasswordOf, crossSigned, fingerprintOf, type Keys } from './credentials';
 import { Daemons } from './daemons';
+import { FailoverLog } from './failover-log';
 import { startLinesOf } from './lines';
 import { loginOf } from './login';
 import type { Supervision } from './processes';
@@ -78,6 +79,7 @@ export class Machine {
   private readonly daemons: Daemons;
   private readonly troubles: Troubles;
   private readonly review: Review;
+  private readonly failovers: FailoverLog;
   private readonly ended = new AbortController();
   private record: MachineRecord | null = null;
   /** The keys that all daemons of this machine have had for a while. */
@@ -110,6 +112,7 @@ export class Machine {
     this.daemons = new Daemons(world, site, surroundings.processes);
     this.troubles = new Troubles(world);
     this.review = new Review(site, this.troubles);
+    this.failovers = new FailoverLog(world);
     const hasSchedule = site.options['backup-destination'] !== '' && periodMs(site.options['backup-every']) !== null;
     this.backups = hasSchedule ? new Backups(world, site, surroundings.runBackupJob) : null;
   }
@@ -246,6 +249,7 @@ export class Machine {
     const all = [...cards.filter((card) => ['', cluster || facts.view.cluster].includes(card.cluster)), this.card];
     if (isRecovering) return this.recover(facts, all);
     await this.remember(facts);
+    await this.failovers.follow(this.control, facts.view);
     const layout = this.layoutOf(facts, all);
     if (this.ended.signal.aborted) return;
     // Without the cards of all founders, the machines would place the first groups differently.

@@ -7,11 +7,19 @@ import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { within, type World } from '../../base';
 import { logIn } from '../../operations/login';
-import { Installation, Nodes, readEnd, tlsContextOf, type NodeSpec } from '../../platform/agent';
+import {
+  Installation,
+  Nodes,
+  probeNode,
+  readEnd,
+  tlsContextOf,
+  withResidentBytes,
+  type NodeSpec,
+} from '../../platform/agent';
 import { nodeFlags } from '../daemon/node-flags';
 import type { Site } from './site';
 
-export type Supervision = Pick<Processes, keyof Processes>;
+export type Supervision = Omit<Processes, 'scrape'>;
 
 export interface ProcessState {
   readonly state: 'running' | 'waiting' | 'crashloop' | 'no-folder';
@@ -30,8 +38,9 @@ export class Processes {
 
   constructor(
     private readonly world: World,
-    { localAddress, options }: Site,
+    private readonly site: Site,
   ) {
+    const { localAddress, options } = site;
     // npm starts a program through a link.
     const own = {
       nodePath: process.execPath,
@@ -101,6 +110,18 @@ export class Processes {
     this.adopted.delete(id);
     const directory = this.nodes.installation.directoryOf(id);
     if (files.list(directory).length > 0) files.rename(directory, keptAs);
+  }
+
+  /** The metrics of each daemon that should run, with its id. */
+  scrape(): Promise<(readonly [string, string])[]> {
+    const { metricsAddress } = this.site;
+    const wanted = [...this.nodes.byId.values()].filter(({ status }) => status.state !== 'stopped');
+    return Promise.all(
+      wanted.map(
+        async ({ spec, status }) =>
+          [spec.id, await probeNode(this.world, metricsAddress, spec, withResidentBytes(status))] as const,
+      ),
+    );
   }
 
   release(): void {

@@ -27,6 +27,7 @@ import { runBackupJob } from './backup-job';
 import { Cards } from './cards';
 import { readKey } from './credentials';
 import { Machine, type Surroundings } from './machine';
+import { serveMetrics } from './metrics';
 import { Processes } from './processes';
 import { machineSettings, readOptions, refuse, type MachineOptions } from './settings';
 import { checkPorts, examineSite, type Site } from './site';
@@ -103,22 +104,24 @@ async function serve(options: MachineOptions): Promise<void> {
   const world = realWorld({ log, timers: alignedTimers(realTimers, realClock) });
   tuneV8();
   trimWhenIdle(world.timers);
-  const machine = new Machine(world, site, surroundingsOf(world, site));
+  const processes = new Processes(world, site);
+  const machine = new Machine(world, site, surroundingsOf(world, site, processes));
   for (const signal of ['SIGTERM', 'SIGINT'] as const)
     process.on(signal, () => {
       log('notice', `Received ${signal}. The daemons hand their work over, and end`);
       machine.stop();
     });
   log('notice', `slotcache node ${site.host} is starting, version=${VERSION}, pid=${process.pid}, dir=${options.dir}`);
+  await serveMetrics(world, site, machine, processes);
   await machine.run();
   log('notice', 'All daemons have ended');
 }
 
-function surroundingsOf(world: World, site: Site): Surroundings {
+function surroundingsOf(world: World, site: Site, processes: Processes): Surroundings {
   const { dir, 'secret-file': secretFile } = site.options;
   return {
     cards: new Cards(site.host, site.ports.card, firstKeysOf(site), site.tlsNames),
-    processes: new Processes(world, site),
+    processes,
     enter() {
       mkdirSync(dir, { recursive: true });
       // cachectl finds the directory of a running machine in this way.

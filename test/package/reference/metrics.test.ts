@@ -28,7 +28,11 @@ const SECTIONS: Record<Prefix, [title: string, introduction: string]> = {
   haproxy_: ['Load balancer', 'The built-in load balancer reports these. HAProxy has the same, and many more.'],
   slotcache_agent_: ['Agent', 'cache-agent serves these at `/metrics` of its `port`.'],
   node_: ['Host', 'cache-agent serves these too. They have the names of node_exporter.'],
-  slotcache_node_: ['Node under an agent', 'cache-agent adds these to the metrics of a node at `/probe?node=<id>`.'],
+  slotcache_node_: [
+    'Node under an agent',
+    'cache-agent adds these to the metrics of a node at `/probe?node=<id>`, and `slotcache node` to those of each daemon.',
+  ],
+  slotcache_machine_: ['Machine', '`slotcache node` serves this at port 18389, with the metrics of its daemons.'],
   slotcache_admin_: ['Admin', 'cache-admin serves these at `/api/v1/metrics`, which needs a token.'],
 };
 

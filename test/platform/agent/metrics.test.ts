@@ -7,7 +7,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir, totalmem } from 'node:os';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { NodeStatus } from '../../../src/platform/agent';
-import { HostGauge, probeNode, residentBytesOf } from '../../../src/platform/agent/metrics';
+import { HostGauge, probeNode } from '../../../src/platform/agent/metrics';
+import { residentBytesOf } from '../../../src/platform/agent/metrics/system';
 import { Cgroup, realTimers, realWorld } from '../../../src/base';
 
 describe.skipIf(process.platform !== 'linux')('HostGauge', () => {

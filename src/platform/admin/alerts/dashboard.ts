@@ -80,7 +80,7 @@ export function dashboardOf(rows: typeof PANELS, choices: readonly object[]): ob
         datasource,
         gridPos: { x: (i % COLUMNS) * WIDTH, y: y + Math.floor(i / COLUMNS) * HEIGHT, w: WIDTH, h: HEIGHT },
         fieldConfig: { defaults: { unit }, overrides: [] },
-        targets: [{ refId: 'A', expr, legendFormat: `{{${legend}}}` }],
+        targets: [{ refId: 'A', expr, legendFormat: `{{${legend.replace(', ', '}} {{')}}}` }],
       });
     }
     y += Math.ceil(list.length / COLUMNS) * HEIGHT;

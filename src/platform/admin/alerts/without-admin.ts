@@ -1,6 +1,6 @@
 /**
- * The alert rules and the dashboard for a cluster that has no admin. Prometheus scrapes its daemons directly, so their samples
- * have no other labels than `job` and `instance`. The findings of the config servers replace the rules that need more.
+ * The alert rules and the dashboard for a cluster that has no admin. Prometheus scrapes its daemons or its machines, so their
+ * samples have only `job`, `instance`, and on a machine `daemon`. The findings of the config servers replace the rules that need more.
  */
 import { dashboardOf, PANELS } from './dashboard';
 import { ruleFileOf } from './rule-file';
@@ -14,9 +14,9 @@ const DAEMON_DOWN: Rule = {
   name: 'SlotcacheDaemonDown',
   group: 'failures',
   severity: 'warning',
-  expr: 'up{job="slotcache"} == 0',
+  expr: 'up{job="slotcache"} == 0 or slotcache_node_up{job="slotcache"} == 0',
   for: '1m',
-  summary: '{instance} does not answer Prometheus.',
+  summary: '{pod} does not answer Prometheus.',
   isCausedByTasks: true,
 };
 
@@ -27,7 +27,7 @@ export const PLAIN_RULES: readonly Rule[] = [
 ].map((rule) => ({
   ...rule,
   expr: relabelled(rule.expr),
-  summary: rule.summary.replaceAll('{cluster}', '{job}').replaceAll('{pod}', '{instance}'),
+  summary: rule.summary.replaceAll('{cluster}', '{job}').replaceAll('{pod}', '{instance} {daemon}'),
 }));
 
 const PLAIN_PANELS: typeof PANELS = Object.fromEntries(
@@ -55,5 +55,5 @@ function relabelled(text: string): string {
   return text
     .replace(/\b(?:business|host), /g, '')
     .replace(/(?<![$\w])cluster\b/g, 'job')
-    .replace(/\bpod\b/g, 'instance');
+    .replace(/\bpod\b/g, 'instance, daemon');
 }

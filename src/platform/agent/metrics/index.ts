@@ -10,9 +10,9 @@ import { metricsText, type Sample } from '../../../parts/prometheus';
 import { fetchText } from '../../../net';
 import { NODE_STATES, type HostIdentity, type NodeSpec, type NodeStatus } from '../protocol';
 import type { HostGauge } from './host-gauge';
+import { residentBytesOf } from './system';
 
 export { HostGauge } from './host-gauge';
-export { residentBytesOf } from './system';
 
 const PROBE_MS_MAX = 3000;
 const PROBE_BYTES_MAX = 2 * MIB;
@@ -39,6 +39,10 @@ function* agentSamples({ identity, nodes, operations, heartbeatAgeMs }: AgentFac
     yield ['slotcache_agent_nodes', nodes.filter(({ status }) => status.state === state).length, { state }];
   for (const { does, result, count } of operations)
     yield ['slotcache_agent_operations_total', count, { operation: does, result }];
+}
+
+export function withResidentBytes(status: NodeStatus): NodeStatus {
+  return { ...status, residentBytes: status.pid === 0 ? 0 : residentBytesOf(status.pid) };
 }
 
 /** Returns the metrics of a node, and whether it answers at all. It never rejects. */
