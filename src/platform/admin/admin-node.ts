@@ -22,7 +22,7 @@ import { auditHandlers } from './access/audit-handlers';
 import { Monitor, type RoundListener } from './alerts/monitor';
 import { Analyses } from './analyses/analyses';
 import { analysisHandlers } from './analyses/handlers';
-import { certificateSamplesOf, serveHttp } from './api/http-server';
+import { API_PATH, certificateSamplesOf, serveHttp } from './api/http-server';
 import { Router } from './api/router';
 import { backupHandlers } from './backups/handlers';
 import { BackupKeeper } from './backups/keeper';
@@ -43,7 +43,6 @@ import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
 import { upkeepOf } from './hosts/upkeep';
 import { importHandlers } from './imports/handlers';
-import { keyHandlers } from './keys/handlers';
 import { adminSamples } from './metrics';
 import { planHandlers } from './plans/handlers';
 import { Planner } from './plans/planner';
@@ -57,9 +56,8 @@ import type { AdminSettings } from './settings';
 import { Store } from './store';
 import { TaskEngine } from './tasks/engine';
 import { taskHandlers } from './tasks/handlers';
-import { trafficHandlers } from './traffic/handlers';
+import { managedTrafficHandlers } from './traffic/handlers';
 
-const API_PATH = '/api/v1';
 /** An agent sends the metrics of all its nodes at once. */
 const AGENT_BODY_BYTES_MAX = 32 * MIB;
 
@@ -145,7 +143,8 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     ];
     const monitor = new Monitor(platform, { samples });
     const reports = new Reports(platform, { history, health });
-    const events = new Events(platform);
+    const events = new Events(this.world.timers);
+    platform.store.onCommit((changes) => changes.forEach(([table]) => events.announce(table)));
     monitor.listen(listenerOf(health, events));
     const analyses = new Analyses(platform);
     analyses.start();
@@ -157,8 +156,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
       ...upkeep.handlers(),
       ...clusterHandlers(platform, taskOf, drillOf),
       ...certificateHandlers(platform, renewal),
-      ...trafficHandlers(platform, taskOf),
-      ...keyHandlers(platform),
+      ...managedTrafficHandlers(platform, taskOf),
       ...importHandlers(platform, planner, taskOf),
       ...planHandlers(platform, planner),
       ...credentialHandlers(platform, planner),

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { CacheError, decodeText, readSettingsBytes, systemReason, type Timers } from '../../../base';
+import { CacheError, decodeText, readSettingsBytes, systemReason, type Timers, type World } from '../../../base';
 import { certificateOf, reloadCertificate } from '../../../net';
 import { Problem } from '../../../operations';
 import { limitConnections, type Sample } from '../../../parts/prometheus';
@@ -14,6 +14,7 @@ import type { Platform } from '../platform';
 import { RawAnswer } from './answers';
 import type { Request } from './router';
 
+export const API_PATH = '/api/v1';
 const BODY_BYTES_MAX = 256 * 1024;
 /** Checks and the audit log walk an input by recursion, so a much deeper one would overflow the stack. */
 const BODY_DEPTH_MAX = 32;
@@ -28,15 +29,29 @@ const TRANSFER_SILENCE_MS_MAX = 300_000;
 
 export interface Service {
   /** Answers a request whose body or answer may have any size. Returns null for all others. */
-  transfer(message: IncomingMessage): Promise<unknown> | null;
+  transfer?(message: IncomingMessage): Promise<unknown> | null;
   answer(request: Request): Promise<unknown>;
   /** A higher limit for the body, for a sender that is known already; otherwise null. */
-  bodyBytesMaxOf(token: string): number | null;
+  bodyBytesMaxOf?(token: string): number | null;
 }
 
 /** @throws CacheError BAD_SETTING, LISTEN_FAILED (rejects) */
 export async function serveHttp({ settings, world }: Platform, service: Service): Promise<Server> {
-  const server = settings['tls-cert-file'] === '' ? createServer() : tlsServer({ settings, world });
+  return listenHttp(
+    world,
+    settings,
+    service,
+    settings['tls-cert-file'] === '' ? undefined : tlsServer({ settings, world }),
+  );
+}
+
+/** @throws CacheError LISTEN_FAILED (rejects) */
+export async function listenHttp(
+  world: World,
+  settings: { bind: string; port: number },
+  service: Service,
+  server = createServer(),
+): Promise<Server> {
   limitConnections(server, CONNECTIONS_MAX);
   server.keepAliveTimeout = KEEP_ALIVE_MS;
   server.headersTimeout = REQUEST_MS_MAX;
@@ -97,7 +112,7 @@ function readPair(settings: Platform['settings']): { cert: string; key: string }
 }
 
 async function answerTo(timers: Timers, service: Service, message: IncomingMessage, response: ServerResponse) {
-  const transfer = service.transfer(message);
+  const transfer = service.transfer?.(message) ?? null;
   if (transfer !== null) {
     // Closing the connection under a running upload could destroy a refusal before the client reads it.
     response.setHeader('connection', 'keep-alive').setTimeout(TRANSFER_SILENCE_MS_MAX);
@@ -118,7 +133,7 @@ async function readRequest(message: IncomingMessage, service: Service): Promise<
   const input =
     method === 'GET'
       ? Object.fromEntries(new URLSearchParams(query))
-      : await readJson(message, service.bodyBytesMaxOf(token) ?? BODY_BYTES_MAX);
+      : await readJson(message, service.bodyBytesMaxOf?.(token) ?? BODY_BYTES_MAX);
   if (isDeeperThan(BODY_DEPTH_MAX, input))
     throw new Problem('invalid', `the body is nested deeper than ${BODY_DEPTH_MAX} levels`);
   return { method, path, token, from, input };

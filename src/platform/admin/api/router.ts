@@ -40,7 +40,7 @@ export class Router {
   /** Resolves with the answer. Rejects with a Problem if the request is refused. */
   async answer({ from, input: given, method, path, token }: Request): Promise<unknown> {
     const { agents, store } = this.platform;
-    const [route, params] = this.find(method, path);
+    const [route, params] = findRoute(ROUTES, method, path);
     const { input: schema, role } = ROUTES[route];
     const handler = this.handlers[route] as Handler<Requester & { params: object; input: unknown }, unknown>;
     const { audited, run } = 'run' in handler ? handler : { audited: null, run: handler };
@@ -79,20 +79,23 @@ export class Router {
       },
     };
   }
+}
 
-  private find(method: string, path: string): [RouteName, Record<string, string>] {
-    const parts = [`${method} `, ...path.split('/').slice(1)];
-    for (const route of Object.keys(ROUTES) as RouteName[]) {
-      const pattern = route.split('/');
-      if (pattern.length !== parts.length || pattern.some((each, i) => !each.startsWith('{') && each !== parts[i]))
-        continue;
-      const params = pattern.flatMap((each, i) =>
-        each.startsWith('{') ? [[each.slice(1, -1), decode(parts[i])]] : [],
-      );
-      return [route, Object.fromEntries(params) as Record<string, string>];
-    }
-    return notFound('operation', `${method} ${path.slice(0, 300)}`);
+/** Returns the route of a request among these, and its parameters. @throws Problem not-found, invalid */
+export function findRoute<Name extends RouteName>(
+  routes: Record<Name, unknown>,
+  method: string,
+  path: string,
+): [Name, Record<string, string>] {
+  const parts = [`${method} `, ...path.split('/').slice(1)];
+  for (const route of Object.keys(routes) as Name[]) {
+    const pattern = route.split('/');
+    if (pattern.length !== parts.length || pattern.some((each, i) => !each.startsWith('{') && each !== parts[i]))
+      continue;
+    const params = pattern.flatMap((each, i) => (each.startsWith('{') ? [[each.slice(1, -1), decode(parts[i])]] : []));
+    return [route, Object.fromEntries(params) as Record<string, string>];
   }
+  return notFound('operation', `${method} ${path.slice(0, 300)}`);
 }
 
 /** @throws Problem forbidden */

@@ -97,6 +97,9 @@ export interface ClusterRecord extends Credentials {
   readonly importAccess?: string | undefined;
 }
 
+/** What is enough to show a cluster. `cachectl console` makes one without a store. */
+export type ClusterOutline = Pick<ClusterRecord, 'spec' | 'createdAtMs' | 'nodes' | 'bound'>;
+
 export const CLUSTERS = new Table<ClusterRecord>('clusters');
 
 /** Whether the cluster is a cache that makes room for new keys, so that full memory is its normal state. */

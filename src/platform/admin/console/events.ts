@@ -5,10 +5,10 @@
  * So nothing needs to be replayed: a client that reconnects reads everything again.
  */
 import type { ServerResponse } from 'node:http';
+import type { Timers } from '../../../base';
 import { Problem } from '../../../operations';
 import { RawAnswer } from '../api/answers';
 import type { Handlers } from '../api/routes';
-import type { Platform } from '../platform';
 
 /** `metrics` is a round of the monitor. The others are tables of the store. */
 const TOPICS = [
@@ -34,13 +34,11 @@ export class Events {
   private readonly streams = new Set<ServerResponse>();
   private readonly changed = new Set<string>();
 
-  constructor(private readonly platform: Pick<Platform, 'store' | 'world'>) {
-    platform.store.onCommit((changes) => changes.forEach(([table]) => this.announce(table)));
-  }
+  constructor(private readonly timers: Timers) {}
 
   announce(topic: string): void {
     if (this.streams.size === 0 || !TOPICS.includes(topic as Topic)) return;
-    if (this.changed.size === 0) this.platform.world.timers.after(COLLECT_MS, () => this.flush());
+    if (this.changed.size === 0) this.timers.after(COLLECT_MS, () => this.flush());
     this.changed.add(topic);
   }
 
@@ -59,7 +57,7 @@ export class Events {
     response.writeHead(200, { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' });
     response.write(': open\n\n');
     this.streams.add(response);
-    const cancel = this.platform.world.timers.after(STREAM_MS_MAX, () => {
+    const cancel = this.timers.after(STREAM_MS_MAX, () => {
       this.streams.delete(response);
       response.end();
     });

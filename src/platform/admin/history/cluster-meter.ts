@@ -6,7 +6,7 @@
  */
 import { groupBy } from '../../../base';
 import { ESTIMATED_READS_MIN } from '../../../parts/metrics';
-import type { ClusterRecord } from '../clusters/records';
+import type { ClusterOutline } from '../clusters/records';
 import { maxOf, ratioOf, sumOf, times, type Measured } from './arithmetic';
 import { HIT_ESTIMATES, type Figures, type Metric } from './metrics';
 import { figuresOf, lagOf, NodeMeter, type Draft, type NodeMeasurement } from './node-meter';
@@ -33,7 +33,7 @@ export class ClusterMeter {
   private meters = new Map<string, NodeMeter>();
 
   /** `startMs` is the start of the round, on the monotonic clock. */
-  measure(cluster: ClusterRecord, scrapedOf: (node: string) => Scraped, startMs: number): ClusterMeasurement {
+  measure(cluster: ClusterOutline, scrapedOf: (node: string) => Scraped, startMs: number): ClusterMeasurement {
     this.meters = new Map(cluster.nodes.map(({ id }) => [id, this.meters.get(id) ?? new NodeMeter()]));
     const all = cluster.nodes.map((node) => this.meters.get(node.id)!.measure(node, scrapedOf(node.id), startMs));
     const proxies = all.filter(({ node }) => node.kind === 'proxy');

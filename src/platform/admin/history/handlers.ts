@@ -1,6 +1,6 @@
 import { notFound, Problem } from '../../../operations';
 import type { Call, Handlers } from '../api/routes';
-import { CLUSTERS, nodesOf, type ClusterRecord } from '../clusters/records';
+import { CLUSTERS, nodesOf, type ClusterOutline } from '../clusters/records';
 import { HOSTS } from '../hosts/records';
 import type { Platform } from '../platform';
 import { maxOf, minOf, rounded, sumOf } from './arithmetic';
@@ -11,8 +11,8 @@ const VALUES_MAX = 120_000;
 /** For a long range, each line takes some thousands of steps to compute. */
 const LINES_MAX = 2000;
 
-export function historyHandlers({ store, world }: Platform, history: HistoryReader) {
-  const read = (subjects: readonly Subject[], query: Call<'GET /hosts/{host}/series'>['input']): Lines => {
+export function seriesReader(world: Platform['world'], history: HistoryReader) {
+  return (subjects: readonly Subject[], query: Call<'GET /hosts/{host}/series'>['input']): Lines => {
     const { merge, metrics, points, rangeMs, toMs = world.clock.wallMs() } = query;
     const count = subjects.length * metrics.length;
     if (count > LINES_MAX)
@@ -20,6 +20,10 @@ export function historyHandlers({ store, world }: Platform, history: HistoryRead
     const pointsMax = Math.min(points, Math.floor(VALUES_MAX / count));
     return history.read(subjects, metrics, { fromMs: toMs - rangeMs, toMs, pointsMax }, merge);
   };
+}
+
+export function historyHandlers({ store, world }: Platform, history: HistoryReader) {
+  const read = seriesReader(world, history);
   return {
     'GET /series'({ input, ...call }) {
       const clusters = store.all(CLUSTERS).filter(({ spec }) => call.sees(spec.business));
@@ -40,7 +44,7 @@ export function historyHandlers({ store, world }: Platform, history: HistoryRead
   } satisfies Partial<Handlers>;
 }
 
-function subjectsOf(cluster: ClusterRecord, by: 'cluster' | 'group' | 'proxy' | 'server'): Subject[] {
+export function subjectsOf(cluster: ClusterOutline, by: 'cluster' | 'group' | 'proxy' | 'server'): Subject[] {
   const { name } = cluster.spec;
   if (by === 'cluster') return [{ kind: 'cluster', name }];
   if (by !== 'group') return nodesOf(cluster, by).map(({ id }) => ({ kind: 'node', name: id }));

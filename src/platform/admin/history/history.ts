@@ -10,7 +10,7 @@
  */
 import { join } from 'node:path';
 import { MINUTE_MS } from '../../../base';
-import { CLUSTERS, type ClusterRecord } from '../clusters/records';
+import { CLUSTERS, type ClusterOutline } from '../clusters/records';
 import type { Platform } from '../platform';
 import { rounded } from './arithmetic';
 import { loadHistory, saveHistory, type Saved } from './history-file';
@@ -33,9 +33,13 @@ const LATE_MS_MAX = 10_000;
 /** With fewer points, steps are counted back from the end of the period, so that they cover all of it. */
 const ALIGNED_POINTS_MIN = 10;
 
+/** Without a directory and a store, the history is of one cluster, and is not started. */
+interface Owner extends Pick<Platform, 'world'>, Partial<Pick<Platform, 'store'>> {
+  readonly settings: { readonly dir?: string; readonly 'scrape-interval-ms': number };
+}
+
 export class History implements HistoryReader {
   private readonly tracks = new Map<string, Track>();
-  private readonly path: string;
   private readonly intervalMs: number;
   /** Add these to the monotonic clock for the own clock, and to the own clock for the wall clock. */
   private readonly originMs: number;
@@ -44,13 +48,12 @@ export class History implements HistoryReader {
   private newestMs = -Infinity;
   private saving = Promise.resolve();
 
-  constructor(private readonly platform: Pick<Platform, 'world' | 'settings' | 'store'>) {
+  constructor(private readonly platform: Owner) {
     const { settings, world } = platform;
-    this.path = join(settings.dir, 'history.bin');
     this.intervalMs = settings['scrape-interval-ms'];
     const wallMs = world.clock.wallMs();
     const monotonicMs = world.clock.monotonicMs();
-    const saved = this.load() ?? { atMs: wallMs, wallMs, tracks: [] };
+    const saved = (settings.dir === undefined ? null : this.load()) ?? { atMs: wallMs, wallMs, tracks: [] };
     for (const track of saved.tracks) {
       this.tracks.set(keyOf(track.head), track.withInterval(this.intervalMs));
       this.newestMs = Math.max(this.newestMs, track.head.lastMs);
@@ -79,7 +82,7 @@ export class History implements HistoryReader {
   }
 
   /** `cluster` is null for a host. `startMs` is the start of the round, on the monotonic clock. */
-  add(subject: Subject, cluster: ClusterRecord | null, figures: Figures, startMs: number): void {
+  add(subject: Subject, cluster: ClusterOutline | null, figures: Figures, startMs: number): void {
     const atMs = this.originMs + startMs;
     const owner = { cluster: cluster?.spec.name ?? '', createdAtMs: cluster?.createdAtMs ?? 0 };
     let track = this.tracks.get(keyOf(subject));
@@ -140,7 +143,7 @@ export class History implements HistoryReader {
   /** Ignores the track of a deleted cluster, which stays until the next round. */
   private trackOf(subject: Subject): Track | undefined {
     const track = this.tracks.get(keyOf(subject));
-    if (track === undefined || subject.kind === 'host') return track;
+    if (track === undefined || subject.kind === 'host' || this.platform.store === undefined) return track;
     const { cluster, createdAtMs } = track.head;
     return this.platform.store.get(CLUSTERS, cluster)?.createdAtMs === createdAtMs ? track : undefined;
   }
@@ -150,6 +153,10 @@ export class History implements HistoryReader {
     const shiftMs = clock.wallMs() - this.originMs - clock.monotonicMs();
     if (Math.abs(shiftMs - this.shiftMs) >= CLOCK_JUMP_MS_MIN) this.shiftMs = Math.round(shiftMs);
     return this.shiftMs;
+  }
+
+  private get path(): string {
+    return join(this.platform.settings.dir!, 'history.bin');
   }
 
   private load(): Saved | null {

@@ -4,13 +4,12 @@
  * They go through a proxy, so they see what the application sees during a failover, a move of slots or an import. All are
  * POST, which keeps names out of the logs of reverse proxies. The audit log gets their whole input, which never has a value.
  */
-import { within } from '../../../base';
+import { within, type World } from '../../../base';
 import type { Client } from '../../../net';
 import { Problem } from '../../../operations';
 import type { Call, Handlers } from '../api/routes';
 import { databaseCountOf } from '../clusters/records';
-import type { Platform } from '../platform';
-import { Nodes } from '../traffic/nodes';
+import type { Nodes, NodesOf } from '../traffic/nodes';
 import { nameOf } from './names';
 import { findKeys, readFacts } from './search';
 import { readValue } from './value-view';
@@ -23,9 +22,7 @@ type KeyCall = Call<'POST /clusters/{cluster}/keys/show'>;
 /** By default the audit log would take the field `key` for a secret. */
 const audited = (input: object): object => input;
 
-export function keyHandlers({ world: { clock, timers } }: Pick<Platform, 'world'>) {
-  const nodesFor = (call: Omit<KeyCall, 'input'>): Nodes => new Nodes(timers, call.cluster(call.params.cluster));
-
+export function keyHandlers({ clock, timers }: World, nodesFor: NodesOf) {
   async function atProxy<Answer>(nodes: Nodes, work: (client: Client) => Promise<Answer>): Promise<Answer> {
     const client = await nodes.connectToProxy();
     try {

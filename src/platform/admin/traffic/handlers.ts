@@ -5,10 +5,10 @@
  * and the file of its subject merges their replies into a type of answers.ts. Rates and progress need the previous
  * replies, which Watches keeps for each cluster. SharedAnswers limits how often the nodes are asked.
  */
-import type { Clock } from '../../../base';
+import { DAY_MS, type Clock, type World } from '../../../base';
 import { notFound, Problem } from '../../../operations';
 import type { Call, Handlers } from '../api/routes';
-import { CLUSTERS, type ClusterRecord } from '../clusters/records';
+import { keyHandlers } from '../keys/handlers';
 import type { Platform } from '../platform';
 import type { Failover, SlotOfKey } from './answers';
 import { readClients } from './clients';
@@ -16,8 +16,8 @@ import { CommandWatch } from './commands';
 import { failoverOf } from './failovers';
 import { HotKeyWatch } from './hot-keys';
 import { movingTaskOf, readMoveFacts } from './migration';
-import { LONG_REPLY_MS_MAX, Nodes } from './nodes';
-import { Progress } from './progress';
+import { LONG_REPLY_MS_MAX, managedNodes, type Nodes, type NodesOf } from './nodes';
+import { Progress, type MoveFacts } from './progress';
 import { shownInfo } from './shown-text';
 import { SlotWatch } from './slots';
 import { readSlowCommands } from './slow-commands';
@@ -30,6 +30,7 @@ const SHARED_MS = 900;
 
 /** What is kept about a cluster from one answer to the next. */
 class Watches {
+  usedMs = 0;
   readonly hotKeys = new HotKeyWatch();
   readonly commands = new CommandWatch();
   readonly slots = new SlotWatch();
@@ -37,28 +38,36 @@ class Watches {
 }
 
 /** @param taskOf returns the id of the open task of a cluster */
-export function trafficHandlers(
-  { agents, store, world: { clock, timers } }: Platform,
-  taskOf: (cluster: string) => string | null,
-) {
+export function managedTrafficHandlers({ agents, store, world }: Platform, taskOf: (cluster: string) => string | null) {
+  const nodesFor: NodesOf = (call) => managedNodes(world.timers, call.cluster(call.params.cluster));
+  const traffic = trafficHandlers(world, nodesFor, (cluster) => movingTaskOf(store, taskOf(cluster)));
+  return {
+    ...traffic,
+    ...keyHandlers(world, nodesFor),
+    async 'GET /clusters/{cluster}/timeline'(call) {
+      const failovers = await traffic['GET /clusters/{cluster}/failovers'](call).catch(() => null);
+      return timelineOf({ agents, store }, call.cluster(call.params.cluster), failovers, call.input);
+    },
+  } satisfies Partial<Handlers>;
+}
+
+export function trafficHandlers({ clock }: World, nodesFor: NodesOf, taskOf: (cluster: string) => MoveFacts['task']) {
   const answers = new SharedAnswers(clock);
   const watched = new Map<string, Watches>();
-  /** A new cluster may have the name of a deleted one. */
-  const identityOf = ({ createdAtMs, spec }: ClusterRecord): string => `${spec.name} ${createdAtMs}`;
 
   function shared<Answer>(
     call: Call<'GET /clusters/{cluster}'>,
     question: string,
     make: (nodes: Nodes, watches: Watches) => Promise<Answer>,
   ): Promise<Answer> {
-    const cluster = call.cluster(call.params.cluster);
-    const identity = identityOf(cluster);
-    if (!watched.has(identity)) {
-      const existing = new Set(store.all(CLUSTERS).map(identityOf));
-      for (const each of watched.keys()) if (!existing.has(each)) watched.delete(each);
-      watched.set(identity, new Watches());
-    }
-    return answers.get(`${identity} ${question}`, () => make(new Nodes(timers, cluster), watched.get(identity)!));
+    const nodes = nodesFor(call);
+    // A new cluster may have the name of a deleted one.
+    const identity = `${nodes.cluster.spec.name} ${nodes.cluster.createdAtMs}`;
+    const watches = watched.get(identity) ?? new Watches();
+    watches.usedMs = clock.monotonicMs();
+    watched.set(identity, watches);
+    for (const [each, { usedMs }] of watched) if (watches.usedMs - usedMs > DAY_MS) watched.delete(each);
+    return answers.get(`${identity} ${question}`, () => make(nodes, watches));
   }
 
   return {
@@ -77,21 +86,17 @@ export function trafficHandlers(
     },
     'GET /clusters/{cluster}/migration': (call) =>
       shared(call, 'migration', async (nodes, { progress }) => {
-        const facts = await readMoveFacts(nodes, movingTaskOf(store, taskOf(call.params.cluster)));
+        const facts = await readMoveFacts(nodes, taskOf(call.params.cluster));
         return facts && progress.describe(facts, clock.monotonicMs());
       }),
     'GET /clusters/{cluster}/failovers': (call) => shared(call, 'failovers', readFailovers),
-    async 'GET /clusters/{cluster}/timeline'(call) {
-      const failovers = await shared(call, 'failovers', readFailovers).catch(() => null);
-      return timelineOf({ agents, store }, call.cluster(call.params.cluster), failovers, call.input);
-    },
     'GET /clusters/{cluster}/nodes/{node}/info'(call) {
-      const { nodes: all, password, secret } = call.cluster(call.params.cluster);
-      const node = all.find(({ id }) => id === call.params.node) ?? notFound('node', call.params.node);
+      const node =
+        nodesFor(call).cluster.nodes.find(({ id }) => id === call.params.node) ?? notFound('node', call.params.node);
       if (node.kind !== 'server' && node.kind !== 'proxy')
         throw new Problem('refused', 'only data nodes and proxies have INFO');
       return shared(call, `info ${node.id}`, async (nodes) =>
-        shownInfo(String(await nodes.ask(node, ['INFO', 'everything'], LONG_REPLY_MS_MAX)), [password, secret]),
+        shownInfo(String(await nodes.ask(node, ['INFO', 'everything'], LONG_REPLY_MS_MAX)), nodes.reach.secrets),
       );
     },
   } satisfies Partial<Handlers>;

@@ -3,11 +3,12 @@
  */
 import { pause, within, type Timers } from '../../../base';
 import type { Client } from '../../../net';
-import { ConfigClient, plainOf, Problem, type Plain } from '../../../operations';
+import { ConfigClient, logIn, plainOf, Problem, type NodeLogin, type Plain } from '../../../operations';
 import type { CommandArgument } from '../../../resp';
 import type { ClusterView } from '../../../slots';
-import { Control } from '../clusters/control';
-import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from '../clusters/records';
+import type { Call } from '../api/routes';
+import { accessOf, sourceOf } from '../clusters/access';
+import { endpointOf, nodesOf, type ClusterOutline, type ClusterRecord, type NodeRecord } from '../clusters/records';
 
 const NODE_MS_MAX = 1000;
 /** For INFO, a proxy itself waits up to a second for its data nodes. */
@@ -22,16 +23,34 @@ export interface Gathered<Answer> {
   readonly missing: readonly string[];
 }
 
+/** How the nodes of a cluster are reached. */
+export interface Reach {
+  loginAt(node: NodeRecord): NodeLogin;
+  /** Asks a proxy to which there is no direct way. */
+  readonly relay?: (proxy: NodeRecord, words: readonly CommandArgument[], limitMs: number) => Promise<unknown>;
+  /** No answer may show these. */
+  readonly secrets: readonly string[];
+  /** The view that stands in for that of the config servers while they are down. */
+  readonly view?: ClusterView | null;
+}
+
+/** Finds the cluster that a request names. @throws Problem not-found */
+export type NodesOf = (call: Omit<Call<'GET /clusters/{cluster}'>, 'input'>) => Nodes;
+
+export function managedNodes(timers: Timers, cluster: ClusterRecord): Nodes {
+  const secrets = [cluster.password, cluster.secret];
+  return new Nodes(timers, cluster, { loginAt: (node) => sourceOf(accessOf(cluster, node)), secrets });
+}
+
 export class Nodes extends ConfigClient {
   private readonly ids: ReadonlyMap<string, string>;
-  private readonly control: Control;
 
   constructor(
     private readonly timers: Timers,
-    readonly cluster: ClusterRecord,
+    readonly cluster: ClusterOutline,
+    readonly reach: Reach,
   ) {
     super((words) => this.askConfigs(words));
-    this.control = new Control(timers, cluster);
     this.ids = new Map(cluster.nodes.map((node) => [endpointOf(node), node.id]));
   }
 
@@ -40,9 +59,10 @@ export class Nodes extends ConfigClient {
     return text.replace(/[\d.]+:\d+/g, (address) => this.ids.get(address) ?? address);
   }
 
-  /** Asks a data node or proxy. Maps become objects, and strings have one character per byte, because keys are bytes. */
+  /** Maps become objects. The strings of data nodes and proxies have one character per byte, because keys are bytes. */
   async ask(node: NodeRecord, words: readonly CommandArgument[], limitMs = NODE_MS_MAX): Promise<unknown> {
-    const connecting = this.control.connect(node, { binary: true, limitMs });
+    if (node.kind === 'proxy' && this.reach.relay) return this.reach.relay(node, words, limitMs);
+    const connecting = logIn(this.timers, this.reach.loginAt(node), { binary: node.kind !== 'config', limitMs });
     const asking = connecting.then((client) => client.command(...words));
     try {
       return plainOf(await within(this.timers, limitMs, node.id, asking));
@@ -62,7 +82,7 @@ export class Nodes extends ConfigClient {
     const reasons: string[] = [];
     for (const proxy of nodesOf(this.cluster, 'proxy').sort((a, b) => rankOf(a) - rankOf(b))) {
       try {
-        return await this.control.connect(proxy, { binary: true, limitMs: LONG_REPLY_MS_MAX });
+        return await logIn(this.timers, this.reach.loginAt(proxy), { binary: true, limitMs: LONG_REPLY_MS_MAX });
       } catch (error) {
         reasons.push((error as Error).message);
       }
@@ -91,7 +111,7 @@ export class Nodes extends ConfigClient {
     const ended = new AbortController();
     const attempts = nodesOf(this.cluster, 'config').map(async (node, i) => {
       if (i > 0) await pause(this.timers, i * NEXT_CONFIG_MS, ended.signal);
-      return this.control.ask<Plain>(node, words, CONFIGS_MS_MAX);
+      return this.ask(node, words, CONFIGS_MS_MAX) as Promise<Plain>;
     });
     try {
       return await Promise.any(attempts);
@@ -101,6 +121,10 @@ export class Nodes extends ConfigClient {
     } finally {
       ended.abort();
     }
+  }
+
+  override async view(): Promise<ClusterView> {
+    return this.reach.view ?? super.view();
   }
 
   /** Null if it takes longer than a node may take. */
