@@ -2,7 +2,7 @@
  * Action: the declaration of one change that the console can make. Its dialog, its entry in the palette and its command for
  * cachectl are made from it. A test runs each command, and compares the requests.
  */
-import type { Right } from '../../src/platform/admin';
+import type { Right, WantedChange } from '../../src/platform/admin';
 import { api, CONTROL_WORDS, type ApiRequest, type ControlVerb } from '../../src/platform/api';
 
 /** By the names of the fields. '' is a field that is left out; a checked box is `yes`. */
@@ -41,7 +41,7 @@ export interface Action<Answer = unknown> {
   readonly fields: readonly Field[];
   readonly request: (values: Values) => ApiRequest<Answer>;
   /** The request changes nothing, and returns this for a second look. */
-  readonly review?: 'plan' | 'drill' | 'rebalance' | 'adoption';
+  readonly review?: 'plan' | 'drill' | 'rebalance' | 'adoption' | 'change';
   /** The field whose value must be typed again, because the action cannot be undone or disturbs clients. */
   readonly confirm?: string;
   /** The answer is a ticket, with which the file of the dialog is uploaded, or else one is downloaded. */
@@ -71,8 +71,8 @@ export function action<Answer>(declaration: Action<Answer>): Action<Answer> {
 
 /** An action that goes to the config servers of a cluster. Its fields are the arguments and options of its verb. */
 export function control(declaration: Omit<Action<{ reply: unknown }>, 'request'> & { verb: ControlVerb }): Action {
-  const { fields, verb } = declaration;
-  const request = (values: Values) => {
+  const { fields, review, verb } = declaration;
+  const request = (values: Values): ApiRequest => {
     const args: string[] = [];
     const options: Record<string, string | boolean> = {};
     for (const { kind, name, place } of fields.filter((field) => values[field.name] !== '')) {
@@ -80,6 +80,8 @@ export function control(declaration: Omit<Action<{ reply: unknown }>, 'request'>
         options[name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())] = kind === 'check' || values[name];
       else args.push(...(kind === 'words' ? wordsOf(values[name]) : [values[name]]));
     }
+    if (review === 'change')
+      return api('POST /changes', { verb: verb as WantedChange['verb'], args, options, dryRun: true });
     const words = CONTROL_WORDS[verb](args, options);
     return api('POST /clusters/{cluster}/control', { cluster: values['cluster'], words });
   };

@@ -1,6 +1,7 @@
 /**
  * All actions.
  */
+import { IS_SINGLE } from '../core/mode';
 import * as access from './access';
 import type { Action } from './action';
 import * as backups from './backups';
@@ -14,8 +15,9 @@ import * as insight from './insight';
 import * as keys from './keys';
 import * as recovery from './recovery';
 import * as receivers from './receivers';
+import * as single from './single';
 
-export const ACTIONS = [
+const OF_ADMIN = [
   clusters,
   backups,
   certificates,
@@ -28,6 +30,8 @@ export const ACTIONS = [
   keys,
   recovery,
   access,
-]
+];
+
+export const ACTIONS = (IS_SINGLE ? [single, control, keys] : OF_ADMIN)
   .flatMap((exports): object[] => Object.values(exports))
   .filter((each): each is Action => 'verb' in each);

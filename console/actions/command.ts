@@ -1,6 +1,7 @@
 /**
  * The command of cachectl that does the same as an action.
  */
+import { IS_SINGLE } from '../core/mode';
 import { linesOf, wordsOf, type Action, type Field, type Values } from './action';
 
 /** For a POSIX shell, in which every value stays one word. */
@@ -11,7 +12,7 @@ export function commandLine({ fields, flags = [], verb }: Action, values: Values
   for (const { hasFlag, name } of fields) if (hasFlag && values[name]) options.push(`--${name}`);
   // Otherwise cachectl would take such an argument for an option.
   const rest = args.some((word) => word.startsWith('-')) ? [...options, '--', ...args] : [...args, ...options];
-  return ['cachectl', ...wordsAt('cluster'), ...verb.split(' '), ...rest].map(quoted).join(' ');
+  return ['cachectl', ...(IS_SINGLE ? [] : wordsAt('cluster')), ...verb.split(' '), ...rest].map(quoted).join(' ');
 }
 
 function quoted(word: string): string {

@@ -1,6 +1,7 @@
 /**
  * The actions that go to the config servers of a cluster.
  */
+import { IS_SINGLE } from '../core/mode';
 import { path } from '../core/paths';
 import { argument, control, option, type Values } from './action';
 
@@ -9,6 +10,8 @@ const ANY_GROUP = { ...GROUP, isRequired: false, placeholder: 'all' };
 const SLOTS = argument('slots', 'Slots', { hint: 'Such as 17, or 0-15,40.' });
 const TARGET = option('to', 'New master', { placeholder: 'the best replica', hint: 'Its address, host:port.' });
 const forcing = (label: string) => option('force', label, { kind: 'check' });
+/** The admin has plans and tasks instead. */
+const PREVIEWED = IS_SINGLE && ({ review: 'change' } as const);
 const toSlots = (_: unknown, { cluster }: Values): string => path`#/clusters/${cluster}/slots`;
 
 export const switchMaster = control({
@@ -16,6 +19,7 @@ export const switchMaster = control({
   title: 'Switch master',
   text: 'A replica becomes master. Writes wait for a moment, and none is lost.',
   fields: [GROUP, TARGET, forcing('Even if the group moves slots')],
+  ...PREVIEWED,
 });
 
 export const forceFailover = control({
@@ -163,6 +167,7 @@ export const setSetting = control({
   title: 'Change setting',
   text: 'It takes effect at once.',
   fields: [argument('name', 'Setting'), argument('value', 'Value')],
+  ...PREVIEWED,
 });
 
 export const transferLeadership = control({

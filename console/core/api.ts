@@ -6,6 +6,7 @@
  */
 import { signal } from '@preact/signals';
 import type { ApiRequest } from '../../src/platform/api';
+import { SERVER_NAME } from './mode';
 import { stored } from './preferences';
 import { adjustClock } from './time';
 
@@ -76,7 +77,7 @@ export async function send(wanted: ApiRequest, signal?: AbortSignal): Promise<Re
   throw new Refusal(problem.code, problem.detail, problem.hints);
 }
 
-function unreachable({ method }: ApiRequest, reason = 'cache-admin does not answer'): never {
+function unreachable({ method }: ApiRequest, reason = `${SERVER_NAME} does not answer`): never {
   const hints = method === 'GET' ? [] : ['The request may have taken effect. Check before you repeat it.'];
   throw new Refusal('unreachable', reason, hints);
 }

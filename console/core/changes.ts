@@ -10,7 +10,7 @@ import { refreshResources } from './resources';
 
 const RECONNECT_MS = 2000;
 const PATHS: Readonly<Record<Topic, RegExp>> = {
-  clusters: /^\/(hosts|clusters(\/[^/]+)?$)/,
+  clusters: /^\/(hosts|changes|clusters(\/[^/]+)?$)/,
   hosts: /^\/hosts/,
   tasks: /^\/(tasks|backups|clusters(\/[^/]+)?$)/,
   alerts: /^\/alerts/,

@@ -33,7 +33,7 @@ export function distinct<Item>(items: readonly Item[]): Item[] {
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 
 export function sizeText({ groups, maxmemory, replicas }: ClusterSpec): string {
-  return `${counted(groups, 'group')} of ${bytesText(maxmemory)}, ${counted(replicas, 'replica')} each`;
+  return `${counted(groups, 'group')}${maxmemory > 0 ? ` of ${bytesText(maxmemory)}` : ''}, ${counted(replicas, 'replica')} each`;
 }
 
 export function taskTitle({ changes, cluster, kind }: Pick<TaskDescription, 'changes' | 'cluster' | 'kind'>): string {
@@ -50,7 +50,7 @@ export function taskTitle({ changes, cluster, kind }: Pick<TaskDescription, 'cha
   return `${verb} ${cluster}${what}`;
 }
 
-/** `orders-server-2` is `server-2` on the screens of its cluster. */
+/** `orders-server-2` is `server-2` on the screens of its cluster. An address loses its domain. */
 export function shortNode(id: string): string {
-  return /[a-z]+-\d+$/.exec(id)?.[0] ?? id;
+  return /[a-z]+-\d+$/.exec(id)?.[0] ?? id.replace(/^([a-z][^.]*)\.[^:]*/i, '$1');
 }

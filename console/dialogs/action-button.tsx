@@ -3,7 +3,9 @@
  */
 import { signal } from '@preact/signals';
 import type { Action, Values } from '../actions/action';
+import { ACTIONS } from '../actions/all';
 import { rightText, useRole } from '../core/fleet';
+import { IS_SINGLE } from '../core/mode';
 
 export interface Opening {
   readonly action: Action;
@@ -25,6 +27,7 @@ interface Props extends Opening {
 export function ActionButton({ children, kind, ...wanted }: Props) {
   const { role = 'operator', title } = wanted.action;
   const isAllowed = useRole(role);
+  if (IS_SINGLE && !ACTIONS.includes(wanted.action)) return null;
   return (
     <button
       type="button"

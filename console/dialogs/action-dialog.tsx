@@ -7,6 +7,7 @@ import { completed, type Values } from '../actions/action';
 import { commandLine } from '../actions/command';
 import { request, transfer } from '../core/api';
 import { rightText, useRole } from '../core/fleet';
+import { IS_SINGLE, SINGLE_NAME } from '../core/mode';
 import { refreshResources } from '../core/resources';
 import { go } from '../core/router';
 import { Copyable } from '../parts/layout';
@@ -18,7 +19,8 @@ import { Fields } from './fields';
 import { REVIEWS, type Review } from './reviews';
 import { readingPause, useSending } from './sending';
 
-export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
+export function ActionDialog({ action, fixed: given = {}, initial = {} }: Opening) {
+  const fixed: Values = IS_SINGLE ? { ...given, cluster: SINGLE_NAME } : given;
   const { confirm, role = 'operator' } = action;
   const isAllowed = useRole(role);
   const [entered, setEntered] = useState<Partial<Values>>(initial);
@@ -53,7 +55,9 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
   useEffect(() => void (isAllowed && !isFinal && fields.length === 0 && sending.run(plan)), []);
 
   const subject = action.fields.flatMap(({ label, name, place }) =>
-    fixed[name] && place !== 'option' ? [`${label.toLowerCase()} ${fixed[name]}`] : [],
+    fixed[name] && place !== 'option' && !(IS_SINGLE && name === 'cluster')
+      ? [`${label.toLowerCase()} ${fixed[name]}`]
+      : [],
   );
   const submit = sending.onSubmit(() => (isFinal ? change(review?.request ?? action.request(values)) : plan()));
   return (
@@ -63,7 +67,7 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
         {review === null && <p>{action.text}</p>}
         {!isAllowed && (
           <Notice tone="warning" title="Not allowed">
-            This needs {rightText(role)}. An admin can give it to you.
+            This needs {rightText(role)}. {!IS_SINGLE && 'An admin can give it to you.'}
           </Notice>
         )}
         {result !== null ? (
@@ -77,7 +81,7 @@ export function ActionDialog({ action, fixed = {}, initial = {} }: Opening) {
             <Confirmation text={values[confirm]} />
           )}
           {sending.refusal && <Refused refusal={sending.refusal} />}
-          {result === null && <Command line={commandLine(action, values)} />}
+          {result === null && !(IS_SINGLE && role === 'write-keys') && <Command line={commandLine(action, values)} />}
           <div class="buttons">
             {review !== null && fields.length > 0 && (
               <button type="button" class="button" onClick={back}>

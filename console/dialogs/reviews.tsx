@@ -42,6 +42,17 @@ export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> 
     isWide: plan.steps.length > 0,
     next: runPlan.next,
   }),
+  change: (texts: string[], dryRun) => ({
+    view: texts
+      .flatMap((text) => text.split('\n'))
+      .map((line) => (
+        <p>
+          <Advice of={sentence(line)} />
+        </p>
+      )),
+    request: { ...dryRun, body: { ...dryRun.body, dryRun: false } },
+    button: 'Do it',
+  }),
   drill: (radius: BlastRadius, dryRun) => ({
     view: <RadiusView of={radius} />,
     request: drillStart(dryRun, radius.nodes),

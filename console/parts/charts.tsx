@@ -5,6 +5,7 @@ import { useEffect } from 'preact/hooks';
 import type { Lines, Metric } from '../../src/platform/admin';
 import { api } from '../../src/platform/api';
 import type { Unit } from '../../src/parts/documents';
+import { IS_SINGLE } from '../core/mode';
 import { SELDOM_MS, useResource } from '../core/resources';
 import { choiceParam, param, setParam } from '../core/router';
 import { HOUR_MS } from '../core/series';
@@ -38,6 +39,7 @@ interface Props {
 }
 
 const RANGES_MS = {
+  '5m': HOUR_MS / 12,
   '15m': HOUR_MS / 4,
   '1h': HOUR_MS,
   '6h': 6 * HOUR_MS,
@@ -45,7 +47,7 @@ const RANGES_MS = {
   '7d': 168 * HOUR_MS,
   '90d': 2160 * HOUR_MS,
 };
-const RANGES = Object.keys(RANGES_MS) as (keyof typeof RANGES_MS)[];
+const RANGES = (Object.keys(RANGES_MS) as (keyof typeof RANGES_MS)[]).slice(...(IS_SINGLE ? [0, 4] : [1]));
 /** More lines cannot be told apart. Those with the highest peaks are drawn. */
 const CURVES_MAX = 8;
 const STEPS_MIN = 30;
@@ -143,15 +145,16 @@ function curvesOfSubjects(chart: ChartSpec, { lines }: Lines): Curve[] {
     .filter(({ metric }) => metric === metricsOf(chart)[0])
     .sort((a, b) => peakOf(b.values) - peakOf(a.values))
     .slice(0, CURVES_MAX)
-    .map(({ subject, values }) => {
+    .sort((a, b) => byName(a.subject, b.subject))
+    .map(({ subject, values }, i) => {
       const number = Number(/\d+$/.exec(subject));
       return {
         name: subject.includes('/') ? `group ${number}` : shortNode(subject),
-        color: groupColor(number),
+        // The id of a node without an admin ends in a port, which several machines have.
+        color: groupColor(subject.includes(':') ? i + 1 : number),
         values,
       };
-    })
-    .sort((a, b) => byName(a.name, b.name));
+    });
 }
 
 /** Moves the cursor by keyboard or touch. */

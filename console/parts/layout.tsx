@@ -3,6 +3,7 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { IS_SINGLE } from '../core/mode';
 import { path } from '../core/paths';
 import { choiceParam, setParam } from '../core/router';
 import { ageText, fullTime, nowMs, shortTime, tickMs } from '../core/time';
@@ -12,7 +13,7 @@ type Children = ComponentChildren;
 interface HeadingProps {
   title: string;
   /** The list to which the screen belongs: its name, which is also its address. */
-  parent?: string;
+  parent?: string | undefined;
   note?: Children;
   /** Buttons. */
   children?: Children;
@@ -109,7 +110,7 @@ export function ClusterLink({ name }: { name: string }) {
 }
 
 export function HostLink({ name }: { name: string }) {
-  return <a href={path`#/hosts/${name}`}>{name}</a>;
+  return IS_SINGLE ? <>{name}</> : <a href={path`#/hosts/${name}`}>{name}</a>;
 }
 
 /** Text to paste elsewhere. Browsers offer the clipboard only under HTTPS and on localhost; a click selects the text. */

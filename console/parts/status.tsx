@@ -10,8 +10,8 @@ export type Tone = 'good' | 'warning' | 'critical' | 'active' | 'unknown' | 'dra
 const STATES: Readonly<Record<Tone, string>> = {
   good: 'healthy,ready,succeeded,done,passed,up,resolved',
   warning:
-    'watch,risk,warning,suspect,rolling-back,rolled-back,undoing,inconclusive,interrupted,stalled,not in sync,restarting,stopped',
-  critical: 'critical,failed,lost,down,crashloop,missing',
+    'degraded,unsupervised,watch,risk,warning,suspect,rolling-back,rolled-back,undoing,inconclusive,interrupted,stalled,not in sync,restarting,stopped',
+  critical: 'critical,failing,failed,lost,down,crashloop,missing',
   active: 'running,info,starting',
   draining: 'cordoned,draining,retiring,paused',
   waiting: 'pending,queued,joining,waiting',

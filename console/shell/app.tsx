@@ -5,6 +5,7 @@ import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { api } from '../../src/platform/api';
 import { token } from '../core/api';
 import { isOpenTask, useAlerts, useIdentity, useTasks } from '../core/fleet';
+import { IS_SINGLE, ofAdmin, SERVER_NAME, SINGLE_NAME } from '../core/mode';
 import { path } from '../core/paths';
 import { isDark, timeZone, toggleScheme } from '../core/preferences';
 import { SELDOM_MS, useResource } from '../core/resources';
@@ -16,15 +17,16 @@ import { ActionDialog } from '../dialogs/action-dialog';
 import { Age, Heading } from '../parts/layout';
 import { Empty, Notice } from '../parts/states';
 import { Status } from '../parts/status';
+import { Cluster, tabAddress } from '../screens/cluster/cluster';
 import { Create } from '../screens/create';
 import { Announcements } from './announcements';
 import { KeySheet, onKey, overlay } from './keyboard';
-import { Login, logOut } from './login';
+import { LinkNeeded, Login, logOut } from './login';
 import { Palette } from './palette';
-import { addressOf, SECTIONS } from './sections';
+import { addressOf, FIND_PROMPT, SECTIONS } from './sections';
 
 export function App() {
-  return token.value === '' ? <Login /> : <Frame key={token.value} />;
+  return token.value === '' ? IS_SINGLE ? <LinkNeeded /> : <Login /> : <Frame key={token.value} />;
 }
 
 function Frame() {
@@ -55,7 +57,7 @@ function Frame() {
           slotcache
         </a>
         <button type="button" class="find optional" onClick={() => (overlay.value = 'palette')}>
-          Find a cluster, host or action <kbd>Ctrl K</kbd>
+          {FIND_PROMPT} <kbd>Ctrl K</kbd>
         </button>
         <Counters />
         <Clock />
@@ -68,7 +70,7 @@ function Frame() {
               {sentence(refusal.message)} Trying again.{' '}
               {data !== undefined && (
                 <span aria-live="off">
-                  This page is <Age sinceMs={staleSinceMs} /> old. Clusters do not need the admin to serve.
+                  This page is <Age sinceMs={staleSinceMs} /> old. Clusters do not need {SERVER_NAME} to serve.
                 </span>
               )}
             </Notice>
@@ -93,9 +95,10 @@ function Screen() {
         {error.message}. If cache-admin was upgraded, reload the page.
       </Notice>
     );
+  if (IS_SINGLE) return <Cluster id={SINGLE_NAME} />;
   if (name === 'create') return <Create />;
   const section = name === '' ? SECTIONS[0] : SECTIONS.find((each) => addressOf(each) === `#/${name}`);
-  if (section !== undefined) return section.Item && id !== '' ? <section.Item id={id} /> : <section.List />;
+  if (section?.List !== undefined) return section.Item && id !== '' ? <section.Item id={id} /> : <section.List />;
   return (
     <>
       <Heading title="No such screen" />
@@ -110,8 +113,8 @@ function Overlays() {
 }
 
 function Navigation({ account, isOpen }: { isOpen: boolean; account: string }) {
-  const [name] = screenParts.value;
-  const current = `#/${name === 'create' ? 'clusters' : name || 'overview'}`;
+  const [name, , tab = ''] = screenParts.value;
+  const current = IS_SINGLE ? tabAddress(SINGLE_NAME, tab) : `#/${name === 'create' ? 'clusters' : name || 'overview'}`;
   return (
     <nav class={isOpen ? 'side open' : 'side'} aria-label="Sections">
       <div>
@@ -177,7 +180,7 @@ function Clock() {
 }
 
 function RunningDrills() {
-  const { data = [] } = useResource(api('GET /drills'), SELDOM_MS);
+  const { data = [] } = useResource(ofAdmin(api('GET /drills')), SELDOM_MS);
   return (
     <>
       {data

@@ -2,10 +2,11 @@
  * The keyboard shortcuts, and the sheet that lists them.
  */
 import { signal } from '@preact/signals';
+import { IS_SINGLE } from '../core/mode';
 import { shortcuts, toggleScheme } from '../core/preferences';
 import { go } from '../core/router';
 import { Modal } from '../parts/modal';
-import { addressOf, SECTIONS } from './sections';
+import { addressOf, FIND_PROMPT, SECTIONS } from './sections';
 
 export const overlay = signal<'palette' | 'keys' | null>(null);
 
@@ -47,14 +48,14 @@ function focusRow(step: number): void {
 }
 
 function openTab(step: number): void {
-  const tabs = [...document.querySelectorAll<HTMLElement>('.tabs a')];
+  const tabs = [...document.querySelectorAll<HTMLElement>(IS_SINGLE ? '.side a' : '.tabs a')];
   tabs[tabs.findIndex((tab) => tab.ariaCurrent === 'page') + step]?.click();
 }
 
 export function KeySheet() {
   const close = (): void => void (overlay.value = null);
   const rows = [
-    ['Ctrl K', 'Find a cluster, host or action'],
+    ['Ctrl K', FIND_PROMPT],
     ...Object.entries(KEYS).map(([key, [text]]) => [key === 'D' ? 'Shift D' : key, text]),
     ...SECTIONS.map(({ key, title }) => [`g ${key}`, title]),
   ];

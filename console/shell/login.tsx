@@ -82,6 +82,19 @@ export function Login() {
   );
 }
 
+export function LinkNeeded() {
+  return (
+    <main class="login">
+      <p class="brand">slotcache</p>
+      <Heading title="Open the link" />
+      <p>
+        Each start of <code>cachectl console</code> or <code>npm start</code> prints a new link. Open all of it, with
+        its token.
+      </p>
+    </main>
+  );
+}
+
 /** A token that the user has pasted is only forgotten, because other programs may use it. */
 export function logOut(): void {
   const id = tokenId.value;

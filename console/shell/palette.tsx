@@ -9,7 +9,7 @@ import { go, screenParts } from '../core/router';
 import { opening } from '../dialogs/action-button';
 import { Modal } from '../parts/modal';
 import { overlay } from './keyboard';
-import { addressOf, SECTIONS } from './sections';
+import { addressOf, FIND_PROMPT, SECTIONS } from './sections';
 
 interface Entry {
   readonly title: string;
@@ -18,7 +18,6 @@ interface Entry {
 }
 
 const SHOWN_MAX = 12;
-const PROMPT = 'Find a cluster, host or action';
 
 export function Palette() {
   const [text, setText] = useState('');
@@ -44,11 +43,11 @@ export function Palette() {
     <Modal title="Find" kind="palette" onClose={close}>
       <input
         role="combobox"
-        aria-label={PROMPT}
+        aria-label={FIND_PROMPT}
         aria-expanded={found.length > 0}
         aria-controls="found"
         aria-activedescendant={found.length > 0 ? `found-${index}` : undefined}
-        placeholder={PROMPT}
+        placeholder={FIND_PROMPT}
         onInput={(event) => {
           setText(event.currentTarget.value);
           setIndex(0);

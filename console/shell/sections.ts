@@ -2,13 +2,14 @@
  * The sections of the console: their addresses, their keys, and their screens.
  */
 import type { FunctionComponent } from 'preact';
+import { IS_SINGLE, SINGLE_NAME } from '../core/mode';
 import { Access } from '../screens/access';
 import { Alerts } from '../screens/alerts';
 import { Analyses } from '../screens/analyses';
 import { AnalysisScreen } from '../screens/analysis';
 import { Audit } from '../screens/audit';
 import { Backups } from '../screens/backups';
-import { Cluster } from '../screens/cluster/cluster';
+import { Cluster, tabAddress, TABS } from '../screens/cluster/cluster';
 import { Clusters } from '../screens/clusters';
 import { Drill, Drills } from '../screens/drills';
 import { Health } from '../screens/health';
@@ -22,12 +23,14 @@ export interface Section {
   readonly title: string;
   /** Pressed after `g`. */
   readonly key: string;
-  readonly List: FunctionComponent;
+  /** The sections of a single cluster are its tabs, which have an address in place of screens. */
+  readonly address?: string;
+  readonly List?: FunctionComponent;
   /** For an address with a second part. */
   readonly Item?: FunctionComponent<{ id: string }>;
 }
 
-export const SECTIONS: readonly Section[] = [
+const ADMIN_SECTIONS: readonly Section[] = [
   { title: 'Overview', key: 'o', List: Overview },
   { title: 'Clusters', key: 'c', List: Clusters, Item: Cluster },
   { title: 'Health', key: 'e', List: Health },
@@ -42,6 +45,12 @@ export const SECTIONS: readonly Section[] = [
   { title: 'Access', key: 's', List: Access },
 ];
 
-export function addressOf({ title }: Section): string {
-  return `#/${title.toLowerCase()}`;
+export const SECTIONS: readonly Section[] = IS_SINGLE
+  ? TABS.map(([part, title]) => ({ title, key: part.charAt(0) || 'o', address: tabAddress(SINGLE_NAME, part) }))
+  : ADMIN_SECTIONS;
+
+export const FIND_PROMPT = IS_SINGLE ? 'Find a screen or action' : 'Find a cluster, host or action';
+
+export function addressOf({ address, title }: Section): string {
+  return address ?? `#/${title.toLowerCase()}`;
 }

@@ -5,7 +5,10 @@ import type { FunctionComponent } from 'preact';
 import type { TaskDescription } from '../../../src/platform/admin';
 import { api } from '../../../src/platform/api';
 import { createBackup } from '../../actions/clusters';
+import { switchMaster } from '../../actions/control';
+import { changeShape, setAnySetting } from '../../actions/single';
 import { useTasks } from '../../core/fleet';
+import { IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { screenParts } from '../../core/router';
@@ -13,7 +16,7 @@ import { counted, sizeText, taskTitle } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Heading } from '../../parts/layout';
 import { Loaded, Notice } from '../../parts/states';
-import { ScoreStatus } from '../../parts/status';
+import { ScoreStatus, State, toneOf } from '../../parts/status';
 import { Address } from './address';
 import { ControlPlane } from './control-plane';
 import { Failovers } from './failovers';
@@ -29,7 +32,7 @@ import { Tls } from './tls';
 import { Topology } from './topology';
 import { Users } from './users';
 
-const TABS: readonly (readonly [part: string, title: string, FunctionComponent<TabProps>])[] = [
+const ALL_TABS: readonly (readonly [part: string, title: string, FunctionComponent<TabProps>])[] = [
   ['', 'Summary', Summary],
   ['topology', 'Topology', Topology],
   ['slots', 'Slots', Slots],
@@ -44,48 +47,72 @@ const TABS: readonly (readonly [part: string, title: string, FunctionComponent<T
   ['import', 'Import', Import],
   ['control', 'Control plane', ControlPlane],
 ];
+const ADMIN_PARTS = ['scale', 'address', 'timeline', 'users', 'tls', 'import'];
+export const TABS = ALL_TABS.filter(([part]) => !IS_SINGLE || !ADMIN_PARTS.includes(part));
 /** Roles change without an event of the admin. */
 const NODES_MS = 3000;
+
+export function tabAddress(cluster: string, part: string): string {
+  return path`#/clusters/${cluster}` + (part && `/${part}`);
+}
 
 export function Cluster({ id: name }: { id: string }) {
   const cluster = useResource(api('GET /clusters/{cluster}', { cluster: name }), NODES_MS);
   const { data: health } = useResource(api('GET /clusters/{cluster}/health', { cluster: name }), SELDOM_MS);
   const task = useTasks().data?.find(({ id }) => id === cluster.data?.task);
   const [, , part = '', item = ''] = screenParts.value;
-  const [current, , Tab] = TABS.find(([each]) => each === part) ?? TABS[0];
+  const [current, tabTitle, Tab] = TABS.find(([each]) => each === part) ?? TABS[0];
   const spec = cluster.data?.spec;
   const note = spec && (
     <>
-      <ScoreStatus of={health} />
+      {IS_SINGLE ? <State of={cluster.data!.verdict ?? 'no verdict'} /> : <ScoreStatus of={health} />}
       <span class="muted optional">
-        {spec.business} · {sizeText(spec)} · {counted(spec.proxies, 'proxy', 'proxies')}
+        {!IS_SINGLE && `${spec.business} · `}
+        {sizeText(spec)} · {counted(spec.proxies, 'proxy', 'proxies')}
       </span>
     </>
   );
   return (
     <>
       <div>
-        <Heading parent="Clusters" title={name} note={note}>
+        <Heading parent={IS_SINGLE ? undefined : 'Clusters'} title={IS_SINGLE ? tabTitle : name} note={note}>
+          {spec && IS_SINGLE && (
+            <>
+              <ActionButton action={switchMaster} />
+              <ActionButton action={setAnySetting} />
+              <ActionButton action={changeShape} initial={{ groups: String(spec.groups) }} />
+            </>
+          )}
           {spec && (
             <ActionButton action={createBackup} fixed={{ cluster: name }}>
               Back up
             </ActionButton>
           )}
         </Heading>
-        <nav class="tabs" aria-label="Tabs">
-          {TABS.map(([each, title]) => (
-            <a
-              href={path`#/clusters/${name}` + (each && `/${each}`)}
-              aria-current={each === current ? 'page' : undefined}
-            >
-              {title}
-            </a>
-          ))}
-        </nav>
+        {!IS_SINGLE && (
+          <nav class="tabs" aria-label="Tabs">
+            {TABS.map(([each, title]) => (
+              <a href={tabAddress(name, each)} aria-current={each === current ? 'page' : undefined}>
+                {title}
+              </a>
+            ))}
+          </nav>
+        )}
       </div>
+      {IS_SINGLE && <ShapeNotice />}
       {task && <TaskNotice task={task} />}
       <Loaded of={cluster}>{(data) => <Tab name={name} cluster={data} health={health} item={item} />}</Loaded>
     </>
+  );
+}
+
+function ShapeNotice() {
+  const { data } = useResource(api('GET /changes'));
+  if (!data || data.state === 'done') return null;
+  return (
+    <Notice tone={toneOf(data.state)} title={data.state === 'failed' ? 'New shape failed' : 'New shape'}>
+      {data.text}
+    </Notice>
   );
 }
 

@@ -53,7 +53,7 @@ export function Failovers({ item, name }: TabProps) {
               name="failovers"
               rows={rows}
               keyOf={({ id }) => id}
-              empty="No master has changed yet. A drill shows how a failover goes."
+              empty="No master has changed yet."
               columns={[
                 {
                   title: 'Began',

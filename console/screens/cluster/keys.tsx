@@ -4,6 +4,7 @@
 import type { SlowCommand } from '../../../src/platform/admin';
 import { api } from '../../../src/platform/api';
 import { runAnalysis } from '../../actions/insight';
+import { IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';
 import { shortNode } from '../../core/words';
@@ -25,13 +26,15 @@ export function Keys({ cluster, item, name }: TabProps) {
       <KeySearch cluster={name} databaseCount={cluster.spec['database-count']} />
       <HotKeys name={name} />
       <SlowCommands name={name} />
-      <Block
-        title="Analyses"
-        note="prefixes, large keys, times to live"
-        tools={<ActionButton action={runAnalysis} fixed={{ cluster: name }} />}
-      >
-        <AnalysisTable cluster={name} />
-      </Block>
+      {!IS_SINGLE && (
+        <Block
+          title="Analyses"
+          note="prefixes, large keys, times to live"
+          tools={<ActionButton action={runAnalysis} fixed={{ cluster: name }} />}
+        >
+          <AnalysisTable cluster={name} />
+        </Block>
+      )}
     </>
   );
 }

@@ -6,6 +6,7 @@ import { api } from '../../../src/platform/api';
 import { printable } from '../../../src/parts/documents';
 import { moveNodes, restartNodes } from '../../actions/clusters';
 import { forceFailover, switchMaster } from '../../actions/control';
+import { IS_SINGLE } from '../../core/mode';
 import { useResource } from '../../core/resources';
 import { choiceParam } from '../../core/router';
 import { ActionButton } from '../../dialogs/action-button';
@@ -33,8 +34,7 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
   const isMeasured = kind === 'server' || kind === 'proxy';
   const views = {
     ...(isMeasured && { charts: 'Charts' }),
-    log: 'Log',
-    timeline: 'Timeline',
+    ...(!IS_SINGLE && { log: 'Log', timeline: 'Timeline' }),
     ...(isMeasured && { info: 'INFO' }),
   };
   const view = choiceParam('show', Object.keys(views));
@@ -64,12 +64,13 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
               State: troubleOf(node) ? <State of={troubleOf(node)} /> : 'running',
               Host: (
                 <>
-                  <HostLink name={host} />, zone {zone}
+                  <HostLink name={host} />
+                  {zone && `, zone ${zone}`}
                 </>
               ),
               Address: <code>{`${address}:${port}`}</code>,
               Process: pid || null,
-              Restarts: restarts,
+              Restarts: !IS_SINGLE && restarts,
               'Last ended': lastEnd && (
                 <>
                   <Time atMs={lastEnd.atMs} /> {lastEnd.text}
@@ -77,7 +78,7 @@ export function NodeScreen({ cluster, health, item: id, name }: TabProps) {
               ),
             }}
           />
-          {isMeasured && (
+          {isMeasured && !IS_SINGLE && (
             <div>
               <ScoreView of={health?.nodes.find((each) => each.id === id)} />
             </div>

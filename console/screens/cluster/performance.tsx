@@ -1,6 +1,7 @@
 /**
  * The charts of a cluster, of its groups, its proxies or its data nodes; its commands and errors; and its clients.
  */
+import { IS_SINGLE } from '../../core/mode';
 import { choiceParam } from '../../core/router';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
 import { Choices } from '../../parts/layout';
@@ -65,7 +66,9 @@ const TP999: ChartSpec = {
 };
 
 export function chartsOf(level: Level): ChartSpec[] {
-  return CHARTS.flatMap(([chart, ...lacking]) => (lacking.includes(level) ? [] : [chart]));
+  const all = CHARTS.flatMap(([chart, ...lacking]) => (lacking.includes(level) ? [] : [chart]));
+  // The figures of a single cluster come from INFO, which lacks these.
+  return all.filter(({ metrics }) => !(IS_SINGLE && (metrics.tp99Ms ?? metrics.gcShare ?? metrics.slowCommands)));
 }
 
 export function Performance({ health, name }: TabProps) {

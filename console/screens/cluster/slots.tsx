@@ -7,6 +7,7 @@ import { cellText, type Unit } from '../../../src/parts/documents';
 import { drainGroup, moveSlots, rebalance, setSlotRules, weighGroup } from '../../actions/control';
 import { runAnalysis } from '../../actions/insight';
 import { request } from '../../core/api';
+import { IS_SINGLE, ofAdmin } from '../../core/mode';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { choiceParam, param, setParam } from '../../core/router';
 import { SLOT_COUNT, slotsText } from '../../core/slots';
@@ -27,14 +28,14 @@ interface Figure {
   readonly values: readonly number[] | null;
 }
 
-const VIEWS = { owner: 'Owner', requests: 'Requests', keys: 'Keys', bytes: 'Bytes' } as const;
+const VIEWS = { owner: 'Owner', requests: 'Requests', keys: 'Keys', ...(!IS_SINGLE && { bytes: 'Bytes' }) } as const;
 const MAP_MS = 3000;
 const TOP_SLOTS = 5;
 const ALL_SLOTS = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 
 export function Slots({ cluster, name }: TabProps) {
   const map = useResource(api('GET /clusters/{cluster}/slots', { cluster: name }), MAP_MS);
-  const { data: sizes } = useResource(api('GET /clusters/{cluster}/slot-sizes', { cluster: name }), SELDOM_MS);
+  const { data: sizes } = useResource(ofAdmin(api('GET /clusters/{cluster}/slot-sizes', { cluster: name })), SELDOM_MS);
   const { data: migration } = useMigration(name);
   const view = choiceParam('show', Object.keys(VIEWS) as (keyof typeof VIEWS)[]);
   const open = (migration?.moves ?? []).filter(

@@ -6,10 +6,11 @@ import { api, controlRead } from '../../../src/platform/api';
 import { bytesText, countText, percentText } from '../../../src/parts/documents';
 import { showUrl } from '../../actions/clusters';
 import { useAlerts } from '../../core/fleet';
+import { IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { HOUR_MS, valuesOf } from '../../core/series';
-import { distinct, sentence } from '../../core/words';
+import { distinct, sentence, shortNode } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Advice } from '../../parts/advice';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
@@ -19,15 +20,37 @@ import { Loaded, Notice } from '../../parts/states';
 import { BAND_NAMES, Status, toneOf } from '../../parts/status';
 import { Table } from '../../parts/table';
 import { AlertTable } from '../alerts';
+import { Findings } from './findings';
+import { Machines } from './machines';
 import { troubleOf, useMarks, type Node, type TabProps } from './tab';
 
 const CHARTS: readonly ChartSpec[] = [
   { title: 'Requests', note: 'per second', unit: 'count', metrics: { requests: 'all' } },
-  { title: 'TP999', note: 'log axis', unit: 'ms', metrics: { tp999Ms: 'proxies' }, isLogarithmic: true },
+  IS_SINGLE
+    ? { title: 'Keys', note: 'in memory', unit: 'count', metrics: { keys: 'all' } }
+    : { title: 'TP999', note: 'log axis', unit: 'ms', metrics: { tp999Ms: 'proxies' }, isLogarithmic: true },
   { title: 'Memory', note: 'of the masters', unit: 'bytes', metrics: { usedBytes: 'used' } },
 ];
 
-export function Summary(props: TabProps) {
+export const Summary = IS_SINGLE ? SingleSummary : ManagedSummary;
+
+function SingleSummary(props: TabProps) {
+  const { name } = props;
+  return (
+    <>
+      <Findings {...props} />
+      <DualWrite {...props} />
+      <Totals {...props} />
+      <Groups {...props} />
+      <Block title="Load" note="measured only while the console is in view" tools={<RangeChoices />}>
+        <Charts owner={{ cluster: name }} charts={CHARTS} marks={useMarks(name)} isSmall />
+      </Block>
+      <Machines {...props} />
+    </>
+  );
+}
+
+function ManagedSummary(props: TabProps) {
   const { cluster, health, name } = props;
   const { data: scores } = useResource(
     api('GET /clusters/{cluster}/series', { cluster: name, metrics: 'score', rangeMs: 24 * HOUR_MS, points: 96 }),
@@ -36,13 +59,8 @@ export function Summary(props: TabProps) {
   const failed = health?.exam.filter(({ isPassed }) => !isPassed) ?? [];
   return (
     <>
-      {(cluster.task === null || health?.band === 'critical') &&
-        cluster.problems.map((problem) => (
-          <Notice tone="warning" title="Problem">
-            <Advice of={sentence(problem)} />
-          </Notice>
-        ))}
-      <Exceptions {...props} />
+      {(cluster.task === null || health?.band === 'critical') && <Findings {...props} />}
+      <DualWrite {...props} />
       <Totals {...props} />
       <div class="columns">
         <Block
@@ -103,27 +121,17 @@ function urlsOf({ entrances, spec }: TabProps['cluster']): string[] {
   return distinct(entrances.map((entrance) => `${spec.tls ? 'rediss' : 'redis'}://${named(entrance)}`));
 }
 
-/** What an operator has switched on or off, and may have forgotten. */
-function Exceptions({ name }: TabProps) {
-  const status = useResource(controlRead(name, 'STATUS')).data?.reply;
+/** An operator may have forgotten it. */
+function DualWrite({ name }: TabProps) {
   const mode = useResource(controlRead(name, 'DUALWRITE SHOW')).data?.reply.mode ?? 'off';
-  return (
-    <>
-      {status?.['automatic-failover'] === 'off' && (
-        <Notice
-          tone="warning"
-          title="Failover paused"
-          action={<a href={path`#/clusters/${name}/failovers`}>Open failovers</a>}
-        >
-          A master that fails is not replaced.
-        </Notice>
-      )}
-      {mode !== 'off' && (
-        <Notice tone="active" title="Dual write" action={<a href={path`#/clusters/${name}/import`}>Open import</a>}>
-          This cluster and another Redis are kept equal.
-        </Notice>
-      )}
-    </>
+  return mode === 'off' ? null : (
+    <Notice
+      tone="active"
+      title="Dual write"
+      action={!IS_SINGLE && <a href={path`#/clusters/${name}/import`}>Open import</a>}
+    >
+      This cluster and another Redis are kept equal.
+    </Notice>
   );
 }
 
@@ -138,7 +146,10 @@ function Totals({ cluster: { spec }, health }: TabProps) {
         [shown(keys, countText), 'keys'],
         [shown(hitShare, percentText), 'hit ratio'],
         [shown(requests, countText), 'requests per second'],
-        [shown(usedBytes, bytesText), `of ${bytesText(spec.groups * spec.maxmemory)}; ${whenFull} when full`],
+        [
+          shown(usedBytes, bytesText),
+          spec.maxmemory === 0 ? 'of memory' : `of ${bytesText(spec.groups * spec.maxmemory)}; ${whenFull} when full`,
+        ],
       ]}
     />
   );
@@ -195,19 +206,20 @@ function Groups({ cluster: { nodes, spec }, health, name }: TabProps) {
       now: health?.groups.find((each) => each.id === id)?.now,
     };
   });
+  const whereIs = ({ host, id }: Node): string => (IS_SINGLE ? shortNode(id) : host);
   const placeOf = (node: Node) => (
     <a class="member" href={path`#/clusters/${name}/topology/${node.id}`}>
       {troubleOf(node) === '' ? (
-        node.host
+        whereIs(node)
       ) : (
-        <Status tone={toneOf(troubleOf(node))}>{`${node.host} ${troubleOf(node)}`}</Status>
+        <Status tone={toneOf(troubleOf(node))}>{`${whereIs(node)} ${troubleOf(node)}`}</Status>
       )}
     </a>
   );
   const limit = memoryAlertOf(spec);
   const line = limit === undefined ? '' : `; the line is the alert at ${percentText(limit)}`;
   return (
-    <Block title="Groups" note={`${bytesText(spec.maxmemory)} each${line}`}>
+    <Block title="Groups" note={spec.maxmemory > 0 && `${bytesText(spec.maxmemory)} each${line}`}>
       <Table
         name="groups"
         isPlain
@@ -231,7 +243,8 @@ function Groups({ cluster: { nodes, spec }, health, name }: TabProps) {
             title: 'Memory',
             unit: 'share',
             value: ({ now }) => memoryShare(now),
-            show: ({ now }) => <Meter share={memoryShare(now)} limit={limit} />,
+            show: ({ now }) =>
+              now?.limitBytes === 0 ? bytesText(now.usedBytes ?? 0) : <Meter share={memoryShare(now)} limit={limit} />,
           },
         ]}
       />

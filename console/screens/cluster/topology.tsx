@@ -1,23 +1,24 @@
 /**
  * The nodes of a cluster: on their hosts, and as a table.
  */
-import { useState } from 'preact/hooks';
 import { restartNodes } from '../../actions/clusters';
 import { useHosts } from '../../core/fleet';
-import { path } from '../../core/paths';
+import { IS_SINGLE } from '../../core/mode';
 import { sentence } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Block, HostLink } from '../../parts/layout';
-import { groupColor } from '../../parts/meters';
 import { Loaded, Notice } from '../../parts/states';
-import { State, Status, toneOf } from '../../parts/status';
-import { Table } from '../../parts/table';
+import { State } from '../../parts/status';
+import { Table, type Column } from '../../parts/table';
 import { nodeName, Zones } from '../../parts/zones';
 import { HostRow, MemoryLegend } from '../hosts';
+import { Machines, useChips } from './machines';
 import { NodeScreen } from './node';
 import { NodeLink, troubleOf, type Node, type TabProps } from './tab';
 
 const KINDS = ['server', 'proxy', 'balancer', 'config', 'mirror'];
+/** Only an agent knows these, or the name of a node without one says the same. */
+const ADMIN_COLUMNS = ['Host', 'Address', 'Resident', 'Restarts'];
 
 export function Topology(props: TabProps) {
   const { cluster, health, item, name } = props;
@@ -31,17 +32,21 @@ export function Topology(props: TabProps) {
           {sentence(risk)}
         </Notice>
       ))}
-      <Block
-        title="Where it runs"
-        note={cluster.risks.length === 0 && 'it survives the loss of any one host or zone'}
-        tools={
-          <span class="muted">
-            <MemoryLegend />
-          </span>
-        }
-      >
-        <HostMap name={name} nodes={nodes} />
-      </Block>
+      {IS_SINGLE ? (
+        <Machines {...props} />
+      ) : (
+        <Block
+          title="Where it runs"
+          note={cluster.risks.length === 0 && 'it survives the loss of any one host or zone'}
+          tools={
+            <span class="muted">
+              <MemoryLegend />
+            </span>
+          }
+        >
+          <HostMap name={name} nodes={nodes} />
+        </Block>
+      )}
       <Block
         title="Nodes"
         tools={
@@ -54,27 +59,34 @@ export function Topology(props: TabProps) {
           name="nodes"
           rows={nodes}
           keyOf={({ id }) => id}
-          columns={[
-            { title: 'Node', value: ({ id }) => id, show: ({ id }) => <NodeLink cluster={name} id={id} /> },
-            { title: 'Role', value: (node) => nodeName(node, node.role) },
-            {
-              title: 'State',
-              value: (node) => troubleOf(node) || 'running',
-              show: (node) => (troubleOf(node) ? <State of={troubleOf(node)} /> : 'running'),
-            },
-            { title: 'Host', value: ({ host }) => host, show: ({ host }) => <HostLink name={host} /> },
-            { title: 'Address', unit: 'code', value: ({ address, port }) => `${address}:${port}`, isOptional: true },
-            { title: 'Requests/s', unit: 'count', value: (node) => nowOf(node)?.requests, isOptional: true },
-            { title: 'CPU', unit: 'share', value: (node) => nowOf(node)?.cpuShare, isOptional: true },
-            { title: 'Resident', unit: 'bytes', value: ({ residentBytes }) => residentBytes || null, isOptional: true },
-            {
-              title: 'Behind',
-              unit: 'bytes',
-              value: (node) => (node.role === 'replica' ? nowOf(node)?.lagBytes : null),
-              isOptional: true,
-            },
-            { title: 'Restarts', unit: 'count', value: ({ restarts }) => restarts, isOptional: true },
-          ]}
+          columns={(
+            [
+              { title: 'Node', value: ({ id }) => id, show: ({ id }) => <NodeLink cluster={name} id={id} /> },
+              { title: 'Role', value: (node) => nodeName(node, node.role) },
+              {
+                title: 'State',
+                value: (node) => troubleOf(node) || 'running',
+                show: (node) => (troubleOf(node) ? <State of={troubleOf(node)} /> : 'running'),
+              },
+              { title: 'Host', value: ({ host }) => host, show: ({ host }) => <HostLink name={host} /> },
+              { title: 'Address', unit: 'code', value: ({ address, port }) => `${address}:${port}`, isOptional: true },
+              { title: 'Requests/s', unit: 'count', value: (node) => nowOf(node)?.requests, isOptional: true },
+              { title: 'CPU', unit: 'share', value: (node) => nowOf(node)?.cpuShare, isOptional: true },
+              {
+                title: 'Resident',
+                unit: 'bytes',
+                value: ({ residentBytes }) => residentBytes || null,
+                isOptional: true,
+              },
+              {
+                title: 'Behind',
+                unit: 'bytes',
+                value: (node) => (node.role === 'replica' ? nowOf(node)?.lagBytes : null),
+                isOptional: true,
+              },
+              { title: 'Restarts', unit: 'count', value: ({ restarts }) => restarts, isOptional: true },
+            ] as Column<Node>[]
+          ).filter(({ title }) => !IS_SINGLE || !ADMIN_COLUMNS.includes(title))}
         />
       </Block>
     </>
@@ -82,25 +94,7 @@ export function Topology(props: TabProps) {
 }
 
 function HostMap({ name, nodes }: { name: string; nodes: readonly Node[] }) {
-  const [pointed, setPointed] = useState<Node | null>(null);
-  const chipOf = (node: Node) => {
-    const trouble = troubleOf(node);
-    const isRelated = pointed?.kind === node.kind && pointed.group === node.group;
-    const [point, leave] = [() => setPointed(node), () => setPointed(null)];
-    return (
-      <a
-        class={`chip ${node.kind} ${node.role} ${isRelated ? 'related' : ''}`}
-        style={{ '--color': groupColor(node.group) }}
-        href={path`#/clusters/${name}/topology/${node.id}`}
-        onPointerEnter={point}
-        onFocus={point}
-        onPointerLeave={leave}
-        onBlur={leave}
-      >
-        {nodeName(node, node.role)} {trouble && <Status tone={toneOf(trouble)}>{trouble}</Status>}
-      </a>
-    );
-  };
+  const chipOf = useChips(name);
   return (
     <Loaded of={useHosts()}>
       {(hosts) => (

@@ -4,6 +4,8 @@
 export { AdminNode } from './admin-node';
 export { plainDashboard, plainRuleFile } from './alerts/without-admin';
 export { adminSettings } from './settings';
+export type { SingleReach } from './single/observer';
+export { serveSingle, type RunningChange, type WantedChange } from './single/server';
 export { runLoadJob, type LoadJob } from './backups/loader';
 export type { CertificatesDescription } from './certificates/handlers';
 export type { AddressDescription } from './addresses/handlers';

@@ -21,6 +21,7 @@ export const CONTROL_WORDS = {
   status: command('STATUS'),
   check: command('STATUS'),
   top: command('TOP'),
+  console: () => [],
   'groups list': command('GROUP LIST'),
   'groups create': command('GROUP CREATE'),
   'groups delete': command('GROUP DELETE'),

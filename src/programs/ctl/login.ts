@@ -1,9 +1,13 @@
 /**
- * How cachectl connects to the config servers.
+ * How cachectl connects to the config servers, and to the other nodes.
  */
-import { realTimers, Settings } from '../../base';
-import { addressText, clientTls, listenerSettings, type Address, type TlsContext } from '../../net';
-import type { CallerOptions, DestinationSettings } from '../../operations';
+import { readSecretFile, realTimers, Settings, shownWord } from '../../base';
+import { addressOf, addressText, clientTls, listenerSettings, type Address, type TlsContext } from '../../net';
+import type { DualWriteFactsReply } from '../../nodes/config';
+import type { CallerOptions, DestinationSettings, NodeLogin } from '../../operations';
+import { isAddress } from '../../parts/views';
+import { EXIT, Failure } from './failure';
+import type { VerbOptions } from './verb';
 
 export type TcpAddress = Extract<Address, { port: number }>;
 
@@ -38,4 +42,32 @@ export function tlsOf({ tls, cacert = '', cert = '', key = '' }: TlsFlags): TlsC
   const settings = new Settings(listenerSettings(0));
   settings.assign({ 'tls-ca-cert-file': cacert, 'tls-client-cert-file': cert, 'tls-client-key-file': key });
   return clientTls(settings.values);
+}
+
+type Access = Omit<NodeLogin, 'host' | 'port'>;
+
+/** Without facts, the data nodes are taken to be set up like the config servers. */
+export function serverAccessOf(login: ConfigLogin, options: VerbOptions, facts: DualWriteFactsReply | null): Access {
+  const password = passwordOf(login, options.serverPasswordFile, 'CACHECTL_SERVER_PASSWORD_FILE');
+  if (facts === null) return { password, tls: tlsOf(login) };
+  return {
+    username: facts['server-username'],
+    password: facts['server-password'] === 'none' ? '' : password,
+    tls: tlsOf({ ...login, tls: facts['tls-servers'] === 'yes' }),
+  };
+}
+
+export function proxyAccessOf(login: ConfigLogin, options: VerbOptions): Access {
+  const password = passwordOf(login.proxy ?? login, options.proxyPasswordFile, 'CACHECTL_PROXY_PASSWORD_FILE');
+  return { password, tls: login.proxy === undefined ? tlsOf(login) : null };
+}
+
+function passwordOf(login: Pick<ConfigLogin, 'password'>, file: VerbOptions[string], variable: string): string {
+  const path = file ?? process.env[variable];
+  return path ? readSecretFile(String(path)) : login.password;
+}
+
+export function checkedAddress(text: string): TcpAddress {
+  if (!isAddress(text)) throw new Failure(EXIT.usage, `${shownWord(text)} is not host:port`);
+  return addressOf(text);
 }

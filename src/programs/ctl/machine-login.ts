@@ -31,6 +31,8 @@ export interface MachineLogin extends Pick<ConfigLogin, 'backups'> {
   readonly proxy: Access & { readonly path?: string };
   /** `port` equals `tlsPort` if there is no plain one. */
   readonly application: Access & { readonly tlsPort?: number };
+  /** All machines, and what opens their cards. Version 0.3.0 lacks it. */
+  readonly machines?: Readonly<{ hosts: readonly string[]; cardPort: number; firstGroupPort: number; token: string }>;
   /** What the machine knows while the config servers do not answer. */
   readonly outage?: string;
   readonly isRecovering?: true;
@@ -39,6 +41,8 @@ export interface MachineLogin extends Pick<ConfigLogin, 'backups'> {
 const FILE = 'cachectl.json';
 /** A file with this name asks the machine to recover the cluster. */
 export const RECOVERY_REQUEST = 'recover';
+/** With this header, a request for a card is a command for the proxy of that machine instead. */
+export const RELAY_HEADER = 'proxy-command';
 export const USUAL_DIRECTORY = '/var/lib/slotcache';
 export const SERVICE_SETTINGS = '/etc/slotcache/node.conf';
 

@@ -76,7 +76,7 @@ export const unsetCommon: NonNullable<Verb['steps']> = async (context, words) =>
   show(version, `done: version ${textOf(version)}`);
 };
 
-function chosen(options: VerbOptions): Daemon[] {
+export function chosen(options: VerbOptions): Daemon[] {
   const all = Object.keys(KINDS) as Daemon[];
   return all.some((daemon) => options[daemon]) ? all.filter((daemon) => options[daemon]) : all;
 }

@@ -65,7 +65,7 @@ export interface VerbContext {
   /** Prints a result: `text`, or `value` if JSON is wanted. */
   show(this: void, value: unknown, text: string): void;
   /** Prints a line to standard error. */
-  say(line: string): void;
+  say(this: void, line: string): void;
   /** Returns if the user agrees or has given `--yes`. Otherwise it rejects with a Failure. */
   confirm(options: VerbOptions, texts: { question: string; yesDoes: string; declined: string }): Promise<void>;
   /** How long a call may take, and how long nothing may advance. */
@@ -76,6 +76,8 @@ export interface VerbContext {
   /** It is null if the config servers are reached through the admin. */
   readonly login: ConfigLogin | null;
   readonly managed?: ManagedCluster;
+  /** The console ends a reshaping with it. */
+  readonly signal?: AbortSignal;
 }
 
 /** The cluster that `--cluster` names. */

@@ -2,6 +2,7 @@
  * The verbs of cachectl that go to the config servers. The parser, the help, the completions and the reference page are
  * made from this table. A name has the order that a shell user expects: first the object, then the operation.
  */
+import { CONSOLE_VERB } from './console/verb';
 import { DATABASE_VERBS } from './database-verbs';
 import { DUMP_VERBS } from './dump/verbs';
 import { CHECK_VERB, STATUS_VERB } from './health-verbs';
@@ -21,6 +22,7 @@ export const VERBS: readonly Verb[] = [
   STATUS_VERB,
   CHECK_VERB,
   TOP_VERB,
+  CONSOLE_VERB,
   read('groups list', '', 'all groups with their members'),
   change('groups create', '<group>', 'make an empty group'),
   change('groups delete', '<group>', 'delete a group that owns no slots'),

@@ -10,11 +10,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { realTimers } from '../../base';
-import { Client, type Address } from '../../net';
-import { patientClient } from '../../operations/control/caller';
-import { plainOf } from '../../operations/control/client';
+import { MINUTE_MS, realTimers } from '../../base';
+import { addressText, Client } from '../../net';
+import { Caller, patientClient } from '../../operations/control/caller';
+import { ConfigClient, plainOf } from '../../operations/control/client';
 import type { PushReply } from '../../resp';
+import { CONSOLE_PORT } from '../ctl/console/verb';
+import type { TcpAddress } from '../ctl/login';
+import { runProgram } from '../ctl/program';
 import { trimForGood } from '../daemon/idle-memory';
 import { CONFIG_PORT, readOptions } from './options';
 import { HOST, Processes, type Plan } from './processes';
@@ -22,6 +25,7 @@ import { HOST, Processes, type Plan } from './processes';
 /** Ctrl-C is promised to take at most two seconds. Processes that still run after this time are killed. */
 const STOP_WITHIN_MS = 1500;
 const POLL_MS = 25;
+const SHAPE_SERVERS_MAX = 32;
 const ZONES = ['a', 'b', 'c'];
 const PEER_PORT_DISTANCE = 10_000;
 /** From here on Linux gives ports to outgoing connections, so a port that was free may be taken a moment later. */
@@ -34,6 +38,7 @@ const clientArgs = options['cluster-clients'] ? ['--cluster-clients', 'yes'] : [
 const directory = mkdtempSync(join(tmpdir(), 'slotcache-'));
 const processes = new Processes(directory, report);
 let isStopping = false;
+let shaping = Promise.resolve();
 
 /** A server of a group. */
 interface Server extends Plan {
@@ -113,6 +118,7 @@ async function run(): Promise<void> {
   const view = await control.view();
   const status = await control.read('STATUS');
   await operator.close();
+  const link = await openConsole(configServers);
   print([
     ['node', 'listens on', 'process', 'zone', ''],
     row('proxy', proxy, ZONES[0], 'clients connect here'),
@@ -131,6 +137,7 @@ async function run(): Promise<void> {
     row('spare', spare, spare.zone, 'in no group'),
   ]);
   const victim = servers.find(({ port }) => view.groups[0].master?.port === port)!;
+  console.log(`\n  Console: ${link}`);
   console.log(`\n  redis-cli -p ${proxy.port} SET greeting hello`);
   if (options['cluster-clients'])
     console.log(`  redis-cli -c -p ${victim.port} GET greeting   as a cluster client, without the proxy`);
@@ -142,6 +149,43 @@ async function run(): Promise<void> {
   console.log(`\n  Logs: ${directory}. Ctrl-C stops everything.\n`);
   followEvents(configs.map(({ port }) => ({ host: HOST, port })));
   trimForGood();
+}
+
+/** Resolves with its link, or with the reason why there is none. */
+async function openConsole(configServers: readonly string[]): Promise<string> {
+  const port = await processes.freePort(CONSOLE_PORT + options['config-port'] - CONFIG_PORT);
+  // These variables would lead the console to another cluster.
+  for (const name of Object.keys(process.env)) if (name.startsWith('CACHECTL_')) delete process.env[name];
+  let reason = '';
+  return new Promise((resolve) => {
+    const terminal = {
+      out: (text: string) => resolve(text.trim()),
+      err: (text: string) => void (reason = text.trim()),
+    };
+    void runProgram(['--servers', configServers.join(), 'console', '--port', String(port)], terminal).then(() =>
+      resolve(reason),
+    );
+  });
+}
+
+/** Starts the servers that a new shape lacks, as the machines of a real cluster would. */
+async function followShape(configs: readonly TcpAddress[]): Promise<void> {
+  const servers = configs.map((address) => ({ ...address, name: addressText(address), password: '' }));
+  const control = new ConfigClient((words, retry) =>
+    Caller.send({ timers: realTimers, servers, timeoutMs: MINUTE_MS }, words, retry),
+  );
+  const { groups, replicas } = await control.read('SHAPE GET');
+  const view = await control.view();
+  if (groups! * (1 + (replicas ?? options.replicas)) > SHAPE_SERVERS_MAX)
+    return report(`this trial starts no more than ${SHAPE_SERVERS_MAX} servers`);
+  for (let group = 1; group <= groups!; group++) {
+    if (view.group(group) === null) await control.change('GROUP CREATE', group);
+    for (let i = view.group(group)?.members.length ?? 0; i <= (replicas ?? options.replicas); i++) {
+      const server = await planServer(group, i, configs.map(addressText));
+      await processes.start({ ...server, name: `server at ${server.port}` });
+      await control.change('GROUP ADD', group, HOST, server.port, 'ZONE', server.zone);
+    }
+  }
 }
 
 function scaleOutLine(proxy: Plan, config: Plan, { group, port }: Server): string {
@@ -185,14 +229,17 @@ function print(rows: readonly (readonly string[])[]): void {
 }
 
 /** Prints every change from now on. The events come from any config server that is alive. */
-function followEvents(servers: readonly Address[], next = 0): void {
+function followEvents(servers: readonly TcpAddress[], next = 0): void {
   const reconnect = (): void => {
     if (!isStopping) setTimeout(() => followEvents(servers, (next + 1) % servers.length), POLL_MS);
   };
   const push = ({ values }: PushReply): void => {
     const event = values[1];
-    if (values[0] === 'event' && event instanceof Map)
-      report(`${String(event.get('text'))}   (by ${String(event.get('by'))})`);
+    if (values[0] !== 'event' || !(event instanceof Map)) return;
+    const text = String(event.get('text'));
+    report(`${text}   (by ${String(event.get('by'))})`);
+    if (text.startsWith('SHAPE SET'))
+      shaping = shaping.then(() => followShape(servers)).catch(({ message }: Error) => report(message));
   };
   Client.connect(servers[next], realTimers, { push, closed: reconnect }).then(async (client) => {
     await client.command('HELLO', 3);

@@ -12,6 +12,7 @@ import { JsonFields, KIB } from '../../base';
 import { httpRequest } from '../../net';
 import type { ConfigSeat, Host } from '../../operations/machines/layout';
 import type { NodeTls } from '../../platform/agent';
+import { RELAY_HEADER } from '../ctl/machine-login';
 import type { BackupState } from './backups';
 import { acceptedOf, cardTokenOf, tlsOf, type Keys } from './credentials';
 
@@ -73,14 +74,19 @@ export class Cards {
   }
 
   /** @param address null for all */
-  async serve(address: string | null, own: () => Card): Promise<void> {
+  async serve(address: string | null, own: () => Card, askProxy: (words: string[]) => Promise<unknown>): Promise<void> {
     const { certificate: cert, key } = this.tls;
     const options = { cert, key, handshakeTimeout: ANSWER_MS_MAX, keepAliveTimeout: KEPT_MS };
     this.server = createServer(options, (request, response) => {
-      const { authorization = '', from } = request.headers;
+      const { authorization = '', from, [RELAY_HEADER]: command } = request.headers;
       if (!this.admits(authorization)) return void response.writeHead(403, { connection: 'close' }).end();
       if (from !== undefined && this.callers.size < CALLERS_MAX) this.callers.add(from);
-      response.end(JSON.stringify(own()));
+      const answer = (value: object): void => void response.end(JSON.stringify(value));
+      if (typeof command !== 'string') return answer(own());
+      askProxy(command.split(' ')).then(
+        (reply) => answer({ reply }),
+        ({ message }: Error) => answer({ error: message }),
+      );
     });
     this.server.maxConnections = CONNECTIONS_MAX;
     await once(this.server.listen(this.port, address ?? undefined), 'listening');

@@ -31,7 +31,7 @@ import { acceptedOf, applicationPasswordOf, crossSigned, fingerprintOf, type Key
 import { Daemons } from './daemons';
 import { FailoverLog } from './failover-log';
 import { startLinesOf } from './lines';
-import { loginOf } from './login';
+import { askProxy, loginOf } from './login';
 import type { Supervision } from './processes';
 import { writeRecord, type MachineRecord } from './record';
 import { laterGeneration, newGeneration, recoverySteps } from './recovery';
@@ -150,7 +150,12 @@ export class Machine {
     for (let looks = 0; !this.ended.signal.aborted; looks++) {
       const found = await cards.read(this.knownHosts);
       const outcome = admit(site, found.cards, found.missing);
-      if (looks === 0) await cards.serve(site.bind, () => this.card);
+      if (looks === 0)
+        await cards.serve(
+          site.bind,
+          () => this.card,
+          async (words) => askProxy(world.timers, this.machineLogin, words),
+        );
       if (typeof outcome === 'string') this.troubles.note({ kind: 'admission', id: '', problem: outcome, remedy: '' });
       else if (outcome.cluster !== '' || outcome.peers.length > 1 || looks >= SOLE_FOUNDER_LOOKS) {
         if (outcome.cluster === '' && site.record === null && site.weakness !== null) refuse(site.weakness);

@@ -34,6 +34,7 @@ const WITHOUT_ACTION = {
   'strays move': 'Send command, with STRAYS MOVE',
   recover: 'Send command, with CLUSTER RECOVER',
   dump: 'the backups of the admin',
+  console: 'nothing: it opens the console',
   dumps: 'the backups of the admin',
   restore: 'the backups of the admin',
   shape: 'nothing: the admin scales its clusters by plans',

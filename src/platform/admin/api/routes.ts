@@ -470,16 +470,35 @@ export const ROUTES = {
   'DELETE /reports/{id}': operator<ReportRecord>('Deletes a report.'),
 };
 
+/** `cachectl console` serves some of the admin's routes, and these two. */
+export const ALL_ROUTES = {
+  ...ROUTES,
+  'GET /changes': viewer<{ state: 'running' | 'done' | 'failed'; text: string } | null>(
+    'Returns how far the last new shape is.',
+  ),
+  'POST /changes': operator<string[]>('Runs a verb of cachectl; with `dryRun`, says what it would do.').takes({
+    verb: v.picklist(['groups switch', 'settings set', 'shape']),
+    args: v.array(v.string()),
+    options: v.record(
+      v.picklist(['to', 'force', 'server', 'proxy', 'groups', 'replicas']),
+      v.union([v.string(), v.boolean()]),
+    ),
+    dryRun: v.boolean(),
+  }),
+};
+
 /** The method, and the path below /api/v1 with its parameters in braces. */
-export type RouteName = keyof typeof ROUTES;
+export type RouteName = keyof typeof ALL_ROUTES;
 export type ParamOf<Name> = Name extends `${string}{${infer Param}}${infer Rest}` ? Param | ParamOf<Rest> : never;
-export type InputOf<Name extends RouteName> = v.InferInput<NonNullable<(typeof ROUTES)[Name]['input']>>;
-export type AnswerOf<Name extends RouteName> = (typeof ROUTES)[Name]['answer'];
+export type InputOf<Name extends RouteName> = v.InferInput<NonNullable<(typeof ALL_ROUTES)[Name]['input']>>;
+export type AnswerOf<Name extends RouteName> = (typeof ALL_ROUTES)[Name]['answer'];
 export type Format = (typeof FORMATS)[number];
 
 export interface Call<Name extends RouteName> extends Requester {
   readonly params: Readonly<Record<ParamOf<Name>, string>>;
-  readonly input: v.InferOutput<NonNullable<(typeof ROUTES)[Name]['input']>>;
+  readonly input: v.InferOutput<NonNullable<(typeof ALL_ROUTES)[Name]['input']>>;
 }
 
-export type Handlers = { readonly [Name in RouteName]: Handler<Call<Name>, AnswerOf<Name>> };
+export type Handlers<Names extends RouteName = keyof typeof ROUTES> = {
+  readonly [Name in Names]: Handler<Call<Name>, AnswerOf<Name>>;
+};

@@ -3,7 +3,7 @@
  */
 import { notFound, Problem, refuseOtherWriters, retrySwitch } from '../../../operations';
 import { endText } from '../../agent';
-import { CLUSTER_SETTINGS, treatmentOf } from '../../../nodes/config';
+import { CLUSTER_SETTINGS, treatmentOf, type MachineListRow, type NodeListRow } from '../../../nodes/config';
 import { parseExternalUrl } from '../../../parts/external';
 import { addressText } from '../../../net';
 import type { Handlers } from '../api/routes';
@@ -55,9 +55,7 @@ export function clusterHandlers(
       return agents.send((node ?? notFound('node', params.node)).host, { does: 'log', node: params.node, lines });
     },
     async 'GET /clusters/{cluster}/control'({ input: { words }, params, ...call }) {
-      // These show the hashes of passwords, or the names of keys.
-      if (!treatmentOf(words).isRead || /^(USER|VIEW|TOP)\b/.test(passable(words)))
-        throw new Problem('forbidden', 'this command needs POST and the role operator');
+      requirePublicRead(words);
       return { reply: await new Control(world.timers, call.cluster(params.cluster)).send(words, 'always') };
     },
     'POST /clusters/{cluster}/control': {
@@ -100,6 +98,13 @@ function auditedWords(words: readonly string[]): readonly string[] {
   });
 }
 
+/** @throws Problem forbidden, refused */
+export function requirePublicRead(words: readonly string[]): void {
+  // These show the hashes of passwords, or the names of keys.
+  if (!treatmentOf(words).isRead || /^(USER|VIEW|TOP)\b/.test(passable(words)))
+    throw new Problem('forbidden', 'this command needs POST and the role operator');
+}
+
 /** Returns the name of the command. @throws Problem refused */
 function passable(words: readonly string[]): string {
   const name = words.slice(0, 2).join(' ').toUpperCase();
@@ -109,7 +114,14 @@ function passable(words: readonly string[]): string {
 }
 
 export type ClusterSummary = ReturnType<typeof summarize>;
-export type ClusterDescription = Awaited<ReturnType<typeof describeCluster>>;
+export type ClusterDescription = Awaited<ReturnType<typeof describeCluster>> & {
+  /** Only `cachectl console` has them. The platform has hosts. */
+  machines?: readonly MachineListRow[];
+};
+
+export function healthOf(member: NodeListRow | undefined): string {
+  return member?.health === 'up' && member.link === 'down' ? 'not in sync' : (member?.health ?? '');
+}
 
 function summarize(platform: Platform, cluster: ClusterRecord, task: string | null) {
   const { createdAtMs, createdBy, nodes, spec } = cluster;
@@ -122,14 +134,15 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
   const control = new Control(platform.world.timers, cluster);
   const { risks, violations } = auditPlacement(platform, cluster.spec, cluster.nodes);
   const problems = violations.map(({ detail, rule }) => `${rule}: ${detail}`);
-  const [members, configs, groups, proxies] = await Promise.all([
+  const [members, configs, groups, proxies, judged] = await Promise.all([
     control.read('NODE LIST'),
     control.read('CONFIG LIST'),
     control.read('GROUP LIST'),
     control.read('PROXY LIST'),
+    control.read('STATUS'),
   ]).catch((error: Error) => {
     problems.push(error.message);
-    return [[], [], [], []];
+    return [[], [], [], [], null] as const;
   });
   for (const { id, problem } of [...members, ...proxies]) if (problem) problems.push(`${id}: ${problem}`);
   for (const { id } of members.filter((member) => !cluster.nodes.some((node) => endpointOf(node) === member.id)))
@@ -141,9 +154,9 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
     const config = configRowOf(configs, node);
     return {
       ...node,
-      state: platform.agents.stateOf(node),
+      state: platform.agents.stateOf(node) as string,
       role: (member ?? config)?.role ?? '',
-      health: member?.health === 'up' && member.link === 'down' ? 'not in sync' : (member?.health ?? ''),
+      health: healthOf(member),
       slots: member?.role === 'master' ? (groups.find(({ id }) => id === node.group)?.slots ?? 0) : 0,
       pid: status?.pid ?? 0,
       restarts: status?.restarts ?? 0,
@@ -151,5 +164,6 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
       residentBytes: status?.residentBytes ?? 0,
     };
   });
-  return { ...summarize(platform, cluster, task), nodes, problems, risks };
+  const { notes = [], problems: findings = [], verdict = null } = judged ?? {};
+  return { ...summarize(platform, cluster, task), nodes, problems, risks, verdict, findings, notes };
 }

@@ -37,21 +37,25 @@ const POLICY = [
 export class ConsoleFiles {
   private readonly answers = new Map<string, RawAnswer>();
 
+  /** The page finds this word in its `data-mode`. */
+  constructor(private readonly mode: 'platform' | 'single' = 'platform') {}
+
   has(path: string): boolean {
     return FILES.has(path);
   }
 
   async answer(path: string): Promise<RawAnswer> {
-    if (!this.answers.has(path)) this.answers.set(path, await load(...FILES.get(path)!));
+    if (!this.answers.has(path)) this.answers.set(path, await load(...FILES.get(path)!, this.mode));
     return this.answers.get(path)!;
   }
 }
 
-async function load(name: string, type: string): Promise<RawAnswer> {
+async function load(name: string, type: string, mode: string): Promise<RawAnswer> {
   const root = dirname(createRequire(import.meta.url).resolve('slotcache/package.json'));
-  const plain = await readFile(join(root, 'dist', 'console', name)).catch((error: unknown) => {
+  const file = await readFile(join(root, 'dist', 'console', name)).catch((error: unknown) => {
     throw new Problem('unavailable', `the console's ${name} cannot be read: ${systemReason(error)}`);
   });
+  const plain = type === 'text/html' ? String(file).replace('<html', `<html data-mode="${mode}"`) : file;
   const compressed = gzipSync(plain);
   const etag = `W/"${createHash('sha256').update(plain).digest('base64url').slice(0, 22)}"`;
   return new RawAnswer((response) => {

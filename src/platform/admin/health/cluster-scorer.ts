@@ -92,10 +92,7 @@ export class ClusterScorer {
     this.latest = { name, ...shown({ ...score, lost }), riskySinceMs: this.risk.sinceMs, recovery, now, nodes, groups };
     this.noteVersions(measured);
 
-    this.history.add({ kind: 'cluster', name }, cluster, now, startMs);
-    for (const group of groups)
-      this.history.add({ kind: 'group', name: `${name}/${group.id}` }, cluster, group.now, startMs);
-    for (const node of nodes) this.history.add({ kind: 'node', name: node.id }, cluster, node.now, startMs);
+    this.history.addCluster(cluster, this.latest, startMs);
   }
 
   private measure(cluster: ClusterRecord, { scrapedOf, startMs }: Findings): ClusterMeasurement {

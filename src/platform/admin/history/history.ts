@@ -11,6 +11,7 @@
 import { join } from 'node:path';
 import { MINUTE_MS } from '../../../base';
 import { CLUSTERS, type ClusterOutline } from '../clusters/records';
+import type { ClusterHealthDetail } from '../health/records';
 import type { Platform } from '../platform';
 import { rounded } from './arithmetic';
 import { loadHistory, saveHistory, type Saved } from './history-file';
@@ -92,6 +93,17 @@ export class History implements HistoryReader {
       this.tracks.set(keyOf(subject), track);
     }
     track.add(figures, atMs, this.intervalMs + LATE_MS_MAX);
+  }
+
+  addCluster(
+    cluster: ClusterOutline,
+    { groups, nodes, now }: Pick<ClusterHealthDetail, 'groups' | 'nodes' | 'now'>,
+    startMs: number,
+  ): void {
+    const { name } = cluster.spec;
+    this.add({ kind: 'cluster', name }, cluster, now, startMs);
+    for (const group of groups) this.add({ kind: 'group', name: `${name}/${group.id}` }, cluster, group.now, startMs);
+    for (const node of nodes) this.add({ kind: 'node', name: node.id }, cluster, node.now, startMs);
   }
 
   /** A round adds every subject that exists, if need be without figures. So this drops all others. */

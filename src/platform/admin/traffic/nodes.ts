@@ -117,7 +117,10 @@ export class Nodes extends ConfigClient {
       return await Promise.any(attempts);
     } catch (error) {
       const reasons = (error as AggregateError).errors.map(({ message }: Error) => message).join('; ');
-      throw new Problem('unavailable', `no config server of ${this.cluster.spec.name} can answer: ${reasons}`);
+      throw new Problem(
+        'unavailable',
+        `no config server of ${this.cluster.spec.name} can answer${reasons && `: ${reasons}`}`,
+      );
     } finally {
       ended.abort();
     }

@@ -5,16 +5,7 @@ import { createReadStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  CacheError,
-  readSecretFile,
-  replaceFileLater,
-  shownWord,
-  systemReason,
-  type Pieces,
-  type World,
-} from '../../../base';
-import { addressOf } from '../../../net';
+import { CacheError, replaceFileLater, systemReason, type Pieces, type World } from '../../../base';
 import {
   backUp,
   badInput,
@@ -40,9 +31,8 @@ import {
   type RestoreContext,
   type Setup,
 } from '../../../operations';
-import { isAddress } from '../../../parts/views';
 import { EXIT, Failure } from '../failure';
-import { tlsOf, type ConfigLogin, type TcpAddress } from '../login';
+import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from '../login';
 import { countText } from '../move-texts';
 import { textOf } from '../present';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
@@ -69,7 +59,9 @@ export async function dump(context: VerbContext, path: string | undefined, optio
   if (save === undefined)
     throw new Failure(EXIT.usage, 'name a file, or redirect the output (kubectl exec: without -t)');
   const { standalone, survivor } = valuesOf(options);
-  const login = await serverLogin(context, options);
+  const own = loginOf(context);
+  const facts = (standalone ?? survivor) === undefined ? await context.control.read('DUALWRITE FACTS') : null;
+  const login = serverAccessOf(own, options, facts);
   const loginAt = (member: string): NodeLogin => ({ ...checkedAddress(member), ...login });
   const withoutConfigs = async () => {
     const { members, view } =
@@ -86,22 +78,8 @@ export async function dump(context: VerbContext, path: string | undefined, optio
     (standalone ?? survivor) === undefined
       ? await backUp({ ...operation, loginAt, prefersReplicas: false })
       : await withoutConfigs();
-  await save(dumpOf(sources, (line) => context.say(line))).catch(
-    askForPassword('the data nodes', '--server-password-file'),
-  );
+  await save(dumpOf(sources, context.say)).catch(askForPassword('the data nodes', '--server-password-file'));
   context.say('the dump is complete');
-}
-
-async function serverLogin(context: VerbContext, options: VerbOptions): Promise<Omit<NodeLogin, 'host' | 'port'>> {
-  const login = loginOf(context);
-  const password = passwordOf(login, valuesOf(options).serverPasswordFile, 'CACHECTL_SERVER_PASSWORD_FILE');
-  if ((options.standalone ?? options.survivor) !== undefined) return { password, tls: tlsOf(login) };
-  const facts = await context.control.read('DUALWRITE FACTS');
-  return {
-    username: facts['server-username'],
-    password: facts['server-password'] === 'none' ? '' : password,
-    tls: tlsOf({ ...login, tls: facts['tls-servers'] === 'yes' }),
-  };
 }
 
 export async function restoreFiles(
@@ -186,10 +164,9 @@ function dumpsOf(context: VerbContext): Dumps {
 
 /** Stays with a proxy until it refuses a connection. */
 async function targetOf(context: VerbContext, options: VerbOptions): Promise<RestoreContext> {
-  const { proxy, proxyPasswordFile, standalone } = valuesOf(options);
+  const { proxy, standalone } = valuesOf(options);
   const login = loginOf(context);
-  const password = passwordOf(login.proxy ?? login, proxyPasswordFile, 'CACHECTL_PROXY_PASSWORD_FILE');
-  const access = { password, tls: login.proxy === undefined ? tlsOf(login) : null };
+  const access = proxyAccessOf(login, options);
   const named = standalone ?? proxy;
   const own = named === undefined ? login.proxy : checkedAddress(named);
   const addresses = own === undefined ? (await registeredProxies(context)).map(checkedAddress) : [own];
@@ -266,11 +243,6 @@ async function registeredProxies({ control }: VerbContext): Promise<string[]> {
   return proxies.map(({ id }) => id.split('/')[0]);
 }
 
-function checkedAddress(text: string): TcpAddress {
-  if (!isAddress(text)) throw new Failure(EXIT.usage, `${shownWord(text)} is not host:port`);
-  return addressOf(text);
-}
-
 function askForPassword(node: string, option: string): (error: Error) => never {
   return (error) => {
     const code = /\b(NOAUTH|WRONGPASS)\b/.exec(error.message)?.[1];
@@ -283,9 +255,4 @@ function askForPassword(node: string, option: string): (error: Error) => never {
 function loginOf({ login }: VerbContext): ConfigLogin {
   if (login === null) throw new Failure(EXIT.usage, "for a cluster of cache-admin, use 'cachectl backups'");
   return login;
-}
-
-function passwordOf(login: Pick<ConfigLogin, 'password'>, file: string | undefined, variable: string): string {
-  const path = file ?? process.env[variable];
-  return path ? readSecretFile(path) : login.password;
 }

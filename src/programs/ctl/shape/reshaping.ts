@@ -11,7 +11,7 @@
  * All progress is in the config servers. So a run may be killed anywhere, and the next one may have another goal. The
  * config servers refuse to remove a master or an owner of slots, so a round that acts on old facts does no harm.
  */
-import { groupBy, SECOND_MS } from '../../../base';
+import { groupBy, SECOND_MS, sum } from '../../../base';
 import type { MoveListReply, RebalancePlanReply, ShapeReply } from '../../../nodes/config';
 import { isRefusal, Refusal } from '../../../operations/control/refusal';
 import type { ChangeRequest } from '../../../operations/control/requests';
@@ -47,7 +47,7 @@ export interface Goal {
   readonly sharesMemory?: boolean;
 }
 
-export interface ReshapingContext extends Pick<VerbContext, 'control' | 'say'> {
+export interface ReshapingContext extends Pick<VerbContext, 'control' | 'say' | 'signal'> {
   nowMs(): number;
   sleep(ms: number): Promise<void>;
 }
@@ -87,6 +87,7 @@ export class Reshaping {
     const endMs = context.nowMs() + this.goal.limitMs;
     const sayProgress = progressOf(context, () => context.nowMs());
     for (;;) {
+      context.signal?.throwIfAborted();
       const outcome = await this.round().catch(passingFailure);
       if (outcome === null) return this.lastShape!;
       if (outcome === CHANGED) continue;
@@ -100,6 +101,26 @@ export class Reshaping {
       sayProgress(`waiting: ${reason}`);
       await context.sleep(isFailure ? RETRY_MS : POLL_MS);
     }
+  }
+
+  /** Says what a run would do, and rejects like a run that is refused at its start. */
+  async preview(): Promise<string[]> {
+    const facts = await this.readFacts();
+    const { members, shape, view, wanted } = facts;
+    const capacity = await this.check(facts);
+    const leaving = view.groups.filter(({ id }) => id > this.goal.groups).map(({ id }) => id);
+    const empty = this.wantedGroups.filter((id) => view.group(id) === null || view.slotsOf(id).length === 0);
+    const lacks = this.wantedGroups.map((id) => 1 + (wanted.replicas ?? 0) - (members.get(id)?.length ?? 0));
+    const added = sum(lacks, (count) => Math.max(0, count));
+    const removed = wanted.replicas === null ? 0 : added - sum(lacks);
+    const starter = shape.configs === undefined ? 'the change waits until they have joined' : 'the machines start them';
+    return [
+      `the shape becomes ${shapeText(wanted)}${capacity}`,
+      leaving.length > 0 && `the keys of group ${leaving.join(', ')} move to the others, and its members leave`,
+      removed > 0 && `the groups that stay give up ${removed} of their replicas`,
+      added > 0 && `there will be more data nodes, ${added} in all; ${starter}`,
+      empty.length > 0 && `a share of the keys moves to group ${empty.join(', ')}, while the cluster serves`,
+    ].filter((line) => line !== false);
   }
 
   private async round(): Promise<Outcome> {
@@ -128,9 +149,23 @@ export class Reshaping {
   }
 
   private async record(facts: Facts): Promise<Outcome> {
-    const { list, shape, view, wanted } = facts;
+    const { list, shape, wanted } = facts;
     const { groups } = this.goal;
     if (isSame(shape, wanted)) return null;
+    const capacity = await this.check(facts);
+    for (const removal of this.removals(facts)) if ('obstacle' in removal) return removal.obstacle;
+    // Only the former shape tells which moves belong to a scale-in that is now taken back.
+    await this.cancel(list, ({ from }) => from > (shape.groups ?? groups) && from <= groups);
+    const replicas = wanted.replicas === null ? [] : ['REPLICAS', wanted.replicas];
+    await this.change(['SHAPE SET', groups, ...replicas], `recorded the shape: ${shapeText(wanted)}${capacity}`);
+    this.lastShape = wanted;
+    return CHANGED;
+  }
+
+  /** Refuses a shape that the cluster cannot take. Returns the end of a sentence about the capacity. */
+  private async check(facts: Facts): Promise<string> {
+    const { shape, view, wanted } = facts;
+    const { groups } = this.goal;
     const capacity = shape.configs === undefined ? '' : await this.checkMachines(wanted);
     if (this.needsDrain(view) && this.goal.sharesMemory !== true) await this.plan();
     await this.refuseStrays(facts);
@@ -142,16 +177,9 @@ export class Reshaping {
         )
       : null;
     if (division !== null) throw new Failure(EXIT.refused, division);
-    for (const removal of this.removals(facts)) if ('obstacle' in removal) return removal.obstacle;
-    // Only the former shape tells which moves belong to a scale-in that is now taken back.
-    await this.cancel(list, ({ from }) => from > (shape.groups ?? groups) && from <= groups);
-    const replicas = wanted.replicas === null ? [] : ['REPLICAS', wanted.replicas];
-    await this.change(['SHAPE SET', groups, ...replicas], `recorded the shape: ${shapeText(wanted)}${capacity}`);
-    this.lastShape = wanted;
-    return CHANGED;
+    return capacity;
   }
 
-  /** Refuses a shape that the machines cannot take. Returns the end of a sentence about the capacity. */
   private async checkMachines({ replicas }: Shape): Promise<string> {
     const layout = wantedLayoutOf(await readFacts(this.context.control));
     if (layout === null) return '';

@@ -23,6 +23,7 @@ export const SHAPE_VERB = change(
     options: [
       ['--groups <count>', 'groups 1 to this number stay or are awaited; the others are emptied and deleted'],
       ['--replicas <count>', 'replicas of each group; the members with the highest names go (default: as before)'],
+      ['--dry-run', 'only say what would happen'],
       ['--prepare', 'only record the shape and remove what goes; do not wait for new nodes'],
       ['--ordinals', 'hosts end in -0, -1 and so on, as in a StatefulSet; exactly those above --replicas go'],
       ['--maxmemory <size>', 'a scale-in must also fit this maxmemory, which the nodes are about to get'],
@@ -46,6 +47,10 @@ export const SHAPE_VERB = change(
       // All rounds share a connection, which saves TLS handshakes and stays with a config server that answers.
       const caller = new Caller(callerOptions(context.login, context.timeoutMs));
       const reshaping = new Reshaping({ ...context, ...time, control: caller.control }, goal);
+      if (options.dryRun === true) {
+        const steps = await reshaping.preview().finally(() => caller.close());
+        return context.show({ steps }, steps.join('\n'));
+      }
       const shape = await reshaping.run().finally(() => caller.close());
       const state = goal.onlyPrepares ? 'prepared' : 'done';
       context.show({ ...shape, state }, `${state}: ${shapeText(shape)}`);
@@ -68,7 +73,7 @@ async function goalOf(options: VerbOptions, presentGroups: number | null): Promi
   };
 }
 
-function countOf(option: string, text: string, least: number, most: number): number {
+export function countOf(option: string, text: string, least: number, most: number): number {
   if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
   throw new Failure(EXIT.usage, `${option} takes a whole number from ${least} to ${most}, not ${shownWord(text)}`);
 }

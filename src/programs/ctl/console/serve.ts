@@ -1,0 +1,98 @@
+/**
+ * Gives the console the logins of cachectl. On a machine of `slotcache node` they are read anew for each use, so the console
+ * outlasts a change of the secret.
+ */
+import { readFileSync } from 'node:fs';
+import { Agent } from 'node:https';
+import type { CacheError } from '../../../base';
+import { addressText, httpRequest, isLoopback } from '../../../net';
+import type { DualWriteFactsReply } from '../../../nodes/config';
+import { Caller, ConfigClient, isRefusal } from '../../../operations';
+import { serveSingle, type SingleReach } from '../../../platform/admin';
+import { EXIT, Failure } from '../failure';
+import { callerOptions, checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from '../login';
+import { findMachineLogin, RELAY_HEADER, type MachineLogin } from '../machine-login';
+import { countOf } from '../shape/verb';
+import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { Changes } from './changes';
+
+const FIRST_CALL_MS_MAX = 3000;
+const agent = new Agent({ keepAlive: true });
+
+export async function serveConsole(context: VerbContext, options: VerbOptions): Promise<void> {
+  const { login: first } = context;
+  if (first === null) throw new Failure(EXIT.usage, 'cache-admin has the console of its clusters: open its address');
+  const { bind = '127.0.0.1', port: portText, proxy, survivor } = valuesOf(options);
+  const wantedPort = countOf('--port', portText!, 0, 65_535);
+  for (const address of [proxy, survivor]) if (address !== undefined) checkedAddress(address);
+  const loginNow = (): ConfigLogin => (first.directory === undefined ? first : findMachineLogin(first.directory)!);
+  const control = new ConfigClient((words, retry) =>
+    Caller.send(callerOptions(loginNow(), context.timeoutMs), words, retry),
+  );
+  await Caller.send(callerOptions(first, FIRST_CALL_MS_MAX), ['STATUS'], 'always').catch((error: Error) => {
+    if (!isRefusal(error, 'unreachable')) throw error;
+    context.say(`${error.message}\nThe console shows what the other nodes know, and keeps trying.`);
+  });
+  const { port, token } = await serveSingle(operationOf(context).world, {
+    bind,
+    port: wantedPort,
+    isReadOnly: options.readOnly === true,
+    control,
+    changes: new Changes(() => ({ ...context, control, login: loginNow() })),
+    reachOf: (facts) => reachOf(loginNow(), options, facts),
+  }).catch((error: CacheError) => {
+    throw error.code === 'LISTEN_FAILED' ? new Failure(EXIT.refused, `${error.message}; see --port and --bind`) : error;
+  });
+  // A browser never sends the part after the # to a server, so no log has the token.
+  const url = `http://${addressText({ host: /^[0.:]*$/.test(bind) ? '127.0.0.1' : bind, port })}/#token=${token}`;
+  context.show({ url }, url);
+  context.say(
+    isLoopback(bind) || bind === 'localhost'
+      ? `Open this link; Ctrl-C ends the console. From another computer, first run: ssh -L ${port}:${bind}:${port} THIS-MACHINE`
+      : 'warning: the token, the keys and their values cross the network unencrypted',
+  );
+  await new Promise(() => undefined);
+}
+
+function reachOf(
+  login: ConfigLogin & Partial<MachineLogin>,
+  options: VerbOptions,
+  facts: DualWriteFactsReply | null,
+): SingleReach {
+  const { application, cacert, machines, outage } = login;
+  const { proxy, survivor } = valuesOf(options);
+  const { servers: configs } = callerOptions(login, 0);
+  const ofServers = serverAccessOf(login, options, facts);
+  const ofProxies = proxyAccessOf(login, options);
+  const seedsOf = (given: string | undefined, port = 0): string[] =>
+    given === undefined ? (machines?.hosts ?? []).map((host) => addressText({ host, port })) : [given];
+  return {
+    configs,
+    outage,
+    seeds: { server: seedsOf(survivor, machines?.firstGroupPort), proxy: seedsOf(proxy, application?.port) },
+    secrets: [login, ofServers, ofProxies].flatMap(({ password }) => password || []),
+    loginAt({ address: host, id: name, kind, port }) {
+      if (kind === 'proxy') return { host, port, ...login.proxy, ...ofProxies };
+      return { ...(kind === 'config' ? configs[0] : ofServers), host, port, name };
+    },
+    adviceOn: ({ kind }) =>
+      login.directory === undefined
+        ? `If it has a password of its own, give cachectl console --${kind}-password-file.`
+        : "Check that 'slotcache node' runs there, in this version.",
+    // The port of a proxy may have no TLS, and its admin password must not cross the network in plain text.
+    ...(login.directory !== undefined && {
+      async relay({ address }, words, limitMs) {
+        if (machines === undefined) throw new Error("'slotcache node' was not restarted after its upgrade");
+        const { body, status } = await httpRequest(new URL(`https://${address}:${machines.cardPort}`), {
+          agent,
+          ca: readFileSync(cacert!, 'utf8'),
+          headers: { authorization: machines.token, [RELAY_HEADER]: words.map(String).join(' ') },
+          signal: AbortSignal.timeout(limitMs),
+        });
+        const { error, reply } = (status === 200 ? JSON.parse(body) : {}) as { error?: string; reply?: unknown };
+        if (reply === undefined) throw new Error(error ?? 'its machine does not pass questions on');
+        return reply;
+      },
+    }),
+  };
+}
