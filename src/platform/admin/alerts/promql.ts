@@ -3,6 +3,7 @@
  *
  *     name{a="x", b=~"y|z", c!~"w"}       rate, increase, changes and max_over_time of name{…}[5m] offset 15m    time()
  *     sum, min, max, avg and count by (…)      + - * / < > ==      and or unless      on (…)      group_left ()
+ *     label_replace(…), only in the form of `byInstance`
  */
 import { assert, HOUR_MS } from '../../../base';
 
@@ -41,11 +42,19 @@ export type Expression =
   | { readonly kind: 'instant'; readonly selector: Selector }
   | { readonly kind: 'range'; readonly does: RangeFunction; readonly selector: Selector }
   | { readonly kind: 'aggregate'; readonly does: Aggregation; readonly by: readonly string[]; readonly of: Expression }
+  | { readonly kind: 'by-instance'; readonly of: Expression }
   | Binary;
 
 const TOKEN = /"[^"\\]*"|\d+(?:\.\d+)?(?:e\d+|[smh])?|\w+|==|=~|!~|\S/g;
 const NAME = /^[a-z_]\w*$/i;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_MS };
+
+const BY_INSTANCE = ', "instance", "$1", "node", "([^/]*).*"';
+
+/** Gives each sample the `instance` of the node that its label `node` names. A worker there stands for its proxy. */
+export function byInstance(text: string): string {
+  return `label_replace(${text}${BY_INSTANCE})`;
+}
 
 /** Returns the tree, and all selectors in it. The texts are constants, so a wrong one fails an assertion. */
 export function parsePromql(text: string): { expression: Expression; selectors: Selector[] } {
@@ -97,6 +106,12 @@ class Parser {
     if (this.tokens[0] === '(') return this.enclosed(() => this.binary(0));
     if (/^\d/.test(this.tokens[0])) return { kind: 'number', value: Number(this.take(/\d$/)) };
     if (this.accept('time') !== null) return this.enclosed(() => ({ kind: 'time' }));
+    if (this.accept('label_replace') !== null)
+      return this.enclosed(() => {
+        const of = this.binary(0);
+        this.expect(...BY_INSTANCE.match(TOKEN)!);
+        return { kind: 'by-instance', of };
+      });
     const range = this.accept(...RANGE_FUNCTIONS);
     if (range !== null) return { kind: 'range', does: range, selector: this.enclosed(() => this.selector(true)) };
     const does = this.accept(...AGGREGATIONS);

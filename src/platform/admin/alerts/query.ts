@@ -46,6 +46,11 @@ export function query(expression: Expression, store: SeriesStore, wallMs: number
           labels: labelsOf(key),
           value: AGGREGATE[node.does](group.map(({ value }) => value)),
         }));
+      case 'by-instance':
+        return (valueOf(node.of) as Element[]).map(({ labels, value }) => ({
+          labels: { ...labels, instance: (labels['node'] ?? '').split('/')[0] },
+          value,
+        }));
       case 'binary':
         return combine(node, valueOf(node.left), valueOf(node.right));
     }

@@ -3,7 +3,12 @@
  *
  * Expressions keep to the PromQL of promql.ts. `{label}` in a summary stands for the value of that label. Each cluster has
  * its own config servers, so nothing is aggregated across clusters.
+ *
+ * What is wrong with a cluster is decided by its config servers (nodes/config/health). The rules give those findings a name and
+ * the labels of their node, and the score takes them from the alerts (health/faults.ts).
  */
+import { byInstance } from './promql';
+
 export const SEVERITIES = ['critical', 'warning', 'info'] as const;
 
 export interface Rule {
@@ -40,8 +45,21 @@ const CLUSTER = '(business, cluster)';
 const GROUP = '(business, cluster, group)';
 const NODE = '(business, cluster, host, pod)';
 
-/** `up` is 0 if the agent does not answer for the node. */
-const isDown = (kind: string): string => `slotcache_node_up{component="${kind}"} == 0 or up{component="${kind}"} == 0`;
+const ON_NODE = 'and on (cluster, instance)';
+const SERVERS = 'up{component="server"}';
+const finding = (kinds: string, more = ''): string => `slotcache_config_problem{kind=~"${kinds}"${more}}`;
+/** The samples of those nodes about which there is such a finding. */
+const withFinding = (samples: string, kinds: string, more = ''): string =>
+  `(${samples} ${ON_NODE} ${byInstance(finding(kinds, more))})`;
+/** The second expression stands in where there are no findings: before version 0.3.0, and without a leader. */
+const orUnjudged = (found: string, standIn: string): string =>
+  `${found} or (${standIn}) unless on (cluster) slotcache_config_problems`;
+/** Only the platform knows of a node that should run and has never joined, or has left. `up` is 0 if its agent is silent. */
+const isDown = (component: string, kind?: string): string => {
+  const up = `up{component="${component}"}`;
+  return `slotcache_node_${up} == 0 or ${up} == 0${kind === undefined ? '' : ` or ${withFinding(up, kind)}`}`;
+};
+const MEMORY_SHARE = 'redis_memory_used_dataset_bytes / (redis_memory_max_bytes > 0)';
 const linkShare = (direction: string): string =>
   `rate(node_network_${direction}_bytes_total[5m]) / (node_network_speed_bytes > 0)`;
 const traffic = (offset = ''): string => `sum by ${CLUSTER} (rate(haproxy_backend_bytes_in_total[5m]${offset}))`;
@@ -56,13 +74,10 @@ const expiresWithin = (days: number, certificate: string): string =>
 const UNLESS_SCHEDULED = 'unless on (cluster) slotcache_admin_backup_overdue_seconds';
 const SESSIONS = `by ${NODE} (haproxy_server_current_sessions)`;
 
-/**
- * The platform sees these kinds of findings by itself, also in clusters of older releases, and has rules and caps for them.
- * All other kinds reach its alerts and its score as findings.
- */
-export const KINDS_WITH_OWN_RULES =
-  `down no-master failing-over wrong-node no-lease disk-error saves-fail no-slots no-link syncing
-  no-failover failover-paused memory-full memory-low proxy-down no-proxy config-down import-stalled`.split(/\s+/);
+/** These kinds of findings raise alerts with names of their own. All others raise the two of `problemRules`. */
+const NAMED_KINDS =
+  `down no-master failing-over no-lease disk-error saves-fail no-slots no-link syncing
+  no-failover failover-paused memory-full memory-low proxy-down config-down import-stalled`.split(/\s+/);
 
 /** The rules for the findings of `cachectl status`, except for those of some kinds. */
 export function problemRules(exceptKinds: readonly string[]): Record<string, Declaration> {
@@ -125,7 +140,7 @@ const SATURATION = {
   // A node that may evict is full in normal operation. `used_memory` has V8's heap too, which `maxmemory` does not limit.
   SlotcacheServerMemoryHigh: critical(
     '1m',
-    'redis_memory_used_dataset_bytes / (redis_memory_max_bytes > 0) > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}',
+    orUnjudged(withFinding(MEMORY_SHARE, 'memory-low|memory-full'), `${MEMORY_SHARE} > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}`),
     '{pod} uses more than 90 % of maxmemory, and will refuse writes at 100 %.',
   ),
   SlotcacheServerEvicting: warning(
@@ -172,10 +187,10 @@ const SATURATION = {
 
 const FAILURES = {
   SlotcacheHostDown: critical('15s', 'up{component="agent"} == 0', 'The agent of host {host} does not answer.'),
-  SlotcacheServerDown: causedByTasks(critical('15s', isDown('server'), 'Data node {pod} on {host} does not answer.')),
-  SlotcacheProxyDown: causedByTasks(critical('15s', isDown('proxy'), 'Proxy {pod} on {host} does not answer.')),
+  SlotcacheServerDown: causedByTasks(critical('15s', isDown('server', 'down'), 'Data node {pod} on {host} does not answer.')),
+  SlotcacheProxyDown: causedByTasks(critical('15s', isDown('proxy', 'proxy-down'), 'Proxy {pod} on {host} does not answer.')),
   SlotcacheConfigDown: causedByTasks(
-    critical('15s', isDown('config'), 'Config server {pod} on {host} does not answer.'),
+    critical('15s', isDown('config', 'config-down'), 'Config server {pod} on {host} does not answer.'),
   ),
   SlotcacheBalancerDown: causedByTasks(
     critical('15s', isDown('balancer'), 'Load balancer {pod} on {host} does not answer.'),
@@ -188,7 +203,7 @@ const FAILURES = {
   SlotcacheGroupNoMaster: causedByTasks(
     critical(
       '15s',
-      `max by ${GROUP} (slotcache_config_group_masters) == 0`,
+      orUnjudged(`max by ${GROUP} ${withFinding(SERVERS, 'down|no-master|failing-over|wrong-node|no-lease|disk-error', ', severity="critical"')}`, `max by ${GROUP} (slotcache_config_group_masters) == 0`),
       'Group {group} of {cluster} has no master.',
     ),
   ),
@@ -199,10 +214,10 @@ const FAILURES = {
       'The server at {node} in group {group} of {cluster} answers, but cannot do its work: {state}.',
     ),
   ),
-  ...problemRules(KINDS_WITH_OWN_RULES),
+  ...problemRules(NAMED_KINDS),
   SlotcachePersistenceFailing: critical(
     '1m',
-    'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0',
+    orUnjudged(withFinding(SERVERS, 'disk-error|saves-fail'), 'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0'),
     '{pod} cannot write its snapshot or its append-only file.',
   ),
   SlotcacheProbeFailing: critical(
@@ -217,6 +232,9 @@ const FAILURES = {
   ),
 };
 
+const NO_FAILOVER = orUnjudged(`max by ${GROUP} ${withFinding(SERVERS, 'no-failover')}`, `max by ${GROUP} (slotcache_config_group_replicas_in_sync) == 0`);
+const NO_LINK = orUnjudged(withFinding('redis_master_link_up', 'no-link|syncing'), 'redis_master_link_up == 0');
+
 const REPLICATION = {
   SlotcacheGroupTwoMasters: causedByTasks(
     critical(
@@ -228,12 +246,12 @@ const REPLICATION = {
   SlotcacheGroupNoReplica: causedByTasks(
     critical(
       '1m',
-      `max by ${GROUP} (slotcache_config_group_replicas_in_sync) == 0 and on (cluster, group) slotcache_config_group_members > 1`,
-      'No replica of group {group} of {cluster} is in sync.',
+      `(${NO_FAILOVER}) and on (cluster, group) slotcache_config_group_members > 1`,
+      'No replica of group {group} of {cluster} could replace its master.',
     ),
   ),
   SlotcacheReplicaLinkDown: causedByTasks(
-    critical('30s', `redis_master_link_up == 0 ${UNLESS_LOADING}`, '{pod} has no link to its master.'),
+    critical('30s', `(${NO_LINK}) ${UNLESS_LOADING}`, '{pod} has no link to its master.'),
   ),
   // Both offsets are from the master, so that they are of the same moment.
   SlotcacheReplicaLagging: causedByTasks(
@@ -323,10 +341,10 @@ const CONTROL = {
     `time() - max by ${GROUP} (max_over_time(slotcache_config_last_failover_timestamp_seconds[5m])) < 300`,
     'Group {group} of {cluster} has failed over in the last 5 minutes.',
   ),
-  // The majority decides, because a config server that is cut off has an old state.
+  // Without a leader the majority decides, because a config server that is cut off has an old state.
   SlotcacheFailoverPaused: warning(
     '0s',
-    `count by ${CLUSTER} (avg by ${GROUP} (slotcache_config_failover_paused) > 0.5)`,
+    orUnjudged(`count by ${CLUSTER} (${finding('failover-paused')})`, `count by ${CLUSTER} (avg by ${GROUP} (slotcache_config_failover_paused) > 0.5)`),
     'Automatic failover is paused in {cluster}, so a master that fails is not replaced.',
   ),
   SlotcacheSlotsUnassigned: causedByTasks(
@@ -356,7 +374,7 @@ const IMPORTS = {
   ),
   SlotcacheImportStalled: critical(
     '1m',
-    `max by ${CLUSTER} (slotcache_proxy_dualwrite_stalled) == 1`,
+    orUnjudged(`max by ${CLUSTER} (${finding('import-stalled')})`, `max by ${CLUSTER} (slotcache_proxy_dualwrite_stalled) == 1`),
     'The import of {cluster} cannot copy; `imports show` says why.',
   ),
   SlotcacheImportLagging: warning(

@@ -14,6 +14,7 @@ import type { Plan } from '../plans/plan';
 import type { Platform } from '../platform';
 import { PLANS } from '../tasks/engine';
 import type { Task } from '../tasks/machine';
+import { Faults } from './faults';
 import { NodeScorer } from './node-scorer';
 import { CAPS, type Cap } from './parts';
 import { Probe, probedNodesOf } from './probe';
@@ -70,7 +71,7 @@ export class ClusterScorer {
     const plans = tasks.map(({ id }) => this.platform.store.get(PLANS, id)!);
     const isUnfinished = plans.some(({ kind }) => kind === 'create' || kind === 'delete');
     const changes = changesOf(tasks, plans, wallMs);
-    const structure = new Structure(measured, changes);
+    const structure = new Structure(measured, changes, new Faults(findings.alerts));
     this.isUnfinished = isUnfinished;
     this.pause = structure.pause();
     this.probedNodes = isUnfinished
@@ -134,6 +135,7 @@ export class ClusterScorer {
         host: hosts.get(node.host),
         master: groups.find(({ id }) => id === node.group)?.master,
         failedOverAtMs: structure.failedOverAtMs(node.group),
+        faults: structure.faults.capsOf(node),
         isChanging: structure.isAnyChanging([each]),
         isInCrashloop: this.platform.agents.stateOf(node) === 'crashloop',
         isReached: each.presence === 'silent' && structure.isReached(node),

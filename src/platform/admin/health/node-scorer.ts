@@ -1,11 +1,10 @@
 /**
  * NodeScorer: scores one node in each round. Its parts are means of five minutes. What is down is of this round only.
  */
-import { percentText } from '../../../parts/documents';
 import { less, maxOf, ratioOf, times, type Measured } from '../history/arithmetic';
 import type { HostMeasurement } from '../history/host-meter';
 import { lagOf, type NodeMeasurement } from '../history/node-meter';
-import { CACHE_PARTS, CAPS, MEMORY_SHARE_FULL, type Cap, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from './parts';
+import { CACHE_PARTS, CAPS, type Cap, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from './parts';
 import { RecentEvents, RecentMeans } from './recent';
 import type { Score } from './records';
 import { scoreOf, UNKNOWN, type Values } from './scoring';
@@ -31,6 +30,7 @@ export interface NodeContext {
   /** The master of its group, and the wall time of the last failover, or 0. */
   readonly master: NodeMeasurement | undefined;
   readonly failedOverAtMs: number;
+  readonly faults: readonly Cap[];
   /** A task is starting, restarting or removing it. */
   readonly isChanging: boolean;
   readonly isInCrashloop: boolean;
@@ -58,7 +58,7 @@ export class NodeScorer {
     if (node.kind !== 'server')
       return scoreOf(node.id, OTHER_PARTS, { ...recent({ cpu: measured.figures.cpuShare }), restarts }, caps);
     const values = { ...recent(ofServer(measured, context)), restarts };
-    return (isCache(measured) ? cacheScoreOf : serverScoreOf)(node.id, values, caps);
+    return isCache(measured) ? cacheScoreOf(node.id, values, caps) : scoreOf(node.id, SERVER_PARTS, values, caps);
   }
 
   private countIncidents({ scraped }: NodeMeasurement, { failedOverAtMs, nowMs, wallMs }: NodeContext): number {
@@ -73,12 +73,6 @@ export class NodeScorer {
   }
 }
 
-export function serverScoreOf(id: string, values: Values<keyof typeof SERVER_PARTS>, caps: readonly Cap[] = []): Score {
-  const { memory = 0 } = values;
-  const full = memory >= MEMORY_SHARE_FULL ? [CAPS.memoryFull(`${id} uses ${percentText(memory)} of maxmemory`)] : [];
-  return scoreOf(id, SERVER_PARTS, values, [...caps, ...full]);
-}
-
 /** Evictions cost nothing while the hit ratio is good, or while too little is read to know it. */
 function cacheScoreOf(id: string, values: Values<keyof typeof SERVER_PARTS>, caps: readonly Cap[]): Score {
   const { evictions = 0, hits = 1 } = values;
@@ -91,13 +85,10 @@ function isCache({ scraped }: NodeMeasurement): boolean {
   return scraped.label('redis_instance_info', 'maxmemory_policy') !== 'noeviction';
 }
 
-function* capsOf({ node: { host, id }, presence, scraped }: NodeMeasurement, context: NodeContext): Iterable<Cap> {
+function* capsOf({ node: { host, id }, presence }: NodeMeasurement, context: NodeContext): Iterable<Cap> {
   if (presence === 'silent') yield CAPS.hostSilent(`the agent of ${host} does not answer for ${id}`);
-  if (presence === 'down') yield CAPS.nodeDown(`${id} on ${host} does not answer`);
+  else yield* context.faults;
   if (context.isInCrashloop) yield CAPS.crashloop(`${id} has ended so often that its agent no longer starts it`);
-  if (scraped.sum('redis_master_link_up') === 0) yield CAPS.linkDown(`${id} has no link to its master`);
-  if (scraped.sum('redis_rdb_last_bgsave_status') === 0 || scraped.sum('redis_aof_last_write_status') === 0)
-    yield CAPS.persistenceFailing(`${id} cannot write its snapshot or its append-only file`);
 }
 
 function ofServer(measured: NodeMeasurement, context: NodeContext): Values<keyof typeof SERVER_PARTS> {

@@ -1,15 +1,15 @@
 /**
  * The structure of a cluster in one round: its masters, replicas, proxies and config servers, as redundancy and caps.
  *
- * Both the data nodes and the leader of the config servers tell the roles. The nodes know of a change first, and the
- * leader also knows of nodes whose agent does not answer. A fault counts if either reports it.
+ * What is broken comes from the alerts (faults.ts). This file adds what only the platform knows: its zones, hosts, load
+ * balancers and tasks.
  */
 import type { NodeKind } from '../../agent';
-import { KINDS_WITH_OWN_RULES } from '../alerts/rules';
 import { endpointOf, isRetiring, type NodeRecord } from '../clusters/records';
 import type { ClusterMeasurement, GroupMeasurement } from '../history/cluster-meter';
 import type { NodeMeasurement } from '../history/node-meter';
 import { Scraped } from '../history/scraped';
+import type { Faults } from './faults';
 import { CAPS, type Cap } from './parts';
 import { groupsText, type Redundancy } from './scoring';
 
@@ -30,6 +30,7 @@ export class Structure {
   constructor(
     private readonly measured: ClusterMeasurement,
     private readonly changes: Changes,
+    readonly faults: Faults,
   ) {
     const termOf = (scraped: Scraped): number => scraped.sum('slotcache_config_raft_term') ?? 0;
     const leaders = this.ofKind('config').flatMap(({ scraped }) =>
@@ -82,8 +83,7 @@ export class Structure {
   }
 
   *caps(): Iterable<Cap> {
-    const unassigned = this.leader.sum('slotcache_config_slots', { state: 'unassigned' }) ?? 0;
-    if (unassigned > 0) yield CAPS.slotsUnserved(`${unassigned} slots belong to no group`);
+    for (const { value } of this.faults.named('SlotsUnassigned')) yield CAPS.slotsUnserved(`${value} slots belong to no group`);
     const masterless = this.groups.filter((group) => !this.hasMaster(group)).map(({ id }) => id);
     if (masterless.length > 0)
       yield CAPS.noMaster(`${groupsText(masterless)} no master that ${this.lackOf(masterless)}`);
@@ -100,21 +100,13 @@ export class Structure {
       yield CAPS.noLeader('the config servers have no leader, so no group can fail over');
     else if ((tolerance ?? 1) < 1) yield CAPS.noTolerance('if one more config server fails, no group can fail over');
     // A task makes nodes come and go, which the config servers rightly report.
-    if (this.changes.changing.size === 0) yield* this.findingCaps();
-  }
-
-  private *findingCaps(): Iterable<Cap> {
-    for (const { labels } of this.leader.all('slotcache_config_problem')) {
-      const cap = labels['severity'] === 'critical' ? CAPS.criticalFinding : CAPS.finding;
-      if (!KINDS_WITH_OWN_RULES.includes(labels['kind'])) yield cap(`${labels['node']}: ${labels['kind']}`);
-    }
+    if (this.changes.changing.size === 0) yield* this.faults.otherCaps();
   }
 
   /** What the masters of these groups fail to do, with the reasons that the config servers know. */
   private lackOf(groups: readonly number[]): string {
     const reasons = groups
-      .flatMap((group) => this.leader.all('slotcache_config_node_state', { group: String(group) }))
-      .filter(({ labels }) => !['up', 'busy', 'sdown', 'odown'].includes(labels['state']))
+      .flatMap((group) => this.faults.named('ServerUnfit', group))
       .map(({ labels }) => `${labels['node']}: ${labels['state']}`);
     return reasons.length === 0 ? 'answers' : `can write (${reasons.join(', ')})`;
   }
@@ -137,23 +129,17 @@ export class Structure {
     }
   }
 
-  private hasMaster({ id, master, members }: GroupMeasurement): boolean {
-    if (this.leader.sum('slotcache_config_group_masters', { group: String(id) }) === 0) return false;
-    // While a task hands over the role, each member may be scraped at a moment at which it is a replica.
-    return master !== undefined || this.isAnyChanging(members) || members.some((member) => this.mayRun(member));
+  private hasMaster({ id }: GroupMeasurement): boolean {
+    return this.faults.named('GroupNoMaster', id).length === 0;
   }
 
-  private hasReplica(group: GroupMeasurement): boolean {
-    const inSync = this.leader.sum('slotcache_config_group_replicas_in_sync', { group: String(group.id) });
-    return inSync !== 0 && this.working(group).length > 1;
+  private hasReplica({ id, members }: GroupMeasurement): boolean {
+    return members.length > 1 && this.faults.named('GroupNoReplica', id).length === 0;
   }
 
-  /** The master, and the replicas that have a link to it. */
-  private working({ master, members }: GroupMeasurement): NodeMeasurement[] {
-    return members.filter(
-      (member) =>
-        member.node === master?.node || member.scraped.sum('redis_master_link_up') === 1 || this.mayRun(member),
-    );
+  private working({ id, members }: GroupMeasurement): NodeMeasurement[] {
+    const lost = [...this.faults.named('ServerDown', id), ...this.faults.named('ReplicaLinkDown', id)];
+    return members.filter((member) => this.mayRun(member) || !lost.some(({ labels }) => labels['pod'] === member.node.id));
   }
 
   private serving(kind: NodeKind): NodeMeasurement[] {

@@ -9,7 +9,7 @@ import { RULES, summaryOf } from '../../../../src/platform/admin/alerts/rules';
 import { SERIES_MAX, SeriesStore } from '../../../../src/platform/admin/alerts/series';
 import { PLAIN_RULES } from '../../../../src/platform/admin/alerts/without-admin';
 import { metricsText } from '../../../../src/parts/prometheus';
-import { calmAndTrouble, readingsAt, STEP_SECONDS, STEPS, TROUBLE } from './scenarios';
+import { calmAndTrouble, JUDGED, readingsAt, STEP_SECONDS, STEPS, TROUBLE } from './scenarios';
 
 describe('in its scenario', () => {
   const rounds: ActiveAlert[][] = [];
@@ -19,10 +19,18 @@ describe('in its scenario', () => {
       rounds.push(evaluator.step(readingsAt(series, step), atMs, atMs).filter(({ isFiring }) => isFiring));
   });
 
+  test.each(Object.keys(JUDGED))('%s raises its alert and no other', (cluster) => {
+    const firing = rounds.map((alerts) => alerts.filter(({ labels }) => labels['cluster'] === cluster));
+    expect(firing.map(({ length }) => length).join('')).toMatch(new RegExp(`^0{${TROUBLE.from},}1+0+$`));
+    const [{ labels, rule }] = firing.flat();
+    expect(`${rule.name}Judged`).toBe(`Slotcache${cluster}`);
+    expect(summaryOf(rule, (label) => labels[label] ?? 'MISSING')).not.toContain('MISSING');
+  });
+
   test.each(RULES)('$name is silent, fires once, and ends', (rule) => {
     // The end of a surge is a drop too.
     const isOwn = (alert: ActiveAlert): boolean =>
-      alert.rule === rule && !(rule.name === 'SlotcacheTrafficDrop' && alert.labels['cluster'] === 'TrafficSurge');
+      alert.rule === rule && !(alert.labels['cluster'] in JUDGED) && !(rule.name === 'SlotcacheTrafficDrop' && alert.labels['cluster'] === 'TrafficSurge');
     const firing = rounds.map((alerts) => alerts.filter(isOwn));
     expect(firing.map(({ length }) => length).join('')).toMatch(new RegExp(`^0{${TROUBLE.from},}1+0+$`));
     expect(summaryOf(rule, (label) => firing.flat()[0].labels[label] ?? 'MISSING')).not.toContain('MISSING');

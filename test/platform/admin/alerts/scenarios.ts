@@ -266,9 +266,39 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
   EvaluationIncomplete: [['slotcache_admin_evaluation_omissions', gauge(0, 1), { reason: 'a rule fails' }]],
 };
 
+/** The rules that take a finding of this kind where the config servers give findings, with the kind of its node. */
+const FOUND = {
+  ServerDown: ['down', 'server'],
+  ProxyDown: ['proxy-down', 'proxy'],
+  ConfigDown: ['config-down', 'config'],
+  GroupNoMaster: ['no-master', 'server'],
+  GroupNoReplica: ['no-failover', 'server'],
+  ReplicaLinkDown: ['no-link', 'server'],
+  PersistenceFailing: ['saves-fail', 'server'],
+  ServerMemoryHigh: ['memory-low', 'server'],
+  FailoverPaused: ['failover-paused', 'server'],
+  ImportStalled: ['import-stalled', 'mirror'],
+};
+
+/** The metrics of the node stay calm, so only the finding can raise the alert. */
+export const JUDGED: typeof SCENARIOS = Object.fromEntries(
+  Object.entries(FOUND).map(([name, [kind, component]]): [string, Line[]] => {
+    const node = { instance: 'a:1', component };
+    const severity = name === 'GroupNoMaster' ? 'critical' : 'warning';
+    const lines: Line[] = [
+      ['slotcache_config_problems', gauge(0, 1)],
+      ['slotcache_config_problem', gauge(null, 1), { kind, severity, node: component === 'proxy' ? 'a:1/2' : 'a:1' }],
+      ['slotcache_config_group_members', gauge(2)],
+      ['up', gauge(1), { instance: 'b:1', component, group: '2' }],
+      ...['up', 'redis_master_link_up', 'redis_memory_used_dataset_bytes', 'redis_memory_max_bytes'].map((metric): Line => [metric, gauge(1), node]),
+    ];
+    return [`${name}Judged`, lines];
+  }),
+);
+
 /** The series of all scenarios. Each scenario has its own cluster, host and node, whose name is also its `business`. */
 export function calmAndTrouble(): TestSeries[] {
-  return Object.entries(SCENARIOS).flatMap(([scenario, lines]) =>
+  return Object.entries({ ...SCENARIOS, ...JUDGED }).flatMap(([scenario, lines]) =>
     lines.map(([name, values, own]) => {
       const labels = { business: scenario, cluster: scenario, host: scenario, pod: scenario, group: '1', ...own };
       return { name, values, labels };

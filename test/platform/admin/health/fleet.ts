@@ -6,6 +6,7 @@
 import type { NodeKind } from '../../../../src/platform/agent';
 import { adminSettings, type ClusterHealthDetail, type Metric, type RouteName } from '../../../../src/platform/admin';
 import type { AlertView } from '../../../../src/platform/admin/alerts/alert-book';
+import { Evaluator } from '../../../../src/platform/admin/alerts/evaluator';
 import type { Labels } from '../../../../src/platform/admin/alerts/promql';
 import type { Reading } from '../../../../src/platform/admin/alerts/series';
 import {
@@ -40,12 +41,15 @@ export class Fleet {
   alerts: Partial<AlertView>[] = [];
   /** By the id of a node: changes its rows. */
   readonly edits = new Map<string, (rows: Row[]) => Row[]>();
+  /** What the leaders find: the id of a node, the kind and the severity. Null for a version without findings. */
+  findings: [string, string, string][] | null = [];
   readonly log: string[] = [];
   readonly directory = makeFolder();
   readonly store = new Store(realFiles, this.directory, () => {});
   platform!: Platform;
   history!: History;
   health!: Health;
+  private readonly evaluator = new Evaluator([], 0);
   private uptimeSeconds = 1000;
 
   constructor(private readonly hostCount = 6) {
@@ -112,10 +116,13 @@ export class Fleet {
   async rounds(count = 1): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.pass(10_000);
+      const readings = this.readings();
+      const active = this.evaluator.step(readings, this.monotonicMs, this.wallMs);
+      const pending = active.map(({ labels, value }) => ({ labels, value, state: 'pending' }));
       await this.health.onRound({
         startMs: this.monotonicMs,
-        readings: this.readings(),
-        alerts: this.alerts as AlertView[],
+        readings,
+        alerts: [...pending, ...this.alerts] as AlertView[],
       });
     }
   }
@@ -139,6 +146,18 @@ export class Fleet {
     return [...this.get('GET /clusters/{cluster}/series', { metrics: metric, rangeMs: '600000' }).lines[0].values];
   }
 
+  private findingRows(all: readonly NodeRecord[]): Row[] {
+    if (this.findings === null) return [];
+    const rows = this.findings.flatMap(([id, kind, severity]) =>
+      all.filter((node) => node.id === id).map((node): Row => ['slotcache_config_problem', 1, { kind, severity, node: endpointOf(node) }]),
+    );
+    return [['slotcache_config_problems', rows.length], ...rows];
+  }
+
+  find(node: string, kind: string, severity = 'warning'): void {
+    this.findings!.push([node, kind, severity]);
+  }
+
   readings(): Reading[] {
     const of = (rows: readonly Row[], target: Labels): Reading[] =>
       rows.map(([name, value, labels]) => ({ name, value, labels: { ...labels, ...target } }));
@@ -148,11 +167,14 @@ export class Fleet {
     const nodes = this.store.all(CLUSTERS).flatMap(({ nodes: all, spec }) =>
       all.flatMap((node) => {
         const rows = nodeRows(node, all, this.uptimeSeconds);
+        if (node.id.endsWith('config-1')) rows.push(...this.findingRows(all));
         return of(this.edits.get(node.id)?.(rows) ?? rows, {
           cluster: spec.name,
           component: node.kind,
           host: node.host,
           pod: node.id,
+          instance: endpointOf(node),
+          ...(node.kind === 'server' && { group: String(node.group) }),
         });
       }),
     );
@@ -248,6 +270,7 @@ function configRows(_: number, node: NodeRecord, all: readonly NodeRecord[]): Ro
     ['slotcache_config_failure_tolerance', 1],
     ['slotcache_config_slots', 0, { state: 'unassigned' }],
     ...['1', '2'].flatMap((group): Row[] => [
+      ['slotcache_config_group_members', 2, { group }],
       ['slotcache_config_group_masters', 1, { group }],
       ['slotcache_config_group_replicas_in_sync', 1, { group }],
       ['slotcache_config_last_failover_timestamp_seconds', 0, { group }],

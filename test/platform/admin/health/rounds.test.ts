@@ -155,16 +155,34 @@ describe('scores', () => {
     fleet.set('shop-server-1', 'redis_memory_used_dataset_bytes', 0.96e8);
     await fleet.rounds(3);
     expect(fleet.of('shop').score).toBe(100);
+    fleet.find('shop-server-1', 'memory-low');
     await fleet.rounds(27);
     expect(fleet.of('shop')).toMatchObject({ score: 75, band: 'watch' });
     expect(titles()).toEqual(['Memory almost full', 'Memory']);
   });
 
+  const unjudged = (node: string, name: string) => () => {
+    fleet.findings = null;
+    fleet.set(node, name, 0);
+  };
+
+  test('have no second opinion beside the findings', async () => {
+    fleet.set('shop-server-2', 'redis_master_link_up', 0);
+    fleet.set('shop-config-1', 'slotcache_config_group_masters', 0);
+    await fleet.rounds();
+    expect(fleet.of('shop').score).toBe(100);
+  });
+
   test.each([
     ['a replica is down', () => fleet.stop('shop-server-2'), 38, 'Node down'],
-    ['a master is down', () => fleet.stop('shop-server-1'), 20, 'No master'],
-    ['a link is down', () => fleet.set('shop-server-2', 'redis_master_link_up', 0), 60, 'No replica in sync'],
-    ['a disk is full', () => fleet.set('shop-server-2', 'redis_aof_last_write_status', 0), 78, 'Persistence failing'],
+    ['a master is down', () => fleet.find('shop-server-1', 'down', 'critical'), 20, 'No master'],
+['only the config servers miss a replica', () => fleet.find('shop-server-2', 'down'), 38, 'Node down'],
+['a kind has no alert of its own', () => fleet.find('shop-proxy-1', 'unreachable', 'critical'), 59, 'Critical problem'],
+['an older version has no master', unjudged('shop-config-1', 'slotcache_config_group_masters'), 20, 'No master'],
+['an older version has a full disk', unjudged('shop-server-2', 'redis_aof_last_write_status'), 78, 'Persistence failing'],
+['a link is down', () => fleet.find('shop-server-2', 'no-link'), 66, 'Replica link down'],
+    ['no replica could take over', () => fleet.find('shop-server-1', 'no-failover'), 60, 'No replica in sync'],
+    ['a disk is full', () => fleet.find('shop-server-2', 'disk-error'), 78, 'Persistence failing'],
     ['slots have no group', () => fleet.set('shop-config-1', 'slotcache_config_slots', 3), 20, 'Slots without a group'],
     ['there is no leader', () => fleet.stop('shop-config-1'), 10, 'No config leader'],
     [
@@ -199,6 +217,7 @@ describe('scores', () => {
     expect(fleet.of('shop').lost.reduce((sum, { points }) => sum + points, 0)).toBeCloseTo(100 - score, 0);
     fleet.edits.clear();
     fleet.alerts = [];
+    fleet.findings = [];
     await fleet.rounds();
     expect(fleet.line('score').slice(-3)).toEqual([100, score, 100]);
   });
@@ -232,6 +251,7 @@ describe('scores', () => {
     runTask({ leaving: ['shop-server-3', 'shop-server-4'] });
     await fleet.rounds();
     fleet.edits.delete('shop-server-3');
+    fleet.find('shop-server-3', 'no-failover');
     runTask({ steps: [{ does: 'restart', text: '', node: 'shop-server-4' }] });
     await fleet.rounds(2);
     expect(fleet.of('shop').riskySinceMs).toBe(0);

@@ -4,9 +4,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Score } from '../../../../src/platform/admin';
 import { CAPS, HOST_PARTS, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from '../../../../src/platform/admin/health/parts';
-import { serverScoreOf } from '../../../../src/platform/admin/health/node-scorer';
-import { bandOf, clusterScoreOf, RiskTracker, shown } from '../../../../src/platform/admin/health/scoring';
+import { bandOf, clusterScoreOf, RiskTracker, scoreOf, shown } from '../../../../src/platform/admin/health/scoring';
 
+const serverScoreOf = (id: string, values: object, caps: Parameters<typeof scoreOf>[3] = []) => scoreOf(id, SERVER_PARTS, values, caps);
 const IDLE = {
   cpu: 0.02,
   memory: 0.1,
@@ -27,7 +27,7 @@ const node = (values: Partial<Record<keyof typeof IDLE, number | undefined>>): S
   serverScoreOf('n', { ...IDLE, ...values });
 const lostOf = (score: Score): [string, number][] => shown(score).lost.map(({ points, title }) => [title, points]);
 const busy = node({ cpu: 0.92, latencyMs: 12, load: 0.9, slowCommands: 20 });
-const full = node({ memory: 0.96, evictions: 60, hostMemory: 0.88 });
+const full = serverScoreOf('n', { ...IDLE, memory: 0.96, evictions: 60, hostMemory: 0.88 }, [CAPS.memoryFull('')]);
 const six = (one: Score): Score[] => [one, ...Array.from({ length: 5 }, () => node({}))];
 
 test('the weights of each table add up to 100', () => {
