@@ -5,11 +5,11 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sum } from '../../src/base';
+import { withMachines, type Machine } from '../../test/harness/machines';
 import { askOf, infoOf } from '../../test/harness/node';
 import { freePort } from '../../test/harness/ports';
 import { sleep, until } from '../../test/harness/until';
 import { REDIS_SENTINEL } from '../control';
-import { withMachines, type Machine } from '../machine';
 import { newestPeers } from '../peers';
 import { CpuMeter, proportionalBytesOf, scratchDirectory, ServerProcess, type Program } from '../processes';
 import { CACHE_SERVER, inDirectory, newCertificate, withSettings } from '../programs';
@@ -62,7 +62,7 @@ export async function benchProduction(options: Options): Promise<Report> {
     parts.push([title, ...percents[0].map((each) => figure(each, 1))]);
     console.error(rows.at(-1)!.join('  '));
   };
-  await withMachines(async (machines) => {
+  await withMachines(scratchDirectory(), async (machines) => {
     const ours = await sidesOf(machines);
     const clusters = [ours[0], ...peer.sides];
     await sleep(1000 * settleSeconds);

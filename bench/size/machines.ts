@@ -2,8 +2,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { MINUTE_MS, sum } from '../../src/base';
+import { withMachines, type Machine } from '../../test/harness/machines';
 import { sleep } from '../../test/harness/until';
-import { withMachines, type Machine } from '../machine';
 import { BenchError, scratchDirectory } from '../processes';
 import { CACHE_SERVER } from '../programs';
 import { circumstances, figure, row, type Options, type Report } from '../table';
@@ -15,7 +15,7 @@ const VALUE = noise(VALUE_BYTES);
 export async function benchMachines(options: Options): Promise<Report> {
   const keys = options.quick ? 400_000 : 4_000_000;
   const awayMs = (options.quick ? 0.5 : 5) * MINUTE_MS;
-  return withMachines(
+  return withMachines(scratchDirectory(), 
     async (machines) => {
       const client = await machines[0].connect();
       await fill(client, keys, (i) => [setOf(i)]);

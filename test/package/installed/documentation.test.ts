@@ -24,8 +24,8 @@ interface Step {
 }
 
 const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$(mktemp -d)"`;
-/** production.test.ts runs `cachectl url`, which needs a machine of `slotcache node`. */
-const INLINE_CACHECTL = inlineCode(/^cachectl (?!url)/);
+/** production.test.ts runs `cachectl url` and `cachectl dumps`, which need a machine of `slotcache node`. */
+const INLINE_CACHECTL = inlineCode(/^cachectl (?!url|dumps)/);
 
 /** The pages of a tour run one after the other, in one shell on a new machine. */
 const TOURS: Readonly<Record<string, readonly Step[]>> = {
@@ -151,5 +151,5 @@ function unattended(line: string): string {
   if (/groups (switch|failover)/.test(line)) return `until ${line}; do test $? = 1; sleep 1; done`;
   // The nodes that the page before has stopped are listed as waiting for some more seconds.
   if (line === 'cachectl check') return `until ${line}; do test $? -ge 5; sleep 1; done`;
-  return line.includes('--follow') ? `timeout 2 ${line} || test $? = 124` : line;
+  return /--follow|console/.test(line) ? `timeout 2 ${line} || test $? = 124` : line;
 }

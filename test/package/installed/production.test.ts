@@ -109,6 +109,8 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
   await follow(section('Settings'));
   expect(await redis('CONFIG GET maxmemory-policy')).toContain('allkeys-s3fifo');
   await a.run(UNTIL_HEALTHY);
+  await follow(section('Back up'));
+  await a.run(`until test -d /mnt/backups/cache/dumps; do sleep 1; done\n${UNTIL_HEALTHY}`);
   await follow(section('Add groups'));
   expect(await placesOf(a)).toEqual(['a,b,c', 'a,b,c']);
   await boot('d');

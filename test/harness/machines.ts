@@ -1,25 +1,28 @@
-/** The three machines of the guide to production, at three addresses of the loopback interface. */
+/** The three machines of the guide to production, in zones or at three addresses of the loopback interface. */
 import { spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { HOUR_MS, realTimers, sum } from '../src/base';
-import type { Client } from '../src/net';
-import { logIn } from '../src/operations';
-import { Child } from '../test/harness/child';
-import { insist, sleep } from '../test/harness/until';
-import { BenchError, failureOf, scratchDirectory } from './processes';
-import { noise } from './size/writer';
+import { HOUR_MS, realTimers, sum } from '../../src/base';
+import type { Client } from '../../src/net';
+import { logIn } from '../../src/operations';
+import { Child } from './child';
+import { insist, sleep } from './until';
+import type { Zone } from './zones';
 
 const HOSTS = ['127.0.72.1', '127.0.72.2', '127.0.72.3'];
 
 /** Runs `work` when the cluster is healthy, and then kills all its processes. */
 export async function withMachines<Result>(
+  parent: string,
   work: (machines: Machine[]) => Promise<Result>,
   flags: readonly string[] = [],
+  places: readonly Pick<Zone, 'enter' | 'host'>[] = HOSTS.map((host) => ({ host, enter: [] })),
 ): Promise<Result> {
-  const directory = mkdtempSync(join(scratchDirectory(), 'machines-'));
-  writeFileSync(join(directory, 'secret'), noise(64), { mode: 0o600 });
-  const machines = HOSTS.map((host) => new Machine(directory, host, flags));
+  const directory = mkdtempSync(join(parent, 'machines-'));
+  writeFileSync(join(directory, 'secret'), randomUUID(), { mode: 0o600 });
+  const peers = places.map(({ host }) => host).join();
+  const machines = places.map(({ enter, host }) => new Machine(directory, host, ['--peers', peers, ...flags], enter));
   const crashAll = (): void => machines.forEach((machine) => machine.crash());
   process.prependOnceListener('exit', crashAll);
   try {
@@ -33,21 +36,22 @@ export async function withMachines<Result>(
 }
 
 export class Machine {
-  private readonly dir: string;
-  private child!: Child;
+  readonly dir: string;
+  child!: Child;
 
   constructor(
     private readonly parent: string,
     readonly host: string,
     private readonly flags: readonly string[],
+    private readonly enter: readonly string[],
   ) {
     this.dir = join(parent, host);
   }
 
   start(): void {
-    const flags = ['--peers', HOSTS.join(), '--host', this.host, '--dir', this.dir, ...this.flags];
+    const flags = ['--host', this.host, '--dir', this.dir, ...this.flags];
     const secret = ['--secret-file', join(this.parent, 'secret')];
-    this.child = new Child([process.execPath, resolve('dist/bin/slotcache.js'), 'node', ...flags, ...secret]);
+    this.child = new Child([...this.enter, process.execPath, resolve('dist/bin/slotcache.js'), 'node', ...flags, ...secret]);
   }
 
   async stop(forMs: number): Promise<void> {
@@ -76,13 +80,17 @@ export class Machine {
   get fullSyncs(): number {
     const folder = join(this.dir, 'nodes', 'group-1');
     const logs = readdirSync(folder).filter((name) => name.endsWith('.log'));
-    if (logs.length === 0) throw new BenchError(`${folder} has no log`);
+    if (logs.length === 0) throw new Error(`${folder} has no log`);
     return sum(logs, (name) => readFileSync(join(folder, name), 'utf8').split('Full resync from master').length - 1);
   }
 
+  startCachectl(...words: string[]): Child {
+    return new Child([...this.enter, process.execPath, resolve('dist/bin/cachectl.js'), '--node-dir', this.dir, ...words]);
+  }
+
   async cachectl(...words: string[]): Promise<string> {
-    const run = new Child([process.execPath, resolve('dist/bin/cachectl.js'), '--node-dir', this.dir, ...words]);
-    if ((await run.ended).code !== 0) throw failureOf('cachectl', run);
+    const run = this.startCachectl(...words);
+    if ((await run.ended).code !== 0) throw new Error(`cachectl ${words.join(' ')}: ${run.log}`);
     return run.stdout;
   }
 

@@ -1,0 +1,119 @@
+/**
+ * The console for one cluster, in Chromium: after `npm start`, and on the machines of `slotcache node`. Times are printed, not judged.
+ */
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { Child } from '../../harness/child';
+import { build, connectTo, Daemon, endAll, ROOT } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
+import { withMachines } from '../../harness/machines';
+import { freePort } from '../../harness/ports';
+import { CHROMIUM, Visitor } from './browser';
+
+const LONG = { timeout: 600_000 };
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+beforeAll(build);
+afterEach(endAll);
+
+async function visit(printer: Child): Promise<Visitor> {
+  await printer.says(/#token=\w+\n/);
+  const { hash, origin } = new URL(/http:\S+/.exec(printer.stdout)![0]);
+  const visitor = await Visitor.open(origin);
+  onTestFinished(() => visitor.close());
+  // Such a request would be one that only the admin answers.
+  visitor.page.on('response', (each) => [404, 500].includes(each.status()) && visitor.faults.push(each.url()));
+  await visitor.sees('Open the link');
+  await visitor.page.goto(visitor.url + hash);
+  await visitor.sees('requests per second');
+  expect(visitor.page.url()).not.toContain('token');
+  return visitor;
+}
+
+async function timed(what: string, seeing: Promise<unknown>): Promise<void> {
+  const startMs = Date.now();
+  await seeing;
+  console.log(`${what}: visible after ${Date.now() - startMs} ms`);
+}
+
+async function change(visitor: Visitor, title: string, values: Record<string, string>, preview: RegExp) {
+  await visitor.press(title);
+  await visitor.fill(values);
+  await visitor.press('Show plan');
+  await visitor.sees(preview);
+  await visitor.inspect(`single-${title.replaceAll(' ', '-')}`);
+  await visitor.press('Do it');
+}
+
+test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new group', LONG, async () => {
+  const ports = { proxy: freePort(), config: freePort(20), server: freePort(20) };
+  const args = Object.entries(ports).flatMap(([name, port]) => [`--${name}-port`, String(port)]);
+  const cluster = new Daemon('scripts/run.mjs', ['start', ...args], ROOT);
+  const visitor = await visit(cluster);
+  await visitor.sees('Healthy');
+  const client = await connectTo(ports.proxy);
+  await client.pipeline(Array.from({ length: 777 }, (_, i) => ['SET', i === 0 ? MARKUP : `key:${i}`, `${MARKUP}!`]));
+  await timed('keys', visitor.sees('777 keys'));
+
+  process.kill(Number(/kill -9 (\d+)/.exec(cluster.stdout)![1]), 'SIGKILL');
+  await timed('a killed master', visitor.sees(`127.0.0.1:${ports.server} down`));
+  await visitor.sees('Start it');
+  await visitor.inspect('single-killed');
+  await visitor.sees('Healthy');
+
+  await change(visitor, 'Change shape', { Groups: '3' }, /moves to group 3/);
+  await timed('a new group', visitor.sees('3 groups'));
+  await cluster.says(/SHAPE BALANCED/);
+  await change(visitor, 'Change a setting', { Setting: 'maxmemory', Value: '100mb' }, /All data nodes get maxmemory/);
+  await visitor.sees('3 groups of 100 MiB');
+  await change(visitor, 'Switch master', { Group: '2' }, /becomes the master/);
+  await visitor.sees('Switch master: done');
+  expect(await client.command('DBSIZE')).toBe(777);
+
+  const tabs = { '': '777 keys', topology: 'group 3 master', slots: 'Slot rules', performance: 'Hit ratio', keys: 'Hot keys', failovers: 'planned', control: 'is the leader' };
+  for (const [tab, text] of Object.entries(tabs)) {
+    await visitor.go(`clusters/cluster/${tab}`);
+    await visitor.sees(text);
+    await visitor.inspect(`single-${tab || 'summary'}`);
+  }
+  await visitor.go(`clusters/cluster/topology/127.0.0.1:${ports.server}?show=info`);
+  await visitor.sees('redis_version');
+  await visitor.go(`clusters/cluster/keys/${encodeURIComponent(MARKUP)}`);
+  await visitor.sees(`${MARKUP}!`);
+  expect(visitor.faults).toEqual([]);
+});
+
+test.skipIf(CHROMIUM === '')('on a machine: a new secret, a new shape, and the loss of the others', LONG, () =>
+  withMachines(makeFolder(), async ([a, ...others]) => {
+    const open = () => {
+      const served = a.startCachectl('console', '--port', '0');
+      onTestFinished(() => served.end());
+      return visit(served);
+    };
+    const visitor = await open();
+    writeFileSync(join(a.dir, '../secret'), randomUUID());
+    for (const { child } of [a, ...others]) await child.says(/accepts only one secret/);
+    await change(visitor, 'Change shape', { Groups: '2' }, /the capacity goes from/);
+    await visitor.sees('2 groups');
+    await a.untilHealthy();
+    const client = await others[0].connect();
+    await client.pipeline([['CLIENT', 'SETNAME', 'elsewhere'], ['MSET', 'a', 1, 'b', 2, 'c', 3]]);
+    await visitor.go('clusters/cluster/performance?show=clients');
+    await visitor.sees('elsewhere');
+    await client.close();
+    await visitor.go('clusters/cluster');
+    await visitor.sees('3 keys');
+    await visitor.inspect('single-machines');
+
+    for (const machine of others) machine.crash();
+    await visitor.sees('These machines do not answer');
+    const late = await open();
+    await late.sees('3 keys');
+    await late.inspect('single-outage');
+    await late.go('clusters/cluster/slots');
+    await late.sees('Slot rules');
+    expect([...visitor.faults, ...late.faults]).toEqual([]);
+  }, ['--port', '6480']),
+);

@@ -1,0 +1,93 @@
+import { mkdirSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { DAY_MS, HOUR_MS, realFiles, realWorld, silentLog } from '../../../src/base';
+import { DirectoryDestination, Dumps, pack } from '../../../src/operations';
+import type { Facts } from '../../../src/operations/machines/facts';
+import { Backups } from '../../../src/programs/machine/backups';
+import type { MachineOptions } from '../../../src/programs/machine/settings';
+import { ClusterView } from '../../../src/slots';
+import { makeFolder } from '../../harness/folder';
+
+let nowMs = Date.UTC(2030, 0);
+const world = realWorld({ log: silentLog, clock: { wallMs: () => nowMs, monotonicMs: () => nowMs } });
+
+describe('the schedule', () => {
+  /** @param diskOf names the disk of a machine, and throws if it is broken */
+  function machinesWith(diskOf: (host: string, takes: boolean) => string = () => 'shared') {
+    const options = { 'backup-every': '1d', 'backup-keep': '7d' } as MachineOptions;
+    const newest = new Map<string, number>();
+    const running = new Map<string, Backups>();
+    let takers = '';
+    const start = (host: string) =>
+      running.set(host, new Backups(world, { host, options }, async ({ takes }) => {
+        const disk = diskOf(host, takes);
+        if (takes) newest.set(disk, nowMs);
+        if (takes) takers += host;
+        return { name: '', lastMs: newest.get(disk) ?? 0 };
+      }));
+    /** Returns who has taken backups meanwhile, and the troubles at the end. */
+    const pass = async (hours: number) => {
+      const troubles = new Set<string>();
+      takers = '';
+      for (const endMs = nowMs + hours * HOUR_MS; nowMs < endMs; nowMs += 60_000) {
+        const cards = Array.from(running, ([host, { state }]) => ({ host, backup: state }));
+        troubles.clear();
+        for (const each of running.values())
+          each.step({ view: ClusterView.empty } as Facts, cards, { note: ({ id, kind }) => void troubles.add(`${kind} ${id}`.trim()) });
+        await Promise.resolve();
+      }
+      return [takers, ...[...troubles].sort()];
+    };
+    for (const host of 'abc') start(host);
+    return { pass, running, start };
+  }
+
+  test('gives each backup to one machine, also after restarts and without the first', async () => {
+    const { pass, running, start } = machinesWith();
+    expect(await pass(0.9)).toEqual(['']);
+    expect(await pass(26)).toEqual(['aa']);
+    for (const host of 'abc') start(host);
+    expect(await pass(20)).toEqual(['']);
+    running.delete('a');
+    expect(await pass(24)).toEqual(['b']);
+  });
+
+  test('reports a machine that cannot write before a backup is due, and passes it over', async () => {
+    const { pass } = machinesWith((host) => (host === 'a' ? expect.fail('no disk') : 'shared'));
+    expect(await pass(0.1)).toEqual(['', 'backup-fails a']);
+    expect(await pass(2)).toEqual(['b', 'backup-fails a']);
+  });
+
+  test('reports failed backups until one succeeds', async () => {
+    let isFull = true;
+    const { pass } = machinesWith((_, takes) => (takes && isFull ? expect.fail('no room') : 'shared'));
+    expect(await pass(3)).toEqual(['', 'backup-fails a', 'backup-fails b', 'backup-fails c', 'backup-overdue']);
+    isFull = false;
+    expect(await pass(1)).toEqual([expect.stringMatching(/^.$/)]);
+  });
+
+  test('reports a directory that is not shared', async () => {
+    expect(await machinesWith((host) => host).pass(2)).toEqual(['a', 'backup-fails b', 'backup-fails c']);
+  });
+});
+
+test('a dump goes only for a good one of its own cluster', async () => {
+  const folder = makeFolder();
+  const dumps = new Dumps(new DirectoryDestination(realFiles, folder), { world, signal: new AbortController().signal, report: () => undefined });
+  const names = () => readdirSync(join(folder, 'dumps'));
+  const add = (cluster: string, pieces: Parameters<Dumps['add']>[2] = pack([[Buffer.from('{}')]])) => {
+    nowMs += 2 * DAY_MS;
+    return dumps.add(cluster.repeat(40), 'a', pieces, DAY_MS);
+  };
+  await expect(dumps.find('latest')).rejects.toThrow('has no backup');
+  const first = await add('1');
+  mkdirSync(join(folder, 'dumps', '2099-01-01T000000Z_11111111_crashed'));
+  expect(await dumps.find('latest')).toMatchObject({ name: first });
+  await expect(add('1', [Buffer.from('SLOTCACHE-DUMP 1\n')])).rejects.toThrow('incomplete');
+  const foreign = await add('2');
+  expect(names()).toEqual([first, foreign]);
+  await expect(dumps.find('latest')).rejects.toThrow(new RegExp(`several clusters.*${first}`, 's'));
+  const second = await add('1');
+  expect(names()).toEqual([foreign, second]);
+});
