@@ -15,7 +15,8 @@ const VALUE = noise(VALUE_BYTES);
 export async function benchMachines(options: Options): Promise<Report> {
   const keys = options.quick ? 400_000 : 4_000_000;
   const awayMs = (options.quick ? 0.5 : 5) * MINUTE_MS;
-  return withMachines(scratchDirectory(), 
+  return withMachines(
+    scratchDirectory(),
     async (machines) => {
       const client = await machines[0].connect();
       await fill(client, keys, (i) => [setOf(i)]);

@@ -51,7 +51,14 @@ export class Machine {
   start(): void {
     const flags = ['--host', this.host, '--dir', this.dir, ...this.flags];
     const secret = ['--secret-file', join(this.parent, 'secret')];
-    this.child = new Child([...this.enter, process.execPath, resolve('dist/bin/slotcache.js'), 'node', ...flags, ...secret]);
+    this.child = new Child([
+      ...this.enter,
+      process.execPath,
+      resolve('dist/bin/slotcache.js'),
+      'node',
+      ...flags,
+      ...secret,
+    ]);
   }
 
   async stop(forMs: number): Promise<void> {
@@ -85,7 +92,14 @@ export class Machine {
   }
 
   startCachectl(...words: string[]): Child {
-    return new Child([...this.enter, process.execPath, resolve('dist/bin/cachectl.js'), '--node-dir', this.dir, ...words]);
+    return new Child([
+      ...this.enter,
+      process.execPath,
+      resolve('dist/bin/cachectl.js'),
+      '--node-dir',
+      this.dir,
+      ...words,
+    ]);
   }
 
   async cachectl(...words: string[]): Promise<string> {

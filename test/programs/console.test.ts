@@ -11,28 +11,34 @@ const CLUSTER = '/clusters/cluster';
 let cluster: Daemon;
 
 beforeAll(async () => {
-  await build();
+  build();
   const args = Object.entries(ports).flatMap(([name, port]) => [`--${name}-port`, String(port)]);
   cluster = new Daemon('dist/bin/slotcache.js', ['--configs', '1', '--groups', '1', ...args], ROOT);
   await cluster.says(/Ctrl-C/);
 });
 afterAll(endAll);
 
-const start = (...args: string[]) => new Daemon('dist/bin/cachectl.js', ['--servers', `127.0.0.1:${ports.config}`, 'console', ...args], ROOT);
+const start = (...args: string[]) =>
+  new Daemon('dist/bin/cachectl.js', ['--servers', `127.0.0.1:${ports.config}`, 'console', ...args], ROOT);
 
 async function callerOf(printer: Child) {
   await printer.says(/#token=\w+\n/);
   const [, origin, own] = /(http:\/\/127\.0\.0\.1:\d+)\/#token=(\w+)/.exec(printer.stdout)!;
   return async (path: string, body?: object, token = own): Promise<any> => {
     const headers = { authorization: `Bearer ${token}` };
-    return (await fetch(`${origin}/api/v1${path}`, { headers, ...(body && { method: 'POST', body: JSON.stringify(body) }) })).json();
+    return (
+      await fetch(`${origin}/api/v1${path}`, { headers, ...(body && { method: 'POST', body: JSON.stringify(body) }) })
+    ).json();
   };
 }
 
 test('it has connections only while somebody with the token looks', async () => {
   const call = await callerOf(cluster);
   const proxy = await connectTo(ports.proxy);
-  const count = async () => String(await proxy.command('CLIENT', 'LIST')).trim().split('\n').length;
+  const count = async () =>
+    String(await proxy.command('CLIENT', 'LIST'))
+      .trim()
+      .split('\n').length;
   for (const token of ['', 'wrong']) expect(await call(CLUSTER, undefined, token)).toMatchObject({ status: 401 });
   expect(await count()).toBe(1);
   await proxy.command('SET', 'greeting', 'hello');
@@ -48,15 +54,26 @@ test('a read-only console changes nothing, and shows no secret', async () => {
   expect(await control('STATUS')).toMatchObject({ reply: { groups: 1 } });
   for (const path of ['/changes', ...['control', 'keys/delete', 'keys/expire'].map((each) => `${CLUSTER}/${each}`)])
     expect(await call(path, { key: 'greeting' })).toMatchObject({ status: 403 });
-  for (const words of ['FAILOVER PAUSE', 'ONCE id FAILOVER PAUSE', 'user list', 'VIEW GET', 'CONFIG SET loglevel debug', 'CONFIG GET *', 'SHUTDOWN'])
+  for (const words of [
+    'FAILOVER PAUSE',
+    'ONCE id FAILOVER PAUSE',
+    'user list',
+    'VIEW GET',
+    'CONFIG SET loglevel debug',
+    'CONFIG GET *',
+    'SHUTDOWN',
+  ])
     expect(await control(words), words).not.toHaveProperty('reply');
   expect(await control('STATUS')).toMatchObject({ reply: { 'automatic-failover': 'on' } });
 });
 
 test('a preview changes nothing, and refuses what the verb would', async () => {
   const call = await callerOf(cluster);
-  const preview = (verb: string, args: string[], options = {}) => call('/changes', { verb, args, options, dryRun: true });
-  expect(String(await preview('shape', [], { groups: '3', replicas: '0' }))).toMatch(/give up 1 .*2 in all.*group 2, 3/);
+  const preview = (verb: string, args: string[], options = {}) =>
+    call('/changes', { verb, args, options, dryRun: true });
+  expect(String(await preview('shape', [], { groups: '3', replicas: '0' }))).toMatch(
+    /give up 1 .*2 in all.*group 2, 3/,
+  );
   expect(await call(`${CLUSTER}/control?words=["SHAPE","GET"]`)).toMatchObject({ reply: { groups: null } });
   expect(await preview('shape', [], { groups: '0' })).toMatchObject({ status: 422 });
   expect(await preview('settings set', ['maxmemory-policy', 'lru'])).toMatchObject({ status: 422 });
@@ -72,6 +89,8 @@ test('a port in use is refused with the remedy', async () => {
 test('without config servers it has no verdict, but groups and keys', async () => {
   const seeds = ['--survivor', `127.0.0.1:${ports.server}`, '--proxy', `127.0.0.1:${ports.proxy}`];
   const call = await callerOf(start('--port', '0', '--servers', `127.0.0.1:${freePort()}`, ...seeds));
-  await expect.poll(() => call(CLUSTER)).toMatchObject({ verdict: null, findings: [{ health: 'no-verdict' }], runningCount: 3 });
+  await expect
+    .poll(() => call(CLUSTER))
+    .toMatchObject({ verdict: null, findings: [{ health: 'no-verdict' }], runningCount: 3 });
   expect(await call(`${CLUSTER}/keys/show`, { key: 'greeting' })).toMatchObject({ group: 1 });
 });

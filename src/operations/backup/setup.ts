@@ -21,7 +21,7 @@ export function setupOf({ common, proxySettings, settings, users }: ClusterView)
   const byName = (all: readonly KeptSetting[]) => Object.fromEntries(all.map(({ name, value }) => [name, value]));
   return {
     users: [...users],
-    controlSettings: { ...settings },
+    controlSettings: { ...settings } as Setup['controlSettings'],
     commonSettings: byName(common.filter(({ kind }) => kind === 'setting')),
     proxySettings: byName(proxySettings),
   };

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { STATUSES } from '../../../src/operations';
 import { NAME } from '../../../src/platform/admin/api/inputs';
-import { ROUTES, type RouteName } from '../../../src/platform/admin/api/routes';
+import { ROUTES } from '../../../src/platform/admin/api/routes';
 import { DEFAULT_SPEC, SPEC_FIELDS } from '../../../src/platform/admin/clusters/spec';
 import { METRICS } from '../../../src/platform/admin/history/metrics';
 import { expectCurrent } from '../../generated';
@@ -100,7 +100,7 @@ function fieldRow(name: string, schema: Schema, fallback = schema.default, ...mo
   return row(code(name), CONVERTED[name] ?? valuesOf(schema), absent, ...more);
 }
 
-function routeText(name: RouteName): string {
+function routeText(name: keyof typeof ROUTES): string {
   const { description, input, role } = ROUTES[name];
   const entries = (input as unknown as Schema | null)?.entries ?? {};
   const hasSpec = Object.keys(SPEC).every((field) => field in entries);
@@ -119,7 +119,7 @@ const sections = readFileSync('src/platform/admin/api/routes.ts', 'utf8')
   .slice(1)
   .map((text) => ({
     title: text.split('\n')[0],
-    routes: (Object.keys(ROUTES) as RouteName[]).filter((name) => text.includes(`'${name}':`)),
+    routes: (Object.keys(ROUTES) as (keyof typeof ROUTES)[]).filter((name) => text.includes(`'${name}':`)),
   }));
 const errorRows = Object.entries(STATUSES).map(([name, status]) => row(status, code(name), ERRORS[name as never]));
 const specRows = Object.entries(SPEC).map(([name, meaning]) =>

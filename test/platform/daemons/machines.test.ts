@@ -35,12 +35,21 @@ async function startWriters(machine: Machine): Promise<Record<string, Child>> {
   writeFileSync(file, (await machine.cachectl('url', '--haproxy')).replace(':6379', `:${port}`));
   const haproxy = new Child(['haproxy', '-db', '-f', file]);
   expect(await Promise.race([haproxy.ended, sleep(500)]), haproxy.log).toBeUndefined();
-  const node = (code: string) => new Child([process.execPath, '--input-type=module', '-e', `${code}
+  const node = (code: string) =>
+    new Child(
+      [
+        process.execPath,
+        '--input-type=module',
+        '-e',
+        `${code}
     for (;;) {
       const startMs = Date.now();
       await Promise.all([cache].flat().map((each) => each.set('key', 1))).then(() => console.log(startMs, Date.now()), console.warn);
       await new Promise((resolve) => setTimeout(resolve, 20));
-    }`], { env });
+    }`,
+      ],
+      { env },
+    );
   const loop = `
 import sys, time
 while True:
@@ -88,7 +97,8 @@ test.skipIf(!hasClients).each(['killed', 'cut off'])('writes resume when their m
     if (fault === 'killed') victim.crash();
     else zones.all[at].cut();
     const sinceMs = Date.now();
-    for (const [name, writer] of writers) console.log(`${fault}: ${name} after ${await resumedAfterMs(writer, sinceMs)} ms`);
+    for (const [name, writer] of writers)
+      console.log(`${fault}: ${name} after ${await resumedAfterMs(writer, sinceMs)} ms`);
     await other.child.says(/Failover of group 1 at .*\n/);
     const log = other.child.stdout.trim().split('\n');
     expect(log.map((line) => JSON.parse(line).message).join()).toContain(`has replaced ${host}:7001`);
@@ -101,7 +111,10 @@ test.skipIf(!hasClients).each(['killed', 'cut off'])('writes resume when their m
 test.skipIf(!works('prometheus', '--version'))('one configuration of Prometheus follows the groups', LONG, () =>
   withMachines(makeFolder(), async (machines) => {
     const [file, rules, data] = ['prometheus.yml', 'rules.yml', 'data'].map((name) => join(makeFolder(), name));
-    const targets = blocksOf(textOf('docs/guides/monitoring.md'), 'yaml')[0].replace(/\b[abc](?=:)/g, (name) => machines['abc'.indexOf(name)].host);
+    const targets = blocksOf(textOf('docs/guides/monitoring.md'), 'yaml')[0].replace(
+      /\b[abc](?=:)/g,
+      (name) => machines['abc'.indexOf(name)].host,
+    );
     writeFileSync(rules, await machines[0].cachectl('alerts', 'rules'));
     writeFileSync(file, `global: { scrape_interval: 4s, evaluation_interval: 1s }\nrule_files: [${rules}]\n${targets}`);
     const url = await serve('prometheus', '/-/ready', [`--config.file=${file}`, `--storage.tsdb.path=${data}`]);
@@ -120,7 +133,10 @@ test.skipIf(!works('prometheus', '--version'))('one configuration of Prometheus 
       ...panels.flatMap((panel: any) => panel.targets?.[0].expr ?? []),
     ];
     for (const text of texts)
-      expect(await query(text.replaceAll('$cluster', 'slotcache').replaceAll('$__rate_interval', '1m')), text).toMatchObject({ status: 'success' });
+      expect(
+        await query(text.replaceAll('$cluster', 'slotcache').replaceAll('$__rate_interval', '1m')),
+        text,
+      ).toMatchObject({ status: 'success' });
     await machines[0].cachectl('shape', '--groups', '1');
     await expect.poll(daemons).toEqual({ config: 3, proxy: 3, 'group-1': 3 });
   }),
@@ -137,7 +153,16 @@ async function contentsOf(machine: Machine) {
   const { common, databases, proxySettings, rules, settings, users } = JSON.parse(await machine.cachectl('view'));
   const kept = [...common, ...proxySettings].map(({ name, value }) => [name, value]);
   const modes = databases.map(({ database, mode }: any) => [database, mode]);
-  return { keys, policy, jobs, kept, modes, rules, settings, users: users.filter((line: string) => !line.startsWith('user default')) };
+  return {
+    keys,
+    policy,
+    jobs,
+    kept,
+    modes,
+    rules,
+    settings,
+    users: users.filter((line: string) => !line.startsWith('user default')),
+  };
 }
 
 test.for(['a directory', 'a bucket'])('new machines restore the last backup from %s', LONG, async (kind, { skip }) => {
@@ -153,20 +178,29 @@ test.for(['a directory', 'a bucket'])('new machines restore the last backup from
       await a.cachectl('settings', 'set', ...words.split(' '));
     const client = await a.connect();
     await client.pipeline(Array.from({ length: 1000 }, (_, i) => ['SET', `key:${i}`, i]));
-    await client.pipeline([['SELECT', 2], ['RPUSH', 'jobs', 'x', 'y']]);
+    await client.pipeline([
+      ['SELECT', 2],
+      ['RPUSH', 'jobs', 'x', 'y'],
+    ]);
     await client.close();
     await a.child.says(/The backup .* is complete/);
     if (kind === 'a directory') {
       renameSync(folder, `${folder}.away`);
-      await until(async () => /backup-fails.*cannot use the directory/s.test(await b.cachectl('status')) || sleep(2000));
+      await until(
+        async () => /backup-fails.*cannot use the directory/s.test(await b.cachectl('status')) || sleep(2000),
+      );
       renameSync(`${folder}.away`, folder);
     }
     await a.stop(0);
     const sinceMs = Date.now();
-    await until('another machine takes over', async () => {
-      const dumps = JSON.parse(await b.cachectl('dumps', '--json'));
-      return (dumps.length === 1 && dumps[0]['at-ms'] > sinceMs) || sleep(2000);
-    }, 200_000);
+    await until(
+      'another machine takes over',
+      async () => {
+        const dumps = JSON.parse(await b.cachectl('dumps', '--json'));
+        return (dumps.length === 1 && dumps[0]['at-ms'] > sinceMs) || sleep(2000);
+      },
+      200_000,
+    );
     return { contents: await contentsOf(b), url: await b.url() };
   };
   const lost = await withMachines(makeFolder(), fill, [...flags, '--backup-every', '1m', '--backup-keep', '1m']);

@@ -72,7 +72,15 @@ test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new grou
   await visitor.sees('Switch master: done');
   expect(await client.command('DBSIZE')).toBe(777);
 
-  const tabs = { '': '777 keys', topology: 'group 3 master', slots: 'Slot rules', performance: 'Hit ratio', keys: 'Hot keys', failovers: 'planned', control: 'is the leader' };
+  const tabs = {
+    '': '777 keys',
+    topology: 'group 3 master',
+    slots: 'Slot rules',
+    performance: 'Hit ratio',
+    keys: 'Hot keys',
+    failovers: 'planned',
+    control: 'is the leader',
+  };
   for (const [tab, text] of Object.entries(tabs)) {
     await visitor.go(`clusters/cluster/${tab}`);
     await visitor.sees(text);
@@ -86,34 +94,41 @@ test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new grou
 });
 
 test.skipIf(CHROMIUM === '')('on a machine: a new secret, a new shape, and the loss of the others', LONG, () =>
-  withMachines(makeFolder(), async ([a, ...others]) => {
-    const open = () => {
-      const served = a.startCachectl('console', '--port', '0');
-      onTestFinished(() => served.end());
-      return visit(served);
-    };
-    const visitor = await open();
-    writeFileSync(join(a.dir, '../secret'), randomUUID());
-    for (const { child } of [a, ...others]) await child.says(/accepts only one secret/);
-    await change(visitor, 'Change shape', { Groups: '2' }, /the capacity goes from/);
-    await visitor.sees('2 groups');
-    await a.untilHealthy();
-    const client = await others[0].connect();
-    await client.pipeline([['CLIENT', 'SETNAME', 'elsewhere'], ['MSET', 'a', 1, 'b', 2, 'c', 3]]);
-    await visitor.go('clusters/cluster/performance?show=clients');
-    await visitor.sees('elsewhere');
-    await client.close();
-    await visitor.go('clusters/cluster');
-    await visitor.sees('3 keys');
-    await visitor.inspect('single-machines');
+  withMachines(
+    makeFolder(),
+    async ([a, ...others]) => {
+      const open = () => {
+        const served = a.startCachectl('console', '--port', '0');
+        onTestFinished(() => served.end());
+        return visit(served);
+      };
+      const visitor = await open();
+      writeFileSync(join(a.dir, '../secret'), randomUUID());
+      for (const { child } of [a, ...others]) await child.says(/accepts only one secret/);
+      await change(visitor, 'Change shape', { Groups: '2' }, /the capacity goes from/);
+      await visitor.sees('2 groups');
+      await a.untilHealthy();
+      const client = await others[0].connect();
+      await client.pipeline([
+        ['CLIENT', 'SETNAME', 'elsewhere'],
+        ['MSET', 'a', 1, 'b', 2, 'c', 3],
+      ]);
+      await visitor.go('clusters/cluster/performance?show=clients');
+      await visitor.sees('elsewhere');
+      await client.close();
+      await visitor.go('clusters/cluster');
+      await visitor.sees('3 keys');
+      await visitor.inspect('single-machines');
 
-    for (const machine of others) machine.crash();
-    await visitor.sees('These machines do not answer');
-    const late = await open();
-    await late.sees('3 keys');
-    await late.inspect('single-outage');
-    await late.go('clusters/cluster/slots');
-    await late.sees('Slot rules');
-    expect([...visitor.faults, ...late.faults]).toEqual([]);
-  }, ['--port', '6480']),
+      for (const machine of others) machine.crash();
+      await visitor.sees('These machines do not answer');
+      const late = await open();
+      await late.sees('3 keys');
+      await late.inspect('single-outage');
+      await late.go('clusters/cluster/slots');
+      await late.sees('Slot rules');
+      expect([...visitor.faults, ...late.faults]).toEqual([]);
+    },
+    ['--port', '6480'],
+  ),
 );

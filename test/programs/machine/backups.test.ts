@@ -20,12 +20,15 @@ describe('the schedule', () => {
     const running = new Map<string, Backups>();
     let takers = '';
     const start = (host: string) =>
-      running.set(host, new Backups(world, { host, options }, async ({ takes }) => {
-        const disk = diskOf(host, takes);
-        if (takes) newest.set(disk, nowMs);
-        if (takes) takers += host;
-        return { name: '', lastMs: newest.get(disk) ?? 0 };
-      }));
+      running.set(
+        host,
+        new Backups(world, { host, options }, async ({ takes }) => {
+          const disk = diskOf(host, takes);
+          if (takes) newest.set(disk, nowMs);
+          if (takes) takers += host;
+          return { name: '', lastMs: newest.get(disk) ?? 0 };
+        }),
+      );
     /** Returns who has taken backups meanwhile, and the troubles at the end. */
     const pass = async (hours: number) => {
       const troubles = new Set<string>();
@@ -34,7 +37,9 @@ describe('the schedule', () => {
         const cards = Array.from(running, ([host, { state }]) => ({ host, backup: state }));
         troubles.clear();
         for (const each of running.values())
-          each.step({ view: ClusterView.empty } as Facts, cards, { note: ({ id, kind }) => void troubles.add(`${kind} ${id}`.trim()) });
+          each.step({ view: ClusterView.empty } as Facts, cards, {
+            note: ({ id, kind }) => void troubles.add(`${kind} ${id}`.trim()),
+          });
         await Promise.resolve();
       }
       return [takers, ...[...troubles].sort()];
@@ -74,7 +79,11 @@ describe('the schedule', () => {
 
 test('a dump goes only for a good one of its own cluster', async () => {
   const folder = makeFolder();
-  const dumps = new Dumps(new DirectoryDestination(realFiles, folder), { world, signal: new AbortController().signal, report: () => undefined });
+  const dumps = new Dumps(new DirectoryDestination(realFiles, folder), {
+    world,
+    signal: new AbortController().signal,
+    report: () => undefined,
+  });
   const names = () => readdirSync(join(folder, 'dumps'));
   const add = (cluster: string, pieces: Parameters<Dumps['add']>[2] = pack([[Buffer.from('{}')]])) => {
     nowMs += 2 * DAY_MS;

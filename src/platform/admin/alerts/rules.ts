@@ -75,8 +75,7 @@ const UNLESS_SCHEDULED = 'unless on (cluster) slotcache_admin_backup_overdue_sec
 const SESSIONS = `by ${NODE} (haproxy_server_current_sessions)`;
 
 /** These kinds of findings raise alerts with names of their own. All others raise the two of `problemRules`. */
-const NAMED_KINDS =
-  `down no-master failing-over no-lease disk-error saves-fail no-slots no-link syncing
+const NAMED_KINDS = `down no-master failing-over no-lease disk-error saves-fail no-slots no-link syncing
   no-failover failover-paused memory-full memory-low proxy-down config-down import-stalled`.split(/\s+/);
 
 /** The rules for the findings of `cachectl status`, except for those of some kinds. */
@@ -140,7 +139,10 @@ const SATURATION = {
   // A node that may evict is full in normal operation. `used_memory` has V8's heap too, which `maxmemory` does not limit.
   SlotcacheServerMemoryHigh: critical(
     '1m',
-    orUnjudged(withFinding(MEMORY_SHARE, 'memory-low|memory-full'), `${MEMORY_SHARE} > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}`),
+    orUnjudged(
+      withFinding(MEMORY_SHARE, 'memory-low|memory-full'),
+      `${MEMORY_SHARE} > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}`,
+    ),
     '{pod} uses more than 90 % of maxmemory, and will refuse writes at 100 %.',
   ),
   SlotcacheServerEvicting: warning(
@@ -187,8 +189,12 @@ const SATURATION = {
 
 const FAILURES = {
   SlotcacheHostDown: critical('15s', 'up{component="agent"} == 0', 'The agent of host {host} does not answer.'),
-  SlotcacheServerDown: causedByTasks(critical('15s', isDown('server', 'down'), 'Data node {pod} on {host} does not answer.')),
-  SlotcacheProxyDown: causedByTasks(critical('15s', isDown('proxy', 'proxy-down'), 'Proxy {pod} on {host} does not answer.')),
+  SlotcacheServerDown: causedByTasks(
+    critical('15s', isDown('server', 'down'), 'Data node {pod} on {host} does not answer.'),
+  ),
+  SlotcacheProxyDown: causedByTasks(
+    critical('15s', isDown('proxy', 'proxy-down'), 'Proxy {pod} on {host} does not answer.'),
+  ),
   SlotcacheConfigDown: causedByTasks(
     critical('15s', isDown('config', 'config-down'), 'Config server {pod} on {host} does not answer.'),
   ),
@@ -203,7 +209,10 @@ const FAILURES = {
   SlotcacheGroupNoMaster: causedByTasks(
     critical(
       '15s',
-      orUnjudged(`max by ${GROUP} ${withFinding(SERVERS, 'down|no-master|failing-over|wrong-node|no-lease|disk-error', ', severity="critical"')}`, `max by ${GROUP} (slotcache_config_group_masters) == 0`),
+      orUnjudged(
+        `max by ${GROUP} ${withFinding(SERVERS, 'down|no-master|failing-over|wrong-node|no-lease|disk-error', ', severity="critical"')}`,
+        `max by ${GROUP} (slotcache_config_group_masters) == 0`,
+      ),
       'Group {group} of {cluster} has no master.',
     ),
   ),
@@ -217,7 +226,10 @@ const FAILURES = {
   ...problemRules(NAMED_KINDS),
   SlotcachePersistenceFailing: critical(
     '1m',
-    orUnjudged(withFinding(SERVERS, 'disk-error|saves-fail'), 'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0'),
+    orUnjudged(
+      withFinding(SERVERS, 'disk-error|saves-fail'),
+      'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0',
+    ),
     '{pod} cannot write its snapshot or its append-only file.',
   ),
   SlotcacheProbeFailing: critical(
@@ -232,7 +244,10 @@ const FAILURES = {
   ),
 };
 
-const NO_FAILOVER = orUnjudged(`max by ${GROUP} ${withFinding(SERVERS, 'no-failover')}`, `max by ${GROUP} (slotcache_config_group_replicas_in_sync) == 0`);
+const NO_FAILOVER = orUnjudged(
+  `max by ${GROUP} ${withFinding(SERVERS, 'no-failover')}`,
+  `max by ${GROUP} (slotcache_config_group_replicas_in_sync) == 0`,
+);
 const NO_LINK = orUnjudged(withFinding('redis_master_link_up', 'no-link|syncing'), 'redis_master_link_up == 0');
 
 const REPLICATION = {
@@ -344,7 +359,10 @@ const CONTROL = {
   // Without a leader the majority decides, because a config server that is cut off has an old state.
   SlotcacheFailoverPaused: warning(
     '0s',
-    orUnjudged(`count by ${CLUSTER} (${finding('failover-paused')})`, `count by ${CLUSTER} (avg by ${GROUP} (slotcache_config_failover_paused) > 0.5)`),
+    orUnjudged(
+      `count by ${CLUSTER} (${finding('failover-paused')})`,
+      `count by ${CLUSTER} (avg by ${GROUP} (slotcache_config_failover_paused) > 0.5)`,
+    ),
     'Automatic failover is paused in {cluster}, so a master that fails is not replaced.',
   ),
   SlotcacheSlotsUnassigned: causedByTasks(
@@ -374,7 +392,10 @@ const IMPORTS = {
   ),
   SlotcacheImportStalled: critical(
     '1m',
-    orUnjudged(`max by ${CLUSTER} (${finding('import-stalled')})`, `max by ${CLUSTER} (slotcache_proxy_dualwrite_stalled) == 1`),
+    orUnjudged(
+      `max by ${CLUSTER} (${finding('import-stalled')})`,
+      `max by ${CLUSTER} (slotcache_proxy_dualwrite_stalled) == 1`,
+    ),
     'The import of {cluster} cannot copy; `imports show` says why.',
   ),
   SlotcacheImportLagging: warning(

@@ -16,8 +16,10 @@ const NODE_CAPS: Partial<Record<string, (node: NodeRecord, alert: AlertView) => 
   SlotcacheBalancerDown: isDown,
   SlotcacheMirrorDown: isDown,
   SlotcacheReplicaLinkDown: ({ id }) => CAPS.linkDown(`${id} has no link to its master`),
-  SlotcachePersistenceFailing: ({ id }) => CAPS.persistenceFailing(`${id} cannot write its snapshot or its append-only file`),
-  SlotcacheServerMemoryHigh: ({ id }, { value }) => CAPS.memoryFull(`${id} uses ${percentText(value ?? 1)} of maxmemory`),
+  SlotcachePersistenceFailing: ({ id }) =>
+    CAPS.persistenceFailing(`${id} cannot write its snapshot or its append-only file`),
+  SlotcacheServerMemoryHigh: ({ id }, { value }) =>
+    CAPS.memoryFull(`${id} uses ${percentText(value ?? 1)} of maxmemory`),
 };
 
 export class Faults {
@@ -26,7 +28,8 @@ export class Faults {
   /** @param name that of an alert, without `Slotcache` */
   named(name: string, group?: number): AlertView[] {
     return this.alerts.filter(
-      ({ labels }) => labels['alertname'] === `Slotcache${name}` && (group === undefined || labels['group'] === String(group)),
+      ({ labels }) =>
+        labels['alertname'] === `Slotcache${name}` && (group === undefined || labels['group'] === String(group)),
     );
   }
 
@@ -39,6 +42,8 @@ export class Faults {
   /** The findings that have no alert of their own. */
   *otherCaps(): Iterable<Cap> {
     for (const { labels } of [...this.named('ProblemCritical'), ...this.named('ProblemWarning')])
-      yield (labels['severity'] === 'critical' ? CAPS.criticalFinding : CAPS.finding)(`${labels['node']}: ${labels['kind']}`);
+      yield (labels['severity'] === 'critical' ? CAPS.criticalFinding : CAPS.finding)(
+        `${labels['node']}: ${labels['kind']}`,
+      );
   }
 }

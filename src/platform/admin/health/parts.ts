@@ -146,7 +146,6 @@ const cap =
   (title: string, scoreMax: number, advice: string) =>
   (detail: string): Cap => ({ title, scoreMax, detail, advice });
 
-
 export const CAPS = {
   nodeDown: cap(
     'Node down',

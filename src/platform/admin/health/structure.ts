@@ -83,7 +83,8 @@ export class Structure {
   }
 
   *caps(): Iterable<Cap> {
-    for (const { value } of this.faults.named('SlotsUnassigned')) yield CAPS.slotsUnserved(`${value} slots belong to no group`);
+    for (const { value } of this.faults.named('SlotsUnassigned'))
+      yield CAPS.slotsUnserved(`${value} slots belong to no group`);
     const masterless = this.groups.filter((group) => !this.hasMaster(group)).map(({ id }) => id);
     if (masterless.length > 0)
       yield CAPS.noMaster(`${groupsText(masterless)} no master that ${this.lackOf(masterless)}`);
@@ -139,7 +140,9 @@ export class Structure {
 
   private working({ id, members }: GroupMeasurement): NodeMeasurement[] {
     const lost = [...this.faults.named('ServerDown', id), ...this.faults.named('ReplicaLinkDown', id)];
-    return members.filter((member) => this.mayRun(member) || !lost.some(({ labels }) => labels['pod'] === member.node.id));
+    return members.filter(
+      (member) => this.mayRun(member) || !lost.some(({ labels }) => labels['pod'] === member.node.id),
+    );
   }
 
   private serving(kind: NodeKind): NodeMeasurement[] {

@@ -41,7 +41,7 @@ function* agentSamples({ identity, nodes, operations, heartbeatAgeMs }: AgentFac
     yield ['slotcache_agent_operations_total', count, { operation: does, result }];
 }
 
-export function withResidentBytes(status: NodeStatus): NodeStatus {
+export function withResidentBytes(status: Omit<NodeStatus, 'residentBytes'>): NodeStatus {
   return { ...status, residentBytes: status.pid === 0 ? 0 : residentBytesOf(status.pid) };
 }
 

@@ -30,7 +30,9 @@ describe('in its scenario', () => {
   test.each(RULES)('$name is silent, fires once, and ends', (rule) => {
     // The end of a surge is a drop too.
     const isOwn = (alert: ActiveAlert): boolean =>
-      alert.rule === rule && !(alert.labels['cluster'] in JUDGED) && !(rule.name === 'SlotcacheTrafficDrop' && alert.labels['cluster'] === 'TrafficSurge');
+      alert.rule === rule &&
+      !(alert.labels['cluster'] in JUDGED) &&
+      !(rule.name === 'SlotcacheTrafficDrop' && alert.labels['cluster'] === 'TrafficSurge');
     const firing = rounds.map((alerts) => alerts.filter(isOwn));
     expect(firing.map(({ length }) => length).join('')).toMatch(new RegExp(`^0{${TROUBLE.from},}1+0+$`));
     expect(summaryOf(rule, (label) => firing.flat()[0].labels[label] ?? 'MISSING')).not.toContain('MISSING');

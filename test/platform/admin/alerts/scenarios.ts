@@ -290,7 +290,9 @@ export const JUDGED: typeof SCENARIOS = Object.fromEntries(
       ['slotcache_config_problem', gauge(null, 1), { kind, severity, node: component === 'proxy' ? 'a:1/2' : 'a:1' }],
       ['slotcache_config_group_members', gauge(2)],
       ['up', gauge(1), { instance: 'b:1', component, group: '2' }],
-      ...['up', 'redis_master_link_up', 'redis_memory_used_dataset_bytes', 'redis_memory_max_bytes'].map((metric): Line => [metric, gauge(1), node]),
+      ...['up', 'redis_master_link_up', 'redis_memory_used_dataset_bytes', 'redis_memory_max_bytes'].map(
+        (metric): Line => [metric, gauge(1), node],
+      ),
     ];
     return [`${name}Judged`, lines];
   }),

@@ -149,7 +149,9 @@ export class Fleet {
   private findingRows(all: readonly NodeRecord[]): Row[] {
     if (this.findings === null) return [];
     const rows = this.findings.flatMap(([id, kind, severity]) =>
-      all.filter((node) => node.id === id).map((node): Row => ['slotcache_config_problem', 1, { kind, severity, node: endpointOf(node) }]),
+      all
+        .filter((node) => node.id === id)
+        .map((node): Row => ['slotcache_config_problem', 1, { kind, severity, node: endpointOf(node) }]),
     );
     return [['slotcache_config_problems', rows.length], ...rows];
   }

@@ -6,7 +6,8 @@ import type { Score } from '../../../../src/platform/admin';
 import { CAPS, HOST_PARTS, OTHER_PARTS, PROXY_PARTS, SERVER_PARTS } from '../../../../src/platform/admin/health/parts';
 import { bandOf, clusterScoreOf, RiskTracker, scoreOf, shown } from '../../../../src/platform/admin/health/scoring';
 
-const serverScoreOf = (id: string, values: object, caps: Parameters<typeof scoreOf>[3] = []) => scoreOf(id, SERVER_PARTS, values, caps);
+const serverScoreOf = (id: string, values: object, caps: Parameters<typeof scoreOf>[3] = []) =>
+  scoreOf(id, SERVER_PARTS, values, caps);
 const IDLE = {
   cpu: 0.02,
   memory: 0.1,
