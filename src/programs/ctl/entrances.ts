@@ -21,7 +21,7 @@ export function forHaproxy(url: URL, proxies: readonly TcpAddress[]) {
   const tls = url.protocol === 'rediss:' ? ' check-ssl verify none' : '';
   const text = `# For HAProxy 2.6 or later, on each machine that runs an application. Print it again when machines come or go.
 global
-  maxconn 20000
+  fd-hard-limit 50000
 
 listen slotcache
   bind 127.0.0.1:6379

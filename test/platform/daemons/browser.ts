@@ -111,10 +111,13 @@ export class Visitor {
     await page.locator('body:has(h1):not(:has(.loading))').waitFor();
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme });
-      const { passes, violations } = await page.evaluate<AxeResults>(
+      const { incomplete, passes, violations } = await page.evaluate<AxeResults>(
         `axe.run({ resultTypes: ['violations'], rules: { 'target-size': { enabled: true } } })`,
       );
-      expect(passes.map(({ id }) => id)).toContain('color-contrast');
+      expect(
+        passes.map(({ id }) => id),
+        JSON.stringify(incomplete),
+      ).toContain('color-contrast');
       expect
         .soft(
           violations.map(
