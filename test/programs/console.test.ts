@@ -72,7 +72,7 @@ test('a preview changes nothing, and refuses what the verb would', async () => {
   const preview = (verb: string, args: string[], options = {}) =>
     call('/changes', { verb, args, options, dryRun: true });
   expect(String(await preview('shape', [], { groups: '3', replicas: '0' }))).toMatch(
-    /give up 1 .*needed: 2.*group 2, 3/s,
+    /give up 1 .*nodes is 2.*group 2, 3/s,
   );
   expect(await call(`${CLUSTER}/control?words=["SHAPE","GET"]`)).toMatchObject({ reply: { groups: null } });
   expect(await preview('shape', [], { groups: '0' })).toMatchObject({ status: 422 });

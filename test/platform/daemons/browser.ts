@@ -111,6 +111,7 @@ export class Visitor {
     await page.locator('body:has(h1):not(:has(.loading))').waitFor();
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme });
+      await this.save(`${name}-${colorScheme}`);
       const { incomplete, passes, violations } = await page.evaluate<AxeResults>(
         `axe.run({ resultTypes: ['violations'], rules: { 'target-size': { enabled: true } } })`,
       );
@@ -125,7 +126,6 @@ export class Visitor {
           ),
         )
         .toEqual([]);
-      await this.save(`${name}-${colorScheme}`);
     }
     expect.soft(await this.tooWide('html, dialog, .scrolling'), `${name} on a desktop`).toEqual([]);
     await page.setViewportSize(PHONE);

@@ -118,7 +118,7 @@ export class Reshaping {
       `the shape becomes ${shapeText(wanted)}${capacity}`,
       leaving.length > 0 && `the keys of group ${leaving.join(', ')} move to the others, and its members leave`,
       removed > 0 && `the groups that stay give up ${removed} of their replicas`,
-      added > 0 && `new data nodes are needed: ${wanted.replicas === null ? 'at least ' : ''}${added}; ${starter}`,
+      added > 0 && `the number of new data nodes is ${wanted.replicas === null ? 'at least ' : ''}${added}; ${starter}`,
       empty.length > 0 && `a share of the keys moves to group ${empty.join(', ')}, while the cluster serves`,
     ].filter((line) => line !== false);
   }
