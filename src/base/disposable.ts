@@ -3,7 +3,8 @@
  */
 
 /** Jest's sandbox may lack the symbol. Compilers then use the registered one. */
+export const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+
 export function disposable<Thing extends { stop(): Promise<void> }>(thing: Thing): Thing & AsyncDisposable {
-  const key: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
-  return Object.assign(thing, { [key]: () => thing.stop() }) as Thing & AsyncDisposable;
+  return Object.assign(thing, { [ASYNC_DISPOSE]: () => thing.stop() }) as Thing & AsyncDisposable;
 }

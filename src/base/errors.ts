@@ -23,6 +23,7 @@ export type CacheErrorCode =
   | 'BAD_MESSAGE' // a peer sent bytes that are not a valid message or state
   | 'BAD_RDB' // an RDB file is damaged or has an unknown version
   | 'BAD_SETTING' // a setting has an invalid value or does not exist
+  | 'BAD_VALUE' // a shared cache cannot store this key or value
   | 'BAD_VIEW' // a cluster view is inconsistent
   | 'CLOSED' // the connection or object was closed before the result arrived
   | 'CONNECT_FAILED' // no server answers at that address

@@ -81,6 +81,11 @@ export function isGlob(pattern: Uint8Array): boolean {
   return pattern.includes(STAR) || pattern.includes(QUESTION) || pattern.includes(OPEN);
 }
 
+/** Returns the pattern that matches only this text. */
+export function escapeGlob(text: string): string {
+  return text.replaceAll(/[*?[\]\\]/g, '\\$&');
+}
+
 /** Whether `byte` matches the element of the pattern that begins at `p` and is not a star. */
 function elementMatches(pattern: Uint8Array, p: number, pEnd: number, byte: number, ignoreCase: boolean): boolean {
   const first = pattern[p];

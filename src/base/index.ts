@@ -50,7 +50,7 @@ export {
 } from './world';
 export { decodeText, encodingOf } from './text-encoding';
 export { REDIS_VERSION, VERSION } from './version';
-export { globMatch, isGlob } from './glob';
+export { escapeGlob, globMatch, isGlob } from './glob';
 export { assignmentLine, parseCommandLine, type CommandLine } from './settings/command-line';
 export {
   changeFailed,
@@ -84,7 +84,7 @@ export { commaList, inRedisUnits, listItems, shownWord, withoutCredentials } fro
 export { readSecretFile, secret, withSecretFiles } from './settings/secrets';
 export { settingsFromDisk } from './settings/reader';
 export { readSettingsBytes, rewriteSettingsFile, writeSettingsBytes } from './settings/rewrite';
-export { disposable } from './disposable';
+export { ASYNC_DISPOSE, disposable } from './disposable';
 export { backOffMs, jitterMs } from './back-off';
 export { appendTo, groupBy, sum } from './lists';
 export { collect, removeFileLater, replaceFile, replaceFileLater, type Pieces, type Saved } from './replace-file';

@@ -16,11 +16,12 @@ export function isPlainObject(value: unknown): value is object {
 
 /** @param subject what takes the options, such as 'a fault' */
 export function checkOptions(subject: string, options: unknown, names: readonly string[]): void {
-  const list = names.join(', ');
-  demand(isPlainObject(options), `${subject} takes an object with the options: ${list}`);
+  // Methods of the caches call this, so a message is only built for a mistake.
+  if (!isPlainObject(options))
+    throw new CacheError('BAD_SETTING', `${subject} takes an object with the options: ${names.join(', ')}`);
   const unknown = Object.keys(options).find((name) => !names.includes(name));
   if (unknown === undefined) return;
   const meant = similarName(unknown, names);
-  const remedy = meant === undefined ? `, only: ${list}` : `; did you mean '${meant}'?`;
+  const remedy = meant === undefined ? `, only: ${names.join(', ')}` : `; did you mean '${meant}'?`;
   throw new CacheError('BAD_SETTING', `${subject} has no option '${unknown}'${remedy}`);
 }

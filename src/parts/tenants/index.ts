@@ -4,4 +4,3 @@
  */
 export { confine, hasOnlyKeys, isHarmless, replyChangeOf, SWEEPS } from './rules';
 export { Tenant } from './tenant';
-export { isLease, leaseOf, withoutLeases } from './leases';

@@ -1,6 +1,7 @@
 /**
  * Tenant: adds a prefix to names and patterns, and takes it out of what a client gets back.
  */
+import { escapeGlob } from '../../base';
 import type { Reply } from '../../resp';
 
 const CALLER_NAME = /^prefix:((?:[\da-f]{2})+)$/;
@@ -20,7 +21,7 @@ export class Tenant {
     readonly isTransparent: boolean,
   ) {
     this.prefix = Buffer.from(text);
-    this.pattern = Buffer.from(text.replaceAll(/[*?[\]\\]/g, '\\$&'));
+    this.pattern = Buffer.from(escapeGlob(text));
   }
 
   /** Returns null if this is not the name of a user in a `callerLine`. */

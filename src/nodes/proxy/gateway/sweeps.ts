@@ -4,7 +4,8 @@
  * Servers keep no index of prefixes, so the keys are found by SCAN, in pages that delay no other client for long.
  * In a transaction that is impossible, and one command that looks at all keys takes their place.
  */
-import { isLease, type Tenant } from '../../../parts/tenants';
+import { isLease } from '../../../parts/loading';
+import type { Tenant } from '../../../parts/tenants';
 import { ReplyError, type CommandArgument, type Reply } from '../../../resp';
 import type { ProxyNode } from '../proxy-node';
 

@@ -5,15 +5,8 @@
 import { asBuffer, type Random } from '../../../base';
 import { findKeys, KeyPositions, type CommandSpec } from '../../../commands';
 import { Table, type LuaValue } from '../../../lua';
-import {
-  confine,
-  hasOnlyKeys,
-  isHarmless,
-  replyChangeOf,
-  SWEEPS,
-  withoutLeases,
-  type Tenant,
-} from '../../../parts/tenants';
+import { withoutLeases } from '../../../parts/loading';
+import { confine, hasOnlyKeys, isHarmless, replyChangeOf, SWEEPS, type Tenant } from '../../../parts/tenants';
 import type { ReceivedCommand, Reply } from '../../../resp';
 
 /** A command that runs in place of a call. */

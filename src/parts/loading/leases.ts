@@ -1,7 +1,8 @@
-/** The names of the keys with which `readThrough` marks a load or an absence. Neither clients nor the scripts of tenants see them. */
+/** The names of the keys that mark a load or an absence. Neither clients nor the scripts of tenants see them. */
 import type { Reply } from '../../resp';
 
-const SUFFIX = Buffer.from(':slotcache-loading');
+export const LEASE_SUFFIX = ':slotcache-loading';
+const SUFFIX = Buffer.from(LEASE_SUFFIX);
 
 export function leaseOf(key: Buffer): Buffer {
   return Buffer.concat([key, SUFFIX]);

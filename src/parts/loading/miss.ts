@@ -1,0 +1,163 @@
+/**
+ * Miss: gets the value of a missing key, which only one of all processes loads.
+ *
+ * Whoever loads a key holds a *lease*: a second key with a random token and a short expiry. The others wait until the value is
+ * there or the lease is gone.
+ *
+ * A loaded value may be older than a write that came during the load. SET NX keeps a newer value. A DEL of the missing key
+ * leaves no trace, so every write must also delete the lease, and a value is stored only while its lease exists.
+ * A remembered absence is a lease with the token ABSENT, so each write ends that too.
+ */
+import { randomUUID } from 'node:crypto';
+import { realTimers, sleep, type CacheError } from '../../base';
+import type { CommandArgument, Reply } from '../../resp';
+import { leaseOf } from './leases';
+
+/** Strings come as Buffers. An outage rejects with the code REPLY, and any other error ends the request. */
+type Send = (...words: CommandArgument[]) => Promise<Reply>;
+
+interface Options {
+  readonly ttlMs?: number | undefined;
+  readonly missingTtlMs?: number;
+  /** Whether the key has a hash tag, and scripts may run. Commands on key and lease then keep their order, and need fewer round trips. */
+  readonly isOneSlot?: boolean;
+}
+
+export interface Loader {
+  /** Resolves with null if the key has no value. */
+  load(miss: Miss, key: Buffer): Promise<Buffer | null>;
+  /** Is called when a miss needs no load for now. */
+  goOnWithout?(miss: Miss): void;
+}
+
+const ABSENT = 'absent';
+const LEASE_MS = 3000;
+const RENEW_EVERY_MS = 500;
+const POLL_MS = 20;
+const STORE_SCRIPT =
+  "if redis.call('GET', KEYS[2]) == ARGV[1] then redis.call('SET', KEYS[1], unpack(ARGV, 2)) redis.call('DEL', KEYS[2]) end";
+
+export class Miss {
+  private readonly token = randomUUID();
+  private readonly lease: Buffer;
+  private isAbsent = false;
+  private isLeaseEnded = false;
+
+  /** @param loads those that run in this process, by the tokens of their leases */
+  constructor(
+    private readonly options: Options,
+    private readonly loads: Map<string, Promise<Reply>>,
+    private readonly loader: Loader,
+    private readonly key: Buffer,
+    private readonly send: Send,
+  ) {
+    this.lease = leaseOf(key);
+  }
+
+  value(): Promise<Reply> {
+    return this.find().finally(() => this.loader.goOnWithout?.(this));
+  }
+
+  private async find(): Promise<Reply> {
+    const { key, lease, send, token } = this;
+    for (;;) {
+      const taking = send('SET', lease, token, 'NX', 'PX', LEASE_MS).catch(ignoreOutage);
+      const early = this.options.isOneSlot ? this.readAgain() : null;
+      const [taken] = await Promise.all([taking, early]);
+      // A full or unreachable group cannot store anything, but the client can still have its value.
+      if (taken === undefined) return this.load();
+      const holder = taken === null ? await this.holder() : token;
+      if (holder === ABSENT) return null;
+      // Two batches could otherwise wait for each other.
+      if (holder !== token) this.loader.goOnWithout?.(this);
+      const shared = holder === token ? this.loadUnderLease(early) : this.loads.get(holder);
+      // Middleware may change its reply in place, so each client gets a copy.
+      if (shared !== undefined) return shared.then((value) => (Buffer.isBuffer(value) ? Buffer.from(value) : value));
+      await sleep(realTimers, POLL_MS);
+      const stored = await send('GET', key).catch(ignoreOutage);
+      if (stored != null) return stored;
+    }
+  }
+
+  private loadUnderLease(early: Promise<Reply | undefined> | null): Promise<Reply> {
+    const { lease, loads, send, token } = this;
+    const end = (): void => {
+      stopRenewing();
+      loads.delete(token);
+    };
+    // `send` fails when the command has timed out, so the lease of a load that hangs expires.
+    const stopRenewing = realTimers.every(
+      RENEW_EVERY_MS,
+      () => void send('PEXPIRE', lease, LEASE_MS).catch(ignoreOutage).catch(end),
+    );
+    const loading = this.loadAndStore(early).finally(async () => {
+      stopRenewing();
+      if (!this.isLeaseEnded && (await this.holder().catch(ignore)) === token) await this.endLease().catch(ignore);
+      end();
+    });
+    loads.set(token, loading);
+    return loading;
+  }
+
+  private async endLease(): Promise<void> {
+    const { isAbsent, lease, options, send, token } = this;
+    if (isAbsent && options.missingTtlMs !== undefined) {
+      // A write may have ended this lease since the check, and another miss may have taken a new one.
+      const before = await send('SET', lease, ABSENT, 'XX', 'GET', 'PX', options.missingTtlMs).catch(ignore);
+      if (Buffer.isBuffer(before) && before.toString() === token) return;
+    }
+    await send('DEL', lease);
+  }
+
+  /** The last holder may have stored the value just now. A key of another type is missing only for MGET. */
+  private readAgain(): Promise<Reply | undefined> {
+    return this.send('GET', this.key).catch((error: Error) =>
+      error.message.startsWith('WRONGTYPE') ? false : ignoreOutage(error),
+    );
+  }
+
+  private async loadAndStore(early: Promise<Reply | undefined> | null): Promise<Reply> {
+    const { key, options, send, token } = this;
+    const stored = await (early ?? this.readAgain());
+    if (stored != null) return stored || null;
+    const value = await this.load();
+    if (value === null) return null;
+    const expiry = options.ttlMs === undefined ? [] : ['PX', options.ttlMs];
+    if (options.isOneSlot) {
+      const storing = send('EVAL', STORE_SCRIPT, 2, key, this.lease, token, value, 'NX', ...expiry);
+      this.isLeaseEnded = (await storing.catch(ignoreOutage)) !== undefined;
+      return value;
+    }
+    if ((await this.holder()) !== token) return value;
+    const answer = await send('SET', key, value, 'NX', ...expiry).catch(ignoreOutage);
+    // The two keys may be in different groups, so a DEL can come between the check and the SET.
+    if (answer !== null && (await this.holder()) !== token) await this.takeBack(value);
+    return value;
+  }
+
+  /** Servers before Redis 8.4 cannot compare and delete in one step. */
+  private async takeBack(value: Buffer): Promise<void> {
+    const { key, send } = this;
+    if ((await send('DELEX', key, 'IFEQ', value).catch(ignore)) !== undefined) return;
+    const stored = await send('GET', key).catch(ignore);
+    if (Buffer.isBuffer(stored) && stored.equals(value)) await send('DEL', key);
+  }
+
+  private async load(): Promise<Buffer | null> {
+    const value = await this.loader.load(this, this.key);
+    this.isAbsent = value === null;
+    return value;
+  }
+
+  private async holder(): Promise<string> {
+    const token = await this.send('GET', this.lease).catch(ignoreOutage);
+    return (token as Buffer | null | undefined)?.toString() ?? '';
+  }
+}
+
+/** A missing right is reported, because nothing would otherwise ever be stored, and nobody would notice. */
+function ignoreOutage(error: Error): undefined {
+  if ((error as CacheError).code !== 'REPLY' || error.message.startsWith('NOPERM')) throw error;
+}
+
+function ignore(): undefined {}
