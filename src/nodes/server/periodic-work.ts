@@ -98,6 +98,11 @@ export class PeriodicWork {
     this.slice(true);
   }
 
+  /** How long a program that uses `catchUp` in place of `start` may wait until it calls that. */
+  get pauseMsMax(): number {
+    return this.isUnfinished ? BETWEEN_SLICES_MS : TRIM_EVERY_MS;
+  }
+
   /** Runs a slice before the next tick. */
   hurry(): void {
     const { memory, tasks, world } = this.node;

@@ -4,7 +4,16 @@
  * Every call is a command on the usual path, so eviction, expiry, WATCH and snapshots behave as in a server. A program may
  * call in a loop that never returns to the event loop. So the calls also do the work for which a server has timers.
  */
-import { CacheError, checkOptions, realWorld } from '../../../base';
+import {
+  ASYNC_DISPOSE,
+  CacheError,
+  checkOptions,
+  demand,
+  escapeGlob,
+  realClock,
+  realTimers,
+  realWorld,
+} from '../../../base';
 import { commands, FLAG_DENYOOM, FLAG_RUNS_SCRIPT, type CommandSpec } from '../../../commands';
 import { NO_CONNECTION } from '../../../net';
 import {
@@ -27,24 +36,41 @@ import { WordsCommand } from './words-command';
 export interface CacheOptions {
   /** The most bytes of keys and values, as a number or such as `'64mb'`. Without it nothing is evicted. */
   readonly maxmemory?: number | string;
-  /** Which keys are evicted. The default is `allkeys-lru`. */
+  /** Which keys are evicted. The default is `allkeys-s3fifo`. */
   readonly policy?: EvictionPolicy;
+  /** The expiry of values that `set` stores without one. By default they stay until they are evicted. */
+  readonly ttlMs?: number;
+  /** Whether values are compressed, as with the setting `value-compression`. */
+  readonly compression?: boolean;
 }
 
+/** A number is the form in which Keyv gives an expiry. */
+type Expiry = number | { readonly ttlMs?: number | undefined };
+
 /** A cache in this process. Its methods throw a ReplyError where a server would reply with an error. */
-export interface Cache {
+export interface Cache extends AsyncDisposable {
   /** The number of keys. Expired keys count until they are removed, which takes a moment. */
   readonly size: number;
   /** What counts towards `maxmemory`. */
   readonly usedBytes: number;
   get(key: CommandArgument): string | undefined;
   getBuffer(key: CommandArgument): Buffer | undefined;
-  /** Stores a value, and evicts other keys if necessary. Without `ttlMs` the key has no expiry. */
-  set(key: CommandArgument, value: CommandArgument, options?: { readonly ttlMs?: number | undefined }): void;
+  getMany(keys: readonly CommandArgument[]): (string | undefined)[];
+  has(key: CommandArgument): boolean;
+  /** Stores a value, and evicts other keys if necessary. `expiry` is `{ ttlMs }`, or that number. */
+  set(key: CommandArgument, value: CommandArgument, expiry?: Expiry): void;
   /** Returns whether the key has existed. */
   delete(key: CommandArgument): boolean;
+  /** Deletes all keys, or those that begin with a prefix. */
+  clear(prefix?: string): void;
+  /** Lists all keys, or those that begin with a prefix. If the cache changes meanwhile, a key may come twice. */
+  keys(prefix?: string): Iterable<string>;
+  /** Counts since the cache was created. */
+  stats(): { readonly hits: number; readonly misses: number; readonly evictions: number };
   /** Runs any command on data, including scripts and MULTI. A blocking command does not wait. */
   command(...words: readonly CommandArgument[]): Reply;
+  /** Like `command`, but strings come as Buffers, so that any bytes stay as they are. */
+  commandBuffer(...words: readonly CommandArgument[]): Reply;
   /** Writes an RDB file in the background, and replaces the former one when it is complete. @throws CacheError FILE_FAILED (rejects) */
   save(path: string): Promise<void>;
   /**
@@ -52,7 +78,7 @@ export interface Cache {
    * @throws CacheError BAD_RDB, FILE_FAILED; the cache is then unchanged
    */
   load(path: string): boolean;
-  /** Frees the memory, after the saves that have begun. A program need not call it before it ends. */
+  /** Frees the memory, after the saves that have begun. A cache that nothing refers to is also freed without it. */
   close(): Promise<void>;
 }
 
@@ -62,6 +88,7 @@ const NEEDS_SERVER =
 const IS_REFUSED = commands.all.map(({ name }) => NEEDS_SERVER.test(name));
 const BINARY = { binary: true };
 const TEXT = {};
+const SCAN_COUNT = 1000;
 
 /**
  * Creates a cache whose data lie outside the JavaScript heap. It opens no port, and does not keep the process alive.
@@ -71,11 +98,26 @@ const TEXT = {};
  * cache.set('greeting', 'hello', { ttlMs: 60_000 });
  */
 export function createCache(options: CacheOptions = {}): Cache {
-  checkOptions('createCache()', options, ['maxmemory', 'policy']);
-  const { maxmemory = 0, policy = 'allkeys-lru' } = options;
+  checkOptions('createCache()', options, ['maxmemory', 'policy', 'ttlMs', 'compression']);
+  const { compression = false, maxmemory = 0, policy = 'allkeys-s3fifo', ttlMs } = options;
+  demand(
+    ttlMs === undefined || (Number.isFinite(ttlMs) && ttlMs > 0),
+    'ttlMs must be a number of milliseconds above 0',
+  );
   const settings = serverSettings();
-  settings.assign({ port: 0, save: [], maxmemory, 'maxmemory-policy': policy });
-  return new EmbeddedCache(new DataNode(realWorld(), settings));
+  settings.assign({ port: 0, save: [], maxmemory, 'maxmemory-policy': policy, 'value-compression': compression });
+  const node = new DataNode(realWorld(), settings);
+  node.hitEstimator.postpone(settings.values.maxmemory / 4);
+  tend(new WeakRef(node));
+  return new EmbeddedCache(node, ttlMs);
+}
+
+/** Does the periodic work while nobody calls. The node's own timers would keep it from being collected. */
+function tend(reference: WeakRef<DataNode>): void {
+  const work = reference.deref()?.periodicWork;
+  if (work === undefined) return;
+  work.catchUp(realClock.monotonicMs());
+  realTimers.after(work.pauseMsMax, () => tend(reference));
 }
 
 /** Its replies stay in its output, where the caller takes them. */
@@ -89,10 +131,12 @@ class EmbeddedCache implements Cache {
   private readonly words = new WordsCommand();
   private closed: Promise<void> | null = null;
 
-  constructor(private readonly node: DataNode) {
+  constructor(
+    private readonly node: DataNode,
+    private readonly ttlMs: number | undefined,
+  ) {
     this.session = new CacheSession(0, node, NO_CONNECTION);
     this.files = new CacheFiles(node);
-    node.periodicWork.start();
   }
 
   get size(): number {
@@ -111,9 +155,17 @@ class EmbeddedCache implements Cache {
     return (this.runNow(['GET', key], BINARY) as Buffer | null) ?? undefined;
   }
 
-  set(key: CommandArgument, value: CommandArgument, options?: { readonly ttlMs?: number | undefined }): void {
-    if (options !== undefined) checkOptions('set()', options, ['ttlMs']);
-    const ttlMs = options?.ttlMs;
+  getMany(keys: readonly CommandArgument[]): (string | undefined)[] {
+    return keys.map((key) => this.get(key));
+  }
+
+  has(key: CommandArgument): boolean {
+    return this.runNow(['EXISTS', key], TEXT) === 1;
+  }
+
+  set(key: CommandArgument, value: CommandArgument, expiry?: Expiry): void {
+    if (expiry !== undefined && typeof expiry !== 'number') checkOptions('set()', expiry, ['ttlMs']);
+    const ttlMs = typeof expiry === 'number' ? expiry : (expiry?.ttlMs ?? this.ttlMs);
     this.runNow(ttlMs === undefined ? ['SET', key, value] : ['SET', key, value, 'PX', Math.ceil(ttlMs)], null);
   }
 
@@ -123,6 +175,28 @@ class EmbeddedCache implements Cache {
 
   command(...words: readonly CommandArgument[]): Reply {
     return this.run(words, TEXT);
+  }
+
+  commandBuffer(...words: readonly CommandArgument[]): Reply {
+    return this.run(words, BINARY);
+  }
+
+  clear(prefix = ''): void {
+    if (prefix === '') this.runNow(['FLUSHDB'], null);
+    else for (const key of this.scan(prefix, BINARY)) this.delete(key as Buffer);
+  }
+
+  keys(prefix = ''): Iterable<string> {
+    return this.scan(prefix, TEXT) as Iterable<string>;
+  }
+
+  stats(): ReturnType<Cache['stats']> {
+    const { keyspace, statistics } = this.node;
+    return {
+      hits: statistics.keyspaceHits,
+      misses: statistics.keyspaceMisses,
+      evictions: keyspace.eviction.evictedKeys,
+    };
   }
 
   async save(path: string): Promise<void> {
@@ -140,6 +214,20 @@ class EmbeddedCache implements Cache {
       this.node.keyspace.flushAll();
       return this.node.stop();
     }));
+  }
+
+  [ASYNC_DISPOSE](): Promise<void> {
+    return this.close();
+  }
+
+  private *scan(prefix: string, options: DecodeOptions): Iterable<Reply> {
+    let cursor = '0';
+    do {
+      const words = ['SCAN', cursor, 'MATCH', `${escapeGlob(prefix)}*`, 'COUNT', SCAN_COUNT];
+      const [next, keys] = this.runNow(words, options) as [Buffer | string, Reply[]];
+      cursor = String(next);
+      yield* keys;
+    } while (cursor !== '0');
   }
 
   private checkOpen(): void {

@@ -53,6 +53,7 @@ const RENEWAL_MS = 15 * MINUTE_MS;
 
 export class HitEstimator {
   private simulation: Simulation | null = null;
+  private dataBytesMin = 0;
   private startedMs = 0;
   private fadedMs = 0;
   private tickedMs = 0;
@@ -118,13 +119,19 @@ export class HitEstimator {
     return fields;
   }
 
+  /** Saves the memory and the time of the simulation until the node has so much data. */
+  postpone(dataBytesMin: number): void {
+    this.dataBytesMin = dataBytesMin;
+    this.restart();
+  }
+
   /** Begins again with the keys that the node has. */
   restart(): void {
     const { isReplica, keyspace, settings, world } = this.node;
     const { maxmemory, 'maxmemory-policy': policy } = settings.values;
     keyspace.probe = this.simulation = null;
     keyspace.probedHashEnd = 0;
-    if (maxmemory === 0 || policy === 'noeviction' || isReplica) return;
+    if (maxmemory === 0 || policy === 'noeviction' || isReplica || keyspace.arena.usedBytes < this.dataBytesMin) return;
     this.simulation = new Simulation(keyspace, maxmemory, policy);
     this.startedMs = this.tickedMs = world.clock.monotonicMs();
     this.resetCounts();

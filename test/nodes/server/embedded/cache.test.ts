@@ -102,3 +102,47 @@ test('a program ends by itself, but not before its save', () => {
   const cache = open();
   expect([cache.load(path), cache.get('a')]).toEqual([true, '1']);
 });
+
+test('it has the usual methods, and keeps any bytes', async () => {
+  await using cache = createCache({ ttlMs: 1e7, compression: true });
+  const bytes = Buffer.from('ff00c8', 'hex');
+  for (const key of ['a*1', 'ab', Buffer.concat([Buffer.from('a*'), bytes])]) cache.set(key, 1);
+  cache.set('b', 2, 1e9);
+  expect([cache.getMany(['b', 'c']), cache.stats()]).toEqual([['2', undefined], { hits: 1, misses: 1, evictions: 0 }]);
+  expect(['ab', 'b'].map((key) => Math.round(Number(cache.command('PTTL', key)) / 1e7))).toEqual([1, 100]);
+  cache.clear('a*');
+  expect([[...cache.keys('a')], cache.has('b'), cache.has('a*1')]).toEqual([['ab'], true, false]);
+  cache.command('HSET', 'hash', 'field', bytes);
+  const dump = cache.commandBuffer('DUMP', 'hash') as Buffer;
+  cache.clear();
+  cache.command('RESTORE', 'copy', 0, dump);
+  expect([cache.commandBuffer('HGET', 'copy', 'field'), cache.size]).toEqual([bytes, 1]);
+});
+
+test('hot keys stay while new ones pass through', () => {
+  const cache = open({ maxmemory: '8mb' });
+  const value = Buffer.alloc(1000);
+  for (let i = 0; i < 500; i++) cache.set(`hot${i}`, value);
+  for (let i = 0; i < 100_000; i++) {
+    cache.set(i, value);
+    cache.getBuffer(`hot${i % 500}`);
+  }
+  expect(cache.stats()).toMatchObject({ hits: 100_000, misses: 0 });
+});
+
+test('caches that nothing refers to are collected', () => {
+  build();
+  const program = `
+    const { createCache } = await import('slotcache');
+    let left = 5;
+    const registry = new FinalizationRegistry(() => left--);
+    Array.from({ length: left }, () => createCache()).forEach((cache) => {
+      cache.set('a', 1, 1e7);
+      registry.register(cache.node.keyspace.arena);
+    });
+    for (let i = 0; i < 100 && left > 0; i++) await new Promise((resolve) => setTimeout(resolve, 50)).then(() => gc());
+    console.log(left, typeof registry);`;
+  expect(String(execFileSync(process.execPath, ['--expose-gc', '--input-type=module', '-e', program]))).toBe(
+    '0 object\n',
+  );
+});
