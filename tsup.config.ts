@@ -19,6 +19,7 @@ const programs = {
   'bin/cluster/end-with-parent': 'src/programs/local/end-with-parent.ts',
   'bin/cluster/reaper': 'src/programs/local/reaper.ts',
   'bin/cluster/backup-taker': 'src/programs/machine/backup-taker.ts',
+  'bin/cache/server': 'src/programs/daemon/shared-cache.ts',
   'bin/admin/loader': 'src/programs/daemon/backup-loader.ts',
   'bin/agent/balancer': 'src/programs/daemon/balancer/balancer.ts',
 };

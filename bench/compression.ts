@@ -32,14 +32,7 @@ const MEMORY_TARGET = { must: 0.5, aim: 0.33 };
 const random = new Random(1);
 
 export async function benchCompression(options: Options): Promise<Report> {
-  const folder = testData('values');
-  if (folder === null) throw new BenchError('SLOTCACHE_TEST_DATA must name a directory with values/*.lines.gz');
-  const values = readdirSync(folder)
-    .flatMap((file) =>
-      gunzipSync(readFileSync(join(folder, file)))
-        .toString()
-        .split('\n'),
-    )
+  const values = readValues()
     .map((line) => ({ value: Buffer.from(line), rank: random.fraction() }))
     .sort((a, b) => a.rank - b.rank)
     .map(({ value }) => value)
@@ -252,4 +245,10 @@ function measureTurns(values: readonly Buffer[]): Promise<Row[]> {
       ['the same while a writer sends pipelines of 16', (await takeTurns(server))[3], target],
     ];
   });
+}
+
+export function readValues(): string[] {
+  const folder = testData('values');
+  if (folder === null) throw new BenchError('SLOTCACHE_TEST_DATA must name a directory with values/*.lines.gz');
+  return readdirSync(folder).flatMap((file) => String(gunzipSync(readFileSync(join(folder, file)))).split('\n'));
 }

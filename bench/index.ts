@@ -21,6 +21,7 @@ import { benchExpiry } from './expiry';
 import { benchAvailability, benchFailover, benchKubernetes, benchOutages, benchStock } from './faults';
 import { benchLarge } from './large';
 import { benchLibrary } from './library';
+import { benchShared } from './shared-cache';
 import { benchLimits } from './limits';
 import { benchMemory } from './memory';
 import { benchCompression } from './compression';
@@ -92,6 +93,7 @@ Questions
   console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   library      what middleware costs a proxy, and createCache beside lru-cache
+  shared       openCache with four workers and a trace, beside lru-cache and Keyv with Redis
   testing      the test kit: time and memory to start servers and clusters
   sentinel     the time of a failover with Redis Sentinel
   failover     the times of failovers and switches in three zones (root)
@@ -180,6 +182,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['turns', benchTurns],
   ['replication', benchReplication],
   ['library', benchLibrary],
+  ['shared', benchShared],
   ['testing', benchTestKit],
   ['control', benchControl],
   ['platform', benchPlatform],

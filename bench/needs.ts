@@ -43,9 +43,10 @@ const NEEDS: readonly Need[] = [
       'wide',
       'limits',
       'copies',
+      'shared',
     ],
   ],
-  ['SLOTCACHE_TEST_DATA', () => testData('traces') !== null, ['misses', 'compression']],
+  ['SLOTCACHE_TEST_DATA', () => testData('traces') !== null, ['misses', 'compression', 'shared']],
   library('SLOTCACHE_JSON_MODULE'),
   library('SLOTCACHE_BLOOM_MODULE'),
 ];

@@ -33,6 +33,7 @@ export const isSlow = matching(
 /** By folder, the files that take about four seconds or more even with few rounds (measured). `npm test` leaves them out. */
 const MEDIUM: Readonly<Record<string, string>> = {
   base: 'glob real-files wide-bytes',
+  cache: 'local open-cache',
   'cluster/forming': 'forming new-address reshaping',
   'cluster/moves': 'full-cache script-keys',
   compatibility: 'redis-8-setups',

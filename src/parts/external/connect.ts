@@ -3,7 +3,15 @@
  */
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { checkOptions, demand, realTimers, within } from '../../base';
-import { addressText, Client, namingOf, type ClientEvents, type TcpAddress } from '../../net';
+import {
+  addressText,
+  Client,
+  namingOf,
+  type Address,
+  type ClientEvents,
+  type Network,
+  type TcpAddress,
+} from '../../net';
 import type { DecodeOptions } from '../../resp';
 import { NO_ACCESS } from './access';
 import { parseExternalUrl } from './url';
@@ -26,13 +34,19 @@ export interface ConnectOptions extends DecodeOptions, ClientEvents {
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Client> {
   checkOptions('connect()', options, ['binary', 'statusAsText', 'protocol', 'timeoutMs', 'tls', 'push', 'closed']);
+  return connectTo(parseServerUrl(url), options);
+}
+
+export type Server = Omit<ServerUrl, 'address'> & { readonly address: Address };
+
+export async function connectTo(server: Server, options: ConnectOptions, network?: Network): Promise<Client> {
   const { protocol = 2, timeoutMs = 10_000, tls } = options;
-  const { address, database, password, user, usesTls } = parseServerUrl(url);
+  const { address, database, password, user, usesTls } = server;
   const context =
     usesTls || tls !== undefined
       ? { secureContext: createSecureContext(tls), naming: (host: string) => namingOf([host]) }
       : null;
-  const connecting = Client.connect(address, realTimers, options, options, context);
+  const connecting = Client.connect(address, realTimers, options, options, context, network);
   const loggedIn = connecting.then(async (client) => {
     if (user + password !== '') await client.command('AUTH', ...(user === '' ? [] : [user]), password);
     if (protocol !== 2) await client.command('HELLO', protocol);

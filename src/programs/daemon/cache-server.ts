@@ -1,3 +1,4 @@
+import type { World } from '../../base';
 import { currentTransport, fitClientsToOpenFiles, REDIS_VERSION } from '../../net';
 import {
   attachWatchdog,
@@ -30,10 +31,14 @@ export const serverDaemon: Daemon<DataNode> = {
   check: (log) => fitClientsToOpenFiles(settings, log, false) ?? chooseTransport(values.transport, log),
   async make(world, configFile) {
     await prepareForTraffic(world, values, () => warmUp(world, settings));
-    const node = new DataNode(world, settings, configFile);
-    if (currentTransport() === 'native' && isTriedNode()) announceInAdvance(node.keyspace.arena.pool);
-    warnOfMemoryLimit(settings, world.log);
-    attachWatchdog(node);
-    return node;
+    return makeNode(world, configFile);
   },
 };
+
+export function makeNode(world: World, configFile: string | null): DataNode {
+  const node = new DataNode(world, settings, configFile);
+  if (currentTransport() === 'native' && isTriedNode()) announceInAdvance(node.keyspace.arena.pool);
+  warnOfMemoryLimit(settings, world.log);
+  attachWatchdog(node);
+  return node;
+}

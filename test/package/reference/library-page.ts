@@ -17,6 +17,11 @@ interface LibraryPage {
 
 export const LIBRARY_PAGES: readonly LibraryPage[] = [
   {
+    file: 'cache.md',
+    entries: ['slotcache/cache'],
+    main: 'openCache SharedCacheOptions SharedCache SharedCacheStats keyvStore',
+  },
+  {
     file: 'nodes.md',
     entries: ['slotcache', 'slotcache/server', 'slotcache/proxy', 'slotcache/config'],
     main: `createCache CacheOptions Cache startServer RunningServer startGateway GatewayOptions Middleware Command

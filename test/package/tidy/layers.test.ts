@@ -14,11 +14,11 @@ const LAYERS: readonly (readonly string[])[] = [
   ['base'],
   ['prometheus'],
   ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk', 'documents'],
-  ['storage', 'net', 'commands'],
+  ['storage', 'net', 'commands', 'loading'],
   ['values'],
   ['replication', 'acl', 'sessions', 'views', 'peers', 'tenants', 'analysis'],
   ['call', 'external'],
-  ['handlers of values'],
+  ['handlers of values', 'cache'],
   ['server', 'proxy', 'config', 'mirror', 'raft-service', 'agent'],
   ['operations'],
   ['admin', 'sim', 'testing'],
@@ -49,6 +49,8 @@ const INSIDERS: Readonly<Record<string, readonly string[]>> = {
   'handlers of values': ['values', 'commands'],
   server: ['handlers of values'],
   daemon: ['net'],
+  // Every process of an application imports it, so it loads as little as it can.
+  cache: ['external'],
   // The entry point would load the storage engine for each verb.
   ctl: ['operations'],
   local: ['operations'],
@@ -78,6 +80,8 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/base/system/process-gauge.ts': 'measures this process for INFO',
   'src/nodes/server/watchdog/thread.ts': 'runs in a thread that has no World',
   'src/platform/agent/processes.ts': 'signals other processes',
+  'src/cache/local-server.ts': 'finds the project and the user of this process, and starts another',
+  'src/cache/options.ts': 'emits a warning of the process',
   'src/net/native/addon.ts': 'loads the addon for this platform',
   'src/net/native/tls-addon.ts': 'checks the version of OpenSSL',
 };

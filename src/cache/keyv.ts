@@ -1,0 +1,58 @@
+/**
+ * Both caches are stores for Keyv as they are. This adds what Keyv's own adapters have: namespaces that are cleared one by one,
+ * and iteration.
+ */
+type Eventually<Value> = Value | Promise<Value>;
+
+interface AnyCache {
+  get(key: string): unknown;
+  getMany(keys: string[]): Eventually<unknown[]>;
+  has(key: string): Eventually<boolean>;
+  set(key: string, value: never, ttlMs?: number): unknown;
+  delete(key: string): Eventually<boolean>;
+  clear(prefix: string): unknown;
+  keys(prefix: string): Iterable<string> | AsyncIterable<string>;
+}
+
+/** A storage adapter of Keyv 5. */
+export interface KeyvStore {
+  readonly opts: object;
+  namespace?: string | undefined;
+  get<Value>(key: string): Promise<Value | undefined>;
+  getMany<Value>(keys: string[]): Promise<(Value | undefined)[]>;
+  has(key: string): Promise<boolean>;
+  set(key: string, value: unknown, ttlMs?: number): Promise<void>;
+  delete(key: string): Promise<boolean>;
+  clear(): Promise<void>;
+  iterator<Value>(): AsyncGenerator<(string | Awaited<Value> | undefined)[], void>;
+  on(): KeyvStore;
+}
+
+/**
+ * Makes a store for one Keyv from a cache of `openCache` or `createCache`. Several may share a cache, which stays yours to close.
+ * @example
+ * const store = keyvStore(await openCache({ name: 'pages' }));
+ */
+export function keyvStore(cache: AnyCache): KeyvStore {
+  // Keyv may leave its own prefix out, and a namespace may have a colon.
+  const prefix = (): string => `${encodeURIComponent(store.namespace ?? '')}/`;
+  const store: KeyvStore = {
+    // Keyv iterates only over the dialects that it knows.
+    opts: { dialect: 'redis' },
+    get: async (key) => cache.get(prefix() + key) as never,
+    getMany: async (keys) => cache.getMany(keys.map((key) => prefix() + key)) as never,
+    has: async (key) => cache.has(prefix() + key),
+    set: async (key, value, ttlMs) =>
+      void (await cache.set(prefix() + key, value as never, ttlMs === undefined ? undefined : Math.max(1, ttlMs))),
+    delete: async (key) => cache.delete(prefix() + key),
+    clear: async () => void (await cache.clear(prefix())),
+    async *iterator() {
+      for await (const key of cache.keys(prefix())) {
+        const value = await cache.get(key);
+        if (value !== undefined) yield [key.slice(prefix().length), value as string];
+      }
+    },
+    on: () => store,
+  };
+  return store;
+}

@@ -1,0 +1,218 @@
+/**
+ * Link: the one connection of an open cache. It reconnects by itself, and keeps the process alive only while a reply is awaited.
+ *
+ * Invalidations come over the same connection as the replies. So a reply proves that all invalidations have arrived which the server
+ * sent before the request left. Copies are used only shortly after such a proof. That needs no heartbeat, and also holds for a
+ * silent link, and for a loop of reads that never returns to the event loop.
+ */
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { CacheError, realClock, realTimers, within } from '../base';
+import { addressText, NO_CONNECTION, peerCheckOf, systemNetwork, type Client, type Network } from '../net';
+import { connectTo, parseServerUrl, type Server } from '../parts/external/connect';
+import type { CommandArgument, PushReply, Reply } from '../resp';
+import { LocalServer } from './local-server';
+import type { Checked } from './options';
+
+export interface LinkEvents {
+  /** Null stands for all keys. */
+  invalidated(keys: readonly Buffer[] | null): void;
+  failed(error: Error): void;
+}
+
+export const STALE_MS_MAX = 100;
+/** Silence is counted in checks, so that a process that was busy does not blame the server. */
+const SILENT_CHECKS_MAX = 4;
+const READ_BYTES = 65_536;
+const RETRY_MS = { first: 50, max: 2000 };
+
+export class Link {
+  readonly local: LocalServer | null;
+  private readonly server: Server;
+  private client: Client | null = null;
+  private socket: Socket | null = null;
+  private connecting: Promise<void> | null = null;
+  private failures = 0;
+  private loss = new CacheError('CONNECT_FAILED', 'the cache is not connected');
+  private isTracking = false;
+  private isClosed = false;
+  private confirmedMs = -Infinity;
+  private awaited = 0;
+  private isWatched = false;
+
+  /** @throws CacheError BAD_SETTING */
+  constructor(
+    private readonly options: Checked,
+    private readonly events: LinkEvents,
+  ) {
+    this.local = options.url === undefined ? new LocalServer(options) : null;
+    this.server = this.local
+      ? { address: { path: this.local.path }, database: 0, user: '', password: '', usesTls: false }
+      : parseServerUrl(options.url!);
+  }
+
+  get address(): string {
+    return addressText(this.server.address);
+  }
+
+  get isConnected(): boolean {
+    return this.client !== null;
+  }
+
+  /** Whether the copies of this process may be used at this wall time, which unlike the monotonic one passes during a suspend. */
+  isCurrent(nowMs: number): boolean {
+    return this.isTracking && nowMs >= this.confirmedMs && nowMs < this.confirmedMs + STALE_MS_MAX;
+  }
+
+  /** Rejects for a mistake in the setup. An application must be able to start during an outage, so that is only reported. */
+  async open(): Promise<void> {
+    await keepingAlive(this.connect(true)).catch((error: CacheError) => {
+      const isOutage = ['TIMEOUT', 'CLOSED'].includes(error.code) || (this.local === null && isUnreachable(error));
+      if (!isOutage) throw error;
+      this.failed(error);
+    });
+  }
+
+  /** Rejects at once while there is no connection. */
+  async send(...words: CommandArgument[]): Promise<Reply> {
+    const { client } = this;
+    if (client === null) throw this.loss;
+    const sentMs = realClock.wallMs();
+    this.awaited++;
+    if (this.awaited === 1) this.beginWaiting();
+    try {
+      const reply = await client.command(...words);
+      this.confirmedMs = sentMs;
+      return reply;
+    } finally {
+      this.awaited--;
+      if (this.awaited === 0) this.socket?.unref();
+    }
+  }
+
+  /** Waits for a connection that is being made, and repeats the work once if it loses one. So it outlasts the restart of a local server. */
+  async insist<Result>(work: () => Promise<Result>): Promise<Result> {
+    try {
+      return await work();
+    } catch (error) {
+      if (this.connecting === null || (this.failures > 0 && this.local === null)) throw error;
+      await keepingAlive(this.connecting);
+      return work();
+    }
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.socket?.destroy();
+  }
+
+  private async connect(isOpening: boolean): Promise<void> {
+    const { events, local, options } = this;
+    let own: Client | null = null;
+    const given = {
+      binary: true,
+      timeoutMs: options.timeoutMs,
+      ...(options.tls && local === null && { tls: options.tls }),
+      push: ({ values: [kind, keys] }: PushReply) =>
+        String(kind) === 'invalidate' && events.invalidated(keys as Buffer[] | null),
+      closed: (cause: Error | null) => own !== null && own === this.client && this.lost(cause),
+    };
+    const attempt = async (): Promise<Client> => {
+      if (this.isClosed) throw new CacheError('CLOSED', 'the cache is closed');
+      return connectTo(this.server, given, { ...systemNetwork, connect: this.openSocket });
+    };
+    try {
+      own = await (local?.reach(attempt) ?? attempt());
+      await within(realTimers, options.timeoutMs, 'the server of the cache', this.prepare(own, isOpening));
+    } catch (error) {
+      this.socket?.destroy();
+      throw error;
+    }
+    this.client = own;
+    this.failures = 0;
+  }
+
+  /** A server without RESP3 or without tracking works too, but this process then keeps no copies. */
+  private async prepare(client: Client, isOpening: boolean): Promise<void> {
+    const tracking = this.options.nearBytes > 0 ? [['CLIENT', 'TRACKING', 'ON']] : [];
+    const replies = await client.pipeline([['HELLO', 3], ...tracking]);
+    this.isTracking = replies.every((reply) => !(reply instanceof CacheError));
+    await this.local?.configure(client, isOpening);
+  }
+
+  /** The transports of the daemons can neither release the process nor give up an attempt to connect. */
+  private readonly openSocket: Network['connect'] = (address, handler, opened, tls) => {
+    const callback = (length: number, buffer: Uint8Array): boolean => {
+      handler.received(buffer, 0, length);
+      return true;
+    };
+    const options = { ...address, onread: { buffer: Buffer.allocUnsafeSlow(READ_BYTES), callback } };
+    const socket = tls ? connectTls({ ...options, ...peerCheckOf(tls, address) }) : connect(options);
+    let cause: Error | null = null;
+    const write = (bytes: Uint8Array): boolean => {
+      socket.write(Buffer.from(bytes));
+      return true;
+    };
+    this.socket = socket
+      .unref()
+      .setNoDelay()
+      .once(tls ? 'secureConnect' : 'connect', () =>
+        opened({ ...NO_CONNECTION, write, destroy: () => socket.destroy() }),
+      )
+      .on('error', (error) => (cause = error))
+      .on('close', () => handler.closed(cause));
+  };
+
+  private beginWaiting(): void {
+    this.socket!.ref();
+    if (this.isWatched) return;
+    const { timeoutMs } = this.options;
+    let silentChecks = 0;
+    let bytesRead = -1;
+    this.isWatched = true;
+    const cancel = realTimers.every(timeoutMs / SILENT_CHECKS_MAX, () => {
+      const socket = this.socket!;
+      silentChecks = socket.bytesRead === bytesRead ? silentChecks + 1 : 1;
+      bytesRead = socket.bytesRead;
+      this.isWatched = this.awaited > 0;
+      if (!this.isWatched) cancel();
+      else if (silentChecks >= SILENT_CHECKS_MAX) socket.destroy(new Error(`no answer within ${timeoutMs} ms`));
+    });
+  }
+
+  private lost(cause: Error | null): void {
+    this.client = null;
+    this.loss = new CacheError('CLOSED', `the connection to its server is lost${cause ? `: ${cause.message}` : ''}`, {
+      cause,
+    });
+    this.events.invalidated(null);
+    this.reconnect();
+  }
+
+  private reconnect(): void {
+    if (this.isClosed) return;
+    this.connecting = this.connect(false)
+      .catch((error: CacheError) => this.failed(error))
+      .finally(() => (this.connecting = null));
+  }
+
+  private failed(error: CacheError): void {
+    if (this.isClosed) return;
+    this.loss = error;
+    this.failures++;
+    realTimers.after(Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** this.failures), () => this.reconnect());
+    this.events.failed(error);
+  }
+}
+
+function keepingAlive(work: Promise<void>): Promise<void> {
+  return work.finally(realTimers.after(2 ** 30, () => undefined, true));
+}
+
+/** A certificate that is refused is a mistake, not an outage. */
+function isUnreachable({ cause, code }: CacheError): boolean {
+  return (
+    code === 'CONNECT_FAILED' &&
+    !/CERT|^ERR_(SSL|TLS)|^UNABLE_TO/.test((cause as NodeJS.ErrnoException | null)?.code ?? '')
+  );
+}

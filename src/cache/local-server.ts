@@ -1,0 +1,164 @@
+/**
+ * LocalServer: finds or starts the cache-server of one user, project and name (programs/daemon/shared-cache.ts).
+ *
+ * Its socket is in a folder that only this user may enter, which is checked before each connection. The server locks that
+ * folder, so there are never two. The file `starting` only spares the racing processes from each starting one that would lose.
+ */
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { CacheError, demand, MIB, realClock, realTimers, sleep } from '../base';
+import type { Client } from '../net';
+import type { Checked } from './options';
+
+const DEFAULT_BYTES = 256 * MIB;
+const SOCKET_PATH_BYTES_MAX = 103;
+const POLL_MS = 20;
+/** After this time, the process that has begun to start the server may have died. */
+const STARTER_MS_MAX = 4000;
+const START_MS_MAX = 30_000;
+
+export class LocalServer {
+  readonly path: string;
+  private readonly folder: string;
+  /** A server that replaces a lost one gets what that one had. */
+  private settings: Record<string, string>;
+
+  /** @throws CacheError BAD_SETTING */
+  constructor(private readonly options: Checked) {
+    demand(process.platform !== 'win32', 'on Windows, openCache() needs a url; npx cache-server starts a server');
+    const { name, project = projectFolder() } = options;
+    // TMPDIR often differs between a service and a shell, which would then have two caches.
+    const root = resolve(process.env['SLOTCACHE_DIR'] || '/tmp', `slotcache-${process.geteuid!()}`);
+    this.folder = join(
+      root,
+      `${name.slice(0, 16)}-${createHash('sha256').update(`${name} ${project}`).digest('hex').slice(0, 16)}`,
+    );
+    this.path = join(this.folder, 'socket');
+    this.settings = { maxmemory: String(DEFAULT_BYTES), ...this.given };
+    demand(Buffer.byteLength(this.path) <= SOCKET_PATH_BYTES_MAX, 'SLOTCACHE_DIR is too long for the path of a socket');
+  }
+
+  get maxBytes(): number {
+    return Number(this.settings['maxmemory']);
+  }
+
+  /** Calls `connect` until the server is there. */
+  async reach(connect: () => Promise<Client>): Promise<Client> {
+    for (const endMs = realClock.monotonicMs() + START_MS_MAX; ;) {
+      this.makeFolder();
+      try {
+        return await connect();
+      } catch (error) {
+        if ((error as CacheError).code !== 'CONNECT_FAILED' || realClock.monotonicMs() > endMs) throw error;
+      }
+      await (this.mayStart() ? this.start() : sleep(realTimers, POLL_MS));
+    }
+  }
+
+  /** Only an open changes the server. Otherwise old and new processes would take turns during a deployment. */
+  async configure(client: Client, isOpening: boolean): Promise<void> {
+    const words = Object.entries(this.given).flat();
+    if (isOpening && words.length > 0) await client.command('CONFIG', 'SET', ...words);
+    const present = (await client.command('CONFIG', 'GET', 'maxmemory', 'value-compression')) as Map<Buffer, Buffer>;
+    this.settings = Object.fromEntries(Array.from(present, ([name, value]) => [String(name), String(value)]));
+  }
+
+  private get given(): Record<string, string> {
+    const { compression, maxmemory } = this.options;
+    return {
+      ...(maxmemory !== undefined && { maxmemory: String(maxmemory) }),
+      ...(compression !== undefined && { 'value-compression': compression ? 'yes' : 'no' }),
+    };
+  }
+
+  private makeFolder(): void {
+    const root = dirname(this.folder);
+    try {
+      mkdirSync(root, { recursive: true, mode: 0o700 });
+      const status = lstatSync(root);
+      if (!status.isDirectory() || status.uid !== process.geteuid!() || (status.mode & 0o077) !== 0)
+        throw new Error('it is not a folder that only this user can enter');
+      mkdirSync(this.folder, { recursive: true });
+    } catch (cause) {
+      const message = `cannot use ${root}: ${(cause as Error).message}. Set SLOTCACHE_DIR to a folder of your own`;
+      throw new CacheError('FILE_FAILED', message, { cause });
+    }
+  }
+
+  private mayStart(): boolean {
+    const marker = join(this.folder, 'starting');
+    const sinceMs = statSync(marker, { throwIfNoEntry: false })?.mtimeMs;
+    if (sinceMs !== undefined && Math.abs(realClock.wallMs() - sinceMs) < STARTER_MS_MAX) return false;
+    try {
+      writeFileSync(marker, '', { flag: sinceMs === undefined ? 'wx' : 'w' });
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /** The server gets nothing of the application's environment, which has secrets and options for Node. */
+  private async start(): Promise<void> {
+    const { folder, options, path } = this;
+    const settings = { ...this.settings, dir: folder, unixsocket: path };
+    const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
+    const env = {
+      SLOTCACHE_LINGER_MS: String(options.lingerMs),
+      ELECTRON_RUN_AS_NODE: '1',
+      LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'],
+    };
+    // Most processes never need this module, which is slow to load.
+    const { spawn } = createRequire(process.execPath)('node:child_process') as typeof import('node:child_process');
+    try {
+      const child = spawn(process.execPath, [programPath(), ...flags], {
+        cwd: folder,
+        env,
+        stdio: 'ignore',
+        detached: true,
+      });
+      const [code] = (await once(child, 'exit')) as [number | null];
+      if (code)
+        throw new CacheError('CONNECT_FAILED', `the server of the cache does not start; see ${join(folder, 'log')}`);
+    } catch (error) {
+      // A server that was just ending has removed the folder.
+      if (existsSync(folder)) throw error;
+    } finally {
+      rmSync(join(folder, 'starting'), { force: true });
+    }
+  }
+}
+
+function programPath(): string {
+  try {
+    return join(dirname(createRequire(import.meta.url).resolve('slotcache/package.json')), 'dist/bin/cache/server.js');
+  } catch (cause) {
+    throw new CacheError(
+      'FILE_FAILED',
+      'a local cache needs the installed package: keep slotcache out of your bundle',
+      { cause },
+    );
+  }
+}
+
+/** If a tool such as a framework or a test runner is the program, the project is where that was started. */
+function projectFolder(): string {
+  const [, given = ''] = process.argv;
+  // Node also finds `server.js` by the name `server`.
+  const found = [given, `${given}.js`].find((each) => isAbsolute(each) && existsSync(each));
+  const program = found === undefined ? null : realpathSync(found);
+  const start =
+    program === null || program.includes('/node_modules/')
+      ? process.cwd()
+      : statSync(program).isDirectory()
+        ? program
+        : dirname(program);
+  for (let folder = start; folder !== dirname(folder); folder = dirname(folder)) {
+    const path = join(folder, 'package.json');
+    // The output of a build often has a package.json with only a `type`.
+    if (existsSync(path) && /"(name|dependencies)"/.test(readFileSync(path, 'utf8'))) return folder;
+  }
+  return start;
+}

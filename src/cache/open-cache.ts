@@ -1,0 +1,348 @@
+/**
+ * openCache: one cache for all processes of an application, in a local server or at a URL.
+ *
+ * The key `k` of the cache `n` is the string `{n:k}`. The braces keep it in one slot with its lease (parts/loading).
+ *
+ * A read never fails because of the server: it misses. A write that fails rejects, and leaves its key *in doubt*, because the
+ * server may return with the former value. Such a key misses in this process until it has been deleted there.
+ */
+import { ASYNC_DISPOSE, CacheError, demand, escapeGlob, realClock } from '../base';
+import { LEASE_SUFFIX, Miss } from '../parts/loading';
+import type { CommandArgument, Reply } from '../resp';
+import { Doubts } from './doubts';
+import { Link, STALE_MS_MAX } from './link';
+import { Near } from './near';
+import { checked, ttlOf, type Checked, type Expiry, type SharedCacheOptions } from './options';
+import { encode, isText, Stored } from './values';
+
+/** A number is the same key as its text. */
+type Key = string | number;
+
+/** The counts are those of this process, since it has opened the cache. */
+export interface SharedCacheStats {
+  readonly hits: number;
+  /** The hits that needed no request. */
+  readonly nearHits: number;
+  readonly misses: number;
+  /** Calls of a loader. */
+  readonly loads: number;
+  /** The errors that were passed to `onError`. */
+  readonly errors: number;
+  readonly nearBytes: number;
+  /** The address of the server: the path of its socket, or `host:port`. */
+  readonly address: string;
+  /** The memory of the whole server, where 0 is no limit; null while it does not answer. */
+  readonly server: { readonly usedBytes: number; readonly maxBytes: number } | null;
+}
+
+/** A cache that processes share. A reader cannot change what others get. Without the server, reads miss and writes reject. */
+export interface SharedCache<Value> extends AsyncDisposable {
+  get(key: Key): Promise<Value | undefined>;
+  getMany(keys: readonly Key[]): Promise<(Value | undefined)[]>;
+  has(key: Key): Promise<boolean>;
+  /** Returns the value, or loads and stores it. Only one process loads it. An error or `undefined` of the loader is not stored. */
+  fetch<Loaded extends Value | undefined>(
+    key: Key,
+    load: () => Loaded | Promise<Loaded>,
+    expiry?: Expiry,
+  ): Promise<Value | Loaded>;
+  /** Resolves when the server has the value. `expiry` is `{ ttlMs }`, or that number. */
+  set(key: Key, value: Value, expiry?: Expiry): Promise<void>;
+  /** Resolves with whether the key has existed. */
+  delete(key: Key): Promise<boolean>;
+  /** Deletes all keys of this cache, or those that begin with a prefix. */
+  clear(prefix?: string): Promise<void>;
+  /** Lists all keys, or those that begin with a prefix. A key may come twice. It rejects without the server. */
+  keys(prefix?: string): AsyncIterable<string>;
+  stats(): Promise<SharedCacheStats>;
+  /** Waits for the writes that were sent, and disconnects this process. A program need not call it before it ends. */
+  close(): Promise<void>;
+}
+
+const SCAN_COUNT = 1000;
+/** A loader that takes longer may hang, so its lease is left to expire. */
+const LOAD_MS_MAX = 30_000;
+/** Some of so many keys belong to another node, if the server is one of a Redis Cluster. */
+const PROBES = 8;
+
+/**
+ * Opens the cache of this name, and starts its local server if there is no `url` and it does not run yet.
+ * @throws CacheError BAD_SETTING, CONNECT_FAILED, FILE_FAILED; REPLY if the login is refused (rejects)
+ * @example
+ * const users = await openCache({ name: 'users', maxmemory: '256mb', ttlMs: 60_000 });
+ * const user = await users.fetch(7, () => ({ name: 'Ada' }));
+ */
+export async function openCache<Value = unknown>(options: SharedCacheOptions): Promise<SharedCache<Value>> {
+  const cache = new OpenCache<Value>(checked(options));
+  await cache.open();
+  return cache;
+}
+
+class OpenCache<Value> implements SharedCache<Value> {
+  private readonly link: Link;
+  private readonly near: Near;
+  private readonly head: string;
+  private readonly counts = { hits: 0, nearHits: 0, misses: 0, loads: 0, errors: 0 };
+  private readonly loads = new Map<string, Promise<Reply>>();
+  /** The fetches that others may join, by their keys. */
+  private readonly flights = new Map<string, { readonly sinceMs: number; readonly value: Promise<Stored | null> }>();
+  private readonly doubts = new Doubts({
+    keys: (key) => this.remove(this.nameOf(key)),
+    prefixes: (prefix) => this.removeAll(prefix),
+  });
+  private isClosed = false;
+
+  constructor(private readonly options: Checked) {
+    this.head = `{${options.name}:`;
+    this.near = new Near(options.nearBytes);
+    this.link = new Link(options, {
+      invalidated: (keys) =>
+        keys === null ? this.near.clear() : keys.forEach((name) => this.near.drop(this.keyOf(name))),
+      failed: this.report,
+    });
+  }
+
+  /** Reads would hide a missing right for ever, so it is tried here. */
+  async open(): Promise<void> {
+    const { link } = this;
+    await link.open();
+    if (link.local !== null || !link.isConnected) return;
+    const probe = (i: number) =>
+      link.send('EVAL', "redis.call('UNLINK', KEYS[1])", 1, `${this.nameOf(String(i))}:probe`);
+    await Promise.all(Array.from({ length: PROBES }, (_, i) => probe(i))).catch((cause: CacheError) => {
+      if (!/^(ERR|MOVED|NOAUTH|NOPERM|READONLY|DENIED) /.test(cause.message)) return this.report(cause);
+      link.close();
+      const needs = `a master or a proxy that has all keys, and the right to run scripts on ${this.head}*`;
+      throw new CacheError('BAD_SETTING', `url must name ${needs}: ${cause.message}`, { cause });
+    });
+  }
+
+  async get(given: Key): Promise<Value | undefined> {
+    const key = this.textOf(given);
+    return (this.copyOf(key) ?? (await this.read(key)))?.read(this.options.frozen) as Value | undefined;
+  }
+
+  async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
+    demand(Array.isArray(keys as unknown), 'getMany() takes an array of keys');
+    return Promise.all(keys.map((key) => this.get(key)));
+  }
+
+  async has(given: Key): Promise<boolean> {
+    const key = this.textOf(given);
+    const name = this.nameOf(key);
+    return !this.doubts.has(key) && (await this.link.send('EXISTS', name).catch(this.report)) === 1;
+  }
+
+  async fetch<Loaded>(given: Key, load: () => Loaded | Promise<Loaded>, expiry?: Expiry): Promise<Value | Loaded> {
+    const key = this.textOf(given);
+    const ttlMs = ttlOf(expiry) ?? this.options.ttlMs;
+    demand(typeof load === 'function', 'fetch() takes a key, and a function that loads its value');
+    // A function without `await` is faster.
+    const value = this.copyOf(key)?.read(this.options.frozen);
+    return (value === undefined ? this.readOrLoad(key, load, ttlMs) : value) as Value;
+  }
+
+  async set(given: Key, value: Value, expiry?: Expiry): Promise<void> {
+    const key = this.textOf(given);
+    const name = this.nameOf(key);
+    const ttlMs = ttlOf(expiry) ?? this.options.ttlMs;
+    const words = ['SET', name, bytesOf(value, ttlMs), ...(ttlMs === undefined ? [] : ['PX', ttlMs])];
+    await this.change(key, () => Promise.all([this.send('UNLINK', name + LEASE_SUFFIX), this.send(...words)]));
+  }
+
+  async delete(given: Key): Promise<boolean> {
+    const key = this.textOf(given);
+    const name = this.nameOf(key);
+    return this.change(key, () => this.remove(name));
+  }
+
+  async clear(given = ''): Promise<void> {
+    const prefix = this.textOf(given);
+    await this.link
+      .insist(() => this.removeAll(prefix))
+      .catch((error: Error) => {
+        this.doubts.add('prefixes', prefix);
+        throw error;
+      });
+  }
+
+  async *keys(prefix = ''): AsyncIterable<string> {
+    for await (const names of this.scan(this.textOf(prefix), '}')) for (const name of names) yield this.keyOf(name);
+  }
+
+  async stats(): Promise<SharedCacheStats> {
+    const info = await this.link.send('INFO', 'memory').then(String, () => null);
+    const field = (name: string): number => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info!)?.[1] ?? 0);
+    const server = info === null ? null : { usedBytes: field('used_memory_dataset'), maxBytes: field('maxmemory') };
+    return { ...this.counts, nearBytes: this.near.bytes, address: this.link.address, server };
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    this.doubts.stop();
+    await this.link.insist(() => this.link.send('PING')).catch(() => undefined);
+    this.link.close();
+  }
+
+  [ASYNC_DISPOSE](): Promise<void> {
+    return this.close();
+  }
+
+  private copyOf(key: string): Stored | null {
+    const nowMs = realClock.wallMs();
+    const stored = this.link.isCurrent(nowMs) ? this.near.get(key, nowMs) : null;
+    if (stored === null) return null;
+    this.counts.hits++;
+    this.counts.nearHits++;
+    return stored;
+  }
+
+  private async read(key: string): Promise<Stored | null> {
+    const name = this.nameOf(key);
+    const askedMs = realClock.wallMs();
+    const entry = this.near.reserve(key);
+    const stored = this.doubts.has(key) ? null : Stored.of(await this.link.send('GET', name).catch(this.report));
+    this.near.fill(key, entry, stored, askedMs);
+    this.counts[stored === null ? 'misses' : 'hits']++;
+    return stored;
+  }
+
+  private async readOrLoad(key: string, load: () => unknown, ttlMs: number | undefined): Promise<unknown> {
+    const { frozen } = this.options;
+    let loaded: unknown;
+    const stored = (await this.read(key)) ?? (await this.join(key, async () => (loaded = await load()), ttlMs));
+    // The caller whose loader has run needs no copy.
+    const value = loaded === undefined || frozen ? stored?.read(frozen) : loaded;
+    if (value !== undefined || stored === null) return value;
+    // These bytes cannot be read, and would keep every load from being stored.
+    await this.delete(key).catch(this.report);
+    return load();
+  }
+
+  /** A later fetch asks for the lease itself, which tells whether the running load is still of use. */
+  private join(key: string, load: () => unknown, ttlMs: number | undefined): Promise<Stored | null> {
+    const { flights } = this;
+    const sinceMs = realClock.monotonicMs();
+    const running = flights.get(key);
+    if (running !== undefined && sinceMs - running.sinceMs < STALE_MS_MAX) return running.value;
+    const value: Promise<Stored | null> = this.load(key, load, ttlMs).finally(
+      () => flights.get(key)?.value === value && flights.delete(key),
+    );
+    flights.set(key, { sinceMs, value });
+    return value;
+  }
+
+  private async load(key: string, load: () => unknown, ttlMs: number | undefined): Promise<Stored | null> {
+    let endMs = Infinity;
+    const loader = {
+      load: async () => {
+        this.counts.loads++;
+        endMs = realClock.monotonicMs() + LOAD_MS_MAX;
+        const value = await load();
+        return value === undefined ? null : bytesOf(value, ttlMs);
+      },
+    };
+    const send = async (...words: CommandArgument[]): Promise<Reply> => {
+      if (words[0] === 'PEXPIRE' && realClock.monotonicMs() > endMs)
+        throw new CacheError('TIMEOUT', 'the loader may hang');
+      return this.send(...words).catch((error: Error) => {
+        this.report(error);
+        throw new CacheError('REPLY', 'the cache cannot be used');
+      });
+    };
+    if (this.doubts.has(key) || !this.link.isConnected) return Stored.of(await loader.load());
+    return Stored.of(
+      await new Miss({ ttlMs, isOneSlot: true }, this.loads, loader, Buffer.from(this.nameOf(key)), send).value(),
+    );
+  }
+
+  private async change<Result>(key: string, work: () => Promise<Result>): Promise<Result> {
+    try {
+      const result = await this.link.insist(() => {
+        this.forget(key);
+        return work();
+      });
+      this.doubts.end(key);
+      return result;
+    } catch (error) {
+      this.doubts.add('keys', key);
+      throw error;
+    } finally {
+      this.forget(key);
+    }
+  }
+
+  private forget(key: string): void {
+    this.near.drop(key);
+    this.flights.delete(key);
+  }
+
+  private async remove(name: string): Promise<boolean> {
+    const [, count] = await Promise.all([this.send('UNLINK', name + LEASE_SUFFIX), this.send('UNLINK', name)]);
+    return count === 1;
+  }
+
+  /** The leases go first. A load could otherwise store its value where the search has been already. */
+  private async removeAll(prefix: string): Promise<void> {
+    try {
+      if (prefix === '' && this.link.local !== null) return void (await this.send('FLUSHDB', 'ASYNC'));
+      for (const ending of [LEASE_SUFFIX, '}'])
+        for await (const names of this.scan(prefix, ending))
+          await Promise.all(names.map((name) => this.send('UNLINK', name)));
+    } finally {
+      this.near.clear();
+      this.flights.clear();
+    }
+  }
+
+  private async *scan(prefix: string, ending: string): AsyncIterable<Buffer[]> {
+    const pattern = `${this.head}${escapeGlob(prefix)}*${ending}`;
+    let cursor = '0';
+    do {
+      const [next, names] = (await this.send('SCAN', cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT)) as [
+        Buffer,
+        Buffer[],
+      ];
+      cursor = String(next);
+      yield names;
+    } while (cursor !== '0');
+  }
+
+  /** A server would evict all other keys for a value that is too large, and then that one too. */
+  private send(...words: CommandArgument[]): Promise<Reply> {
+    const bytesMax = (this.link.local?.maxBytes ?? Infinity) / 2;
+    if (words.some((word) => typeof word === 'object' && word.length > bytesMax))
+      return Promise.reject(new CacheError('BAD_VALUE', 'a value may take at most half of maxmemory'));
+    return this.link.send(...words);
+  }
+
+  private textOf(key: Key): string {
+    if (this.isClosed) throw new CacheError('CLOSED', 'the cache is closed');
+    if (typeof key === 'string') return key;
+    if (Number.isFinite(key)) return String(key);
+    throw new CacheError(
+      'BAD_VALUE',
+      `a key is a string or a number, not ${typeof key === 'number' ? key : typeof key}`,
+    );
+  }
+
+  /** UTF-8 would give two such keys the same name. */
+  private nameOf(key: string): string {
+    if (!isText(key)) throw new CacheError('BAD_VALUE', 'a key must not have half of a surrogate pair');
+    return `${this.head}${key}}`;
+  }
+
+  private keyOf(name: Buffer): string {
+    return name.toString('utf8', this.head.length, name.length - 1);
+  }
+
+  private readonly report = (error: Error): void => {
+    if (this.isClosed) return;
+    this.counts.errors++;
+    this.options.onError(error);
+  };
+}
+
+function bytesOf(value: unknown, ttlMs: number | undefined): Buffer {
+  return encode(value, ttlMs === undefined ? '' : Math.floor(realClock.wallMs()) + ttlMs);
+}

@@ -1,0 +1,103 @@
+/** The options of `openCache`, and their checks. */
+import type { SecureContextOptions } from 'node:tls';
+import { checkOptions, demand, MIB, MINUTE_MS, parseMemory } from '../base';
+
+export interface SharedCacheOptions {
+  /** Processes that open the same name share one cache. It has up to 64 letters, digits, '.', '_' and '-'. */
+  readonly name: string;
+  /** The size of a local cache, in bytes or such as `'64mb'`. It starts with 256 MiB, and follows each open that names a size. */
+  readonly maxmemory?: number | string | undefined;
+  /** The expiry of values that are stored without one. By default they stay until they are evicted. */
+  readonly ttlMs?: number | undefined;
+  /** Whether a local cache compresses its values. It follows each open that says so. */
+  readonly compression?: boolean | undefined;
+  /** A cluster or a Redis in place of the local server. Its own settings then decide on size and compression. */
+  readonly url?: string | undefined;
+  /** Options such as `ca`, for the TLS of that connection. */
+  readonly tls?: SecureContextOptions | undefined;
+  /** How many bytes of hot values this process keeps for itself; 0 for none. The default is 16 MiB. */
+  readonly nearMemory?: number | string | undefined;
+  /** Whether readers share one deeply frozen object, which is faster than a copy. Values that are not plain JSON are still copied. */
+  readonly frozen?: boolean | undefined;
+  /** Keeps local caches of the same name apart. The default is the folder with the package.json of the running program. */
+  readonly project?: string | undefined;
+  /** How long a local server that this process starts outlives its last user. The default is two minutes. */
+  readonly lingerMs?: number | undefined;
+  /** After so long without an answer, the server counts as lost. The default is 2 s. */
+  readonly timeoutMs?: number | undefined;
+  /** Gets the errors that reads hide. By default one of them each minute becomes a warning of the process. */
+  readonly onError?: ((error: Error) => void) | undefined;
+}
+
+export type Checked = ReturnType<typeof checked>;
+
+const NAMES = 'name maxmemory ttlMs compression url tls nearMemory frozen project lingerMs timeoutMs onError'.split(
+  ' ',
+);
+const TYPES = {
+  compression: 'boolean',
+  frozen: 'boolean',
+  url: 'string',
+  tls: 'object',
+  project: 'string',
+  onError: 'function',
+} as const;
+
+/** @throws CacheError BAD_SETTING */
+export function checked(options: SharedCacheOptions) {
+  checkOptions('openCache()', options, NAMES);
+  const { lingerMs = 2 * MINUTE_MS, maxmemory, name, nearMemory = 16 * MIB, timeoutMs = 2000, ttlMs } = options;
+  demand(
+    typeof name === 'string' && /^[\w.-]{1,64}$/.test(name),
+    "openCache() needs a name of up to 64 letters, digits, '.', '_' and '-'",
+  );
+  for (const [option, type] of Object.entries(TYPES))
+    demand(
+      [type, 'undefined'].includes(typeof options[option as keyof typeof TYPES]),
+      `${option} must be of type ${type}`,
+    );
+  demand(
+    options.url !== '' && options.project !== '',
+    'url and project must not be empty; leave them out for the defaults',
+  );
+  return {
+    ...options,
+    ttlMs: ttlOf({ ttlMs }),
+    maxmemory: maxmemory === undefined ? undefined : bytesOf('maxmemory', maxmemory, MIB),
+    nearBytes: bytesOf('nearMemory', nearMemory, 0),
+    lingerMs: checkedMs('lingerMs', lingerMs),
+    timeoutMs: checkedMs('timeoutMs', timeoutMs),
+    onError: options.onError ?? warningsOf(name),
+  };
+}
+
+/** A number is the form in which Keyv gives an expiry. */
+export type Expiry = number | { readonly ttlMs?: number | undefined };
+
+/** @throws CacheError BAD_SETTING */
+export function ttlOf(expiry: Expiry | undefined): number | undefined {
+  if (expiry === undefined) return undefined;
+  if (typeof expiry === 'number') return checkedMs('ttlMs', expiry);
+  checkOptions('this method', expiry, ['ttlMs']);
+  return expiry.ttlMs === undefined ? undefined : checkedMs('ttlMs', expiry.ttlMs);
+}
+
+function checkedMs(option: string, ms: number): number {
+  demand(typeof ms === 'number' && ms > 0 && ms < 1e15, `${option} must be a number of milliseconds above 0`);
+  return Math.ceil(ms);
+}
+
+function bytesOf(option: string, size: number | string, least: number): number {
+  const bytes = Number(parseMemory(String(size)) ?? NaN);
+  demand(bytes >= least, `${option} must be a size such as '64mb', of at least ${least} bytes`);
+  return bytes;
+}
+
+function warningsOf(name: string): (error: Error) => void {
+  let warnedMs = -Infinity;
+  return ({ message }) => {
+    if (performance.now() - warnedMs < MINUTE_MS) return;
+    warnedMs = performance.now();
+    process.emitWarning(`The cache '${name}' misses for now: ${message}`, 'SlotcacheWarning');
+  };
+}

@@ -1,0 +1,75 @@
+/**
+ * The cache-server behind a local `openCache`. It ends when nobody has used it for a while.
+ *
+ * The first process only starts the second, and ends when that listens. The server is then no descendant of the application, whose
+ * supervisor may kill a whole tree of processes, as pm2 does.
+ */
+import { fork } from 'node:child_process';
+import { openSync, rmSync, statSync, utimesSync } from 'node:fs';
+import type { DataNode } from '../../nodes/server';
+import { nodeFlags } from './node-flags';
+
+const FLAGS = ['--port', '0', '--save', '', '--maxmemory-policy', 'allkeys-s3fifo', '--loglevel', 'warning'];
+const CHECK_MS = 500;
+/** The process that has started the server needs a moment to connect. */
+const FIRST_LINGER_MS_MIN = 5000;
+const TOUCH_EVERY_MS = 3_600_000;
+
+function detach(): void {
+  const log = openSync('log', 'a');
+  fork(process.argv[1], [...FLAGS, ...process.argv.slice(2)], {
+    execArgv: nodeFlags(),
+    detached: true,
+    stdio: ['ignore', log, log, 'ipc'],
+  })
+    .on('message', () => process.exit(0))
+    .on('exit', (code) => process.exit(code ?? 0));
+}
+
+async function serve(): Promise<void> {
+  const { realFiles } = await import('../../base');
+  try {
+    realFiles.lock('.');
+  } catch {
+    // Another server has the folder.
+    process.exit(0);
+  }
+  const { makeNode, serverDaemon } = await import('./cache-server');
+  const { runDaemon } = await import('./daemon');
+  await runDaemon({
+    ...serverDaemon,
+    // An application waits for this start, so there is no warm-up.
+    make(world) {
+      const node = makeNode(world, null);
+      node.hitEstimator.postpone(Infinity);
+      return node.once('ready', () => watch(node));
+    },
+  });
+  if (process.connected) process.disconnect();
+}
+
+function watch(node: DataNode): void {
+  const { dir, unixsocket } = node.settings.values;
+  const lingerMs = Number(process.env['SLOTCACHE_LINGER_MS']);
+  const identityOf = () => statSync(unixsocket, { throwIfNoEntry: false })?.ino;
+  const identity = identityOf();
+  let endMs = performance.now() + Math.max(lingerMs, FIRST_LINGER_MS_MIN);
+  let connections = 0;
+  setInterval(() => {
+    // Without the socket, new processes would start a second cache beside this one.
+    if (identityOf() !== identity) process.exit(0);
+    if (node.sessions.size > 0 || node.statistics.connectionsReceived !== connections)
+      endMs = performance.now() + lingerMs;
+    connections = node.statistics.connectionsReceived;
+    if (node.sessions.size > 0 || performance.now() < endMs) return;
+    rmSync(dir, { recursive: true, force: true });
+    process.exit(0);
+  }, CHECK_MS);
+  // Programs that clean /tmp go by the age of a file.
+  setInterval(() => utimesSync(unixsocket, new Date(), new Date()), TOUCH_EVERY_MS);
+  rmSync('starting', { force: true });
+  process.send!('ready', () => undefined);
+}
+
+if (process.send === undefined) detach();
+else await serve();

@@ -1,0 +1,18 @@
+/** Keyv's own suite has many dependencies, so package/installed/shared-cache.test.ts runs it. */
+import Keyv from 'keyv';
+import { expect, test } from 'vitest';
+import { createCache } from 'slotcache';
+import { keyvStore, openCache } from 'slotcache/cache';
+import { startServer } from 'slotcache/testing';
+
+test('both caches are stores as they are, and keyvStore keeps namespaces apart', async () => {
+  await using server = await startServer();
+  await using shared = await openCache({ name: 'keyv', url: server.url, timeoutMs: 60_000 });
+  for (const cache of [shared, createCache()]) {
+    const stores = { plain: cache, a: keyvStore(cache), 'a:b': keyvStore(cache) };
+    const all = Object.entries(stores).map(([namespace, store]) => new Keyv({ store, namespace, throwOnErrors: true }));
+    for (const [i, keyv] of all.entries()) await keyv.set('k', { i }, 60_000);
+    await all[1].clear();
+    expect(await Promise.all(all.map((keyv) => keyv.get('k')))).toEqual([{ i: 0 }, undefined, { i: 2 }]);
+  }
+});

@@ -1,0 +1,84 @@
+import { once } from 'node:events';
+import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
+import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { openCache, type SharedCacheOptions } from 'slotcache/cache';
+import { MIB } from '../../src/base';
+import { Child } from '../harness/child';
+import { build } from '../harness/daemon';
+import { makeFolder } from '../harness/folder';
+import { until } from '../harness/until';
+import { serversIn } from './local';
+
+const OPTIONS = { name: 'users', timeoutMs: 60_000 };
+let folder: string;
+let root: string;
+
+beforeAll(build);
+beforeEach(() => {
+  process.env['SLOTCACHE_DIR'] = folder = makeFolder();
+  root = join(folder, `slotcache-${process.geteuid!()}`);
+  return () => void delete process.env['SLOTCACHE_DIR'];
+});
+
+async function open(options: Partial<SharedCacheOptions> = {}) {
+  const cache = await openCache({ ...OPTIONS, lingerMs: 1, onError: () => undefined, ...options });
+  onTestFinished(() => cache.close());
+  return cache;
+}
+
+const programOf = (body: string) =>
+  `require('slotcache/cache').openCache(${JSON.stringify(OPTIONS)}).then(async (cache) => { ${body} })`;
+const start = (body: string) => new Child([process.execPath, '-e', programOf(body)]);
+
+test('racing processes get one server and one load, end by themselves, and leave the value to later ones', async () => {
+  const children = Array.from({ length: 6 }, () => start("console.log(await cache.fetch('k', () => process.pid))"));
+  await Promise.all(children.map(({ ended }) => ended));
+  const thread = new Worker(programOf("require('worker_threads').parentPort.postMessage(await cache.get('k'))"), {
+    eval: true,
+    execArgv: [],
+  });
+  const [[value]] = await Promise.all([once(thread, 'message'), once(thread, 'exit')]);
+  expect(children.map(({ log }) => log)).toEqual(children.map(() => `${value}\n`));
+  expect(serversIn(folder)).toHaveLength(1);
+  // A server that nobody can reach any more ends.
+  rmSync(root, { recursive: true });
+  await until(() => serversIn(folder).length === 0);
+});
+
+test('another process loads the key if the loader dies', async () => {
+  const cache = await open();
+  const child = start("await cache.fetch('k', () => new Promise(() => setInterval(console.log, 10, 'loading')))");
+  await child.says(/loading/);
+  const fetched = cache.fetch('k', () => (child.isAlive ? 'too early' : 'second'));
+  await child.kill();
+  expect([await fetched, await cache.get('k')]).toEqual(['second', 'second']);
+});
+
+test('a killed server returns with the last size, and leaves nothing after its last user', async () => {
+  const [cache, later] = [await open({ maxmemory: '4mb' }), await open({ maxmemory: '8mb', compression: true })];
+  await cache.set('k', 'old');
+  await cache.get('k');
+  await expect(later.set('large', Buffer.alloc(5 * MIB))).rejects.toThrow('half of maxmemory');
+  await cache.close();
+  process.kill(serversIn(folder)[0], 'SIGKILL');
+  expect(await later.fetch('k', () => 'loaded')).toBe('loaded');
+  await later.set('k', 'new');
+  expect([await later.get('k'), (await later.stats()).server?.maxBytes]).toEqual(['new', 8 * MIB]);
+  await later.close();
+  await until(() => serversIn(folder).length === 0);
+  expect(readdirSync(root)).toEqual([]);
+});
+
+test('projects do not meet', async () => {
+  const [a, b] = [await open(), await open({ project: 'other' })];
+  await a.set('k', 1);
+  expect(await b.get('k')).toBeUndefined();
+});
+
+test('a folder that others can enter is refused', async () => {
+  mkdirSync(root);
+  chmodSync(root, 0o777);
+  await expect(open()).rejects.toThrow('only this user');
+});

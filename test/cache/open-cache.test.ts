@@ -1,0 +1,147 @@
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { openCache, type SharedCacheOptions } from 'slotcache/cache';
+import { startCluster, startServer } from 'slotcache/testing';
+import { STALE_MS_MAX } from '../../src/cache/link';
+import { hasProgram } from '../harness/daemon';
+import { freePort } from '../harness/ports';
+import { RedisProcess } from '../harness/redis';
+import { sleep, until } from '../harness/until';
+
+let names = 0;
+
+async function open(options: SharedCacheOptions) {
+  const cache = await openCache({ timeoutMs: 60_000, onError: () => undefined, ...options });
+  onTestFinished(() => cache.close());
+  return cache;
+}
+
+function two(url: string, options: Partial<SharedCacheOptions> = {}) {
+  const all = { name: `c${names++}`, url, ...options };
+  return Promise.all([open(all), open(all)]);
+}
+
+async function listed(keys: AsyncIterable<string>): Promise<string[]> {
+  const all = [];
+  for await (const key of keys) all.push(key);
+  return all.sort();
+}
+
+const SERVERS = {
+  'a server': () => startServer(),
+  'a cluster': () => startCluster({ groups: 2 }),
+  Redis: () => RedisProcess.start(),
+};
+
+for (const [title, start] of Object.entries(SERVERS))
+  describe.skipIf(title === 'Redis' && !hasProgram('redis-server'))(title, () => {
+    let server: Awaited<ReturnType<typeof start>>;
+    let url: string;
+    beforeAll(async () => {
+      server = await start();
+      url = `redis://127.0.0.1:${server.port}`;
+    });
+    afterAll(() => server.stop());
+
+    test('the methods work on the keys of their own name', async () => {
+      const [[a, b], [other]] = [await two(url), await two(url)];
+      for (const key of ['u*1', 'u*}2', 'ux', '', 7]) await a.set(key, { key });
+      await other.set('ux', null);
+      expect(await b.getMany(['7', 'none', ''])).toEqual([{ key: 7 }, undefined, { key: '' }]);
+      expect([await b.has(7), await b.delete(7), await b.has(7), await b.delete(7)]).toEqual([
+        true,
+        true,
+        false,
+        false,
+      ]);
+      expect(await listed(b.keys('u*'))).toEqual(['u*1', 'u*}2']);
+      await b.clear('u*');
+      expect(await listed(a.keys())).toEqual(['', 'ux']);
+      await a.clear();
+      expect([await listed(a.keys()), await other.get('ux')]).toEqual([[], null]);
+    });
+
+    test('a hot value needs no request, and follows writes and its expiry', async () => {
+      const [a, b] = await two(url);
+      for (let i = 0; i < 20; i++) {
+        await a.set('k', i);
+        expect(await a.get('k')).toBe(i);
+        while ((await b.get('k')) !== i);
+        expect(await b.get('k')).toBe(i);
+      }
+      expect((await b.stats()).nearHits).toBeGreaterThan(0);
+      await a.set('k', 1, { ttlMs: 50 });
+      await a.get('k');
+      await sleep(60);
+      expect(await a.get('k')).toBeUndefined();
+    });
+
+    test('a key is loaded once, and a failed load is not remembered', async () => {
+      const caches = await two(url);
+      await expect(caches[0].fetch('k', () => Promise.reject(new Error('no')))).rejects.toThrow('no');
+      expect(await caches[0].fetch('k', () => undefined)).toBeUndefined();
+      let loads = 0;
+      const fetchAfter = (i: number) => sleep(10 * i).then(() => caches[i % 2].fetch('k', () => sleep(300, [++loads])));
+      const values = await Promise.all(Array.from({ length: 40 }, (_, i) => fetchAfter(i)));
+      expect([loads, new Set(values).size, new Set(values.flat())]).toEqual([1, 40, new Set([1])]);
+    });
+
+    test.each(['set', 'delete', 'clear'] as const)('a load does not undo a %s', async (method) => {
+      const [a, b] = await two(url);
+      expect(await a.fetch('k', () => b[method]('k', 'new').then(() => 'old'))).toBe('old');
+      expect(await a.get('k')).toBe(method === 'set' ? 'new' : undefined);
+    });
+  });
+
+test('after a failover, copies follow the new master', async () => {
+  await using cluster = await startCluster({ groups: 1, replicas: 1 });
+  const [a, b] = await two(cluster.url);
+  await a.set('k', 1);
+  await b.get('k');
+  await cluster.kill(1);
+  await cluster.settled();
+  await a.set('k', 2);
+  await sleep(2 * STALE_MS_MAX);
+  await b.has('other');
+  expect(await b.fetch('k', () => 2)).toBe(2);
+});
+
+test('a silent server costs misses, and does not return with a value whose change has failed', async () => {
+  await using server = await startServer();
+  const [a, b] = await two(server.url, { timeoutMs: 1000 });
+  await a.set('k', 'old');
+  await a.get('k');
+  server.delay(60_000);
+  await sleep(STALE_MS_MAX + 5);
+  expect(await a.fetch('k', () => 'loaded')).toBe('loaded');
+  await expect(a.set('k', 'new')).rejects.toMatchObject({ name: 'CacheError' });
+  server.delay(0);
+  await until(async () => {
+    expect(await a.get('k')).toBeUndefined();
+    return !(await b.has('k'));
+  });
+});
+
+test('an application starts during an outage', async () => {
+  const [port, errors] = [freePort(), [] as Error[]];
+  const [cache] = await two(`redis://127.0.0.1:${port}`, { onError: (error) => errors.push(error) });
+  expect([await cache.fetch('k', () => 1), errors[0]]).toMatchObject([1, { code: 'CONNECT_FAILED' }]);
+  await using server = await startServer({ port });
+  await until(() => cache.fetch('k', () => 1).then(() => server.command('DBSIZE') === 1));
+});
+
+test('mistakes are named', async () => {
+  await using server = await startServer({ requirepass: 'secret' });
+  const { port, url } = server;
+  await expect(openCache({ name: 'a', ttl: 1 } as never)).rejects.toThrow("no option 'ttl'");
+  await expect(openCache({ name: 'a/b' })).rejects.toThrow('needs a name');
+  await expect(openCache({ name: 'a', maxmemory: 'much' })).rejects.toThrow('must be a size');
+  await expect(two(`redis://127.0.0.1:${port}`)).rejects.toThrow('NOAUTH');
+  await expect(two(`redis://:wrong@127.0.0.1:${port}`)).rejects.toThrow('WRONGPASS');
+  const cache = await open({ name: 'a', url });
+  await expect(cache.get(undefined as never)).rejects.toThrow('not undefined');
+  await expect(cache.set('k', 1, { ttlMs: 0 })).rejects.toThrow('above 0');
+  server.command('SET', '{a:k}', 'of another program');
+  expect([await cache.get('k'), await cache.fetch('k', () => 1)]).toEqual([undefined, 1]);
+  await cache.close();
+  await expect(cache.get('k')).rejects.toThrow('closed');
+});

@@ -1,0 +1,88 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { Near } from '../../src/cache/near';
+import { encode, Stored } from '../../src/cache/values';
+
+const storedOf = (value: unknown) => Stored.of(encode(value, ''))!;
+/** A value is read in another way once it is hot. */
+const READS = 100;
+
+function spoil(value: unknown): void {
+  if (typeof value !== 'object' || value === null) return;
+  for (const part of value instanceof Map || value instanceof Set ? value.values() : Object.values(value)) spoil(part);
+  if (value instanceof Date) value.setTime(1);
+  else if (ArrayBuffer.isView(value)) new Uint8Array(value.buffer, value.byteOffset, value.byteLength).fill(1);
+  else Object.assign(value, { spoiled: true });
+}
+
+function expectSame(value: unknown): void {
+  const stored = storedOf(value);
+  for (let i = 0; i < READS; i++) {
+    const copy = stored.read();
+    if (i < 2 || i === READS - 1) expect(copy).toEqual(value);
+    spoil(copy);
+  }
+}
+
+test('any data come back as they went in, whatever earlier readers did with their copies', () => {
+  const rich = {
+    withBigInt: true,
+    withDate: true,
+    withMap: true,
+    withSet: true,
+    withTypedArray: true,
+    withSparseArray: true,
+  };
+  fc.assert(
+    fc.property(
+      fc.oneof(
+        fc.jsonValue(),
+        fc.anything(rich).filter((value) => value !== undefined),
+      ),
+      expectSame,
+    ),
+  );
+  for (const value of [
+    '\ud800',
+    { a: '\ud800' },
+    Buffer.from([255]),
+    [-0],
+    /a/g,
+    JSON.parse('{"__proto__":{"a":[1]},"\\"}":2}'),
+  ])
+    expectSame(value);
+});
+
+test('a frozen value is shared, unless a part of it could still be changed', () => {
+  const [json, dated] = [storedOf({ a: [{ b: 1 }] }), storedOf([new Date(7)])];
+  expect(() => ((json.read(true) as any).a[0].b = 2)).toThrow('read only');
+  spoil(dated.read(true));
+  expect([json.read(true) === json.read(true), dated.read(true)]).toEqual([true, [new Date(7)]]);
+});
+
+test('a cycle is kept', () => {
+  const value: Record<string, unknown> = {};
+  Object.assign(value, { left: value, right: value });
+  const stored = storedOf(value);
+  const copy = Array.from({ length: READS }, () => stored.read()).at(-1) as typeof value;
+  expect(copy['right']).toBe(copy);
+});
+
+test('what would come back changed is refused with its place', () => {
+  expect(() => storedOf({ user: { home: new URL('http://a') } })).toThrow('value.user.home is an instance of URL');
+  expect(() => storedOf(new Map([[1, () => 1]]))).toThrow('a function');
+  expect(() => storedOf(undefined)).toThrow('store null');
+});
+
+test('copies stay within their bound, keep the hot ones, and are not filled after an invalidation', () => {
+  const near = new Near(100_000);
+  const value = storedOf('v'.repeat(1000));
+  for (let i = 0; i < 1000; i++) {
+    near.fill(`${i}`, near.reserve(`${i}`), value, 0);
+    expect([near.get('0', 0), near.bytes <= 100_000]).toEqual([value, true]);
+  }
+  const entry = near.reserve('late');
+  near.drop('late');
+  near.fill('late', entry, value, 0);
+  expect(near.get('late', 0)).toBeNull();
+});

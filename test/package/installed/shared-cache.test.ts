@@ -1,0 +1,87 @@
+/**
+ * The installed `slotcache/cache` under node:cluster and pm2, with reloads and with killed workers and servers.
+ */
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { serversIn } from '../../cache/local';
+import { Child } from '../../harness/child';
+import { until } from '../../harness/until';
+import { emptyProject, install, pack, run } from './project';
+
+const project = emptyProject();
+const ENV = [
+  `SLOTCACHE_DIR=${project}`,
+  `PM2_HOME=${project}/pm2`,
+  'PM2_DISCRETE_MODE=true',
+  'PM2_DISABLE_VERSION_CHECK=true',
+];
+const pm2 = (...args: string[]) => run(project, 'env', ...ENV, 'node_modules/.bin/pm2', ...args);
+const events = (kind: string) =>
+  readFileSync(join(project, 'events'), 'utf8')
+    .split('\n')
+    .filter((line) => line.startsWith(kind));
+
+const SUPERVISORS = {
+  async 'node:cluster'() {
+    const primary = new Child(['env', ...ENV, process.execPath, 'app.cjs', 'primary'], { cwd: project });
+    return { reload: async () => primary.child.kill('SIGHUP'), stop: () => primary.end() };
+  },
+  async pm2() {
+    await pm2('start', 'app.cjs', '-i', '4', '--wait-ready');
+    return { reload: () => pm2('reload', 'app'), stop: () => pm2('kill').then(() => undefined) };
+  },
+};
+
+beforeAll(async () => {
+  await install(project, await pack(project), '--ignore-scripts', 'pm2@6', 'keyv@5', '@keyv/test-suite@2.1.2');
+  copyFileSync(join(import.meta.dirname, 'shared-cache-program.cjs'), join(project, 'app.cjs'));
+});
+afterAll(() => rmSync(project, { recursive: true, force: true }));
+
+test.each(Object.entries(SUPERVISORS))(
+  'under %s, no call fails, no value is too old, and no process is left',
+  async (_, start) => {
+    writeFileSync(join(project, 'events'), '');
+    const { reload, stop } = await start();
+    onTestFinished(stop);
+    const works = async (starts: number): Promise<void> => {
+      await until(
+        `${starts} workers have started`,
+        () => events('ready').length >= starts && serversIn(project).length === 1,
+      );
+      const checks = events('checked').length;
+      await until('values were checked', () => events('checked').length >= checks + 20);
+      expect(events('fault')).toEqual([]);
+    };
+    await works(4);
+    await reload();
+    await works(8);
+    expect(new Set(events('ready').map((line) => line.split(' ')[2])).size).toBe(1);
+    for (let starts = 9; starts < 14; starts++) {
+      process.kill(Number(events('ready').at(-1)!.split(' ')[1]), 'SIGKILL');
+      await works(starts);
+      process.kill(serversIn(project)[0], 'SIGKILL');
+      await works(starts);
+    }
+    await stop();
+    await until('the server has ended', () => serversIn(project).length === 0);
+  },
+);
+
+test("both caches pass Keyv's suite for adapters", async () => {
+  const suite = `
+    import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite';
+    import Keyv from 'keyv';
+    import * as vitest from 'vitest';
+    import { createCache } from 'slotcache';
+    import { keyvStore, openCache } from 'slotcache/cache';
+
+    vitest.describe.each([await openCache({ name: 'keyv', lingerMs: 1 }), createCache()])('cache %#', (cache) => {
+      for (const define of [keyvTestSuite, keyvIteratorTests]) define(vitest, Keyv, () => keyvStore(cache));
+    });`;
+  writeFileSync(join(project, 'keyv.test.mjs'), suite);
+  expect(await run(project, 'env', ...ENV, 'NO_COLOR=1', 'npx', 'vitest', 'run')).toMatch(
+    /Tests +(\d{2,}) passed \(\1\)/,
+  );
+});
