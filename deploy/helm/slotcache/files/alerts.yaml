@@ -103,14 +103,14 @@ groups:
         annotations:
           summary: "The server at {{ $labels.node }} in group {{ $labels.group }} of {{ $labels.cluster }} answers, but cannot do its work: {{ $labels.state }}."
       - alert: SlotcacheProblemCritical
-        expr: max by (cluster, kind, node) (slotcache_config_problem{cluster="$CLUSTER", severity="critical", kind!~"down|no-master|failing-over|wrong-node|no-lease|disk-error|saves-fail|no-slots|no-link|syncing|no-failover|failover-paused|memory-full|memory-low|proxy-down|no-proxy|config-down|import-stalled"}) > 0
+        expr: max by (cluster, kind, node) (slotcache_config_problem{cluster="$CLUSTER", severity="critical", kind!~"down|no-master|failing-over|no-lease|disk-error|saves-fail|no-slots|no-link|syncing|no-failover|failover-paused|memory-full|memory-low|proxy-down|config-down|import-stalled"}) > 0
         for: 30s
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.cluster }} has the problem {{ $labels.kind }} at {{ $labels.node }}; `cachectl status` has its cause and its remedy."
       - alert: SlotcacheProblemWarning
-        expr: max by (cluster, kind, node) (slotcache_config_problem{cluster="$CLUSTER", severity="warning", kind!~"down|no-master|failing-over|wrong-node|no-lease|disk-error|saves-fail|no-slots|no-link|syncing|no-failover|failover-paused|memory-full|memory-low|proxy-down|no-proxy|config-down|import-stalled"}) > 0
+        expr: max by (cluster, kind, node) (slotcache_config_problem{cluster="$CLUSTER", severity="warning", kind!~"down|no-master|failing-over|no-lease|disk-error|saves-fail|no-slots|no-link|syncing|no-failover|failover-paused|memory-full|memory-low|proxy-down|config-down|import-stalled"}) > 0
         for: 2m
         labels:
           severity: warning
@@ -152,7 +152,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No replica of group {{ $labels.group }} of {{ $labels.cluster }} is in sync.
+          summary: No replica of group {{ $labels.group }} of {{ $labels.cluster }} could replace its master.
       - alert: SlotcacheReplicaLinkDown
         expr: redis_master_link_up{cluster="$CLUSTER"} == 0 unless on (pod) redis_loading_dump_file{cluster="$CLUSTER"} == 1
         for: 2m

@@ -224,7 +224,10 @@ describe('scores', () => {
     fault();
     await fleet.rounds();
     expect(titles()).toContain(title);
-    expect(fleet.of('shop').lost.reduce((sum, { points }) => sum + points, 0)).toBeCloseTo(100 - score, 0);
+    // The score is rounded.
+    expect(Math.abs(fleet.of('shop').lost.reduce((sum, { points }) => sum + points, score) - 100)).toBeLessThanOrEqual(
+      0.5,
+    );
     fleet.edits.clear();
     fleet.alerts = [];
     fleet.findings = [];
