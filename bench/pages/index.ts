@@ -12,7 +12,7 @@ import { machine, type Report } from '../table';
 import { pipelinesChart, workloadsChart } from './charts';
 import { losses } from './losses';
 import { Measurements, TABLES_PAGE, withReport, withSection } from './sections';
-import { headlines, origin } from './summary';
+import { headlines, highlights, origin } from './summary';
 
 const SUMMARY_PAGE = 'docs/reference/benchmarks.md';
 const README_LINK = `[The benchmarks](${SUMMARY_PAGE}) have charts, the method and the cases in which slotcache loses.`;
@@ -47,7 +47,7 @@ export class Pages {
       [SUMMARY_PAGE, withSection(summary, 'losses', losses(measured))],
       ['docs/reference/benchmark-pipelines.svg', pipelinesChart(measured)],
       ['docs/reference/benchmark-workloads.svg', workloadsChart(measured)],
-      ['README.md', withSection(this.read('README.md'), 'headlines', `${headlines(measured)}\n${README_LINK}`)],
+      ['README.md', withSection(this.read('README.md'), 'headlines', `${highlights(measured)}\n${README_LINK}`)],
       // This is written last, so that a bench counts as done only when all files have its figures.
       [TABLES_PAGE, withSection(tables, 'origin', origin(measured))],
     ]);

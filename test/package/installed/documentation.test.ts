@@ -24,8 +24,9 @@ interface Step {
 }
 
 const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$(mktemp -d)"`;
-/** production.test.ts runs `cachectl url` and `cachectl dumps`, which need a machine of `slotcache node`. */
-const INLINE_CACHECTL = inlineCode(/^cachectl (?!url|dumps)/);
+const INLINE_CACHECTL = inlineCode(/^cachectl /);
+/** These have placeholders, or need a cluster in a special state. So they are only compared with the help. */
+const NOT_RUNNABLE = / [A-Z]{4}|^cachectl (url|dumps|common unset|databases \w|dualwrite (?!show))/;
 
 /** The pages of a tour run one after the other, in one shell on a new machine. */
 const TOURS: Readonly<Record<string, readonly Step[]>> = {
@@ -147,6 +148,11 @@ function inOneTerminal(block: string): string {
 
 /** Repeats or interrupts a command where a reader would. */
 function unattended(line: string): string {
+  if (NOT_RUNNABLE.test(line)) {
+    const [subcommand] = /^cachectl( [a-z][a-z-]*){1,2}/.exec(line)!;
+    const words = [`Usage: ${subcommand}`, ...(line.match(/--[a-z-]+/g) ?? [])];
+    return words.map((word) => `${subcommand} --help | grep -e '${word}'`).join('\n');
+  }
   // A change of master is refused until the replica is in sync. Exit code 2 would be a wrong usage.
   if (/groups (switch|failover)/.test(line)) return `until ${line}; do test $? = 1; sleep 1; done`;
   // The nodes that the page before has stopped are listed as waiting for some more seconds.

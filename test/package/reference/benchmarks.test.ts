@@ -41,7 +41,7 @@ test('a report reaches all pages without its targets, and an incomplete one reac
   pages.write(reportOf('platform', [row('master killed', 4321, { must: 2, aim: 1 })]), 'first');
   expect(() => pages.write(reportOf('platform', []), 'second')).toThrow('no figure');
   expect(() => pages.write(reportOf('platform', [], 'Redis (missing)'), 'second')).toThrow('was missing');
-  expect(read('README.md')).toContain('4,321 ms on the platform');
+  expect(read('docs/reference/benchmarks.md')).toContain('4,321 ms on the platform');
   expect(pages.measurements().section('platform')).toMatchObject({
     runId: 'first',
     tables: [{ columns: ['case', 'result'], rows: [['master killed', '4,321']] }],
