@@ -2,6 +2,8 @@
  * Both caches are stores for Keyv as they are. This adds what Keyv's own adapters have: namespaces that are cleared one by one,
  * and iteration.
  */
+import { demand } from '../base';
+
 type Eventually<Value> = Value | Promise<Value>;
 
 interface AnyCache {
@@ -34,6 +36,8 @@ export interface KeyvStore {
  * const store = keyvStore(await openCache({ name: 'pages' }));
  */
 export function keyvStore(cache: AnyCache): KeyvStore {
+  // Keyv would hide the errors of each later call.
+  demand(typeof cache?.getMany === 'function', 'keyvStore() takes a cache; is an await missing before openCache()?');
   // Keyv may leave its own prefix out, and a namespace may have a colon.
   const prefix = (): string => `${encodeURIComponent(store.namespace ?? '')}/`;
   const store: KeyvStore = {

@@ -69,6 +69,8 @@ export class Link {
     await keepingAlive(this.connect(true)).catch((error: CacheError) => {
       const isOutage = ['TIMEOUT', 'CLOSED'].includes(error.code) || (this.local === null && isUnreachable(error));
       if (!isOutage) throw error;
+      if (this.local === null)
+        error.message += '. If the server runs, check that url has rediss:// exactly if the port has TLS';
       this.failed(error);
     });
   }
@@ -113,22 +115,31 @@ export class Link {
       binary: true,
       timeoutMs: options.timeoutMs,
       ...(options.tls && local === null && { tls: options.tls }),
-      push: ({ values: [kind, keys] }: PushReply) =>
-        String(kind) === 'invalidate' && events.invalidated(keys as Buffer[] | null),
+      push: ({ values: [kind, keys] }: PushReply) => {
+        if (String(kind) === 'invalidate') events.invalidated(keys as Buffer[] | null);
+        else if (String(kind) === 'message') local?.readSettings(own!).catch(() => undefined);
+      },
       closed: (cause: Error | null) => own !== null && own === this.client && this.lost(cause),
     };
     const attempt = async (): Promise<Client> => {
       if (this.isClosed) throw new CacheError('CLOSED', 'the cache is closed');
-      return connectTo(this.server, given, { ...systemNetwork, connect: this.openSocket });
+      own = await connectTo(this.server, given, { ...systemNetwork, connect: this.openSocket });
+      await within(realTimers, options.timeoutMs, 'the server of the cache', this.prepare(own, isOpening)).catch(
+        (cause: CacheError) => {
+          // A server that is dying still accepts connections for a moment.
+          throw local !== null && cause.code === 'CLOSED'
+            ? new CacheError('CONNECT_FAILED', cause.message, { cause })
+            : cause;
+        },
+      );
+      return own;
     };
     try {
-      own = await (local?.reach(attempt) ?? attempt());
-      await within(realTimers, options.timeoutMs, 'the server of the cache', this.prepare(own, isOpening));
+      this.client = await (local?.reach(attempt) ?? attempt());
     } catch (error) {
       this.socket?.destroy();
       throw error;
     }
-    this.client = own;
     this.failures = 0;
   }
 

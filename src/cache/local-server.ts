@@ -15,6 +15,8 @@ import type { Checked } from './options';
 
 const DEFAULT_BYTES = 256 * MIB;
 const SOCKET_PATH_BYTES_MAX = 103;
+/** A message there says that the settings have changed. */
+const CHANNEL = 'settings';
 const POLL_MS = 20;
 /** After this time, the process that has begun to start the server may have died. */
 const STARTER_MS_MAX = 4000;
@@ -61,7 +63,12 @@ export class LocalServer {
   /** Only an open changes the server. Otherwise old and new processes would take turns during a deployment. */
   async configure(client: Client, isOpening: boolean): Promise<void> {
     const words = Object.entries(this.given).flat();
-    if (isOpening && words.length > 0) await client.command('CONFIG', 'SET', ...words);
+    if (isOpening && words.length > 0)
+      await Promise.all([client.command('CONFIG', 'SET', ...words), client.command('PUBLISH', CHANNEL, '')]);
+    await Promise.all([client.command('SUBSCRIBE', CHANNEL), this.readSettings(client)]);
+  }
+
+  async readSettings(client: Client): Promise<void> {
     const present = (await client.command('CONFIG', 'GET', 'maxmemory', 'value-compression')) as Map<Buffer, Buffer>;
     this.settings = Object.fromEntries(Array.from(present, ([name, value]) => [String(name), String(value)]));
   }

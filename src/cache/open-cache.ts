@@ -83,7 +83,7 @@ class OpenCache<Value> implements SharedCache<Value> {
   private readonly near: Near;
   private readonly head: string;
   private readonly counts = { hits: 0, nearHits: 0, misses: 0, loads: 0, errors: 0 };
-  private readonly loads = new Map<string, Promise<Reply>>();
+  private readonly loads = new Map<string, Promise<Reply | undefined>>();
   /** The fetches that others may join, by their keys. */
   private readonly flights = new Map<string, { readonly sinceMs: number; readonly value: Promise<Stored | null> }>();
   private readonly doubts = new Doubts({
@@ -112,6 +112,7 @@ class OpenCache<Value> implements SharedCache<Value> {
     await Promise.all(Array.from({ length: PROBES }, (_, i) => probe(i))).catch((cause: CacheError) => {
       if (!/^(ERR|MOVED|NOAUTH|NOPERM|READONLY|DENIED) /.test(cause.message)) return this.report(cause);
       link.close();
+      if (cause.message.startsWith('NOAUTH')) throw cause;
       const needs = `a master or a proxy that has all keys, and the right to run scripts on ${this.head}*`;
       throw new CacheError('BAD_SETTING', `url must name ${needs}: ${cause.message}`, { cause });
     });

@@ -13,7 +13,7 @@ export interface SharedCacheOptions {
   readonly compression?: boolean | undefined;
   /** A cluster or a Redis in place of the local server. Its own settings then decide on size and compression. */
   readonly url?: string | undefined;
-  /** Options such as `ca`, for the TLS of that connection. */
+  /** Options such as `ca`, with the contents of the files, for the TLS of that connection. Its certificate is always checked. */
   readonly tls?: SecureContextOptions | undefined;
   /** How many bytes of hot values this process keeps for itself; 0 for none. The default is 16 MiB. */
   readonly nearMemory?: number | string | undefined;

@@ -8,6 +8,7 @@ import { startServer } from 'slotcache/testing';
 test('both caches are stores as they are, and keyvStore keeps namespaces apart', async () => {
   await using server = await startServer();
   await using shared = await openCache({ name: 'keyv', url: server.url, timeoutMs: 60_000 });
+  expect(() => keyvStore(Promise.resolve(shared) as never)).toThrow('await');
   for (const cache of [shared, createCache()]) {
     const stores = { plain: cache, a: keyvStore(cache), 'a:b': keyvStore(cache) };
     const all = Object.entries(stores).map(([namespace, store]) => new Keyv({ store, namespace, throwOnErrors: true }));

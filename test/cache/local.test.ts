@@ -61,6 +61,12 @@ test('a killed server returns with the last size, and leaves nothing after its l
   await cache.set('k', 'old');
   await cache.get('k');
   await expect(later.set('large', Buffer.alloc(5 * MIB))).rejects.toThrow('half of maxmemory');
+  await until(() =>
+    cache.set('large', Buffer.alloc(3 * MIB)).then(
+      () => true,
+      () => false,
+    ),
+  );
   await cache.close();
   process.kill(serversIn(folder)[0], 'SIGKILL');
   expect(await later.fetch('k', () => 'loaded')).toBe('loaded');
@@ -69,6 +75,12 @@ test('a killed server returns with the last size, and leaves nothing after its l
   await later.close();
   await until(() => serversIn(folder).length === 0);
   expect(readdirSync(root)).toEqual([]);
+});
+
+test('a loader that blocks its process for seconds stores its value', async () => {
+  const cache = await open();
+  await cache.fetch('k', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3300));
+  expect(await cache.get('k')).toBe('timed-out');
 });
 
 test('projects do not meet', async () => {

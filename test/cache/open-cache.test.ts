@@ -6,6 +6,7 @@ import { hasProgram } from '../harness/daemon';
 import { freePort } from '../harness/ports';
 import { RedisProcess } from '../harness/redis';
 import { sleep, until } from '../harness/until';
+import { rounds } from '../rounds';
 
 let names = 0;
 
@@ -121,6 +122,14 @@ test('a silent server costs misses, and does not return with a value whose chang
   });
 });
 
+test.runIf(rounds(0, 1) > 0)('a waiter of the same process takes over from a loader that hangs', async () => {
+  await using server = await startServer();
+  const [cache] = await two(server.url);
+  await new Promise((begun) => void cache.fetch('k', () => new Promise(begun)));
+  await sleep(2 * STALE_MS_MAX);
+  expect(await cache.fetch('k', () => 'second')).toBe('second');
+});
+
 test('an application starts during an outage', async () => {
   const [port, errors] = [freePort(), [] as Error[]];
   const [cache] = await two(`redis://127.0.0.1:${port}`, { onError: (error) => errors.push(error) });
@@ -132,7 +141,7 @@ test('an application starts during an outage', async () => {
 test('mistakes are named', async () => {
   await using server = await startServer({ requirepass: 'secret' });
   const { port, url } = server;
-  await expect(openCache({ name: 'a', ttl: 1 } as never)).rejects.toThrow("no option 'ttl'");
+  await expect(openCache({ name: 'a', ttl: 1 } as never)).rejects.toThrow("mean 'ttlMs'");
   await expect(openCache({ name: 'a/b' })).rejects.toThrow('needs a name');
   await expect(openCache({ name: 'a', maxmemory: 'much' })).rejects.toThrow('must be a size');
   await expect(two(`redis://127.0.0.1:${port}`)).rejects.toThrow('NOAUTH');

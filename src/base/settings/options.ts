@@ -21,7 +21,7 @@ export function checkOptions(subject: string, options: unknown, names: readonly 
     throw new CacheError('BAD_SETTING', `${subject} takes an object with the options: ${names.join(', ')}`);
   const unknown = Object.keys(options).find((name) => !names.includes(name));
   if (unknown === undefined) return;
-  const meant = similarName(unknown, names);
+  const meant = names.find((name) => name === `${unknown}Ms`) ?? similarName(unknown, names);
   const remedy = meant === undefined ? `, only: ${names.join(', ')}` : `; did you mean '${meant}'?`;
   throw new CacheError('BAD_SETTING', `${subject} has no option '${unknown}'${remedy}`);
 }

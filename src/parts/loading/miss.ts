@@ -32,26 +32,35 @@ export interface Loader {
 
 const ABSENT = 'absent';
 const LEASE_MS = 3000;
+/**
+ * With scripts, a lease stays for this time, and only a waiter ends it when it was not renewed for LEASE_MS. So a loader that
+ * blocks its process can still store its value.
+ */
+const KEPT_LEASE_MS = 60_000;
+const EXPIRE_SCRIPT = `if redis.call('PTTL', KEYS[1]) < ${KEPT_LEASE_MS - LEASE_MS} then redis.call('DEL', KEYS[1]) end`;
 const RENEW_EVERY_MS = 500;
 const POLL_MS = 20;
+const POLLS_PER_EXPIRY = 10;
 const STORE_SCRIPT =
   "if redis.call('GET', KEYS[2]) == ARGV[1] then redis.call('SET', KEYS[1], unpack(ARGV, 2)) redis.call('DEL', KEYS[2]) end";
 
 export class Miss {
   private readonly token = randomUUID();
   private readonly lease: Buffer;
+  private readonly leaseMs: number;
   private isAbsent = false;
   private isLeaseEnded = false;
 
-  /** @param loads those that run in this process, by the tokens of their leases */
+  /** @param loads those that run in this process, by the tokens of their leases. One that hangs resolves with undefined. */
   constructor(
     private readonly options: Options,
-    private readonly loads: Map<string, Promise<Reply>>,
+    private readonly loads: Map<string, Promise<Reply | undefined>>,
     private readonly loader: Loader,
     private readonly key: Buffer,
     private readonly send: Send,
   ) {
     this.lease = leaseOf(key);
+    this.leaseMs = options.isOneSlot ? KEPT_LEASE_MS : LEASE_MS;
   }
 
   value(): Promise<Reply> {
@@ -60,8 +69,8 @@ export class Miss {
 
   private async find(): Promise<Reply> {
     const { key, lease, send, token } = this;
-    for (;;) {
-      const taking = send('SET', lease, token, 'NX', 'PX', LEASE_MS).catch(ignoreOutage);
+    for (let polls = 0; ; polls++) {
+      const taking = send('SET', lease, token, 'NX', 'PX', this.leaseMs).catch(ignoreOutage);
       const early = this.options.isOneSlot ? this.readAgain() : null;
       const [taken] = await Promise.all([taking, early]);
       // A full or unreachable group cannot store anything, but the client can still have its value.
@@ -70,17 +79,20 @@ export class Miss {
       if (holder === ABSENT) return null;
       // Two batches could otherwise wait for each other.
       if (holder !== token) this.loader.goOnWithout?.(this);
-      const shared = holder === token ? this.loadUnderLease(early) : this.loads.get(holder);
+      const value = await (holder === token ? this.loadUnderLease(early) : this.loads.get(holder));
       // Middleware may change its reply in place, so each client gets a copy.
-      if (shared !== undefined) return shared.then((value) => (Buffer.isBuffer(value) ? Buffer.from(value) : value));
+      if (value !== undefined) return Buffer.isBuffer(value) ? Buffer.from(value) : value;
       await sleep(realTimers, POLL_MS);
       const stored = await send('GET', key).catch(ignoreOutage);
       if (stored != null) return stored;
+      if (this.options.isOneSlot && polls % POLLS_PER_EXPIRY === 0)
+        await send('EVAL', EXPIRE_SCRIPT, 1, lease).catch(ignoreOutage);
     }
   }
 
   private loadUnderLease(early: Promise<Reply | undefined> | null): Promise<Reply> {
     const { lease, loads, send, token } = this;
+    let release = ignore as (value: undefined) => void;
     const end = (): void => {
       stopRenewing();
       loads.delete(token);
@@ -88,14 +100,26 @@ export class Miss {
     // `send` fails when the command has timed out, so the lease of a load that hangs expires.
     const stopRenewing = realTimers.every(
       RENEW_EVERY_MS,
-      () => void send('PEXPIRE', lease, LEASE_MS).catch(ignoreOutage).catch(end),
+      () =>
+        void send('PEXPIRE', lease, this.leaseMs)
+          .catch(ignoreOutage)
+          .catch(() => {
+            end();
+            release(undefined);
+          }),
     );
     const loading = this.loadAndStore(early).finally(async () => {
       stopRenewing();
       if (!this.isLeaseEnded && (await this.holder().catch(ignore)) === token) await this.endLease().catch(ignore);
       end();
     });
-    loads.set(token, loading);
+    const shared = new Promise<Reply | undefined>((resolve, reject) => {
+      release = resolve;
+      loading.then(resolve, reject);
+    });
+    // There may be no waiter who takes the error.
+    shared.catch(ignore);
+    loads.set(token, shared);
     return loading;
   }
 

@@ -10,6 +10,8 @@ import type { DataNode } from '../../nodes/server';
 import { nodeFlags } from './node-flags';
 
 const FLAGS = ['--port', '0', '--save', '', '--maxmemory-policy', 'allkeys-s3fifo', '--loglevel', 'warning'];
+/** Every client is a subscriber, which would be closed for a large reply. */
+const NO_OUTPUT_LIMIT = ['--client-output-buffer-limit', 'pubsub', '0', '0', '0'];
 const CHECK_MS = 500;
 /** The process that has started the server needs a moment to connect. */
 const FIRST_LINGER_MS_MIN = 5000;
@@ -17,7 +19,7 @@ const TOUCH_EVERY_MS = 3_600_000;
 
 function detach(): void {
   const log = openSync('log', 'a');
-  fork(process.argv[1], [...FLAGS, ...process.argv.slice(2)], {
+  fork(process.argv[1], [...FLAGS, ...NO_OUTPUT_LIMIT, ...process.argv.slice(2)], {
     execArgv: nodeFlags(),
     detached: true,
     stdio: ['ignore', log, log, 'ipc'],

@@ -46,7 +46,7 @@ export function readThrough(options: Options): Middleware {
   checkReadThrough(options);
   const { keys: pattern = /^/ } = options;
   const isLoaded = (key: Buffer): boolean => !isLease(key) && key.toString().search(pattern) >= 0;
-  const loads = new Map<string, Promise<Reply>>();
+  const loads = new Map<string, Promise<Reply | undefined>>();
   /** How many commands of each client wait for loads. */
   const loading = new WeakMap<Command['client'], number>();
 
