@@ -15,8 +15,8 @@ export function Findings({ cluster: { findings, notes, problems } }: TabProps) {
     <>
       {findings.slice(0, SHOWN_MAX).map(({ group, health, id, problem, remedy = '', severity = 'warning' }) => (
         <Notice tone={severity} title={capitalized(health.replaceAll('-', ' '))}>
-          <b>{[id, group !== null && `group ${group}`].filter(Boolean).join(', ')}</b> <WithCommands text={problem} />{' '}
-          {!problem.includes(remedy.slice(0, -1)) && <WithCommands text={remedy} />}
+          <b>{[!problem.startsWith(`${id} `) && id, group !== null && `group ${group}`].filter(Boolean).join(', ')}</b>{' '}
+          <WithCommands text={problem} /> {!problem.includes(remedy.slice(0, -1)) && <WithCommands text={remedy} />}
         </Notice>
       ))}
       {findings.length > SHOWN_MAX && (

@@ -7,6 +7,7 @@ import { api } from '../../../src/platform/api';
 import { bytesText, cellText, durationText } from '../../../src/parts/documents';
 import { deleteKey, expireKey } from '../../actions/keys';
 import { request } from '../../core/api';
+import { IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { go, param, setParam } from '../../core/router';
 import { capitalized, counted, sentence } from '../../core/words';
@@ -43,7 +44,7 @@ export function KeySearch({ cluster, databaseCount = 16 }: { cluster: string; da
     go(path`#/clusters/${cluster}/keys?find=${pattern}&database=${database}&read=${Date.now()}`);
   };
   return (
-    <Block title="Find keys" note="each search and each view of a value is in the audit log">
+    <Block title="Find keys" note={IS_SINGLE ? '' : 'each search and each view of a value is in the audit log'}>
       <div class="stack">
         <form class="buttons start" onSubmit={submit}>
           <input

@@ -28,6 +28,8 @@ export interface RestorePlan {
   readonly isForced: boolean;
   /** Whether all present keys are deleted first. The caller must have checked the files by then. */
   readonly flushes: boolean;
+  /** Is called when nothing refuses the restore any more, and before it changes a key. */
+  begin?(): Promise<void>;
   /** Sends all files with `loadRdb`, and resolves with the number of their keys. */
   load(): Promise<number>;
 }
@@ -49,6 +51,7 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
   const { control, world } = context;
   if (control !== null) await applyLayout(control, plan);
   let before = await poll(context, () => readState(context));
+  await plan.begin?.();
   try {
     for (let loads = 1; loads <= LOADS_MAX; loads++) {
       if (loads > 1) world.log('warning', 'A master has changed, so the restore starts over.');

@@ -22,7 +22,9 @@ export interface BackupOutcome {
   readonly lastMs: number;
 }
 
-export type BackupMessage = BackupOutcome | { readonly failure: string } | { readonly progress: string };
+/** `mustWait` says that the cluster was changing, as in a move or a restore. The error of `runBackupJob` has it too. */
+export type BackupMessage =
+  BackupOutcome | { readonly failure: string; readonly mustWait: boolean } | { readonly progress: string };
 
 /** The sync of a large file may take minutes. */
 const SILENT_MINUTES_MAX = { taking: 10, trying: 2 };
@@ -37,7 +39,7 @@ export function runBackupJob(job: BackupJob): Promise<BackupOutcome> {
     child.on('error', reject);
     child.on('exit', (code, signal) => reject(new Error(`its process has ended with ${signal ?? code}`)));
     child.on('message', (message: BackupMessage) => {
-      if ('failure' in message) reject(new Error(message.failure));
+      if ('failure' in message) reject(Object.assign(new Error(message.failure), { mustWait: message.mustWait }));
       else if ('lastMs' in message) resolve(message);
       else silence.refresh();
     });

@@ -38,4 +38,6 @@ async function work({ cluster, dir, keepMs, takes }: BackupJob): Promise<BackupM
 }
 
 process.on('disconnect', () => process.exit(1));
-work(JSON.parse(process.argv[2]) as BackupJob).then(tell, ({ message }: Error) => tell({ failure: message }));
+work(JSON.parse(process.argv[2]) as BackupJob).then(tell, ({ code, message }: Error & { code?: string }) =>
+  tell({ failure: message, mustWait: code === 'conflict' || code === 'UNKNOWN_OUTCOME' }),
+);

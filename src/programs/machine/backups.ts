@@ -33,7 +33,7 @@ export class Backups {
   private isBusy = false;
   /** When the last job ended, on the monotonic clock. */
   private endedMs = -Infinity;
-  private failure: { readonly reason: string; readonly retryMs: number } | null = null;
+  private failure: { readonly reason: string; readonly mustWait: boolean; readonly retryMs: number } | null = null;
 
   constructor(
     private readonly world: World,
@@ -53,12 +53,13 @@ export class Backups {
     const lastMs = Math.max(this.state.lastMs, ...able.map((each) => each.lastMs));
     const lateMs = world.clock.wallMs() - (lastMs === 0 ? this.firstDueMs : lastMs + this.everyMs);
     const hasLooked = this.endedMs > -Infinity;
-    if (failure !== null) {
+    const isOverdue = hasLooked && lateMs > Math.min(this.everyMs, LATE_MS_MAX);
+    if (failure !== null && (isOverdue || !failure.mustWait)) {
       const problem = `${site.host} cannot back the cluster up: ${failure.reason.replace(/\.?$/, '.')}`;
       const remedy = `Remove that cause. It tries again within ${durationText(failure.retryMs)}.`;
       troubles.note({ kind: 'backup-fails', id: site.host, problem, remedy });
     }
-    if (hasLooked && lateMs > Math.min(this.everyMs, LATE_MS_MAX)) {
+    if (isOverdue) {
       const problem = lastMs === 0 ? 'The first backup is overdue.' : `The last backup is from ${timeText(lastMs)}.`;
       const remedy = 'Mend the other problems. A backup also waits until no slots move.';
       troubles.note({ kind: 'backup-overdue', id: '', problem, remedy });
@@ -93,7 +94,8 @@ export class Backups {
       this.failure = null;
     } catch (error) {
       const retryMs = Math.min(this.failure ? 2 * this.failure.retryMs : RETRY_MS.min, RETRY_MS.max, this.everyMs);
-      this.failure = { reason: (error as Error).message, retryMs };
+      const { message: reason, mustWait = false } = error as Error & { mustWait?: boolean };
+      this.failure = { reason, mustWait, retryMs };
       this.state = { ...this.state, failedAtMs: Math.floor(clock.wallMs()), isTaking: false };
     }
     this.endedMs = clock.monotonicMs();

@@ -100,3 +100,24 @@ test('a dump goes only for a good one of its own cluster', async () => {
   const second = await add('1');
   expect(names()).toEqual([foreign, second]);
 });
+
+test('no dump is kept that a restore has overlapped', async () => {
+  const context = { world, report: () => undefined, signal: new AbortController().signal };
+  const dumps = new Dumps(new DirectoryDestination(realFiles, makeFolder()), context);
+  const cluster = 'aaaaaaaa';
+  const add = (meanwhile = async () => {}) => {
+    async function* files() {
+      yield [Buffer.from('{}')];
+      await meanwhile();
+    }
+    nowMs += HOUR_MS;
+    return dumps.add(cluster, 'a', pack(files()), 0);
+  };
+  const good = await add();
+  await expect(add(() => dumps.markRestore(cluster, true))).rejects.toThrow('has begun meanwhile');
+  await dumps.markRestore(cluster, false);
+  await expect(add()).rejects.toThrow('has not ended');
+  expect((await dumps.find('latest')).name).toBe(good);
+  await dumps.markRestore(cluster, true);
+  expect(await add()).toBe((await dumps.find('latest')).name);
+});

@@ -41,14 +41,14 @@ const MEASURE_MS_MAX = 1500;
 /** A target cannot evict the keys that are arriving. If they filled it, its clients would get OOM. */
 const BATCH_SHARE_MAX = 1 / 4;
 
-/** Asks the masters. A slot of stock servers, or of a master that does not answer, counts as the mean of the others. */
+/** Asks the masters. A slot of stock servers, or of a master that does not answer, gets an equal share of its group's memory. */
 export function measureSlots(context: MoveContext, done: (measures: SlotMeasures) => void): void {
   const { state, world } = context.host;
   const { view } = state;
   const measures = { bytes: Array<number>(SLOT_COUNT).fill(NaN), load: Array<number>(SLOT_COUNT).fill(NaN) };
   const groups = view.groups.filter(({ engine, id }) => engine === 'slotcache' && view.slotsOf(id).length > 0);
-  for (const { engine, id, master } of view.groups) {
-    const slots = engine === 'redis' ? view.slotsOf(id) : [];
+  for (const { id, master } of view.groups) {
+    const slots = master ? view.slotsOf(id) : [];
     for (const slot of slots)
       measures.bytes[slot] = (context.monitor.info(master!.id)?.memory.usedBytes ?? NaN) / slots.length;
   }

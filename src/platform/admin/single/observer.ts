@@ -41,6 +41,9 @@ const ROUND_MS_PER_NODE = 10;
 const LOOKED_AT_MS = 12_000;
 const CONFIG_MS_MAX = 1500;
 const SEEDS_MAX = 16;
+const AFTER_REFUSAL_MS = 60_000;
+const NO_VIEW =
+  'No data node has told the groups either. Start the console with --survivor and --proxy, and with the password files of those nodes.';
 const SILENT = new Scraped([{ name: 'up', labels: {}, value: 0 }]);
 
 export class Observer {
@@ -51,6 +54,8 @@ export class Observer {
   private measured: ClusterMeasurement | null = null;
   /** Why a node has not answered in the last round, by its id. */
   private failures = new Map<string, string>();
+  /** A node that is asked too often with a wrong password reports a problem of the cluster. */
+  private readonly refusals = new Map<string, { readonly error: Error; readonly untilMs: number }>();
   private readonly callers = new Map<string, Caller>();
   private lookedMs = 0;
   private first: Promise<void> | null = null;
@@ -96,7 +101,8 @@ export class Observer {
       outage !== null && answering.has(node.id) ? { ...node, state: 'running' as const } : node,
     );
     const isUnexplained = ({ health, id }: (typeof nodes)[number]): boolean =>
-      health === 'up' && this.failures.has(id) && !survey.findings.some((finding) => finding.id === id);
+      (this.failures.has(id) && this.refusals.has(id)) ||
+      (health === 'up' && this.failures.has(id) && !survey.findings.some((finding) => finding.id === id));
     return {
       ...survey,
       ...this.outline,
@@ -106,12 +112,11 @@ export class Observer {
       nodes,
       nodeCount: nodes.length,
       runningCount: nodes.filter(({ state }) => state === 'running').length,
-      problems: nodes
-        .filter(isUnexplained)
-        .slice(0, 3)
+      problems: (['server', 'proxy'] as const)
+        .flatMap((kind) => nodes.filter((node) => node.kind === kind && isUnexplained(node)).slice(0, 2))
         .map(
           (node) =>
-            `The console cannot ask ${node.id}, so its figures are missing: ${this.failures.get(node.id)}. ${this.reach.adviceOn(node)}`,
+            `The console cannot ask ${node.id}, so its figures are missing: ${this.failures.get(node.id)!.replace(/\.?$/, '.')} ${this.reach.adviceOn(node)}`,
         ),
       risks: [],
     };
@@ -200,7 +205,7 @@ export class Observer {
     return surveyInOutage(
       newest,
       view === null ? seedsOf('proxy') : nodes.filter(({ kind }) => kind !== 'server'),
-      outage,
+      `${outage.replace(/\.?$/, '.')}${newest === null ? ` ${NO_VIEW}` : ''}`,
     );
   }
 
@@ -227,7 +232,11 @@ export class Observer {
 
   /** `INFO all` would make a data node count its keys by size. */
   private async infoOf(node: NodeRecord): Promise<string> {
-    const { reach } = this;
+    const { reach, refusals } = this;
+    const nowMs = this.world.clock.monotonicMs();
+    const refusal = refusals.get(node.id);
+    if (refusal !== undefined && nowMs < refusal.untilMs) throw refusal.error;
+    refusals.delete(node.id);
     const ask = (words: string[]): Promise<unknown> =>
       node.kind === 'proxy' && reach.relay
         ? reach.relay(node, words, LONG_REPLY_MS_MAX)
@@ -235,7 +244,11 @@ export class Observer {
             words,
             'always',
           );
-    return (await Promise.all([ask(['INFO']), ask(['INFO', 'commandstats'])])).join('\r\n');
+    const texts = await Promise.all([ask(['INFO']), ask(['INFO', 'commandstats'])]).catch((error: Error) => {
+      if (/WRONGPASS|NOAUTH/.test(error.message)) refusals.set(node.id, { error, untilMs: nowMs + AFTER_REFUSAL_MS });
+      throw error;
+    });
+    return texts.join('\r\n');
   }
 
   /** Connections last from round to round, because a handshake of TLS costs a node more than INFO. */

@@ -87,7 +87,7 @@ export class Nodes extends ConfigClient {
         reasons.push((error as Error).message);
       }
     }
-    throw new Problem('unavailable', `no proxy of ${spec.name} answers: ${reasons.join('; ') || 'it has none yet'}`);
+    throw new Problem('unavailable', `no proxy of ${spec.name} answers: ${reasons.join('; ') || 'none is known yet'}`);
   }
 
   /** A node is missing if it does not answer, replies with an error, or if `read` throws for its reply. */
