@@ -78,9 +78,10 @@ async function unmatched(prometheus: string, sinceMs: number): Promise<string[]>
   // No server has been unfit.
   const states = data.filter((labels) => labels['__name__'] === 'slotcache_config_node_state' && 'state' in labels);
   series.push(...states.map((labels) => ({ ...labels, state: 'no-lease' })));
-  // There has been no finding that only these rules report.
+  // Most kinds of findings have not occurred.
   for (const severity of ['critical', 'warning'])
-    series.push({ __name__: 'slotcache_config_problem', severity, kind: 'busy' });
+    for (const kind of 'busy down memory-low config-down disk-error no-failover no-link failover-paused'.split(' '))
+      series.push({ __name__: 'slotcache_config_problem', severity, kind });
   const missing = RULES.filter(({ name }) => !OF_OTHER_CLUSTERS.test(name))
     .flatMap(({ expr }) => parsePromql(expr).selectors)
     .filter(({ name, matches }) => !series.some((labels) => labels['__name__'] === name && matches(labels)))
