@@ -142,7 +142,9 @@ export function readOptions(commandLine: CommandLine): MachineOptions {
   if (peers.length === 0) refuse('--peers is missing: name the first three machines, as in --peers a,b,c');
   if (values['secret-file'] === '')
     refuse("--secret-file is missing: make one with 'openssl rand -hex 32', and copy it to each machine");
-  const stray = (Object.keys(table) as (keyof typeof table)[]).find((name) => name.startsWith('backup-') && settings.sourceOf(name) !== 'default');
+  const stray = (Object.keys(table) as (keyof typeof table)[]).find(
+    (name) => name.startsWith('backup-') && settings.sourceOf(name) !== 'default',
+  );
   if (settings.sourceOf('backup-destination') === 'default' && stray !== undefined)
     refuse(`--${stray} needs --backup-destination`);
   const replicas = settings.sourceOf('replicas') === 'default' && peers.length === 1 ? 0 : values.replicas;

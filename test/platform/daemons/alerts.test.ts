@@ -80,7 +80,9 @@ async function unmatched(prometheus: string, sinceMs: number): Promise<string[]>
   series.push(...states.map((labels) => ({ ...labels, state: 'no-lease' })));
   // Most kinds of findings have not occurred.
   for (const severity of ['critical', 'warning'])
-    for (const kind of 'busy down memory-low config-down disk-error no-failover no-link failover-paused'.split(' '))
+    for (const kind of 'busy down proxy-down memory-low config-down disk-error no-failover no-link failover-paused'.split(
+      ' ',
+    ))
       series.push({ __name__: 'slotcache_config_problem', severity, kind });
   const missing = RULES.filter(({ name }) => !OF_OTHER_CLUSTERS.test(name))
     .flatMap(({ expr }) => parsePromql(expr).selectors)

@@ -200,7 +200,11 @@ test('install waits for the card, and shows the log of a service that has ended'
   await expect(awaitService(site, systemd)).rejects.toThrow(/has ended at its start.*\nthe cause/);
   const cards = new Cards('outer-name', site.ports.card, { used: KEY, other: null });
   onTestFinished(() => cards.close());
-  await cards.serve(site.localAddress, () => cardOf(site, 'outer-name'), async () => null);
+  await cards.serve(
+    site.localAddress,
+    () => cardOf(site, 'outer-name'),
+    async () => null,
+  );
   await awaitService(site, systemd);
 });
 
@@ -213,7 +217,11 @@ test('a card is given only to a machine with the secret, and only under its own 
     return cards;
   };
   const served = open('127.0.0.1', KEY);
-  await served.serve('127.0.0.1', () => card, async () => null);
+  await served.serve(
+    '127.0.0.1',
+    () => card,
+    async () => null,
+  );
   expect((await open('b', OTHER_KEY, KEY).read(['127.0.0.1'])).cards).toEqual([card]);
   const reasonFor = async (cards: Cards, host: string): Promise<string> => (await cards.read([host])).missing[0].reason;
   expect(await reasonFor(open('b', OTHER_KEY), '127.0.0.1')).toContain('another secret');
