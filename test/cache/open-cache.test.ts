@@ -108,7 +108,7 @@ test('after a failover, copies follow the new master', async () => {
 
 test('a silent server costs misses, and does not return with a value whose change has failed', async () => {
   await using server = await startServer();
-  const [a, b] = await two(server.url, { timeoutMs: 1000 });
+  const [a, b] = await two(server.url, { timeoutMs: 2000 });
   await a.set('k', 'old');
   await a.get('k');
   server.delay(60_000);

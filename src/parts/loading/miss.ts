@@ -9,7 +9,7 @@
  * A remembered absence is a lease with the token ABSENT, so each write ends that too.
  */
 import { randomUUID } from 'node:crypto';
-import { realTimers, sleep, type CacheError } from '../../base';
+import { realTimers, type CacheError } from '../../base';
 import type { CommandArgument, Reply } from '../../resp';
 import { leaseOf } from './leases';
 
@@ -82,7 +82,7 @@ export class Miss {
       const value = await (holder === token ? this.loadUnderLease(early) : this.loads.get(holder));
       // Middleware may change its reply in place, so each client gets a copy.
       if (value !== undefined) return Buffer.isBuffer(value) ? Buffer.from(value) : value;
-      await sleep(realTimers, POLL_MS);
+      await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve, true));
       const stored = await send('GET', key).catch(ignoreOutage);
       if (stored != null) return stored;
       if (this.options.isOneSlot && polls % POLLS_PER_EXPIRY === 0)

@@ -19,7 +19,7 @@ const SEED = 'SET {t}s1 1; RPUSH {t}l1 1 2; ZADD {t}z1 1 a 2 b; HSET {t}h1 a 1; 
 /** These change the connection, or wait. Other tests have them. */
 const STATEFUL = /SUBSCRIBE$|^(?:MULTI|QUIT|HELLO|RESET|WATCH|WAIT.*|CLIENT (?:REPLY|TRACKING))$/;
 /** The replies of these depend on time, chance or the length of the key. */
-const UNEQUAL = /RAND|TTL|TIME|SCAN$|^(?:SPOP|INFO|MEMORY|CLIENT|CLUSTER|OBJECT|XINFO|BF.SCANDUMP)/;
+const UNEQUAL = /RAND|TTL|TIME|SCAN$|^(?:SPOP|LASTSAVE|INFO|MEMORY|CLIENT|CLUSTER|OBJECT|XINFO|BF.SCANDUMP)/;
 
 const shown = (reply: unknown): string =>
   JSON.stringify(reply, (_, value: unknown) => {
@@ -133,7 +133,11 @@ test('rateLimit and readThrough import only public names', () => {
   const lines = readFileSync('test/package/reference/public-names.txt', 'utf8').split('\n');
   // These three only spell the names of its own keys, which data nodes must know too.
   const known = new Set([...lines.map((line) => line.split(' ')[1]), 'isLease', 'leaseOf', 'withoutLeases']);
-  const code = ['rate-limit.ts', 'read-through.ts'].map((file) => readFileSync(`${folder}/${file}`, 'utf8'));
+  // Its misses are shared with openCache, and follow the same rule.
+  for (const name of ['Miss', 'Loader']) known.add(name);
+  const code = ['rate-limit.ts', 'read-through.ts', '../../../../parts/loading/miss.ts'].map((file) =>
+    readFileSync(`${folder}/${file}`, 'utf8'),
+  );
   const names = [...code.join('').matchAll(/^import \{([^}]*)\} from '\./gm)].flatMap(([, list]) => list.split(','));
   expect(names).not.toEqual([]);
   expect(names.filter((name) => !known.has(name.replace('type ', '').trim()))).toEqual([]);
