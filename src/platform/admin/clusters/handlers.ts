@@ -114,10 +114,10 @@ function passable(words: readonly string[]): string {
 }
 
 export type ClusterSummary = ReturnType<typeof summarize>;
-export type ClusterDescription = Awaited<ReturnType<typeof describeCluster>> & {
+export interface ClusterDescription extends Awaited<ReturnType<typeof describeCluster>> {
   /** Only `cachectl console` has them. The platform has hosts. */
   machines?: readonly MachineListRow[];
-};
+}
 
 export function healthOf(member: NodeListRow | undefined): string {
   return member?.health === 'up' && member.link === 'down' ? 'not in sync' : (member?.health ?? '');
@@ -154,7 +154,8 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
     const config = configRowOf(configs, node);
     return {
       ...node,
-      state: platform.agents.stateOf(node) as string,
+      // Only `cachectl console`, which has no agents, says 'down'.
+      state: platform.agents.stateOf(node) as ReturnType<Platform['agents']['stateOf']> | 'down',
       role: (member ?? config)?.role ?? '',
       health: healthOf(member),
       slots: member?.role === 'master' ? (groups.find(({ id }) => id === node.group)?.slots ?? 0) : 0,
