@@ -3,7 +3,7 @@
  * its guards: a backup, a restore, and the steps of an import. `ConfigClient` is their way to the config servers.
  */
 export { badInput, pack, unpack } from './backup/archive';
-export { backUp } from './backup/back-up';
+export { backUp, refuseUnfinishedRestore } from './backup/back-up';
 export type { Destination } from './backup/destinations/destination';
 export { DirectoryDestination } from './backup/destinations/directory';
 export { DESTINATION_SETTINGS, destinationOf, type DestinationSettings } from './backup/destinations/settings';

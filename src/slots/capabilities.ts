@@ -29,6 +29,8 @@ export const CAPABILITY_LEVELS = {
   machines: 3,
   /** The view says which replicas can serve cluster clients, and which addresses the members announce. */
   topology: 3,
+  /** The state says whether a restore runs. */
+  restores: 3,
 } as const;
 
 /** Those of every cache-server that has a node id, as since version 0.2.0. */

@@ -5,6 +5,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { realWorld } from '../../src/base';
+import { addressOf } from '../../src/net';
+import { backUp, ConfigClient, plainOf } from '../../src/operations';
 import type { Child } from '../harness/child';
 import { Cluster } from '../harness/cluster';
 import { build, endAll, ROOT } from '../harness/daemon';
@@ -87,6 +90,39 @@ test('it goes on while slots move', async () => {
   await restoreDuring(() => cluster.ask('SLOTS', 'MOVE', '0-99', 2));
   await cluster.cachectl('moves', 'wait');
   expect(await say('DBSIZE')).toBe(KEYS);
+});
+
+test('no dump is made of a part of a restore, until that is repeated or given up', async () => {
+  const other = join(folder, 'other');
+  const interrupt = async () => {
+    await say('FLUSHALL');
+    const run = cluster.startCachectl('restore', dump);
+    await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 0);
+    await run.kill('SIGKILL');
+    expect(await cluster.cachectl('status')).toContain('a restore has not ended');
+    await expect(cluster.cachectl('dump', other)).rejects.toThrow(/a restore has not ended.*--abandon/);
+  };
+  await interrupt();
+  await cluster.configs[0].kill();
+  await cluster.configs[0].start();
+  await cluster.untilHealthy();
+  await expect(cluster.cachectl('dump', other)).rejects.toThrow('a restore has not ended');
+  await cluster.cachectl('restore', '--replace', dump);
+  await cluster.cachectl('dump', other);
+  await interrupt();
+  await cluster.cachectl('restore', '--abandon');
+  await cluster.cachectl('dump', other);
+});
+
+test('a dump fails if a whole restore has run while it was read', async () => {
+  const loginAt = (member: string) => ({ ...addressOf(member), password: '', tls: null });
+  const control = new ConfigClient(async (words) => plainOf(await cluster.ask(...words)));
+  const context = { world: realWorld(), signal: new AbortController().signal, patienceMs: PATIENCE_MS, report() {} };
+  const { snapshots } = await backUp({ ...context, control, loginAt, prefersReplicas: false });
+  await cluster.cachectl('restore', dump);
+  await expect(async () => {
+    for await (const { pieces } of snapshots) for await (const _ of pieces);
+  }).rejects.toThrow('a restore has run');
 });
 
 test('it takes another proxy', async () => {

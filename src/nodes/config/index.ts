@@ -45,9 +45,11 @@ export type {
   NodeListRow,
   ProxyListRow,
   RebalancePlanReply,
+  RestoreReply,
   ShapeReply,
   StatusReply,
   StrayRow,
   TopRow,
   UserListReply,
 } from './api/reply-types';
+export { UNFINISHED_RESTORE } from './state/restores';

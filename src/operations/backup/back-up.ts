@@ -1,13 +1,13 @@
 /**
  * Backs a cluster up, as one RDB file for each group that has slots.
  *
- * The files are of different moments, so a backup fails if slots move or a master changes meanwhile. A Problem says that
- * an operator must act; after any other error, a later try may succeed.
+ * The files are of different moments, so a backup fails if slots move, a master changes or a restore runs meanwhile. A Problem
+ * says that an operator must act; after any other error, a later try may succeed.
  */
 import { CacheError, within, type Pieces } from '../../base';
-import type { NodeListRow } from '../../nodes/config';
+import { UNFINISHED_RESTORE, type NodeListRow } from '../../nodes/config';
 import { infoField } from '../../parts/metrics';
-import type { ClusterView } from '../../slots';
+import { clusterCan, type ClusterView } from '../../slots';
 import type { OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
 import { refuseStrays } from '../control/strays';
@@ -46,12 +46,13 @@ export async function backUp(
       yield { group, member: id, usedBytes, isCompressed, pieces: snapshotOf(world, context.loginAt(id), signal) };
       await identify(context, member);
     }
-    if ((await readSources(context)).stamp !== stamp) throw interrupted('slots or masters have changed meanwhile');
+    if ((await readSources(context)).stamp !== stamp)
+      throw interrupted('slots or masters have changed meanwhile, or a restore has run');
   }
   return { view, snapshots: snapshots() };
 }
 
-/** The stamp changes with each move and each change of master. */
+/** The stamp changes with each move, change of master and restore. */
 async function readSources({ control, prefersReplicas }: BackupContext) {
   const view = await control.view();
   const list = await control.read('MOVE LIST');
@@ -60,6 +61,7 @@ async function readSources({ control, prefersReplicas }: BackupContext) {
   if (owners.length === 0) throw new Problem('refused', 'the slots have no owners yet');
   if (list.moves.length + list.leftovers.length > 0)
     throw new Problem('conflict', "slots are moving; try again after 'cachectl moves wait'");
+  const restoreCount = await refuseUnfinishedRestore(control, view);
   // In a restore, a stray could replace the key of its owner.
   await refuseStrays(control, 0);
   const replicas = rows.filter(
@@ -70,7 +72,16 @@ async function readSources({ control, prefersReplicas }: BackupContext) {
     if (state !== 'serving' || member === undefined) throw interrupted(`group ${id} is ${state}`);
     return member;
   });
-  return { view, members, stamp: JSON.stringify([view.ranges(), list['first-id'], owners.map(({ epoch }) => epoch)]) };
+  const epochs = owners.map(({ epoch }) => epoch);
+  return { view, members, stamp: JSON.stringify([view.ranges(), list['first-id'], epochs, restoreCount]) };
+}
+
+/** Returns how many restores have begun. A cluster of an older version does not know. @throws Problem conflict (rejects) */
+export async function refuseUnfinishedRestore(control: ConfigClient, view: ClusterView, hints: string[] = []) {
+  if (!clusterCan(view, 'restores')) return 0;
+  const { count, running } = await control.read('RESTORE SHOW');
+  if (running === 'yes') throw new Problem('conflict', UNFINISHED_RESTORE, { hints });
+  return count;
 }
 
 /** Returns the INFO of a member. A process that the config servers have not seen yet may be empty, and is refused. */

@@ -4,8 +4,6 @@
  * Those are the files `dumps/<time>_<cluster>_<machine>/cache.dump`. No name is written twice, and a folder without that
  * file is an attempt that has not ended. A cluster deletes only its own dumps, and only after it has read a newer one back.
  * So a new, empty cluster with the flags of a lost one cannot harm the backups that it is about to restore.
- *
- * A restore leaves a mark there, so that no dump with only a part of its keys is kept.
  */
 import type { Pieces } from '../../base';
 import { bytesText, parseTime, timeText } from '../../parts/documents';
@@ -22,7 +20,6 @@ const FOLDER = 'dumps';
 const FILE = 'cache.dump';
 const NAME = /^(\d{4})-(\d\d)-(\d\d)T(\d\d)(\d\d)(\d\d)Z_([\w-]{8})_[\w.-]+$/;
 const CLUSTER_CHARS = 8;
-const UNFINISHED = '_unfinished';
 
 export interface StoredDump {
   readonly name: string;
@@ -89,15 +86,6 @@ export class Dumps {
     await this.destination.remove(path, this.context.signal);
   }
 
-  /** Must be called before a restore changes a key, and when it is complete. */
-  async markRestore(cluster: string, isComplete: boolean): Promise<void> {
-    const { signal, world } = this.context;
-    const older = await this.marks(cluster);
-    const name = markOf(cluster) + world.random.identifier().slice(0, 8) + (isComplete ? '' : UNFINISHED);
-    await this.destination.write(`${FOLDER}/${name}`, [Buffer.from(cluster)], signal);
-    for (const each of older) await this.destination.remove(`${FOLDER}/${each}`, signal);
-  }
-
   /** Stores a dump, checks it, and then deletes those that are older than `keepMs`. Returns its name. */
   async add(cluster: string, machine: string, pieces: Pieces, keepMs: number): Promise<string> {
     const { signal, world } = this.context;
@@ -106,22 +94,10 @@ export class Dumps {
     const older = await this.folders(cluster);
     const remove = (each: string): Promise<void> => this.destination.remove(`${FOLDER}/${each}`, signal);
     if (older.some((dump) => dump.name === name)) throw new Problem('conflict', `${name} exists already`);
-    const marks = await this.marks(cluster);
-    const unfinished = marks.find((mark) => mark.endsWith(UNFINISHED));
-    if (unfinished !== undefined)
-      throw new Problem(
-        'conflict',
-        `a restore has not ended. If it was interrupted, repeat it, or delete ${FOLDER}/${unfinished} in ${this.destination.name}`,
-      );
-    const isUndisturbed = async () => String(await this.marks(cluster)) === String(marks);
-    async function* checked(): AsyncIterable<Uint8Array> {
-      yield* pieces;
-      if (!(await isUndisturbed())) throw new Problem('conflict', 'a restore has begun meanwhile');
-    }
     // What a crash has left behind could keep the next dump from fitting.
     for (const dump of older) if (!(await this.isComplete(dump))) await remove(dump.name);
     try {
-      await this.destination.write(`${FOLDER}/${name}/${FILE}`, this.reported(checked()), signal);
+      await this.destination.write(`${FOLDER}/${name}/${FILE}`, this.reported(pieces), signal);
       for await (const file of unpack(this.read(name))) for await (const _ of file);
     } catch (error) {
       await remove(name).catch(() => undefined);
@@ -140,12 +116,6 @@ export class Dumps {
     });
   }
 
-  private async marks(cluster: string): Promise<string[]> {
-    return (await this.destination.list(FOLDER, this.context.signal)).filter((name) =>
-      name.startsWith(markOf(cluster)),
-    );
-  }
-
   private async isComplete({ name }: StoredDump): Promise<boolean> {
     return (await this.destination.list(`${FOLDER}/${name}`, this.context.signal)).includes(FILE);
   }
@@ -158,8 +128,4 @@ export class Dumps {
       yield piece;
     }
   }
-}
-
-function markOf(cluster: string): string {
-  return `restore_${cluster.slice(0, CLUSTER_CHARS)}_`;
 }

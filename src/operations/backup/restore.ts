@@ -9,6 +9,7 @@ import { CacheError, MINUTE_MS, within } from '../../base';
 import type { Client } from '../../net';
 import { infoField } from '../../parts/metrics';
 import type { CommandArgument, Reply } from '../../resp';
+import { clusterCan } from '../../slots';
 import { poll, rest, type OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
 import { Problem } from '../problem';
@@ -28,8 +29,6 @@ export interface RestorePlan {
   readonly isForced: boolean;
   /** Whether all present keys are deleted first. The caller must have checked the files by then. */
   readonly flushes: boolean;
-  /** Is called when nothing refuses the restore any more, and before it changes a key. */
-  begin?(): Promise<void>;
   /** Sends all files with `loadRdb`, and resolves with the number of their keys. */
   load(): Promise<number>;
 }
@@ -51,7 +50,7 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
   const { control, world } = context;
   if (control !== null) await applyLayout(control, plan);
   let before = await poll(context, () => readState(context));
-  await plan.begin?.();
+  await markRestore(context, 'RESTORE BEGIN');
   try {
     for (let loads = 1; loads <= LOADS_MAX; loads++) {
       if (loads > 1) world.log('warning', 'A master has changed, so the restore starts over.');
@@ -71,6 +70,7 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
             'warning',
             `The cache is full, and has evicted ${evicted} keys during the restore. To keep all, add memory and repeat it.`,
           );
+        await markRestore(context, 'RESTORE END');
         return { keys, evicted };
       }
       before = after;
@@ -80,6 +80,13 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
     if (!context.signal.aborted) (error as Error).message += '\nOnly a part is restored.';
     throw error;
   }
+}
+
+/** Between the two marks, `backUp` refuses. */
+async function markRestore(context: RestoreContext, mark: 'RESTORE BEGIN' | 'RESTORE END'): Promise<void> {
+  const { control } = context;
+  if (control === null) return;
+  await poll(context, async () => clusterCan(await control.view(), 'restores') && control.change(mark));
 }
 
 /** Notes the uses of the databases, so that no later plan divides them unasked. */

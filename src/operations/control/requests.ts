@@ -26,6 +26,7 @@ export interface Reads {
   'NODE LIST'(): config.NodeListRow[];
   'NODE REPORT'(reporter: 'MACHINE', host: string, json: string): number;
   'PROXY LIST'(): config.ProxyListRow[];
+  'RESTORE SHOW'(): config.RestoreReply;
   'SHAPE GET'(): config.ShapeReply;
   'SHAPE PLAN'(groups: number, option: 'MAXMEMORY', bytes: number): config.RebalancePlanReply;
   'STRAYS LIST'(): config.StrayRow[];
@@ -60,6 +61,8 @@ export interface Changes {
   'NODE ADMIT': [member: string];
   'PROXY DEREGISTER': [proxy: string];
   'REBALANCE START': [basis: string, plan: string];
+  'RESTORE BEGIN': [];
+  'RESTORE END': [];
   'SHAPE BALANCED': [groups: number];
   'SHAPE DROP': [group: number];
   'SHAPE SET': [groups: number, ...options: Word[]];

@@ -72,6 +72,15 @@ describe('the schedule', () => {
     expect(await pass(1)).toEqual([expect.stringMatching(/^.$/)]);
   });
 
+  test('reports a backup that must wait, as for a move, only when it is overdue', async () => {
+    const { pass } = machinesWith((_, takes) => {
+      if (takes) throw Object.assign(new Error('slots are moving'), { mustWait: true });
+      return 'shared';
+    });
+    expect(await pass(1.9)).toEqual(['']);
+    expect(await pass(0.2)).toContain('backup-overdue');
+  });
+
   test('reports a directory that is not shared', async () => {
     expect(await machinesWith((host) => host).pass(2)).toEqual(['a', 'backup-fails b', 'backup-fails c']);
   });
@@ -99,25 +108,4 @@ test('a dump goes only for a good one of its own cluster', async () => {
   await expect(dumps.find('latest')).rejects.toThrow(new RegExp(`several clusters.*${first}`, 's'));
   const second = await add('1');
   expect(names()).toEqual([foreign, second]);
-});
-
-test('no dump is kept that a restore has overlapped', async () => {
-  const context = { world, report: () => undefined, signal: new AbortController().signal };
-  const dumps = new Dumps(new DirectoryDestination(realFiles, makeFolder()), context);
-  const cluster = 'aaaaaaaa';
-  const add = (meanwhile = async () => {}) => {
-    async function* files() {
-      yield [Buffer.from('{}')];
-      await meanwhile();
-    }
-    nowMs += HOUR_MS;
-    return dumps.add(cluster, 'a', pack(files()), 0);
-  };
-  const good = await add();
-  await expect(add(() => dumps.markRestore(cluster, true))).rejects.toThrow('has begun meanwhile');
-  await dumps.markRestore(cluster, false);
-  await expect(add()).rejects.toThrow('has not ended');
-  expect((await dumps.find('latest')).name).toBe(good);
-  await dumps.markRestore(cluster, true);
-  expect(await add()).toBe((await dumps.find('latest')).name);
 });

@@ -208,6 +208,8 @@ export type MoveReportRow = MoveRow &
   Readonly<{ outcome: 'done' | 'cancelled' | 'failed'; reason: string }>;
 
 /** SHAPE GET. A number is null if there is no limit. */
+export type RestoreReply = Readonly<{ count: number; running: 'yes' | 'no' }>;
+
 export type ShapeReply = Readonly<{
   groups: number | null;
   replicas: number | null;

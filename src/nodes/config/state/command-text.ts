@@ -10,7 +10,7 @@ import { commonCommandText } from '../common/changes';
 import { formingCommandText, isFormingCommand } from '../forming/records';
 import { machineCommandText } from '../machines/records';
 import { isMoveCommand, type MoveCommand } from '../moves/records';
-import type { ConfigCommand } from './records';
+import type { ConfigCommand, ConfigMember } from './records';
 
 /** @param before the view to which the command was applied */
 export function commandText(command: ConfigCommand, before: ClusterView): string {
@@ -50,6 +50,8 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return `DUALWRITE ${command.text}`;
     case 'set-machine':
       return machineCommandText(command);
+    case 'mark-restore':
+      return command.isRunning ? 'RESTORE BEGIN' : 'RESTORE END';
     case 'set-proxy-setting':
     case 'set-common':
       return commonCommandText(command);
@@ -74,13 +76,15 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return `SET ${command.name} ${command.value}`;
     case 'name-cluster':
       return `CLUSTER NAME ${command.clusterId}`;
-    case 'add-config': {
-      const { id, peerAddress, address, zone } = command.member;
-      return `CONFIG ADD ${id} ${peerAddress} ${address}${zoneWords(zone)}`;
-    }
+    case 'add-config':
+      return `CONFIG ADD ${configWords(command.member)}`;
     case 'remove-config':
       return `CONFIG REMOVE ${command.id}`;
   }
+}
+
+function configWords({ address, id, peerAddress, zone }: ConfigMember): string {
+  return `${id} ${peerAddress} ${address}${zoneWords(zone)}`;
 }
 
 function zoneWords(zone: string): string {

@@ -68,6 +68,7 @@ const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
   'set-common': true,
   'set-proxy-setting': true,
   'set-machine': true,
+  'mark-restore': true,
   'set-dual-write': true,
   'register-worker': true,
   'name-cluster': true,

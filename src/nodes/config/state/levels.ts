@@ -28,6 +28,7 @@ const COMMAND_LEVELS: Partial<Record<ConfigCommand['does'], number>> = {
   recover: 1,
   'note-member': CAPABILITY_LEVELS['in-sync'],
   'set-machine': CAPABILITY_LEVELS.machines,
+  'mark-restore': CAPABILITY_LEVELS.restores,
   'set-proxy-setting': CAPABILITY_LEVELS.machines,
 };
 const SETTING_LEVELS = new Map<ClusterSettingName, number>([

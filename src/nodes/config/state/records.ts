@@ -11,6 +11,7 @@ import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
 import type { DatabaseCommand } from '../databases/records';
 import type { FormingCommand } from '../forming/records';
 import type { SetMachine } from '../machines/records';
+import type { MarkRestore } from './restores';
 import type { MoveCommand } from '../moves/records';
 
 /** Limit for the length of a replication id; those of Redis have 40 characters. */
@@ -306,6 +307,7 @@ export type ConfigCommand =
   /** Keeps a setting for all proxies, or forgets it. Level 3. */
   | { readonly does: 'set-proxy-setting'; readonly name: string; readonly content: string | null }
   | SetMachine
+  | MarkRestore
   /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
   | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }
   /** Takes the id, settings, version and groups of a lost control plane. Refused if there are groups. Level 1. */

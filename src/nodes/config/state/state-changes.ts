@@ -30,13 +30,14 @@ import {
   type MemberRecord,
   type RunningFailover,
 } from './records';
+import { markRestore } from './restores';
 import { rulesSetBy, withNewClusterRules } from './slot-rules';
 import { ALL_GROUPS, isRepairable, refuse, REPORTS_MAX, requireGroup, type StateParts } from './state-parts';
 import { noteMember, withForkOf, withGaps } from './sync-changes';
 
 type Changes = Partial<StateParts>;
 type Command<Does extends ConfigCommand['does']> = Extract<ConfigCommand, { does: Does }>;
-type WantedCommand = Command<'set-common' | 'set-proxy-setting' | 'set-machine'>;
+type WantedCommand = Command<'set-common' | 'set-proxy-setting' | 'set-machine' | 'mark-restore'>;
 
 const PROXIES_MAX = 10_000;
 const CONFIGS_MAX = 64;
@@ -51,6 +52,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
   if (command.does === 'set-common') return setCommon(state, command);
   if (command.does === 'set-proxy-setting') return setProxySetting(state, command);
   if (command.does === 'set-machine') return setMachine(state, command);
+  if (command.does === 'mark-restore') return markRestore(state, command);
   if (isFormingCommand(command)) return formingChangedBy(state, command, (each, step) => changedBy(each, step, atMs));
   if (isDatabaseCommand(command)) {
     const view = viewChangedBy(state, command);

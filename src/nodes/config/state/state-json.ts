@@ -15,6 +15,7 @@ import { readFormerMember, readShape } from '../forming/records';
 import { readMachine } from '../machines/records';
 import { readMoveState } from '../moves/json';
 import type { CandidateRecord, FailoverKind, FailoverReport, MemberRecord, RunningFailover } from './records';
+import { readRestores } from './restores';
 import type { ConfigEvent, StateParts } from './state-parts';
 
 /**
@@ -49,6 +50,7 @@ export function stateJson(state: StateParts): object {
     formerMembers: state.formerMembers,
     machines: state.machines,
     configCount: state.configCount,
+    restores: state.restores,
   };
 }
 
@@ -102,6 +104,7 @@ export function readState(text: string, initial: StateParts): StateParts {
     formerMembers: fields.has('formerMembers') ? fields.items('formerMembers').map(readFormerMember) : undefined,
     machines: fields.has('machines') ? fields.items('machines').map(readMachine) : undefined,
     configCount: fields.has('configCount') ? fields.number('configCount') : undefined,
+    restores: fields.has('restores') ? readRestores(fields.fields('restores')) : undefined,
     moves: fields.has('moves') ? readMoveState(fields.fields('moves')) : undefined,
   };
 }

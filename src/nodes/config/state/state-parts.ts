@@ -13,6 +13,7 @@ import type { MachineEntry } from '../machines/records';
 import type { MoveState } from '../moves/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
 import type { ConfigMember, FailoverReport, ForkPoint, MemberRecord, ProxyRecord, RunningFailover } from './records';
+import type { Restores } from './restores';
 
 /** When a command was proposed, and by whom. The caller passes it, because the state has no clock. */
 export interface Stamp {
@@ -70,6 +71,8 @@ export interface StateParts {
   /** The machines of `slotcache node`, and how many config servers they should run. Level 3. @internal */
   readonly machines?: readonly MachineEntry[] | undefined;
   /** @internal */ readonly configCount?: number | undefined;
+  /** It is missing until the first restore. Level 3. @internal */
+  readonly restores?: Restores | undefined;
 }
 
 /** Limits for remembered events, reports, and requests. */

@@ -70,6 +70,7 @@ export class ConfigState implements StateParts {
   readonly formerMembers: StateParts['formerMembers'];
   /** @internal */ readonly machines: StateParts['machines'];
   /** @internal */ readonly configCount: StateParts['configCount'];
+  /** @internal */ readonly restores: StateParts['restores'];
 
   constructor(parts: StateParts) {
     this.view = parts.view;
@@ -92,6 +93,7 @@ export class ConfigState implements StateParts {
     this.formerMembers = parts.formerMembers;
     this.machines = parts.machines;
     this.configCount = parts.configCount;
+    this.restores = parts.restores;
   }
 
   /**

@@ -8,7 +8,7 @@
  * nodes their hosts and ports, and sequence.ts orders the steps. The result is a value (plan.ts) that a task runs.
  */
 import { MINUTE_MS, sum } from '../../../base';
-import { Problem, whyNotRestorable } from '../../../operations';
+import { Problem, refuseUnfinishedRestore, whyNotRestorable } from '../../../operations';
 import {
   batchesOf,
   clusterCan,
@@ -187,7 +187,9 @@ export class Planner {
   ): Promise<Plan> {
     const { spec } = cluster;
     const { id } = backup;
-    const view = await new Control(this.platform.world.timers, cluster).view();
+    const control = new Control(this.platform.world.timers, cluster);
+    const view = await control.view();
+    if (options.backup) await refuseUnfinishedRestore(control, view, ['--no-backup']);
     if (view.dualWrite !== null)
       throw new Problem(
         'conflict',

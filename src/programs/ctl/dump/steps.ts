@@ -5,7 +5,7 @@ import { createReadStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CacheError, replaceFileLater, systemReason, within, type Pieces, type World } from '../../../base';
+import { CacheError, replaceFileLater, systemReason, type Pieces, type World } from '../../../base';
 import {
   backUp,
   badInput,
@@ -122,19 +122,10 @@ export async function restoreFiles(
       }
       return keys;
     };
-    const mark = async (isComplete: boolean) =>
-      target.control === null ? undefined : markRestore(context, isComplete);
-    const restored = await restore(target, {
-      begin: () => mark(false),
-      layout,
-      load,
-      flushes,
-      isForced: options.force === true,
-    });
+    const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
     const evictions = restored.evicted > 0 ? `; ${countText(restored.evicted)} keys were evicted` : '';
     if (withSettings) await restoreUsers(context.control, setup!);
     else if (options.backup !== undefined) context.say('users and settings stay as they are; see --with-settings');
-    await mark(true);
     const more = withSettings ? ', with users and settings' : '';
     context.show(restored, `restored ${countText(restored.keys)} keys${more}${evictions}`);
     if (refused.length > 0) throw new Failure(EXIT.refused, ['these settings were left out:', ...refused].join('\n  '));
@@ -161,18 +152,6 @@ export async function listDumps(context: VerbContext): Promise<void> {
   const rows = [];
   for await (const { atMs, cluster, name } of dumps.list()) rows.push({ name, 'at-ms': atMs, cluster });
   context.show(rows, rows.length === 0 ? `${dumps.destination.name} has no backup yet` : textOf(rows));
-}
-
-/** A destination that has failed must not prevent a restore from a file. */
-async function markRestore(context: VerbContext, isComplete: boolean): Promise<void> {
-  if (loginOf(context).backups === undefined) return;
-  const marking = context.control.view().then(({ cluster }) => dumpsOf(context).markRestore(cluster, isComplete));
-  await within(operationOf(context).world.timers, context.timeoutMs, 'their destination', marking).catch(
-    ({ message }: Error) =>
-      context.say(
-        `warning: the scheduled backups do not know that this restore ${isComplete ? 'has ended' : 'runs'}: ${message}`,
-      ),
-  );
 }
 
 function dumpsOf(context: VerbContext): Dumps {

@@ -37,10 +37,14 @@ export const DUMP_VERBS: readonly Verb[] = [
       ['--flush', 'delete all keys of the cluster first'],
       ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
       ['--force', 'even if keys that were in one group may be divided, or the data fit only compressed'],
+      ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
       STANDALONE,
     ],
-    steps: async (context, paths, options) =>
-      (await import('./steps')).restoreFiles(context, paths, options).catch(fail),
+    async steps(context, paths, options) {
+      if (options.abandon !== true) return (await import('./steps')).restoreFiles(context, paths, options).catch(fail);
+      if (paths.length > 0 || options.backup !== undefined) throw new Failure(EXIT.usage, '--abandon takes no backup');
+      context.show(await context.control.change('RESTORE END'), 'the keys stay as they are, and backups go on');
+    },
   }),
 ];
 
