@@ -1,7 +1,7 @@
 /**
  * The guards of `cachectl console`, and its answers without a browser.
  */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Child } from '../harness/child';
 import { build, connectTo, Daemon, endAll, ROOT } from '../harness/daemon';
 import { freePort } from '../harness/ports';
@@ -78,6 +78,21 @@ test('a preview changes nothing, and refuses what the verb would', async () => {
   expect(await preview('shape', [], { groups: '0' })).toMatchObject({ status: 422 });
   expect(await preview('settings set', ['maxmemory-policy', 'lru'])).toMatchObject({ status: 422 });
   expect(await preview('groups switch', ['7'])).toMatchObject({ status: 422 });
+});
+
+test('a proxy that refuses the password is named with the remedy, and is not asked again each second', async () => {
+  const proxy = await connectTo(ports.proxy);
+  await proxy.command('CONFIG', 'SET', 'requirepass', 'unknown');
+  onTestFinished(async () => void (await proxy.command('CONFIG', 'SET', 'requirepass', '')));
+  const call = await callerOf(start('--port', '0'));
+  const rounds = async () =>
+    (await call(`${CLUSTER}/series?metrics=keys&rangeMs=60000&points=60`)).lines[0].values.filter(Boolean).length;
+  const refusals = async () =>
+    /errorstat_NOAUTH:count=(\d+)/.exec(String(await proxy.command('INFO', 'errorstats')))?.[1];
+  await expect.poll(async () => String((await call(CLUSTER)).problems)).toMatch(/NOAUTH.*--proxy-password-file/);
+  const [first, refused] = [await rounds(), await refusals()];
+  await expect.poll(rounds).toBeGreaterThan(first + 2);
+  expect(await refusals()).toBe(refused);
 });
 
 test('a port in use is refused with the remedy', async () => {

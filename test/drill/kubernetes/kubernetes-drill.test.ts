@@ -27,7 +27,7 @@ test('only a sandbox can be borrowed', () => {
   expect(() => Namespaces.borrow(process.pid)).toThrow('is not in a sandbox');
 });
 
-test('the chart is installed, upgraded and scaled without a lost write or an error', async ({
+test('the chart is installed, upgraded and scaled without a lost write or an error, and has the console', async ({
   skip,
   onTestFinished,
 }) => {
@@ -35,6 +35,8 @@ test('the chart is installed, upgraded and scaled without a lost write or an err
   if (obstacle !== null) skip(obstacle);
   const sandbox = await Sandbox.start(ROOT);
   onTestFinished(sandbox.namespaces.close);
-  const { figures, failures } = await sandbox.play('lifecycle', { checksTimes: false });
-  expect(failures, figures).toEqual([]);
+  for (const scenario of ['lifecycle', 'console']) {
+    const { figures, failures } = await sandbox.play(scenario, { checksTimes: false });
+    expect(failures, figures).toEqual([]);
+  }
 });

@@ -1,4 +1,5 @@
 import type { Scenario } from '../kubernetes';
+import { ownConsole } from './console';
 import { extras, fromLastRelease, install, reinstall, repair } from './installs';
 import { lostApiServer, lostDns, lostMemory, lostPods, lostVolumes } from './losses';
 import { apply, argo } from './rendered';
@@ -19,11 +20,12 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
   lifecycle: { run: lifecycle, does: '2 groups to 3 and back, and a new image' },
   scale: { run: scale, does: 'Jobs that are killed halfway, rollbacks, and fewer and more replicas' },
   'too-full': { run: tooFull, does: 'a scale-in that does not fit' },
-  tls: { run: tls, does: 'scaling, a renewed certificate and a restart under TLS' },
+  tls: { run: tls, does: 'scaling, the console, a renewed certificate and a restart under TLS' },
   standalone: { run: standalone, does: 'a single node, its restart and a new password' },
   databases: { run: databases, does: 'modes of databases at the installation, at an upgrade and in a scale-in' },
   'cluster-clients': { run: clusterClients, does: 'a client of Redis Cluster, while groups are added and removed' },
   backup: { run: backup, does: 'a dump of a cluster is restored into a single node, and back' },
+  console: { run: ownConsole, does: 'cachectl console, through kubectl exec and port-forward' },
   restart: { run: restart, does: 'a rollout restart of everything, and a new image' },
   evict: { run: evict, does: 'each pod is evicted as soon as the budgets allow it, without volumes' },
   failover: { run: failover, does: 'a master is deleted by force, twice within a minute' },

@@ -11,6 +11,7 @@ import { Authority, pemOf } from '../../../net/authority';
 import { upTo } from '../../../harness/cluster';
 import type { Scenario } from '../kubernetes';
 import { outputOf } from '../sandbox/programs';
+import { checkConsole } from './console';
 import { PATIENCE_MS, Release } from './release';
 import { reshape } from './scaling';
 import { underWrites } from './writer';
@@ -47,6 +48,7 @@ export const tls: Scenario = async (kubernetes) => {
     await assert.rejects(release.call(['PING'], { tls: { ca }, maxRetriesPerRequest: 0 }));
     await writer.step('1 group to 2', () => reshape(release, 2, 1));
     await writer.step('dump and restore', () => copy(release, `${IN_PROXY} dump`, `${IN_PROXY} restore --replace`));
+    await writer.step('the console', () => checkConsole(release));
     await writer.step('renewed certificate', renew);
     await writer.step('rollout restart', () => release.restart());
   });
