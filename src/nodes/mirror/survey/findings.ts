@@ -123,7 +123,10 @@ function* judgeKeys(move: Move): Iterable<Judgement> {
   const text = `${targetName} ${has}, which would be replaced by those of the source`;
   yield move.isForced
     ? warning(text, 'leave out --force to keep them')
-    : obstacle(text, 'if the move is over already, nothing is left to do; --force (FORCE) does it anyway');
+    : obstacle(
+        text,
+        'if they are from a finished import, nothing is left to do; if they are only from a test, give --force (FORCE)',
+      );
 }
 
 function* judgeDatabases(move: Move): Iterable<Judgement> {
