@@ -58,7 +58,7 @@ const LINES: readonly Sentence[] = [
   ),
 ];
 
-/** docs/guides/cluster-clients.md gives the reason for each. A pattern matches `command | place | Redis | slotcache`. */
+/** docs/reference/cluster-clients.md gives the reason for each. A pattern matches `command | place | Redis | slotcache`. */
 const KNOWN: readonly RegExp[] = [
   /^(SELECT|MOVE|COPY .* DB) .*\| (runs, runs, )?ERR[^|]*\| (runs, runs, )?(runs|ERR)$/,
   /^EVAL.*\| (runs, runs, )?ERR (Command 'mget' in script|Script attempted to access keys that)[^|]*\|[^|]*$/,

@@ -83,6 +83,7 @@ const TOURS: Readonly<Record<string, readonly Step[]>> = {
 const RUN_ELSEWHERE = [
   // production.test.ts and separate-daemons.test.ts follow these on several machines.
   'docs/guides/production.md',
+  'docs/guides/machines.md',
   'docs/guides/separate-daemons.md',
   'docs/guides/backups.md',
   'docs/guides/upgrades.md',

@@ -13,7 +13,7 @@ import { hasMachines, Machine } from './machine';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack } from './project';
 
-const GUIDE = textOf('docs/guides/production.md');
+const GUIDE = ['production', 'machines'].map((name) => textOf(`docs/guides/${name}.md`)).join('\n');
 const NAMES = ['a', 'b', 'c', 'd'];
 const UNTIL_HEALTHY = 'until cachectl check; do sleep 1; done';
 const KEY_COUNT = 2000;
