@@ -97,12 +97,19 @@ function readLogin(directory: string): MachineLogin & ConfigLogin {
 function directoryOfProcess(pid: string): string[] {
   try {
     if (!/slotcache(\.js)?\0node\0/.test(readFileSync(`/proc/${pid}/cmdline`, 'latin1'))) return [];
+    // A host also sees the processes of its containers, whose addresses mean other servers here.
+    if (networkOf(pid) !== networkOf('self')) return [];
     const directory = readlinkSync(`/proc/${pid}/cwd`);
     return isTrusted(statSync(join(directory, FILE))) ? [directory] : [];
   } catch {
     // It is no process, has ended, or belongs to another user.
     return [];
   }
+}
+
+/** Null if the kernel has no network namespaces. */
+function networkOf(pid: string): number | null {
+  return statSync(`/proc/${pid}/ns/net`, { throwIfNoEntry: false })?.ino ?? null;
 }
 
 /** Any user can start a process with that name, and must not lead the commands of root to other servers with it. */

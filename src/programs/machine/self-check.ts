@@ -93,12 +93,13 @@ export function daemonTrouble({ host, options }: Site, facts: Facts | null, faul
       : on(facts?.members ?? [], host).some(
           (each) => each.group === group && !each.isMaster && facts!.sizes.has(group),
         );
+  const isDiskFull = /ENOSPC|no space left/i.test(error);
   const afresh = ` If its files are damaged, run 'rm -r ${/^[\w./-]+$/.test(folder) ? folder : JSON.stringify(folder)}' there: the other machines have its data.`;
   return {
     kind: 'daemon-fails',
     id: `${host}:${port}`,
     problem: `The daemon ${id} of ${host} fails: ${error.replace(/\.?$/, '.')}`,
-    remedy: `Remove that cause on ${host}; the log is ${folder}/node.log.${hasCopy ? afresh : ''}`,
+    remedy: `Remove that cause on ${host}; the log is ${folder}/node.log.${hasCopy && !isDiskFull ? afresh : ''}`,
   };
 }
 

@@ -190,6 +190,8 @@ test
     for i in 1 2 3; do until grep -q "Ready: .*127.0.0.$i:6380" /project/trial-$i.log; do sleep 0.2; done; done`);
 
     const refusal = (flags: string): Promise<string> => machine.run(`slotcache node ${flags} && exit 1\ntest ! -e 5`);
+    // In a container, cachectl does not take the login of a node outside it.
+    expect(await machine.run('! unshare -n cachectl status --timeout 1')).not.toContain('127.0.0.2');
     const fourth = '--host 127.0.0.4 --dir 5';
     expect(await refusal(`$PEERS --secret-file other ${fourth}`)).toContain('127.0.0.1 has another secret');
     expect(await machine.run('cat /project/trial-*.log')).not.toContain(
