@@ -99,7 +99,7 @@ test('no dump is made of a part of a restore, until that is repeated or given up
     const run = cluster.startCachectl('restore', dump);
     await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 0);
     await run.kill('SIGKILL');
-    expect(await cluster.cachectl('status')).toContain('a restore has not ended');
+    await expect(cluster.cachectl('check')).rejects.toThrow('restore-unfinished');
     await expect(cluster.cachectl('dump', other)).rejects.toThrow(/a restore has not ended.*--abandon/);
   };
   await interrupt();

@@ -52,4 +52,4 @@ export type {
   TopRow,
   UserListReply,
 } from './api/reply-types';
-export { UNFINISHED_RESTORE } from './state/restores';
+export { RESTORE_REMEDY } from './state/restores';

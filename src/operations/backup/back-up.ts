@@ -5,7 +5,7 @@
  * says that an operator must act; after any other error, a later try may succeed.
  */
 import { CacheError, within, type Pieces } from '../../base';
-import { UNFINISHED_RESTORE, type NodeListRow } from '../../nodes/config';
+import { RESTORE_REMEDY, type NodeListRow } from '../../nodes/config';
 import { infoField } from '../../parts/metrics';
 import { clusterCan, type ClusterView } from '../../slots';
 import type { OperationContext } from '../context';
@@ -80,7 +80,7 @@ async function readSources({ control, prefersReplicas }: BackupContext) {
 export async function refuseUnfinishedRestore(control: ConfigClient, view: ClusterView, hints: string[] = []) {
   if (!clusterCan(view, 'restores')) return 0;
   const { count, running } = await control.read('RESTORE SHOW');
-  if (running === 'yes') throw new Problem('conflict', UNFINISHED_RESTORE, { hints });
+  if (running === 'yes') throw new Problem('conflict', `a restore has not ended. ${RESTORE_REMEDY}`, { hints });
   return count;
 }
 

@@ -55,8 +55,8 @@ export class Backups {
     const hasLooked = this.endedMs > -Infinity;
     const isOverdue = hasLooked && lateMs > Math.min(this.everyMs, LATE_MS_MAX);
     if (failure !== null && (isOverdue || !failure.mustWait)) {
-      const problem = `${site.host} cannot back the cluster up: ${failure.reason.replace(/\.?$/, '.')}`;
-      const remedy = `Remove that cause. It tries again within ${durationText(failure.retryMs)}.`;
+      const problem = `${site.host} could not back the cluster up at its last try: ${failure.reason.replace(/\.?$/, '.')}`;
+      const remedy = `Remove that cause if it lasts. It tries again within ${durationText(failure.retryMs)}.`;
       troubles.note({ kind: 'backup-fails', id: site.host, problem, remedy });
     }
     if (isOverdue) {

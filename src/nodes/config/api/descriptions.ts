@@ -12,7 +12,6 @@ import { movesOf, weightOf } from '../moves/records';
 import type { FailoverReport, RunningFailover } from '../state/records';
 import type { ReplyValue, ClusterStatus } from './cluster-status';
 import type { ConfigListRow, FailoverListRow, FailoverReportRow, FailoverRow, StatusReply } from './reply-types';
-import { UNFINISHED_RESTORE } from '../state/restores';
 import type { ConfigState } from '../state/state';
 import { ALL_GROUPS } from '../state/state-parts';
 
@@ -121,7 +120,6 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
   const groupsIn = (each: Group['state']): number => view.groups.filter((group) => group.state === each).length;
   const problems = findingsOf(state, status);
   const notes = [...new Set([...machineNotes(state, status), ...overrideNotes(state, status)])];
-  if (state.restores?.isRunning) notes.push(`Note that ${UNFINISHED_RESTORE}.`);
   return {
     verdict: verdictOf(problems),
     'cluster-id': state.clusterId,

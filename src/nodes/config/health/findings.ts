@@ -10,6 +10,7 @@ import { diagnoseAny, isLoopback } from '../../../net';
 import { SLOT_COUNT, type Group } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding, Verdict } from '../api/reply-types';
+import { RESTORE_REMEDY } from '../state/restores';
 import type { ConfigState } from '../state/state';
 import { ALL_GROUPS } from '../state/state-parts';
 import { about, certificateFinding, CLUSTER, type Subject } from './finding';
@@ -93,6 +94,12 @@ function* clusterFindings(state: ConfigState, status: ClusterStatus): Iterable<F
     );
   if (state.isPaused(ALL_GROUPS))
     yield warning('failover-paused', 'Automatic failover is paused.', "Run 'cachectl failover resume'.");
+  if (state.restores?.isRunning)
+    yield warning(
+      'restore-unfinished',
+      'A restore has not ended, so keys are missing, and no backup is made.',
+      `Wait for it. ${RESTORE_REMEDY}.`,
+    );
   for (const { group, id, reason } of status.forming?.waiting() ?? [])
     yield about({ group, id, role: 'none' }).warning(
       'waiting',

@@ -20,8 +20,8 @@ export interface Restores {
   readonly isRunning: boolean;
 }
 
-export const UNFINISHED_RESTORE =
-  "a restore has not ended, so no backup is made. If it was interrupted, repeat it, or keep the keys as they are with 'cachectl restore --abandon'";
+export const RESTORE_REMEDY =
+  "If it was interrupted, repeat it with --replace, or keep the keys as they are with 'cachectl restore --abandon'";
 
 export const RESTORE_COMMANDS: Readonly<Record<string, Declaration>> = {
   'RESTORE BEGIN': {
