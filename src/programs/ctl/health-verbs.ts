@@ -2,6 +2,7 @@
  * `cachectl status` and `cachectl check`: the verdict of the leader, and its findings as paragraphs.
  */
 import type { StatusReply } from '../../nodes/config';
+import { CAPABILITY_LEVELS } from '../../slots';
 import { printable } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
 import { textOf, wrapped } from './present';
@@ -9,10 +10,11 @@ import { read, type Verb } from './verb';
 
 const NO_VERDICT = 'unknown: the config servers are too old to give one';
 const INDENT = '    ';
+const NEWEST_LEVEL = Math.max(...Object.values(CAPABILITY_LEVELS));
 
 export const STATUS_VERB: Verb = read('status', '', 'a verdict, each problem with its remedy, and the leader', {
   async steps({ control, show }) {
-    const status = await control.read('STATUS');
+    const status = withOldLeader(await control.read('STATUS'));
     const { notes = [], problems = [], verdict = NO_VERDICT, ...rest } = status;
     const isBrief = problems.length + notes.length === 0;
     const advice =
@@ -30,6 +32,13 @@ export const CHECK_VERB: Verb = read('check', '', 'the verdict as an exit code: 
     throw new Failure(verdict === 'failing' ? EXIT.failing : EXIT.degraded, `the verdict is ${verdict}`);
   },
 });
+
+/** A leader of an older version knows no higher level, so it names nothing that the level waits for. */
+function withOldLeader(status: StatusReply): StatusReply {
+  if (status['level-waits-for']?.length !== 0 || (status.level ?? 0) >= NEWEST_LEVEL) return status;
+  const obstacle = `config server ${status.leader} has an older version (upgrade it), or no data node has answered it yet`;
+  return { ...status, 'level-waits-for': [obstacle] };
+}
 
 export function healthText({ problems = [], verdict }: StatusReply): string {
   const head = `verdict  ${verdict ?? NO_VERDICT}`;
