@@ -57,6 +57,6 @@ async function lookAndSwitch(release: Release, call: (path: string, body?: objec
   for (const path of ['hot-keys', 'slow-commands']) assert.deepEqual((await call(`${CLUSTER}/${path}`)).missing, []);
 
   const masterIn = (all: any[]): string => all.find(({ group, role }) => group === 1 && role === 'master')?.id;
-  await call('/changes', { verb: 'groups switch', args: ['1'], options: {} });
+  await call('/changes', { verb: 'groups switch', args: ['1'], options: {}, dryRun: false });
   await insist('the new master shows', async () => masterIn((await call(CLUSTER)).nodes) !== masterIn(nodes));
 }
