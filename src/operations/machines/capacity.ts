@@ -59,7 +59,7 @@ export function whyShapeFails(layout: Layout, shape: Shape): string | null {
   if (replicas >= count) return `${replicas} replicas need ${replicas + 1} machines, and the cluster has ${count}`;
   const bytes = capacityOf(layout, shape);
   if (bytes === 0)
-    return `the machines have no room for ${groups * (replicas + 1)} data nodes of at least ${bytesText(NODE_BYTES_MIN)}`;
+    return `the machines have no room for ${groups * (replicas + 1)} data nodes of at least ${bytesText(NODE_BYTES_MIN)}. Choose fewer groups, add a machine, or raise --memory-limit`;
   const keptBytes = sum([...layout.sizes.keys()], (group) => keptBytesOf(layout, group));
   const fits =
     groups === layout.groups ? without({ ...layout, replicas }, []).short.length === 0 : keptBytes <= FILL_MAX * bytes;
