@@ -51,7 +51,9 @@ test('clients notice nothing of a rebalance and 20 switches', async () => {
       ? libraries.open('ioredis', 'proxy', { host: '127.0.0.1', port: cluster.proxies[0].port })
       : libraries.open(name, 'masters', { host: '127.0.0.1', port: seed.port }),
   );
-  await Promise.all(clients.map((send) => send('incr', 'connected')));
+  // Several libraries share a process. If they all started at once, ioredis could miss its one second for the slots.
+  for (const send of clients) await send('incr', 'connected');
+  expect(libraries.crashes).toEqual([]);
   let isOver = false;
   const counters = names.map(async (name, i) => {
     for (let count = 0; !isOver; count++) {
@@ -80,6 +82,7 @@ test('clients notice nothing of a rebalance and 20 switches', async () => {
     await cluster.untilHealthy();
   }
   isOver = true;
+  expect(libraries.crashes).toEqual([]);
   expect((await Promise.all([...counters, ...readers])).flat()).toEqual([]);
 
   const tool = (line: string) => outputOf(new Child(line.split(' ')));

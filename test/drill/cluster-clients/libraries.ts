@@ -54,6 +54,11 @@ export class Libraries {
     return Object.keys(this.commands).filter((name) => name !== 'BullMQ');
   }
 
+  /** What the programs have printed that have ended by themselves. */
+  get crashes(): string[] {
+    return [...this.running.values()].filter(({ child }) => !child.isAlive).map(({ child }) => child.log);
+  }
+
   async start(authority = ''): Promise<void> {
     // Go finds its authority there. Python would otherwise read all those of the system for each connection.
     const env = { ...process.env, SSL_CERT_FILE: authority };
