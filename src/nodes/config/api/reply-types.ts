@@ -207,9 +207,10 @@ export type MoveReportRow = MoveRow &
   Numbers<'keys' | 'hold-ms' | 'ended-at-ms'> &
   Readonly<{ outcome: 'done' | 'cancelled' | 'failed'; reason: string }>;
 
-/** SHAPE GET. A number is null if there is no limit. */
+/** RESTORE SHOW. */
 export type RestoreReply = Readonly<{ count: number; running: 'yes' | 'no' }>;
 
+/** SHAPE GET. A number is null if there is no limit. */
 export type ShapeReply = Readonly<{
   groups: number | null;
   replicas: number | null;

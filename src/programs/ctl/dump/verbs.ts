@@ -42,7 +42,8 @@ export const DUMP_VERBS: readonly Verb[] = [
     ],
     async steps(context, paths, options) {
       if (options.abandon !== true) return (await import('./steps')).restoreFiles(context, paths, options).catch(fail);
-      if (paths.length > 0 || options.backup !== undefined) throw new Failure(EXIT.usage, '--abandon takes no backup');
+      if (paths.length > 0 || (options.backup ?? options.standalone) !== undefined)
+        throw new Failure(EXIT.usage, '--abandon takes no backup, and is only for a cluster');
       context.show(await context.control.change('RESTORE END'), 'the keys stay as they are, and backups go on');
     },
   }),
