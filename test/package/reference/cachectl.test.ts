@@ -45,6 +45,7 @@ cachectl groups switch --help
 
 An \`<argument>\` is required, an \`[argument]\` is optional, and \`...\` means several. An address is \`host:port\` or \`host port\`.
 On a machine of \`slotcache node\`, cachectl uses the login of that machine, unless you give an address, a password or \`--tls\`.
+It finds that login in the directory of the running \`slotcache node\`, or else in \`/var/lib/slotcache\`. \`--node-dir\` names another directory.
 A value in parentheses after an option is its default. Replies go to standard output, and progress and errors to standard error.
 
 | exit code | meaning |
