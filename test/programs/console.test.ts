@@ -91,6 +91,7 @@ test('a proxy that refuses the password is named with the remedy, and is not ask
     /errorstat_NOAUTH:count=(\d+)/.exec(String(await proxy.command('INFO', 'errorstats')))?.[1];
   await expect.poll(async () => String((await call(CLUSTER)).problems)).toMatch(/NOAUTH.*--proxy-password-file/);
   const [first, refused] = [await rounds(), await refusals()];
+  expect(Number(refused)).toBeGreaterThan(0);
   await expect.poll(rounds).toBeGreaterThan(first + 2);
   expect(await refusals()).toBe(refused);
 });
