@@ -2,6 +2,7 @@
  * What cachectl says about the health of a cluster, and how it fits a terminal. The config server is a fake.
  */
 import { afterEach, describe, expect, test } from 'vitest';
+import { LEVEL } from '../../src/nodes/config/state/levels';
 import { runProgram } from '../../src/programs/ctl/program';
 import { freePort } from '../harness/ports';
 import { FakeConfigServer, type Script } from './fake-config-server';
@@ -35,6 +36,15 @@ const DOWN = {
   problem: 'It is gone.',
   remedy: 'Start it.',
 };
+
+test.each([
+  [LEVEL - 1, [], [expect.stringMatching(/^config server 2 has an older version/)]],
+  [LEVEL - 1, ['config server 3 does not answer'], ['config server 3 does not answer']],
+  [LEVEL, [], []],
+])('at level %i with the obstacles %j, status says what the level waits for', async (level, obstacles, shown) => {
+  const status = () => ({ verdict: 'healthy', leader: 2, level, 'level-waits-for': obstacles });
+  expect(JSON.parse((await run(status, '--json status')).stdout)['level-waits-for']).toEqual(shown);
+});
 
 test.each([
   ['healthy', 0],
