@@ -40,6 +40,7 @@ import type { Session } from '../session';
 import { endpointOf } from './endpoints';
 import { ForwardedWaits } from './forwarded-waits';
 import { MessageRelay } from './message-relay';
+import { RedirectBackOff } from './redirect-back-off';
 import { NO_KEY, SEVERAL_SLOTS, RequestSlots } from './request-slots';
 import { refusalForClusterUser } from './rights';
 
@@ -72,6 +73,7 @@ export class DirectClients {
   readonly messages: MessageRelay;
   readonly waits: ForwardedWaits;
   private readonly slots = new RequestSlots();
+  private readonly backOff: RedirectBackOff;
   private readonly clock: AwakeClock;
   private importRefusal: string | null = null;
   private waitsSinceMs: number | null = null;
@@ -79,6 +81,7 @@ export class DirectClients {
 
   constructor(private readonly node: DataNode) {
     this.clock = new AwakeClock(node.world.clock, REVIEW_GAP_MS_MAX);
+    this.backOff = new RedirectBackOff(node.world, () => node.pauses.resumeAll());
     this.messages = new MessageRelay(node, this);
     this.waits = new ForwardedWaits(node);
     if (node.settings.sourceOf('write-quorum-timeout') === 'default')
@@ -119,6 +122,7 @@ export class DirectClients {
 
   /** Whether the command of a direct client must wait. */
   holds(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
+    if (this.backOff.holds(session)) return true;
     if (!this.isUnsettled || !session.authenticated) return false;
     const obstacle = this.obstacleOf(session, spec, args);
     if (obstacle !== NO_MASTER && obstacle !== CHANGING_SIDES) return false;
@@ -141,6 +145,7 @@ export class DirectClients {
       ? null
       : (refusalForClusterUser(node.users, session, spec, args) ?? this.obstacleOf(session, spec, args));
     if (reason === null && (spec.flags & USES_DATA) !== 0) this.commandCount++;
+    if (reason?.startsWith('MOVED ') === true) this.backOff.redirected(session);
     return reason;
   }
 

@@ -3,7 +3,7 @@
  */
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../../../src/public/testing';
 import { insist, until } from '../../../harness/until';
 import { connect, IN_FIRST, IN_SECOND, move } from './cluster';
@@ -27,6 +27,18 @@ test('blocked clients, transactions, shard channels and trackers learn of a move
   expect(await again).toBe(moved());
   await cluster.settled();
   expect(await reader.ask(`EVAL redis.call('DEL',KEYS[1]) 1 ${IN_FIRST}`)).toBe(moved());
+});
+
+test('ioredis reads moved keys at replicas, although it is slow to get the new slots', async () => {
+  await using cluster = await startCluster({ clusterClients: true, configs: 1, data: { [IN_FIRST]: 'value' } });
+  const io = new Cluster(cluster.seeds(), { scaleReads: 'slave' });
+  onTestFinished(() => io.disconnect());
+  await expect.poll(() => io.get(IN_FIRST)).toBe('value');
+  await move(cluster, IN_FIRST, 2);
+  // The delay stands for the handshake of the connection on which ioredis asks.
+  const refresh = io.refreshSlotsCache.bind(io);
+  io.refreshSlotsCache = () => void setTimeout(refresh, 200);
+  expect(await Promise.all([1, 2, 3].map(() => io.get(IN_FIRST)))).toEqual(['value', 'value', 'value']);
 });
 
 test('ioredis and node-redis follow a move, a switch and a failover', async () => {
