@@ -1,10 +1,10 @@
 /**
  * `cachectl restore` with real processes: it is whole, or says that it is not. The tests share a cluster, and run in their order.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { realWorld } from '../../src/base';
 import { addressOf } from '../../src/net';
 import { backUp, ConfigClient, plainOf } from '../../src/operations';
@@ -90,6 +90,20 @@ test('it goes on while slots move', async () => {
   await restoreDuring(() => cluster.ask('SLOTS', 'MOVE', '0-99', 2));
   await cluster.cachectl('moves', 'wait');
   expect(await say('DBSIZE')).toBe(KEYS);
+});
+
+test.each(['SIGINT', 'SIGTERM'] as const)('%s ends it, and leaves no copy of the data', async (signal) => {
+  const temporary = makeFolder();
+  vi.stubEnv('TMPDIR', temporary);
+  const run = cluster.startCachectl('restore', dump);
+  vi.unstubAllEnvs();
+  const copies = () => readdirSync(temporary).filter((name) => name.startsWith('slotcache-restore-'));
+  await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 0);
+  expect(copies()).toHaveLength(1);
+  await run.kill(signal);
+  expect(await run.ended).toEqual({ code: null, signal });
+  expect(copies()).toEqual([]);
+  await cluster.cachectl('restore', '--abandon');
 });
 
 test('no dump is made of a part of a restore, until that is repeated or given up', async () => {

@@ -2,10 +2,8 @@
  * `cachectl dump` and `cachectl restore`: their files and logins. A restore checks all its input before it sends a key.
  */
 import { createReadStream } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CacheError, replaceFileLater, systemReason, type Pieces, type World } from '../../../base';
+import { CacheError, replaceFileLater, type Pieces, type World } from '../../../base';
 import {
   backUp,
   badInput,
@@ -37,6 +35,7 @@ import { countText } from '../move-texts';
 import { textOf } from '../present';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { restoreLayout, restoreSettings, restoreUsers } from './setup';
+import { temporaryFolder } from './temporary-folder';
 
 interface Input {
   readonly name: string;
@@ -97,11 +96,9 @@ export async function restoreFiles(
       EXIT.refused,
       'there are keys already; --replace replaces those that the backup has too, and --flush deletes all',
     );
-  const directory = await mkdtemp(join(tmpdir(), 'slotcache-restore-')).catch((error) => {
-    throw new Failure(EXIT.refused, `a restore needs a folder in ${tmpdir()}: ${systemReason(error)}; set TMPDIR`);
-  });
+  const folder = await temporaryFolder();
   try {
-    const { files, layout, setup } = await unpackInto(world, directory, inputs, options.skipUnknownKeys === true);
+    const { files, layout, setup } = await unpackInto(world, folder.path, inputs, options.skipUnknownKeys === true);
     const withSettings = options.withSettings === true;
     if (withSettings && (setup === null || target.control === null))
       throw new Failure(
@@ -130,7 +127,7 @@ export async function restoreFiles(
     context.show(restored, `restored ${countText(restored.keys)} keys${more}${evictions}`);
     if (refused.length > 0) throw new Failure(EXIT.refused, ['these settings were left out:', ...refused].join('\n  '));
   } finally {
-    await rm(directory, { recursive: true, force: true });
+    folder.remove();
   }
 }
 
