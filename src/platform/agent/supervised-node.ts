@@ -266,7 +266,8 @@ export class SupervisedNode {
     const endsAtMs = isCrash ? withEnd(this.record.endsAtMs, clock.wallMs()) : this.record.endsAtMs;
     const end = { atMs: clock.wallMs(), cause: isCrash ? 'crash' : fault === null ? 'command' : 'drill' } as const;
     if (this.current !== null) void this.exitStatus.then((status) => this.noteEnd({ ...end, ...status }));
-    if (isCrash && isCrashLoop(endsAtMs)) log('warning', `Node ${this.spec.id} ends too often, and stays down`);
+    if (isCrash && isCrashLoop(endsAtMs))
+      log('warning', `Node ${this.spec.id} ends too often, so it is not restarted for now; see its log`);
     this.current = null;
     this.record = { ...this.record, run: null, endsAtMs, hasCrashed: !isIntended };
     this.host.changed();

@@ -36,7 +36,7 @@ export function analysisDocument(analysis: Analysis, subject: string): Document 
       { title: 'Keys already expired', value: totals.expiredKeys, unit: 'count' },
       { title: 'Memory of the keys, estimated', value: totals.bytes, unit: 'bytes' },
       { title: 'Estimated for', value: analysis.models.map((name) => SERVERS[name]).join(', '), unit: 'text' },
-      { title: 'used_memory of the servers', value: totals.usedMemoryBytes, unit: 'bytes' },
+      { title: 'Memory that the files report', value: totals.usedMemoryBytes, unit: 'bytes' },
       { title: 'Size as RDB', value: totals.fileBytes, unit: 'bytes' },
     ],
     sections: [
