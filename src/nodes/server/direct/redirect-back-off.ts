@@ -6,7 +6,7 @@
  * tries. So after a MOVED, the next input of such a client waits. The wait doubles while the redirections go on, and the 16
  * tries then last about a second. Commands that have arrived together with the redirected one do not wait.
  */
-import type { World } from '../../../base';
+import { backOffMs, type World } from '../../../base';
 import type { Session } from '../session';
 
 const WAIT_MS_MIN = 5;
@@ -17,7 +17,8 @@ const FORGET_AFTER_MS = 2 * WAIT_MS_MAX;
 interface Wait {
   /** How much the client had sent when it was redirected. */
   readonly inputBytes: number;
-  readonly durationMs: number;
+  /** How many waits came before it in the same series. */
+  readonly repeats: number;
   endedMs: number | null;
 }
 
@@ -36,11 +37,11 @@ export class RedirectBackOff {
     const last = this.waits.get(session);
     if (last?.endedMs === null) return;
     const isRepeated = last !== undefined && clock.monotonicMs() - last.endedMs < FORGET_AFTER_MS;
-    const durationMs = isRepeated ? Math.min(2 * last.durationMs, WAIT_MS_MAX) : WAIT_MS_MIN;
-    const wait: Wait = { inputBytes: session.inputBytes, durationMs, endedMs: null };
+    const repeats = isRepeated ? last.repeats + 1 : 0;
+    const wait: Wait = { inputBytes: session.inputBytes, repeats, endedMs: null };
     this.waits.set(session, wait);
     this.runningCount++;
-    timers.after(durationMs, () => {
+    timers.after(backOffMs(WAIT_MS_MIN, WAIT_MS_MAX, repeats), () => {
       wait.endedMs = clock.monotonicMs();
       this.runningCount--;
       this.resume();

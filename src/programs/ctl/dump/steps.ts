@@ -33,9 +33,9 @@ import { EXIT, Failure } from '../failure';
 import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from '../login';
 import { countText } from '../move-texts';
 import { textOf } from '../present';
+import { makeRestoreFolder } from '../temporary-folder';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { restoreLayout, restoreSettings, restoreUsers } from './setup';
-import { temporaryFolder } from './temporary-folder';
 
 interface Input {
   readonly name: string;
@@ -96,7 +96,7 @@ export async function restoreFiles(
       EXIT.refused,
       'there are keys already; --replace replaces those that the backup has too, and --flush deletes all',
     );
-  const folder = await temporaryFolder();
+  const folder = makeRestoreFolder();
   try {
     const { files, layout, setup } = await unpackInto(world, folder.path, inputs, options.skipUnknownKeys === true);
     const withSettings = options.withSettings === true;

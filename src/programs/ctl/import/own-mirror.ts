@@ -6,16 +6,15 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { quote, systemReason } from '../../../base';
+import { quote } from '../../../base';
 import type { DualWriteFactsReply } from '../../../nodes/config';
 import { NO_MIRROR } from '../../../operations';
 import { addressText } from '../../../net';
 import { EXIT, Failure } from '../failure';
+import { makeTemporaryFolder } from '../temporary-folder';
 import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { readPassword } from './given';
 
@@ -26,7 +25,7 @@ export async function startOwnMirror(
 ): Promise<void> {
   const settings = await accessSettings(context, facts, options);
   const root = dirname(createRequire(import.meta.url).resolve('slotcache/package.json'));
-  const dir = makeDirectory();
+  const dir = makeTemporaryFolder('mirror');
   const logfile = join(dir, 'mirror.log');
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('CACHECTL_'));
   const child = spawn(process.execPath, [join(root, 'dist', 'bin', 'cache-mirror.js'), '-'], {
@@ -77,13 +76,4 @@ async function accessSettings(
     ...(cert && { 'tls-client-cert-file': resolve(cert) }),
     ...(key && { 'tls-client-key-file': resolve(key) }),
   };
-}
-
-/** Only its owner may enter it, because log and spool have names of keys. */
-function makeDirectory(): string {
-  try {
-    return mkdtempSync(resolve(tmpdir(), 'slotcache-mirror-'));
-  } catch (error) {
-    throw new Failure(EXIT.refused, `a mirror needs a folder in ${tmpdir()}: ${systemReason(error)}; set TMPDIR`);
-  }
 }
