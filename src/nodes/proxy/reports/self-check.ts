@@ -9,6 +9,7 @@ import { diagnose } from '../../../net';
 import { certificateEndOf, NOTHING_TO_REPORT, REPORT_ANSWER, type SelfReport } from '../../../parts/views';
 import { ascii } from '../../../base';
 import { clusterCan } from '../../../slots';
+import { unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
 import type { Backend } from '../servers/backend';
@@ -69,7 +70,7 @@ export class SelfCheck {
     const report: SelfReport = {
       ...NOTHING_TO_REPORT,
       unreachable: lasting.map(({ failure, id }) => ({ id, reason: failure })),
-      clientError: this.lastingError(),
+      clientError: this.lastingError() || this.comingError(),
       refusal: this.lastingRefusal(),
       certificateEnd: certificateEndOf(this.node.serverSockets),
       hotKeys: this.wantsHotKeys ? this.hotKeys() : [],
@@ -108,6 +109,13 @@ export class SelfCheck {
       for (const code of FAILURES) note(`${source} ${code}`, byCode.get(code) ?? 0, lastTexts.get(code) ?? code);
     const { firstMs, lastMs, text } = this.errors;
     return nowMs - lastMs <= ERROR_PAUSE_MS_MAX && lastMs - firstMs >= ERROR_SERIES_MS_MIN ? text : '';
+  }
+
+  /** Clients that wait on a dead connection have no error yet, but the cluster must not be called healthy meanwhile. */
+  private comingError(): string {
+    const nowMs = this.node.world.clock.monotonicMs();
+    for (const backend of this.node.backends.all) if (backend.isOverdue(nowMs)) return unreachable(backend.id);
+    return '';
   }
 
   private lastingRefusal(): string {

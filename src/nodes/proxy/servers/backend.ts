@@ -355,6 +355,17 @@ export class Backend extends Pipeline implements LinkOwner {
     }
   }
 
+  /**
+   * Whether commands have waited for more than `server-timeout`, at a server that is not busy now. That happens after a
+   * partition, because the timeout does not run while the config servers are out of reach.
+   */
+  isOverdue(nowMs: number): boolean {
+    if (this.owed === 0 || this.isWithheld || this.isReadingPaused || this.busyReply !== null) return false;
+    const silentMs = nowMs - this.lastHeardMs;
+    const timeoutMs = this.node.settings.values['server-timeout'] || Infinity;
+    return silentMs > timeoutMs && !mayBeBusy(this.node, this.id, silentMs);
+  }
+
   // ── parking ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Whether the lease and the view allow commands. */

@@ -22,7 +22,8 @@ test('a failover in a move, and a dual write, break no promise', async () => {
 // In the second, all machines lose power while only a proxy and the masters know of a new library.
 // In the third, they lose it just after a move, and the config servers lose their disks.
 // In the fourth, a server closes the connection of a blocked client while the network is cut.
-test.each(rounds([], [2118, 830896442, 839248394, 844318498]))('seed %i breaks no promise', async (seed) => {
+// In the fifth, the reset of a connection is lost in a partition, and a read still waits when all else is well again.
+test.each(rounds([], [2118, 830896442, 839248394, 844318498, 942502782]))('seed %i breaks no promise', async (seed) => {
   expect((await simulateSystem(seed)).fault).toBeNull();
 });
 
