@@ -18,6 +18,8 @@ export const MIB = 2 ** 20;
 export const SETTLE_MS = 12_000;
 /** How long a server may take to finish its start. */
 const START_MS = 1_000;
+/** An idle process of Node 26 returns the garbage of its start to the system after about 20 s. */
+const START_GARBAGE_MS = 24_000;
 
 const HEAP_FIELD = 'slotcache_v8_heap_used';
 const PAUSE_FIELD = 'slotcache_longest_pause_ms';
@@ -42,6 +44,12 @@ export class Gauge {
     const gauge = new Gauge(server, server.residentBytes(), emptyHeapBytes);
     await gauge.forgetPauses();
     return gauge;
+  }
+
+  /** Makes a gauge for `growth`. If the empty state had the garbage of the start, the data would seem smaller by that much. */
+  static async forMemory(server: ServerProcess): Promise<Gauge> {
+    if ((await infoField(server, HEAP_FIELD)) !== null) await sleep(START_GARBAGE_MS);
+    return Gauge.of(server);
   }
 
   /** Waits until background work is finished, then returns the growth since the empty state. */

@@ -204,7 +204,7 @@ async function measure(program: Program, structure: Structure, options: Options)
 async function measureServer(server: ServerProcess, structure: Structure, quick: boolean): Promise<Measurement> {
   const count = countOf(structure, quick);
   console.error(`${server.name}: ${figure(count)} ${structure.name}`);
-  const gauge = await Gauge.of(server);
+  const gauge = await Gauge.forMemory(server);
   await load(server.port, structure.template, 0, WARM_UP_ELEMENTS, count, CONNECTIONS);
   await gauge.forgetPauses();
   const { commandsPerSecond } = await load(

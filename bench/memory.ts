@@ -85,7 +85,7 @@ export async function benchMemory(options: Options): Promise<Report> {
 async function s3fifoRow(keys: number, peers: number): Promise<string[]> {
   const settings = ['--maxmemory', String(64 * keys), '--maxmemory-policy', 'allkeys-s3fifo'];
   const server = await ServerProcess.start(withSettings(CACHE_SERVER, ...settings));
-  const gauge = await Gauge.of(server);
+  const gauge = await Gauge.forMemory(server);
   await load(server.port, SET_KEY, 0, keys, NUMBERS_MAX);
   const { residentBytes } = await gauge.growth();
   const kept = keys - (await infoField(server, 'evicted_keys', 'stats'))!;
@@ -111,7 +111,7 @@ async function fill(program: Program, counts: readonly number[]): Promise<Checkp
 }
 
 async function fillServer(server: ServerProcess, counts: readonly number[]): Promise<Checkpoint[]> {
-  const gauge = await Gauge.of(server);
+  const gauge = await Gauge.forMemory(server);
   const checkpoints: Checkpoint[] = [];
   let loaded = 0;
   let longestSilenceMs = 0;

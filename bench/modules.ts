@@ -95,7 +95,7 @@ async function memoryRow(programs: readonly Program[]): Promise<string[]> {
   const bytes: number[] = [];
   for (const program of programs) {
     const server = await ServerProcess.start(program);
-    const gauge = await Gauge.of(server);
+    const gauge = await Gauge.forMemory(server);
     await fill(server);
     bytes.push((await gauge.growth()).residentBytes / range);
     await server.stop();

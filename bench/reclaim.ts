@@ -74,7 +74,7 @@ async function growthMiB(program: Program, { keysLeft, run }: Case): Promise<num
   const server = await startIfPossible(program);
   if (server === null) return null;
   try {
-    const gauge = await Gauge.of(server);
+    const gauge = await Gauge.forMemory(server);
     await run(server);
     await expectReply(server, 'DBSIZE', `:${keysLeft}`);
     return (await gauge.growth()).residentBytes / MIB;
