@@ -35,7 +35,7 @@ test('the chart is installed, upgraded and scaled without a lost write or an err
   if (obstacle !== null) skip(obstacle);
   const sandbox = await Sandbox.start(ROOT);
   onTestFinished(sandbox.namespaces.close);
-  for (const scenario of ['lifecycle', 'console']) {
+  for (const scenario of ['install', 'lifecycle', 'console']) {
     const { figures, failures } = await sandbox.play(scenario, { checksTimes: false });
     expect(failures, figures).toEqual([]);
   }

@@ -15,14 +15,15 @@ const OCCASIONAL = /hot_key|errors_total|last_failover|_moves_|_problem$/;
 export async function checkAlerts(release: Release): Promise<void> {
   const rules = CHART_RULES.map(({ name, expr }) => ({ name, ...parsePromql(expr) }));
   const selectors = rules.flatMap((rule) => rule.selectors);
-  await insist('all rules have their metrics, and none is true', async () => {
+  await insist('all rules have their metrics, and only that for one machine is true', async () => {
     const readings = (await Promise.all((await release.pods()).map(scrape))).flat();
     const exported = new Set(readings.map(({ name }) => name));
     const missing = selectors.filter(({ name }) => !exported.has(name) && !OCCASIONAL.test(name));
     const store = new SeriesStore(selectors);
     store.addRound(readings, 0);
     const firing = rules.filter(({ expression }) => query(expression, store, Date.now()).length > 0);
-    assert.equal([...missing, ...firing].map(({ name }) => name).join(), '');
+    // The sandbox has a single node, so all pods of each group do run on one machine.
+    assert.equal([...missing, ...firing].map(({ name }) => name).join(), 'SlotcacheGroupOnOneMachine');
     return true;
   });
 }
