@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { parseInfo } from '../../../src/parts/metrics';
 import { connect, startServer } from '../../../src/public';
-import { startCluster } from '../../../src/public/testing';
+import { startCluster, type TestCluster } from '../../../src/public/testing';
 import { CompressedValues } from '../../../src/storage/compression/compressed-values';
 import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
@@ -22,6 +22,15 @@ async function fill(url: string) {
   );
   expect((await client.pipeline(writes)).filter((reply) => reply instanceof Error)).toEqual([]);
   return client;
+}
+
+/**
+ * cachectl shares this process with the nodes. Its check of a compressed file can stall them for longer than a lease,
+ * and a restore that follows at once finds no proxy.
+ */
+function settledCtlOf(cluster: TestCluster) {
+  const ctl = ctlOf(`127.0.0.1:${cluster.node('config leader').port}`);
+  return (line: string) => cluster.settled().then(() => ctl(line));
 }
 
 test.each([
@@ -64,7 +73,7 @@ test('an estimate, an import, a restore, a move and a failover', async () => {
   await using source = await startServer({ port: 0, dir });
   await using cluster = await startCluster({ serverSettings: SETTINGS, configs: 1 });
   await (await fill(source.url)).command('SAVE');
-  const ctl = ctlOf(`127.0.0.1:${cluster.node('config leader').port}`);
+  const ctl = settledCtlOf(cluster);
   const json = async (line: string) => JSON.parse((await ctl(`${line} --json`)).split('\n')[0].replace(/^0 /, ''));
   const { findings } = await json(`import ${source.url} --check`);
   expect(findings).toContainEqual(expect.objectContaining({ subject: 'memory', level: 'ok' }));
@@ -100,7 +109,7 @@ test('a target that does not compress refuses such data, until the remedy is fol
     configs: 1,
   });
   await (await fill(source.url)).command('SAVE');
-  const ctl = ctlOf(`127.0.0.1:${cluster.node('config leader').port}`);
+  const ctl = settledCtlOf(cluster);
   const client = await connect(cluster.url);
   const restore = `restore ${join(dir, 'dump.rdb')} --flush`;
   const remedy = 'settings set value-compression yes';
