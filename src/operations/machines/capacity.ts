@@ -58,6 +58,9 @@ export function whyShapeFails(layout: Layout, shape: Shape): string | null {
   if (groups === layout.groups && replicas <= layout.replicas && replicas < count) return null;
   if (replicas >= count) return `${replicas} replicas need ${replicas + 1} machines, and the cluster has ${count}`;
   const bytes = capacityOf(layout, shape);
+  const hasSurplus = groupsOf(layout).some((group) => membersOf(layout.members, group).length > layout.replicas + 1);
+  if (bytes === 0 && hasSurplus)
+    return 'a data node is moving to another machine, and takes room on both. Repeat this when the data nodes have moved';
   if (bytes === 0)
     return `the machines have no room for ${groups * (replicas + 1)} data nodes of at least ${bytesText(NODE_BYTES_MIN)}. Choose fewer groups, add a machine, or raise --memory-limit`;
   const keptBytes = sum([...layout.sizes.keys()], (group) => keptBytesOf(layout, group));

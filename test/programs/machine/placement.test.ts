@@ -212,6 +212,13 @@ test('idle memory is named with the shape that uses it, and a shape that does no
   expect(whyShapeFails({ ...five, sizes }, { groups: 5, replicas: 2 })).toBeNull();
 });
 
+test('a shape that lacks room only while a member moves is not refused for good', () => {
+  const hosts = 'abcde'.split('').map((host) => hostOf(host, { dataBytes: 896 * MIB }));
+  const moving = layoutOf('abcde', ['abcd', 'abc', 'abc'], { hosts });
+  expect(whyShapeFails(moving, { groups: 5, replicas: 2 })).toContain('Repeat this when');
+  expect(whyShapeFails(settle(moving), { groups: 5, replicas: 2 })).toBeNull();
+});
+
 test('a machine that is too small even for empty nodes is to be drained', () => {
   const layout = layoutOf('abc', ['abc', 'bca'], { sizes: sizesOf(2, 2) });
   expect(orLighten(layout, hostOf('a', { dataBytes: GIB }))).toContain('move-may-evict');
