@@ -151,6 +151,12 @@ export async function completeInfo(context: RestoreContext): Promise<string> {
   const info = String(await ask(context, 'INFO'));
   const missing = infoField(info, 'slotcache_missing_groups');
   if (missing !== null) throw new CacheError('TIMEOUT', `these groups do not answer: ${missing}`);
+  // A gateway hides this section from a tenant. It would also put the tenant's prefix in front of each restored key.
+  if (context.control !== null && !info.includes('# Keyspace'))
+    throw new Problem(
+      'refused',
+      "the proxy's keyPrefix would rename the restored keys. Name another proxy with --proxy, or let keyPrefix return null for the user default",
+    );
   return info;
 }
 

@@ -151,7 +151,7 @@ export class Exchange implements ChainEnd, Request {
     this.user = user;
     this.caller = { client, database, inTransaction, protocol: reply.protocol, user: decodeUtf8(user.name) };
     this.sinceMs = node.beginTurn();
-    const chain = new Chain(node.middleware ?? [], this.caller, this);
+    const chain = new Chain(session.skipsMiddleware ? [] : (node.middleware ?? []), this.caller, this);
     inCleanContext(() => chain.run(0, message)).then(
       (value) => this.finish(value),
       (error: unknown) => this.fail(error),

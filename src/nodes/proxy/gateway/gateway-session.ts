@@ -80,6 +80,11 @@ export class GatewaySession extends RelaySession {
     return this.sideSession;
   }
 
+  /** The admin user is the cluster's own tool. It restores and inspects keys as they are stored, so nothing may change them. */
+  get skipsMiddleware(): boolean {
+    return this.user === this.node.users.adminUser;
+  }
+
   /** Whether further commands must stay in the parser. Its limits change with a login. */
   get isCrowded(): boolean {
     const hasRoom = this.looksAhead && this.waiting.length < 2 * RUNNING_MAX && this.heldBytes < RUNNING_BYTES_MAX;
@@ -98,7 +103,7 @@ export class GatewaySession extends RelaySession {
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   protected override accept(command: ReceivedCommand): void {
-    if (this.shortcut !== null && this.isIdle && this.shortcut.prepare(command))
+    if (this.shortcut !== null && this.isIdle && !this.skipsMiddleware && this.shortcut.prepare(command))
       return this.performAtOnce(this.shortcut);
     // The command counts when it is passed on.
     this.flow.commands--;

@@ -1,13 +1,17 @@
 /**
  * A gateway before config servers, with the clients of applications.
  */
+import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { expect, test } from 'vitest';
 import { connect, keyPrefix, rateLimit, readThrough, realWorld, startGateway } from 'slotcache';
 import { startCluster } from 'slotcache/testing';
 import { Random } from '../../../../src/base';
+import { makeFolder } from '../../../harness/folder';
 import { sleep, until } from '../../../harness/until';
+import { ctlOf } from '../../mirror/stage';
 
 test('tenants get no error from a failover or a move, and the clients of other proxies are not sent here', async () => {
   await using cluster = await startCluster({ groups: 2, replicas: 1 });
@@ -62,4 +66,30 @@ test('a new user can log in at once, also at a gateway that first meets a config
     await using gateway = await startGateway({ configServers }, realWorld({ random: new Random(1) }));
     await logIn(gateway);
   }
+});
+
+test.each([true, false])('a restore never renames the keys of tenants (transparent: %s)', async (transparent) => {
+  await using cluster = await startCluster({ groups: 1, replicas: 0, configs: 1 });
+  const ctl = ctlOf(`127.0.0.1:${cluster.node('config leader').port}`);
+  const folder = makeFolder();
+  const [dump, passwordFile] = ['dump', 'password'].map((name) => join(folder, name));
+  writeFileSync(passwordFile, 'admin');
+  const options = {
+    configServers: [cluster.node('config leader')],
+    use: [keyPrefix(({ user }) => `{${user}}:`, { transparent })],
+  };
+  await using open = await startGateway(options);
+  await using guarded = await startGateway({ ...options, settings: { 'admin-user': true, requirepass: 'admin' } });
+  const plain = await connect(cluster.url);
+  await plain.command('SET', '{ada}:kept', 1);
+  expect(await ctl(`dump ${dump}`)).toMatch(/^0 /);
+  await plain.command('RENAME', '{ada}:kept', '{ada}:later');
+  const restoreAt = ({ port }: { port: number }) => `restore ${dump} --flush --proxy 127.0.0.1:${port}`;
+
+  expect(await ctl(restoreAt(open))).toMatch(/^1 .*keyPrefix would rename/);
+  expect(await plain.command('KEYS', '*')).toEqual(['{ada}:later']);
+  expect(await ctl(`${restoreAt(guarded)} --proxy-password-file ${passwordFile}`)).toMatch(/^0 /);
+  expect(await plain.command('KEYS', '*')).toEqual(['{ada}:kept']);
+  const admin = await connect(`redis://slotcache-admin:admin@127.0.0.1:${guarded.port}`);
+  expect(await admin.command('GET', '{ada}:kept')).toBe('1');
 });
