@@ -74,11 +74,13 @@ async function withDaemon(binary, args, use) {
     await use();
   } finally {
     child.kill('SIGTERM');
-    assert.equal((await ended)[0], 0, 'exit code after SIGTERM');
+    await ended;
   }
+  assert.equal(child.exitCode, 0, `exit code of ${binary} after SIGTERM`);
 }
 
-const base = 20000 + Math.floor(Math.random() * 20000);
+// These ports, and the port for peers that is 10,000 higher, lie below those of the tests and of outgoing connections.
+const base = 1100 + Math.floor(Math.random() * 800);
 const [server, config, proxy] = [base, base + 1, base + 2].map(String);
 for (const binary of Object.keys(manifest.bin)) {
   await check(`${binary} --version`, () => {
