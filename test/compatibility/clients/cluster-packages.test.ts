@@ -33,7 +33,7 @@ test.each(['{bull}', 'bull'])('BullMQ with the prefix %s', async (prefix) => {
   const options = { connection: (await start()).ioredis(), prefix };
   const [queue, events, worker] = [
     new Queue('q', options),
-    new QueueEvents('q', options),
+    new QueueEvents('q', { ...options, lastEventId: '0-0' }),
     new Worker('q', async ({ data }) => 2 * data.n, options),
   ];
   await events.waitUntilReady();

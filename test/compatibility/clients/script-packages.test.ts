@@ -58,7 +58,7 @@ describe.each(targets)('$name', (target) => {
 
     test('priorities, delays, retries, progress and events', async () => {
       const queue = newQueue();
-      const events = closedLater(new QueueEvents('q', { connection }));
+      const events = closedLater(new QueueEvents('q', { connection, lastEventId: '0-0' }));
       await queue.add('low', {}, { priority: 9 });
       await queue.add('high', {}, { priority: 1, attempts: 2 });
       const last = await queue.add('late', { text: 'é€' }, { delay: 50, priority: 10, attempts: 2, backoff: 10 });

@@ -89,7 +89,9 @@ test('two tenants run BullMQ with the same names in a cluster of two groups', as
   const { as, gateway } = await open({ configServers: [cluster.node('config leader')], use: [byUser('{$}:')] });
   const run = async (username: string) => {
     const options = { connection: { host: gateway.host, port: gateway.port, username, password: 'x' } };
-    const [queue, events] = [new Queue('mail', options), new QueueEvents('mail', options)];
+    const queue = new Queue('mail', options);
+    // By default, BullMQ misses the end of a job that is done before its first XREAD arrives.
+    const events = new QueueEvents('mail', { ...options, lastEventId: '0-0' });
     const worker = new Worker('mail', async ({ data, id }) => `${username} ${String(data)} ${id}`, options);
     await events.waitUntilReady();
     const result: unknown = await (await queue.add('job', username, { delay: 10 })).waitUntilFinished(events);
