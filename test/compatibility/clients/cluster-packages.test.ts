@@ -11,6 +11,7 @@ import { createCluster } from 'redis5';
 import { Server } from 'socket.io';
 import { expect, onTestFinished, test } from 'vitest';
 import { startPeers, startProxy, viewOver } from '../../nodes/proxy/over-tcp';
+import { untilListening } from '../../harness/bullmq';
 
 async function start() {
   const view = viewOver([await startPeers(1), await startPeers(1)]).with({ rules: ['bull:*:'] });
@@ -33,10 +34,10 @@ test.each(['{bull}', 'bull'])('BullMQ with the prefix %s', async (prefix) => {
   const options = { connection: (await start()).ioredis(), prefix };
   const [queue, events, worker] = [
     new Queue('q', options),
-    new QueueEvents('q', { ...options, lastEventId: '0-0' }),
+    new QueueEvents('q', options),
     new Worker('q', async ({ data }) => 2 * data.n, options),
   ];
-  await events.waitUntilReady();
+  await untilListening(queue, events);
   expect(await (await queue.add('a', { n: 21 }, { delay: 100 })).waitUntilFinished(events)).toBe(42);
   for (const each of [worker, events, queue]) await each.close();
 });

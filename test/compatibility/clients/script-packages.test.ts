@@ -17,6 +17,7 @@ import { Redis } from 'ioredis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import { MultiSemaphore, Mutex, Semaphore } from 'redis-semaphore';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { untilListening } from '../../harness/bullmq';
 import { targets, type RunningTarget } from './targets';
 
 const require = createRequire(import.meta.url);
@@ -58,7 +59,8 @@ describe.each(targets)('$name', (target) => {
 
     test('priorities, delays, retries, progress and events', async () => {
       const queue = newQueue();
-      const events = closedLater(new QueueEvents('q', { connection, lastEventId: '0-0' }));
+      const events = closedLater(new QueueEvents('q', { connection }));
+      await untilListening(queue, events);
       await queue.add('low', {}, { priority: 9 });
       await queue.add('high', {}, { priority: 1, attempts: 2 });
       const last = await queue.add('late', { text: 'é€' }, { delay: 50, priority: 10, attempts: 2, backoff: 10 });

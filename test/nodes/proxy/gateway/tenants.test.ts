@@ -11,6 +11,7 @@ import type { GatewayOptions } from 'slotcache/proxy';
 import { startCluster, startServer } from 'slotcache/testing';
 import { Random } from '../../../../src/base';
 import { randomSentence } from '../../../fuzz/sentences';
+import { untilListening } from '../../../harness/bullmq';
 import { RedisProcess } from '../../../harness/redis';
 import { TextClient } from '../../../net/text-client';
 import { rounds } from '../../../rounds';
@@ -90,10 +91,9 @@ test('two tenants run BullMQ with the same names in a cluster of two groups', as
   const run = async (username: string) => {
     const options = { connection: { host: gateway.host, port: gateway.port, username, password: 'x' } };
     const queue = new Queue('mail', options);
-    // By default, BullMQ misses the end of a job that is done before its first XREAD arrives.
-    const events = new QueueEvents('mail', { ...options, lastEventId: '0-0' });
+    const events = new QueueEvents('mail', options);
     const worker = new Worker('mail', async ({ data, id }) => `${username} ${String(data)} ${id}`, options);
-    await events.waitUntilReady();
+    await untilListening(queue, events);
     const result: unknown = await (await queue.add('job', username, { delay: 10 })).waitUntilFinished(events);
     await Promise.all([worker, queue, events].map((each) => each.close()));
     return result;
