@@ -30,7 +30,7 @@ import { benchModules } from './modules';
 import { benchMoves } from './moves';
 import { unmetNeeds } from './needs';
 import { Pages } from './pages';
-import { TABLES_PAGE } from './pages/sections';
+import { type Section, TABLES_PAGE } from './pages/sections';
 import { HEADLINE_BENCHES } from './pages/summary';
 import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
@@ -51,7 +51,7 @@ import { benchZone } from './size/lost-zone';
 import { benchMachines } from './size/machines';
 import { benchHuge } from './size/one-node';
 import { benchSnapshot } from './snapshot';
-import { type Options, renderReport, type Report } from './table';
+import { machine, type Options, renderReport, type Report } from './table';
 import { benchTestKit } from './test-kit';
 import { benchTurns } from './turns';
 import { benchUnusual } from './unusual';
@@ -226,9 +226,10 @@ async function main(): Promise<void> {
   if (writes && (values.quick || values.calibrate || values.only || asked.includes('builds')))
     throw new BenchError('the pages take only full measurements: leave out --quick, --calibrate, --only and builds');
   const pages = new Pages('.');
-  const runId = pages.runId();
+  const buildId = pages.buildId();
+  const isCurrent = (section: Section): boolean => section.buildId === buildId && section.text.includes(machine());
   const isDue = (name: string): boolean =>
-    !values.renew || !pages.measurements().sections.some((each) => each.name === name && each.runId === runId);
+    !values.renew || !pages.measurements().sections.some((each) => each.name === name && isCurrent(each));
   const due = asked.filter(isDue);
   const possible = writes || values['dry-run'] ? due.filter(checkNeeds) : due;
   console.error(`To measure: ${possible.join(', ') || 'nothing'}.`);
@@ -238,7 +239,7 @@ async function main(): Promise<void> {
     try {
       const report = await QUESTIONS.get(name)!(values);
       process.stdout.write(`${renderReport(report)}\n`);
-      if (writes) pages.write(report, runId);
+      if (writes) pages.write(report, buildId);
     } catch (error) {
       printError(error);
       // Its remaining processes would disturb the next bench, and keep this process alive.

@@ -1,14 +1,14 @@
 /**
  * Writes measurements into the documentation, and derives everything that repeats one of them.
  *
- * Each report is written as soon as its bench has ended, with the id of its run. So the page of tables is also the
+ * Each report is written as soon as its bench has ended, with the id of its build. So the page of tables is also the
  * state from which an interrupted run continues.
  */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { realFiles, replaceFile } from '../../src/base';
-import { machine, type Report } from '../table';
+import type { Report } from '../table';
 import { pipelinesChart, workloadsChart } from './charts';
 import { losses } from './losses';
 import { Measurements, TABLES_PAGE, withReport, withSection } from './sections';
@@ -16,16 +16,16 @@ import { headlines, highlights, origin } from './summary';
 
 const SUMMARY_PAGE = 'docs/reference/benchmarks.md';
 const README_LINK = `[The benchmarks](${SUMMARY_PAGE}) have charts, the method and the cases in which slotcache loses.`;
-/** The folders that make the product. A change of a bench, a test or a page does not begin a new run. */
+/** The folders that make the product. A change of a bench, a test or a page does not make a new build. */
 const PRODUCT = ['bin', 'console', 'native', 'src'];
 
 /** The documentation of the checkout in `root`. */
 export class Pages {
   constructor(private readonly root: string) {}
 
-  /** A digest of the product's source, the version of Node and the type of machine. */
-  runId(): string {
-    const hash = createHash('sha256').update(machine() + process.version);
+  /** A digest of the product's source and the version of Node. */
+  buildId(): string {
+    const hash = createHash('sha256').update(process.version);
     for (const folder of PRODUCT) {
       for (const name of readdirSync(join(this.root, folder), { recursive: true, encoding: 'utf8' }).sort()) {
         const path = join(this.root, folder, name);
@@ -54,8 +54,8 @@ export class Pages {
   }
 
   /** @throws BenchError, and changes nothing, if the report lacks a figure that another page needs */
-  write(report: Report, runId: string): void {
-    for (const [path, text] of this.derived(withReport(this.read(TABLES_PAGE), report, runId)))
+  write(report: Report, buildId: string): void {
+    for (const [path, text] of this.derived(withReport(this.read(TABLES_PAGE), report, buildId)))
       replaceFile(realFiles, join(this.root, path), text);
   }
 

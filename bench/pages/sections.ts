@@ -21,7 +21,7 @@ export function withSection(page: string, name: string, text: string): string {
 }
 
 /** Puts a report into the page of tables, without its targets. @throws BenchError if a program was missing */
-export function withReport(page: string, report: Report, runId: string): string {
+export function withReport(page: string, report: Report, buildId: string): string {
   if (report.method.some((line) => line.includes('(missing)')))
     throw new BenchError(`${report.name}: a program was missing, so the old table stays`);
   const text = renderReport({
@@ -29,7 +29,7 @@ export function withReport(page: string, report: Report, runId: string): string 
     ...withoutTargets(report),
     details: (report.details ?? []).map(withoutTargets),
   });
-  return withSection(page, report.name, `${text}\n<!-- run ${runId} -->`);
+  return withSection(page, report.name, `${text}\n<!-- build ${buildId} -->`);
 }
 
 /** Removes the three columns that `judge` fills. */
@@ -46,8 +46,8 @@ export interface Section {
   readonly heading: string;
   readonly date: string;
   readonly processors: string;
-  /** Identifies the build and the type of machine; null if they were not recorded. */
-  readonly runId: string | null;
+  /** Identifies the source and the version of Node; null if they were not recorded. */
+  readonly buildId: string | null;
   readonly text: string;
   readonly tables: readonly Table[];
 }
@@ -64,7 +64,7 @@ export class Measurements {
         heading: [...page.slice(0, index).matchAll(/^## (.*)$/gm)].at(-1)![1],
         date: origin[1],
         processors: origin[2].replace(/\((R|TM)\)| Processor| @.*/g, ''),
-        runId: /<!-- run (\w+) -->/.exec(text)?.[1] ?? null,
+        buildId: /<!-- build (\w+) -->/.exec(text)?.[1] ?? null,
         text,
         tables: (text.match(/(^\|.*\n)+/gm) ?? []).map(parseTable),
       };

@@ -1,10 +1,7 @@
 /** The headline figures, and the sentences that say with what, when and where they were measured. */
-import { groupBy } from '../../src/base';
 import { figure, renderTable, spanOf } from '../table';
 import type { Measurements, Section } from './sections';
 
-/** If more benches than this lie outside the main run, they are not listed. */
-const EXCEPTIONS_MAX = 3;
 const LIST = new Intl.ListFormat('en-GB');
 
 /** The benches from which the headline figures are taken. */
@@ -114,20 +111,11 @@ export function highlights(measured: Measurements): string {
   return `${renderTable({ columns: ['Less is better', 'slotcache', 'Compared with'], rows }, 'left')}\n`;
 }
 
-/** Says whether all figures are from one run. */
+/** Says whether all figures are from one build, and when and where they were measured. */
 export function origin({ sections }: Pick<Measurements, 'sections'>): string {
-  const runs = [...groupBy(sections, ({ runId }) => runId ?? undefined).values()];
-  const main = runs.sort((a, b) => b.length - a.length).at(0) ?? [];
-  const others = sections.filter((section) => !main.includes(section));
-  if (others.length === 0) return `All figures are from one run of one build ${whenAndWhere(main)}.`;
-  if (others.length <= EXCEPTIONS_MAX) {
-    const names = LIST.format(others.map(({ name }) => `\`${name}\``));
-    const difference = whenAndWhere(others) === whenAndWhere(main) ? '(another build)' : whenAndWhere(others);
-    return `The figures are from one run of one build ${whenAndWhere(main)}, except those of the ${others.length > 1 ? 'benchmarks' : 'benchmark'} ${names} ${difference}.`;
-  }
-  const differs = (key: 'date' | 'processors'): boolean => sections.some((each) => each[key] !== sections[0][key]);
-  const several = ['runs', ...(differs('date') ? ['dates'] : []), ...(differs('processors') ? ['machines'] : [])];
-  return `The figures are from several ${LIST.format(several)}, and not from one build ${whenAndWhere(sections)}.`;
+  const [{ buildId }] = sections;
+  const isOneBuild = buildId !== null && sections.every((each) => each.buildId === buildId);
+  return `${isOneBuild ? 'All figures are from one build' : 'The figures are from several builds'} ${whenAndWhere(sections)}.`;
 }
 
 function whenAndWhere(sections: readonly Section[]): string {

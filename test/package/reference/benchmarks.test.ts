@@ -43,7 +43,7 @@ test('a report reaches all pages without its targets, and an incomplete one reac
   expect(() => pages.write(reportOf('platform', [], 'Redis (missing)'), 'second')).toThrow('was missing');
   expect(read('docs/reference/benchmarks.md')).toContain('4,321 ms on the platform');
   expect(pages.measurements().section('platform')).toMatchObject({
-    runId: 'first',
+    buildId: 'first',
     tables: [{ columns: ['case', 'result'], rows: [['master killed', '4,321']] }],
   });
 });
@@ -59,25 +59,25 @@ test('a loss is listed only while it is one', () => {
 test('a run continues until the source changes', () => {
   const { root, pages } = copyOfPages();
   for (const folder of ['bin', 'console', 'native', 'src']) mkdirSync(join(root, folder));
-  const runId = pages.runId();
-  pages.write(reportOf('restore', []), runId);
-  expect(pages.runId()).toBe(runId);
+  const buildId = pages.buildId();
+  pages.write(reportOf('restore', []), buildId);
+  expect(pages.buildId()).toBe(buildId);
   writeFileSync(join(root, 'src/new'), '');
-  expect(pages.runId()).not.toBe(runId);
+  expect(pages.buildId()).not.toBe(buildId);
 });
 
-test('the pages claim one run only if there was one', () => {
+test('the pages claim one build only if there was one', () => {
   let page = readFileSync(join(ROOT, TABLES_PAGE), 'utf8');
-  const after = (names: string[], runId: string, line?: string): string => {
-    for (const name of names) page = withReport(page, reportOf(name, [], line), runId);
+  const after = (names: string[], buildId: string, line?: string): string => {
+    for (const name of names) page = withReport(page, reportOf(name, [], line), buildId);
     return origin(new Measurements(page));
   };
   const all = committed.measurements().sections.map(({ name }) => name);
-  expect(after(all, 'first')).toBe('All figures are from one run of one build (2030-01-02; 4 cores of Chip).');
-  expect(after(['modules'], 'second')).toContain('except those of the benchmark `modules` (another build).');
-  expect(after(all.slice(0, 9), 'third', '2030-02-03, 2 × Other.')).toContain(
-    'several runs, dates and machines, and not from one build (2030-01-02 to 2030-02-03;',
+  expect(after(all, 'first')).toBe('All figures are from one build (2030-01-02; 4 cores of Chip).');
+  expect(after(['modules'], 'first', '2030-02-03, 2 × Other.')).toBe(
+    'All figures are from one build (2030-01-02 to 2030-02-03; 4 cores of Chip and 2 cores of Other).',
   );
+  expect(after(['modules'], 'second')).toBe('The figures are from several builds (2030-01-02; 4 cores of Chip).');
 });
 
 test('the figures of the drill `control` become rows', async () => {
