@@ -42,6 +42,7 @@ export {
   realTimers,
   realWorld,
   silentLog,
+  warnAuthor,
   type Clock,
   type Log,
   type LogLevel,

@@ -115,6 +115,12 @@ export const realFiles: Files = new RealFiles({
 
 export const silentLog: Log = () => {};
 
+/** For a warning that the author of a program must see. If the program has given no log, it is a warning of the process. */
+export function warnAuthor(log: Log, message: string): void {
+  if (log === silentLog) process.emitWarning(message, 'SlotcacheWarning');
+  else log('warning', message);
+}
+
 /**
  * Returns the clock, timers, random numbers and files of this machine. `overrides` replaces some of them. Nodes log
  * nothing unless you pass a log, such as `{ log: (level, message) => console.log(message) }`.

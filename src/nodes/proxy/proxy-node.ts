@@ -9,7 +9,7 @@
  * commands/ has the handlers for all that is not simply forwarded.
  */
 import { AccessControl, Users } from '../../parts/acl';
-import { CacheError, Output, ProcessGauge, Settings, type World } from '../../base';
+import { CacheError, Output, ProcessGauge, Settings, warnAuthor, type World } from '../../base';
 import { commands, type CommandSpec } from '../../commands';
 import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import {
@@ -62,6 +62,7 @@ import { Route } from './routing/route';
 import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
 import { AbandonedConnections } from './servers/abandoned';
 import type { Backend } from './servers/backend';
+import { SCRIPTS_TRUSTED } from './servers/caller';
 import { Backends } from './servers/backends';
 import { Delays } from './servers/delays';
 import { Lanes } from './servers/lanes';
@@ -237,6 +238,7 @@ export class ProxyNode extends DeprecatedProxyNode {
         'BAD_SETTING',
         "only cache-proxy reads 'middleware'; a program passes `use` to startGateway",
       );
+    if (values['trust-scripts'] && this.middleware?.length) warnAuthor(this.world.log, SCRIPTS_TRUSTED);
     if (this.workers.channel !== null) await this.workers.channel.join(this);
     const view = staticView(values['group'], values['zone'], values['slot-rules']);
     if (values['database-mode'].length > 0) await this.fixedModes.start(view, values['database-mode']);

@@ -65,8 +65,11 @@ export async function drillHealth(programs: string, name: string, options: Healt
   return { figures, failures: failures.length === 0 ? [] : [`see ${folder.path}`, ...failures] };
 }
 
-function textsOf({ problems }: StatusReply): string[] {
-  return problems!.map((each) => `${each.severity} ${each.role} ${each.health}: ${each.problem} ${each.remedy}`);
+function textsOf({ notes = [], problems, verdict }: StatusReply): string[] {
+  return [
+    ...problems!.map((each) => `${each.severity} ${each.role} ${each.health}: ${each.problem} ${each.remedy}`),
+    ...notes.filter((note) => note.includes('keeps refusing')).map((note) => `${verdict} ${note}`),
+  ];
 }
 
 async function playMistakes(cluster: SecureCluster, options: HealthOptions, failures: string[]): Promise<string> {

@@ -188,7 +188,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     },
   },
   'an application has a wrong password': {
-    finding: /^warning proxy login-refused: .*ACL LOG/,
+    finding: /^healthy proxy \S+ It keeps refusing .*ACL LOG/,
     async make({ cluster, proxy }) {
       const client = await cluster.connect(proxy);
       const trying = setInterval(() => void client.command('AUTH', 'wrong').catch(() => undefined), 500).unref();

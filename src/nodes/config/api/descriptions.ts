@@ -5,7 +5,7 @@
  * durations in `ms`. Unknown values are '' or null.
  */
 import { clusterCan, type Group } from '../../../slots';
-import { findingsOf, verdictOf } from '../health/findings';
+import { findingsOf, problemsAndNotes, verdictOf } from '../health/findings';
 import { machineNotes } from '../health/machine-findings';
 import { overrideNotes } from '../health/wanted-findings';
 import { movesOf, weightOf } from '../moves/records';
@@ -118,8 +118,8 @@ export function describeConfigs(
 export function describeStatus(state: ConfigState, status: ClusterStatus): StatusReply {
   const { view } = state;
   const groupsIn = (each: Group['state']): number => view.groups.filter((group) => group.state === each).length;
-  const problems = findingsOf(state, status);
-  const notes = [...new Set([...machineNotes(state, status), ...overrideNotes(state, status)])];
+  const { notes: refusals, problems } = problemsAndNotes(findingsOf(state, status));
+  const notes = [...new Set([...refusals, ...machineNotes(state, status), ...overrideNotes(state, status)])];
   return {
     verdict: verdictOf(problems),
     'cluster-id': state.clusterId,

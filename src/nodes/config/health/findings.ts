@@ -39,6 +39,18 @@ export function findingsOf(state: ConfigState, status: ClusterStatus): Finding[]
   return withMachines(state, status, all).sort((a, b) => rankOf(a) - rankOf(b));
 }
 
+/**
+ * Anybody who reaches a port can cause a refused login, so that must not change the verdict. It is a problem only beside
+ * others, which it may explain. Alone it is a note. The metrics always have it, for the alerts.
+ */
+export function problemsAndNotes(findings: Finding[]): { problems: Finding[]; notes: string[] } {
+  if (findings.some(({ health }) => health !== 'login-refused')) return { problems: findings, notes: [] };
+  return {
+    problems: [],
+    notes: findings.map(({ id, problem, remedy, role }) => `${role} ${id}: ${problem} ${remedy}`),
+  };
+}
+
 export function verdictOf(findings: readonly Finding[]): Verdict {
   if (findings.length === 0) return 'healthy';
   return findings.some(({ severity }) => severity === 'critical') ? 'failing' : 'degraded';

@@ -40,7 +40,8 @@ export interface Limits {
 }
 
 const NO_RULES: Limits = { rules: '', tenant: null };
-const CHANGEABLE = ['name', 'args', 'keys', 'scriptRules'];
+/** If a change of these were ignored like that of any other field, the command would reach other data than its author means. */
+const FIXED = ['database', 'user'] as const;
 
 const parser = new CommandParser(NO_LIMITS);
 const positions = new KeyPositions();
@@ -113,8 +114,8 @@ export class Message {
   changed(command: Command, change: CommandChange | readonly CommandArgument[]): Message {
     if (Array.isArray(change)) return Message.of(change as CommandArgument[], this.limits);
     if (typeof change !== 'object') throw new TypeError('next() takes a command, or an array of words');
-    for (const [field, value] of Object.entries(change))
-      if (!CHANGEABLE.includes(field) && value !== command[field as keyof Command])
+    for (const field of FIXED)
+      if (((change as Partial<Command>)[field] ?? command[field]) !== command[field])
         throw new TypeError(
           `next() cannot change \`${field}\`${field === 'user' ? '; the option `login` decides that' : ''}`,
         );

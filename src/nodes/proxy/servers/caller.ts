@@ -12,6 +12,8 @@ import type { Greeting, Link } from './link';
 
 export const SCRIPTS_DENIED =
   "NOPERM a script could bypass the rules of this user at this server; with 'trust-scripts yes' cache-proxy checks only its declared keys";
+export const SCRIPTS_TRUSTED =
+  "With 'trust-scripts yes', Redis and Valkey run the scripts of tenants, and a script can reach the keys of any other tenant. Only its declared keys are confined";
 
 /** Each change of a user replaces the list of its selectors. */
 const lines = new WeakMap<User['selectors'], string>();

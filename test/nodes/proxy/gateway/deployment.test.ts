@@ -1,7 +1,7 @@
 /**
  * A gateway starts, connects and stops as other servers in Node do.
  */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, startGateway, startServer } from 'slotcache';
 import { makeFolder } from '../../../harness/folder';
 import { freePort } from '../../../harness/ports';
@@ -54,13 +54,27 @@ test('rediss:// checks the name, and clients learn why a server cannot be used',
   expect(secure.url).toMatch(/^rediss:/);
 });
 
-test('each setting works, or is refused by its name', async () => {
-  const { gateway, server } = await gatewayWith([], { user: ['ada on >a +@all', 'bob on >b +@all'] });
+test('a list in a setting is several lines', async () => {
+  const { gateway } = await gatewayWith([], { user: ['ada on >a +@all', 'bob on >b +@all'] });
   expect(await (await connect(`redis://bob:b@127.0.0.1:${gateway.port}`)).command('ACL', 'USERS')).toEqual([
     'ada',
     'bob',
     'default',
   ]);
-  for (const [name, value] of Object.entries({ 'metrics-port': 9121, logfile: 'a.log', workers: 2 }))
-    await expect(startGateway({ servers: [server.url], settings: { [name]: value } })).rejects.toThrow(`'${name}'`);
+});
+
+test('a gateway serves with the settings of a process, and warns once of each, and of trusted scripts', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+  const idle = {
+    loglevel: 'debug',
+    'metrics-port': 9121,
+    logfile: 'a.log',
+    'memory-limit': '1gb',
+    workers: 2,
+  } as const;
+  const { client } = await gatewayWith([(_, next) => next()], { ...idle, 'trust-scripts': true });
+  expect(await client.command('SET', 'a', 1)).toBe('OK');
+  const named = warn.mock.calls.map(([message]) => /'([\w-]+)/.exec(String(message))![1]);
+  expect(named.sort()).toEqual([...Object.keys(idle), 'trust-scripts'].sort());
 });

@@ -177,12 +177,15 @@ test('each command begins in a clean async context, and next() refuses what it c
     inherited.add(storage.getStore());
     storage.enterWith(command.name);
     const changed = { ...command, user: 'ada' };
-    return storage.run(command.user, () => next(command.name === 'DEL' ? changed : { ...command }));
+    const marked = { ...command, startedAt: 1, ...(command.name === 'GET' && { database: 1 }) };
+    return storage.run(command.user, () => next(command.name === 'DEL' ? changed : marked));
   };
   const { client } = await gatewayWith([tracing, async (_, next) => Promise.resolve().then(() => next())]);
   await client.pipeline(Array.from({ length: 500 }, (_, i) => ['INCR', i % 7]));
   expect(inherited).toEqual(new Set([undefined]));
   await expect(client.command('DEL', 'a')).rejects.toThrow('next() cannot change `user`');
+  await expect(client.command('GET', 'a')).rejects.toThrow('next() cannot change `database`');
+  expect(await client.command('INCR', 'a')).toBe(1);
 });
 
 test('the login hook decides who a client is, sees failures, and RESET ends its effect', async () => {
