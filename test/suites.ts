@@ -34,6 +34,7 @@ export const isSlow = matching(
 const MEDIUM: Readonly<Record<string, string>> = {
   base: 'glob real-files wide-bytes',
   cache: 'local open-cache',
+  'cluster/common': 'stored-settings',
   'cluster/forming': 'forming new-address reshaping',
   'cluster/moves': 'full-cache script-keys',
   compatibility: 'redis-8-setups',

@@ -223,9 +223,10 @@ export class DataNode extends DeprecatedDataNode {
       this.memory.account.open(this.settings.values['memory-limit']);
       this.settings.onChange('memory-limit', (bytes) => this.memory.account.open(bytes));
       this.users.loadAtStart();
+      this.persistence.beginLoading();
+      this.controlPlane?.storedSettings.restore();
       this.persistence.lockDirectoryAtStart();
       this.controlPlane?.readFiles();
-      this.persistence.beginLoading();
       await this.serverSockets.open(this.settings);
       this.emit('listening');
       await this.persistence.start();

@@ -125,7 +125,7 @@ function* unmet({ machines }: ConfigState, subject: Subject, fault?: SettingFaul
   const host = hostOf(subject.id);
   const restart = machines?.some((each) => each.host === host)
     ? `When 'cachectl machines ok-to-stop ${host}' agrees, run 'systemctl restart slotcache' on ${host}`
-    : 'Put the value into its flags or its file, and restart it';
+    : 'Restart it. If that does not help, put the value into its flags or its file';
   yield warning('restart-pending', `It takes the new ${name} only at a start.`, `${restart}. Or ${forget}.`);
 }
 

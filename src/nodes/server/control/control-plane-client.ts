@@ -35,6 +35,7 @@ import {
 } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import type { MasterAddress } from '../replication/replication';
+import { StoredSettings } from '../settings/stored-settings';
 import { CleanStop } from './clean-stop';
 import { DirectChanges } from './direct-changes';
 import { Grants } from './grants';
@@ -72,6 +73,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly cleanStop: CleanStop;
   readonly rollback: Rollback;
   readonly directChanges: DirectChanges;
+  /** @internal */ readonly storedSettings: StoredSettings;
   /** When the config servers last answered a renewal (monotonic ms); null before the first time. */
   answeredMs: number | null = null;
   /** The duty in the last answer. */
@@ -113,6 +115,7 @@ export class ControlPlaneClient implements ViewFollower {
 
   constructor(private readonly node: DataNode) {
     this.kept = new KeptSettings(node.settings);
+    this.storedSettings = new StoredSettings(node);
     this.guard = new LeaseGuard(node);
     this.writeFreeze = new WriteFreeze(node, this.guard);
     this.identity = new Identity(node);
@@ -163,6 +166,7 @@ export class ControlPlaneClient implements ViewFollower {
 
   stop(): void {
     this.cancelTick?.();
+    if (this.link !== null) this.storedSettings.store();
     this.rollback.stop();
     this.groupLease.close();
     this.guard.closeUnacknowledged();
@@ -237,6 +241,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.storeInMs = STORE_EVERY_MS;
     this.identity.store(this.newestView);
     this.grants.storeIfDue();
+    this.storedSettings.review();
   }
 
   // ── identity ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -353,6 +358,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (this.newestView === null) this.kept.apply(view.common.filter(({ kind }) => kind === 'setting'));
     const before = this.newestView?.group(this.group) ?? null;
     if (version > this.knownVersion()) this.newestView = view;
+    this.storedSettings.follow(this.newestView!);
     this.directChanges.review();
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);

@@ -12,7 +12,7 @@ import type { DataNode } from '../data-node';
 import { pathIn } from '../persistence/paths';
 
 const IDENTITY_FILE = 'slotcache-node.json';
-const VIEW_FILE = 'slotcache-view.json';
+export const VIEW_FILE = 'slotcache-view.json';
 const FORMAT = 1;
 const RETRY_MS = 5000;
 
