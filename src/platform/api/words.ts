@@ -63,6 +63,7 @@ export const CONTROL_WORDS = {
   'machines add': () => ['MACHINE', 'LIST'],
   'machines drain': () => ['MACHINE', 'LIST'],
   'machines remove': () => ['MACHINE', 'LIST'],
+  'machines keep': () => ['STATUS'],
   'machines recover': () => ['STATUS'],
   'nodes list': command('NODE LIST'),
   'nodes admit': command('NODE ADMIT'),

@@ -35,12 +35,16 @@ export interface MachineLogin extends Pick<ConfigLogin, 'backups'> {
   readonly machines?: Readonly<{ hosts: readonly string[]; cardPort: number; firstGroupPort: number; token: string }>;
   /** What the machine knows while the config servers do not answer. */
   readonly outage?: string;
+  /** The problem and its remedy while the cluster is split. */
+  readonly split?: string;
   readonly isRecovering?: true;
 }
 
 const FILE = 'cachectl.json';
 /** A file with this name asks the machine to recover the cluster. */
 export const RECOVERY_REQUEST = 'recover';
+/** A file with this name asks the machine to end a split in favour of its own side. */
+export const KEEP_REQUEST = 'keep';
 /** With this header, a request for a card is a command for the proxy of that machine instead. */
 export const RELAY_HEADER = 'proxy-command';
 export const USUAL_DIRECTORY = '/var/lib/slotcache';

@@ -15,13 +15,14 @@ import { holds } from '../../operations/machines/memory';
 import { without } from '../../operations/machines/placement';
 import { bytesText } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
-import { findMachineLogin, RECOVERY_REQUEST } from './machine-login';
+import { findMachineLogin, KEEP_REQUEST, RECOVERY_REQUEST } from './machine-login';
 import { textOf } from './present';
 import { change, progressOf, read, type Verb, type VerbContext, type VerbOptions } from './verb';
 
 const POLL_MS = 500;
 /** A round of a machine takes this long at most while the others are silent. */
 const TAKEN_MS_MAX = 60_000;
+const FOLLOWED_MS_MAX = 180_000;
 
 export const MACHINE_VERBS: readonly Verb[] = [
   read('machines list', '', 'what each machine runs, its memory, and whether it may stop', {
@@ -70,8 +71,12 @@ export const MACHINE_VERBS: readonly Verb[] = [
     },
   ),
   change('machines recover', '', 'on a surviving machine: continue the cluster without the lost majority', {
-    options: [['--force', 'the silent machines are off; writes that only they have are lost']],
+    options: [['--force', 'the silent machines are off, not just cut off; writes that only they have are lost']],
     steps: (context, _words, options) => recover(context, options),
+  }),
+  change('machines keep', '', 'on a machine of a split cluster: go on with its side, and let the other side join it', {
+    options: [['--force', 'writes that only the other side has leave the cluster; its machines set their data aside']],
+    steps: (context, _words, options) => keep(context, options),
   }),
 ];
 
@@ -157,7 +162,6 @@ async function untilEmpty(context: VerbContext, host: string): Promise<void> {
 
 async function recover(context: VerbContext, { force }: VerbOptions): Promise<void> {
   const directory = context.login?.directory ?? refuse("run this on a surviving machine of 'slotcache node'");
-  const path = join(directory, RECOVERY_REQUEST);
   const login = () => findMachineLogin(directory)!;
   if (login().isRecovering !== true) {
     const status = await context.control.read('STATUS').catch((error: unknown) => {
@@ -165,22 +169,49 @@ async function recover(context: VerbContext, { force }: VerbOptions): Promise<vo
     });
     if (status !== undefined && status.groups > 0) refuse("the config servers have a majority; see 'cachectl status'");
     if (force !== true)
-      refuse('writes that only the silent machines have would be lost. Make sure that they are off, and add --force');
-    writeFileSync(path, '');
+      refuse(
+        'writes that only the silent machines have would be lost. Make sure that they are off, and add --force. If they only cannot be reached from here, that splits the cluster',
+      );
+    await request(directory, RECOVERY_REQUEST);
   }
+  const sayProgress = progressOf(context);
+  while (login().isRecovering === true) {
+    sayProgress(`waiting: ${login().split ?? login().outage ?? 'the surviving data nodes do not serve yet'}`);
+    await sleep(realTimers, POLL_MS);
+  }
+  const { host } = login().application;
+  context.show({ host }, `recovered. New machines join with --peers ${host}; 'cachectl status' says what is missing`);
+}
+
+async function keep(context: VerbContext, { force }: VerbOptions): Promise<void> {
+  const directory = context.login?.directory ?? refuse("run this on a machine of 'slotcache node'");
+  const login = () => findMachineLogin(directory)!;
+  if (login().split === undefined) refuse("this machine sees no split; see 'cachectl status'");
+  await context.control.read('STATUS').catch((error: unknown) => {
+    if (!isRefusal(error, 'unreachable')) throw error;
+    refuse("this side has no majority. Start its machines, or run 'cachectl machines recover' here first");
+  });
+  if (force !== true) refuse('writes that only the other side has would leave the cluster; add --force');
+  await request(directory, KEEP_REQUEST);
+  for (let waitedMs = 0; login().split !== undefined; waitedMs += POLL_MS) {
+    if (waitedMs >= FOLLOWED_MS_MAX)
+      refuse('this side stays, but the other one has not joined yet. Read its logs, and upgrade it if it is older');
+    await sleep(realTimers, POLL_MS);
+  }
+  const { host } = login().application;
+  context.show({ host }, `the cluster goes on with the side of ${host}; 'cachectl status' names what is set aside`);
+}
+
+/** Resolves when the machine has taken the request. */
+async function request(directory: string, name: string): Promise<void> {
+  const path = join(directory, name);
+  writeFileSync(path, '');
   for (let waitedMs = 0; existsSync(path); waitedMs += POLL_MS) {
     await sleep(realTimers, POLL_MS);
     if (waitedMs < TAKEN_MS_MAX) continue;
     rmSync(path, { force: true });
     refuse("'slotcache node' does not run on this machine; start it, and repeat this");
   }
-  const sayProgress = progressOf(context);
-  while (login().isRecovering === true) {
-    sayProgress(`waiting: ${login().outage ?? 'the surviving data nodes do not serve yet'}`);
-    await sleep(realTimers, POLL_MS);
-  }
-  const { host } = login().application;
-  context.show({ host }, `recovered. New machines join with --peers ${host}; 'cachectl status' says what is missing`);
 }
 
 function refuse(message: string): never {

@@ -30,7 +30,9 @@ function admitNew(site: Site, cards: readonly Card[], missing: readonly NoCard[]
   const { host, key, options } = site;
   const { peers, port } = options;
   const member = cards
-    .filter(({ cluster }) => cluster !== '')
+    .filter(
+      ({ cluster, generation }) => cluster !== '' && !cards.some(({ overruled }) => overruled.includes(generation)),
+    )
     .sort((a, b) => b.generation - a.generation)
     .at(0);
   const objectionOf = (card: Card): string | null => {

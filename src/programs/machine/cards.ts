@@ -23,10 +23,13 @@ export interface Card extends Host {
   /** The id of the cluster; '' until the machine has seen that it has formed. */
   readonly cluster: string;
   readonly configs: readonly ConfigSeat[];
-  /** These three are those of its record. */
+  /** These four are those of its record. */
   readonly generation: number;
+  readonly overruled: readonly number[];
   readonly fitsWorkers: boolean;
   readonly crossCertificates: readonly string[];
+  /** Whether it refuses to follow a later generation. */
+  readonly holdsOut: boolean;
   /** The fingerprints of the keys that any of its daemons may use, and of those that all of them accept. */
   readonly uses: readonly string[];
   readonly accepts: readonly string[];
@@ -147,6 +150,8 @@ function parseCard(text: string): Card {
     cluster: fields.text('cluster'),
     configs: fields.items('configs').map((seat) => ({ host: seat.text('host'), id: seat.number('id') })),
     generation: fields.has('generation') ? fields.number('generation') : 0,
+    overruled: fields.has('overruled') ? fields.numbers('overruled') : [],
+    holdsOut: fields.any('holdsOut') === true,
     fitsWorkers: fields.any('fitsWorkers') === true,
     crossCertificates: fields.has('crossCertificates') ? fields.texts('crossCertificates') : [],
     dataBytes: fields.number('dataBytes'),

@@ -5,6 +5,7 @@
  */
 import { join } from 'node:path';
 import { MIB, replaceFile, sum, type World } from '../../base';
+import type { ConfigSeat } from '../../operations/machines/layout';
 import {
   loginDirectivesOf,
   PROXY_DEFAULTS,
@@ -20,7 +21,7 @@ import { lineText, type DaemonKind } from './settings';
 import type { Site } from './site';
 
 /** What all daemons of the machine must know. */
-type Common = MachineRecord & { readonly tls: NodeTls };
+type Common = MachineRecord & { readonly tls: NodeTls; readonly trusted: readonly ConfigSeat[] };
 type Directives = Readonly<Record<string, string | number>>;
 
 export interface DaemonFault {
@@ -226,11 +227,11 @@ export class Daemons {
     };
   }
 
-  private defaultsOf(kind: DaemonKind, { configs, fitsWorkers, peers, shape }: Common): Directives {
+  private defaultsOf(kind: DaemonKind, { configs, fitsWorkers, peers, shape, trusted }: Common): Directives {
     const { cores, host, options, plainPort, ports, proxyBytes, proxySocket, tlsPort } = this.site;
     const workers = Math.floor(Math.min(cores / CORES_PER_WORKER, proxyBytes / WORKER_BYTES_MIN));
     const known = this.isJoiner ? configs.map((seat) => `${seat.id}@${seat.host}`) : peers;
-    const follower = { 'config-servers': configs.map((seat) => `${seat.host}:${ports.config}`).join(' ') };
+    const follower = { 'config-servers': trusted.map((seat) => `${seat.host}:${ports.config}`).join(' ') };
     const clients = options['cluster-clients'] && { 'cluster-clients': 'yes' };
     switch (kind) {
       case 'config':

@@ -18,6 +18,7 @@ export function loginOf(
   site: Site,
   { configs, hosts = [], isRecovering, keys }: MachineRecord,
   outage: string,
+  split = '',
 ): MachineLogin {
   const { host, localAddress, options, plainPort, ports, proxySocket, tlsPort } = site;
   const password = internalPasswordOf(keys.used);
@@ -37,6 +38,7 @@ export function loginOf(
     machines: { hosts, cardPort: ports.card, firstGroupPort: ports.ofGroup(1), token: cardTokenOf(keys.used) },
     ...(options['backup-destination'] !== '' && { backups: destinationSettingsOf(options) }),
     ...(outage !== '' && { outage }),
+    ...(split !== '' && { split }),
     ...(isRecovering === true && { isRecovering }),
   };
 }

@@ -21,7 +21,7 @@ import { commandRulesOf } from '../../parts/acl';
 import { NOTHING_TO_REPORT, REPORT_EVERY_MS, type SelfReport } from '../../parts/views';
 import { TLS_RELOAD_SECONDS, type NodeTls } from '../../platform/agent';
 import { clusterCan } from '../../slots';
-import { RECOVERY_REQUEST, writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
+import { KEEP_REQUEST, RECOVERY_REQUEST, writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
 import { applicationUserOf, passwordRule, urlOf } from '../ctl/url';
 import { admit, firstKeysOf, foundingOf, keysAfterAbsence } from './admission';
 import type { BackupJob, BackupOutcome } from './backup-job';
@@ -34,12 +34,13 @@ import { startLinesOf } from './lines';
 import { askProxy, loginOf } from './login';
 import type { Supervision } from './processes';
 import { writeRecord, type MachineRecord } from './record';
-import { laterGeneration, newGeneration, recoverySteps } from './recovery';
+import { newGeneration, recoverySteps } from './recovery';
 import { Review } from './review';
 import { nextKeys } from './rotation';
 import { daemonTrouble, outageText } from './self-check';
 import { refuse } from './settings';
 import type { Site } from './site';
+import { rivalsAmong, Split, unwantedGroups } from './split';
 import { Troubles } from './troubles';
 
 type Connection = Pick<Caller, 'close' | 'control'>;
@@ -80,6 +81,7 @@ export class Machine {
   private readonly troubles: Troubles;
   private readonly review: Review;
   private readonly failovers: FailoverLog;
+  private readonly split: Split;
   private readonly ended = new AbortController();
   private record: MachineRecord | null = null;
   /** The keys that all daemons of this machine have had for a while. */
@@ -99,6 +101,9 @@ export class Machine {
   /** The facts of the last round; null if it has got none. Then `outage` says what this machine knows. */
   private facts: Facts | null = null;
   private outage = '';
+  private splitText = '';
+  /** The cards of machines that the cluster has given up. */
+  private readonly outsiders = { cards: [] as readonly Card[], isAsking: false };
   /** The lines take long to compute, so that is done only when their basis changes. */
   private startLinesBasis = '';
 
@@ -113,6 +118,7 @@ export class Machine {
     this.troubles = new Troubles(world);
     this.review = new Review(site, this.troubles);
     this.failovers = new FailoverLog(world);
+    this.split = new Split(world.clock);
     const hasSchedule = site.options['backup-destination'] !== '' && periodMs(site.options['backup-every']) !== null;
     this.backups = hasSchedule ? new Backups(world, site, surroundings.runBackupJob) : null;
   }
@@ -131,7 +137,7 @@ export class Machine {
     daemons.load();
     // The proxy of a new machine waits for the settings of the cluster, because it takes some only at its start.
     if (site.record === null && admission.record.cluster !== '') await daemons.wantProxy(false);
-    await this.followGeneration(admission.cards);
+    this.store(this.split.see(this.record!, admission.cards, null));
     const stopped = new Promise((resolve) => this.ended.signal.addEventListener('abort', resolve));
     if (!this.ended.signal.aborted) await Promise.race([this.playRounds(), this.sendReports(), stopped]);
     this.disconnect();
@@ -181,6 +187,8 @@ export class Machine {
       zone: site.zone,
       peers,
       generation: record?.generation ?? 0,
+      overruled: record?.overruled ?? [],
+      holdsOut: record !== null && this.split.holdsOut(record),
       fitsWorkers: record?.fitsWorkers === true,
       crossCertificates: record?.crossCertificates ?? [],
       founding: foundingOf(site),
@@ -242,7 +250,7 @@ export class Machine {
   private async round(): Promise<void> {
     const { daemons, site } = this;
     await daemons.dropErased();
-    await this.takeRecoveryRequest();
+    await this.takeRequests();
     this.applyRecord();
     const facts = await this.readFacts().catch(async (error: unknown) => {
       await this.searchCluster();
@@ -250,9 +258,10 @@ export class Machine {
     });
     const { cluster, isRecovering = false } = this.record!;
     const { cards, missing } = await this.cards.read(isRecovering ? [...this.knownHosts, ...facts.hosts] : facts.hosts);
-    if (await this.followGeneration(cards)) return;
-    const all = [...cards.filter((card) => ['', cluster || facts.view.cluster].includes(card.cluster)), this.card];
-    if (isRecovering) return this.recover(facts, all);
+    if (await this.meetRivals([...cards, ...this.outsidersBesides(facts, cards)], facts)) return;
+    const ofCluster = [...cards.filter((card) => ['', cluster || facts.view.cluster].includes(card.cluster)), this.card];
+    if (isRecovering) return this.recover(facts, ofCluster);
+    const all = ofCluster.filter((card) => !this.split.rivals.includes(card));
     await this.remember(facts);
     await this.failovers.follow(this.control, facts.view);
     const layout = this.layoutOf(facts, all);
@@ -317,7 +326,8 @@ export class Machine {
           absent.map(({ host }) => host),
         );
     this.outage = [cause, ...faults].join('\n');
-    if (await this.followGeneration(cards)) return;
+    if (await this.meetRivals(cards, null)) return;
+    if (this.splitText !== '') this.outage = this.splitText;
     const isAlike = (card: Card): boolean => card.cluster === cluster && card.generation === this.card.generation;
     const named = cards.filter(isAlike).flatMap((card) => card.configs);
     const added = named.find((seat) => ![site, ...configs].some(({ host }) => host === seat.host));
@@ -329,27 +339,79 @@ export class Machine {
     this.applyRecord();
   }
 
-  private async takeRecoveryRequest(): Promise<void> {
-    const { clock, files, log } = this.world;
-    const path = join(this.site.options.dir, RECOVERY_REQUEST);
+  private async takeRequests(): Promise<void> {
+    const { clock, log } = this.world;
+    await this.takeRequest(RECOVERY_REQUEST, async () => {
+      log('warning', 'This machine founds new config servers, as cachectl has requested');
+      await this.daemons.retireConfig();
+      this.store(newGeneration(this.record!, clock.wallMs()));
+    });
+    await this.takeRequest(KEEP_REQUEST, async () => {
+      log('warning', 'This side of the split stays, as cachectl has requested');
+      const generations = this.split.rivals.map(({ generation }) => generation);
+      this.store({ overruled: [...new Set([...(this.record!.overruled ?? []), ...generations])] });
+    });
+  }
+
+  private async takeRequest(name: string, work: () => Promise<void>): Promise<void> {
+    const { files } = this.world;
+    const path = join(this.site.options.dir, name);
     if (files.size(path) === null) return;
-    log('warning', 'This machine founds new config servers, as cachectl has requested');
-    await this.daemons.retireConfig();
-    this.store(newGeneration(this.record!, clock.wallMs()));
+    await work();
     this.applyRecord();
     files.remove(path);
     files.syncDirectory(this.site.options.dir);
   }
 
-  /** Returns whether another machine has recovered the cluster. */
-  private async followGeneration(cards: readonly Card[]): Promise<boolean> {
-    const later = laterGeneration(this.record!, cards);
-    if (later === null) return false;
-    this.world.log('warning', `${later.peers![0]} has recovered the cluster, and this machine follows`);
-    await this.daemons.retireConfig();
-    this.store(later);
-    this.isBusy = true;
-    return true;
+  /** Machines that were given up may be the other side of a split. Most of them are off, so no round waits for their cards. */
+  private outsidersBesides({ hosts, machines }: Facts, known: readonly Card[]): Card[] {
+    const { cards, outsiders } = this;
+    const replaced = machines.filter(({ state }) => state === 'replaced').map(({ host }) => host);
+    const names = [...replaced, ...cards.callers].filter((host) => !hosts.includes(host));
+    if (!outsiders.isAsking) {
+      outsiders.isAsking = true;
+      void cards.read(names).then((found) => {
+        Object.assign(outsiders, { cards: found.cards, isAsking: false });
+        for (const { host } of found.missing) cards.callers.delete(host);
+      });
+    }
+    return outsiders.cards.filter(({ host }) => on(known, host).length === 0);
+  }
+
+  /** Reports a split, or joins the other side. Returns whether the round must end, because its facts may be of another side. */
+  private async meetRivals(cards: readonly Card[], facts: Facts | null): Promise<boolean> {
+    const { split } = this;
+    const asked = split.trustedConfigs(this.record!);
+    const isDoubtful = rivalsAmong(this.record!, cards).some(({ host }) => on(asked, host).length > 0);
+    this.store(split.see(this.record!, cards, isDoubtful ? null : facts));
+    const winner = split.winner(this.record!);
+    if (winner !== null) await this.follow(winner, cards);
+    const troubles = split.troubles(this.record!, facts !== null);
+    for (const trouble of troubles) this.troubles.note(trouble);
+    this.splitText = troubles.length === 0 ? '' : `${troubles[0].problem}\n${troubles[0].remedy}`;
+    this.isBusy ||= winner !== null || isDoubtful;
+    return winner !== null || isDoubtful;
+  }
+
+  /** The data that the other side has no use for are set aside before any daemon hears from it. */
+  private async follow({ configs, generation, host, overruled, peers }: Card, cards: readonly Card[]): Promise<void> {
+    const { daemons, site } = this;
+    const joined = { ...this.record!, configs, generation, overruled, peers, outlived: [], isRecovering: false };
+    // The other side may still list machines of this one.
+    const asked = configs.filter((seat) => on(cards, seat.host).at(0)?.generation === generation);
+    const connection = this.surroundings.connect(loginOf(site, { ...joined, configs: asked }, ''), this.cards.tls);
+    const theirs = await readFacts(connection.control).finally(() => connection.close());
+    this.world.log('warning', `This machine follows ${host}, on whose side the cluster goes on after a recovery`);
+    // A daemon never goes back to a view with a lower version.
+    const ownVersion = this.facts?.view.version ?? (this.card.generation > generation ? Infinity : 0);
+    const isAhead = theirs.view.groups.length > 0 && ownVersion > theirs.view.version;
+    const unwanted = isAhead ? daemons.groups : unwantedGroups(site.host, daemons.groups, theirs);
+    // Otherwise the proxy would go on sending writes to the side that is given up.
+    if (isAhead || unwanted.length > 0) await daemons.wantProxy(false);
+    for (const group of unwanted) await daemons.retireGroup(group);
+    await daemons.retireConfig();
+    this.facts = null;
+    this.store({ ...joined, ...this.split.see(joined, cards, null) });
   }
 
   private async recover(facts: Facts, cards: readonly Card[]): Promise<void> {
@@ -571,7 +633,7 @@ export class Machine {
     const seat = configs.find(({ host }) => host === site.host);
     const areFounders = String(configs.map(({ host }) => host).sort()) === String(peers);
     if (seat !== undefined && !daemons.hasConfig) daemons.wantConfig(areFounders ? null : seat.id);
-    daemons.apply({ ...this.record!, tls: cards.tls });
+    daemons.apply({ ...this.record!, tls: cards.tls, trusted: this.split.trustedConfigs(this.record!) });
     const nowMs = world.clock.monotonicMs();
     this.keysAppliedMs = daemons.isApplied ? Math.min(this.keysAppliedMs, nowMs) : Infinity;
     if (nowMs - this.keysAppliedMs >= KEYS_SETTLE_MS) this.settledKeys = keys;
@@ -595,7 +657,8 @@ export class Machine {
   }
 
   private get machineLogin(): MachineLogin {
-    return loginOf(this.site, this.record!, this.outage);
+    const configs = this.split.trustedConfigs(this.record!);
+    return loginOf(this.site, { ...this.record!, configs }, this.outage, this.splitText);
   }
 
   private get control(): ConfigClient {

@@ -31,6 +31,9 @@ export interface MachineRecord {
   /** See recovery.ts. */
   readonly generation?: number;
   readonly isRecovering?: boolean;
+  /** The machines without which this one has last had a majority, and the generations that were given up. See split.ts. */
+  readonly outlived?: readonly string[];
+  readonly overruled?: readonly number[];
 }
 
 const FILE = 'machine.json';

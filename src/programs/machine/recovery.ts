@@ -1,9 +1,9 @@
 /**
  * How one machine continues a cluster that has lost most of its config servers (`cachectl machines recover`).
  *
- * The machine gives its config server up, and founds a new control plane alone, under a higher *generation*. Any other
- * machine that sees this on its card gives its own up too and follows, also a lost one that returns. Then the steps here
- * bring the groups back. Each depends only on the facts, so they may be interrupted anywhere.
+ * The machine gives its config server up, and founds a new control plane alone, under a higher *generation*. Other
+ * machines see this on its card, and split.ts says whether they follow. Then the steps here bring the groups back. Each
+ * depends only on the facts, so they may be interrupted anywhere.
  */
 import type { ChangeRequest, ConfigClient } from '../../operations';
 import type { Facts } from '../../operations/machines/facts';
@@ -12,16 +12,10 @@ import type { MachineRecord } from './record';
 import type { Ports } from './settings';
 
 /** The time makes the generations of two machines differ that recover without knowing of each other. */
-export function newGeneration({ generation = 0, host }: MachineRecord, wallMs: number): Partial<MachineRecord> {
-  const configs = [{ host, id: 1 }];
-  return { generation: Math.max(generation + 1, Math.floor(wallMs)), peers: [host], configs, isRecovering: true };
-}
-
-/** Returns null unless another machine has recovered the cluster. */
-export function laterGeneration(record: MachineRecord, cards: readonly Card[]): Partial<MachineRecord> | null {
-  const later = cards.find((card) => card.cluster === record.cluster && card.generation > (record.generation ?? 0));
-  if (later === undefined) return null;
-  return { generation: later.generation, peers: later.peers, configs: later.configs, isRecovering: false };
+export function newGeneration(record: MachineRecord, wallMs: number): Partial<MachineRecord> {
+  const { generation: former = 0, host, overruled = [] } = record;
+  const generation = Math.max(Math.max(former, ...overruled) + 1, Math.floor(wallMs));
+  return { generation, peers: [host], configs: [{ host, id: 1 }], isRecovering: true };
 }
 
 /**

@@ -109,7 +109,8 @@ export function outageText({ host, ports }: Site, groups: readonly number[], sil
   if (silent.length === 0) return `All machines answer. ${host} has ${data}.`;
   return (
     `These machines do not answer: ${silent.join(', ')}. ${host} has ${data}.\nStart them. If they are lost for good, ` +
-    "'cachectl machines recover --force' continues with the data of the others." +
+    "'cachectl machines recover --force' continues with the data of the others. That is wrong if they only cannot be " +
+    'reached from here: they may still serve, and the cluster would be split.' +
     (groups.length === 0
       ? ''
       : `\n'cachectl dump FILE --survivor ${host}:${ports.ofGroup(groups[0])}' saves those first.`)

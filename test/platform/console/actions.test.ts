@@ -41,6 +41,7 @@ const WITHOUT_ACTION = {
   'nodes admit': 'Send command',
   'machines add': 'nothing: the platform has hosts',
   'machines drain': 'nothing: the platform has hosts',
+  'machines keep': 'nothing: the platform has hosts',
   'machines recover': 'nothing: the platform has hosts',
   'machines remove': 'nothing: the platform has hosts',
   'machines ok-to-stop': 'Send command, with MACHINE LIST',

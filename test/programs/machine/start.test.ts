@@ -67,6 +67,8 @@ function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
     cluster: '',
     configs: [],
     generation: 0,
+    overruled: [],
+    holdsOut: false,
     fitsWorkers: false,
     crossCertificates: [],
     dataBytes: 1,

@@ -29,6 +29,8 @@ export class Process<Node extends RealNode = RealNode> {
   host!: Host;
   disk = new SimulatedDisk(new Random(1));
   hostName = HOST;
+  /** Processes with the same index are cut off together. Null: it is alone on its machine. */
+  hostIndex: number | null = null;
   isReady = false;
   /** Called when a run has loaded its files, and when it has ended. */
   onReady: () => void = () => undefined;
@@ -62,7 +64,7 @@ export class Process<Node extends RealNode = RealNode> {
     const { network, random, time } = cluster;
     // The machine has power again, so it resets the connections of the former run.
     if (this.ended.length > 0) this.host.isPowered = true;
-    this.host = network.newHost(this.port, this.hostName, this.clockRate);
+    this.host = network.newHost(this.hostIndex ?? this.port, this.hostName, this.clockRate);
     const { machine } = this;
     const { clock, timers } = machine;
     machine.jumpWall(this.aheadMs + 1_700_000_000_000 + Math.floor(time.nowMs) - clock.wallMs());

@@ -49,6 +49,11 @@ export function withMachines(state: ConfigState, status: ClusterStatus, found: r
       else all.push(about(id === '' ? CLUSTER : { group: null, id, role: 'machine' }).warning(kind, problem, remedy));
     }
   }
+  // The remedies for a silent machine are wrong for one that serves the other side of a split.
+  const rivals = all.filter(({ health }) => health === 'split').map(({ id }) => id);
+  all = all.filter(
+    ({ health, id, severity }) => health === 'split' || severity === 'critical' || !rivals.includes(hostOf(id) || id),
+  );
   // Several machines see the same trouble, and two equal series would be invalid metrics.
   const subjects = new Map(all.map((each) => [[each.health, each.id, each.group].join(), each]));
   return [...subjects.values()];

@@ -52,6 +52,8 @@ export class Computer {
   isPowered = true;
   disk = new SimulatedDisk(new Random(1), { directories: [DIRECTORY] });
   readonly folders = new Map<string, Folder>();
+  /** The keys of each data node that was set aside. */
+  readonly formerKeys: number[] = [];
   private readonly erased = new Set<string>();
   private run: { host: Host; machine: Machine; ended: Promise<void> } | null = null;
   private served: { card: () => Card; keys: () => Keys; callers: Set<string> } | null = null;
@@ -65,6 +67,10 @@ export class Computer {
     public dataBytes: number,
   ) {}
 
+  get index(): number {
+    return Number(this.name.split('.')[3]);
+  }
+
   get isSupervised(): boolean {
     return this.run !== null;
   }
@@ -77,7 +83,7 @@ export class Computer {
     if (this.run !== null) return;
     const { cluster, name } = this;
     this.powerOn();
-    const host = cluster.network.newHost(0, name);
+    const host = cluster.network.newHost(this.index, name);
     const { clock, timers } = host.machine;
     const log: World['log'] = (_level, text) => cluster.trace(`${name}: ${text}`);
     const world = { clock, timers, files: this.disk, log, random: new Random(cluster.random.uint32()) };
@@ -154,8 +160,9 @@ export class Computer {
     const callers = new Set<string>();
     const ask = async (host: string) => {
       const other = this.all.get(host);
-      await pause(timers, other?.isPowered && !other.isCardBlocked ? CARD_MS.answered : CARD_MS.silent);
-      if (other?.served == null || other.isCardBlocked) return { host, isForeign: false, reason: 'does not answer' };
+      const isReached = other?.isPowered && !other.isCardBlocked && !this.cluster.network.isCut(this.index, other.index);
+      await pause(timers, isReached ? CARD_MS.answered : CARD_MS.silent);
+      if (other?.served == null || !isReached) return { host, isForeign: false, reason: 'does not answer' };
       if (!acceptedOf(keys).includes(other.served.keys().used))
         return { host, isForeign: true, reason: 'has another secret' };
       other.served.callers.add(this.name);
@@ -177,7 +184,7 @@ export class Computer {
   }
 
   private processesOf({ timers }: World): Supervision {
-    const { erased, folders } = this;
+    const { erased, folders, formerKeys } = this;
     const settle = async (isDone: () => boolean): Promise<void> => {
       while (!isDone()) await pause(timers, 50);
     };
@@ -207,6 +214,7 @@ export class Computer {
         await settle(() => !process.machine.isUp);
       },
       async retire(id) {
+        if (id.startsWith('group')) formerKeys.push(folders.get(id)?.process.node.keyspace.database(0).visibleSize ?? 0);
         await processes.stop(id);
         folders.delete(id);
         erased.delete(id);
@@ -229,6 +237,7 @@ export class Computer {
       return node;
     });
     process.hostName = this.name;
+    process.hostIndex = this.index;
     const folder: Folder = { spec, lines: '', isDamaged: false, process };
     this.folders.set(spec.id, folder);
     return folder;

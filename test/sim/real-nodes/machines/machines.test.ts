@@ -6,6 +6,9 @@ test.each<[string, Story]>([
   ['machine-down', { founders: 1, groups: 1, fill: 0.1, events: ['a new machine', 'a new machine', 'a lost machine'] }],
   ['machine-memory-low', { founders: 3, groups: 1, fill: 0.1, events: ['a greedy program'] }],
   ['recoveries', { founders: 3, groups: 2, fill: 0.4, events: ['a setting', 'a lost majority', 'a drain'] }],
+  ['recoveries', { founders: 3, groups: 1, fill: 0.1, events: ['a lost majority, of which one returns'] }],
+  ['recoveries', { founders: 3, groups: 1, fill: 0.1, events: ['a split that the majority wins'] }],
+  ['recoveries', { founders: 3, groups: 1, fill: 0.1, events: ['a split that the recovered machine wins'] }],
 ])('an operator meets %s, follows the remedies, and loses no key', async (probe, story) => {
   const { fault, probes } = await simulateMachines(1, story);
   expect(fault).toBeNull();

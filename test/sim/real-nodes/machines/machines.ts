@@ -5,9 +5,10 @@
  *   remedies   following them ends in "healthy"
  *   keys       no key is missing then, unless all its copies were destroyed or the operator has accepted that
  *   survival   a healthy cluster of three or more machines takes writes without any one of them
+ *   split      each side of a split serves its own keys and reports it; the side that is given up sets its keys aside
  *   settings   each data node of a healthy cluster has what `settings set` has acknowledged
  */
-import { Random, within } from '../../../../src/base';
+import { Random, sum, within } from '../../../../src/base';
 import { proxySettings } from '../../../../src/nodes/proxy';
 import { serverSettings } from '../../../../src/nodes/server';
 import { logIn } from '../../../../src/operations';
@@ -112,6 +113,20 @@ const EVENTS = {
     for (const computer of pick([lost, []]))
       operator.computers.set(computer.name, computer).get(computer.name)!.start();
   },
+  'a lost majority, of which one returns': async ({ operator }, survivor) => {
+    const lost = operator.running.filter((each) => each !== survivor);
+    if (lost.length !== 2 || survivor.folders.size < 3) return;
+    for (const computer of lost) operator.throwAway(computer);
+    await operator.sleep(NOTICE_MS);
+    await operator.recover(survivor);
+    operator.computers.set(lost[0].name, lost[0]);
+    lost[0].start();
+    const hasJoined = async () =>
+      (await operator.control.read('NODE LIST')).some(({ id }) => id.startsWith(`${lost[0].name}:`));
+    await operator.until('it joins by itself', () => hasJoined().catch(() => false));
+  },
+  'a split that the majority wins': (years, computer) => years.split(computer, false),
+  'a split that the recovered machine wins': (years, computer) => years.split(computer, true),
 } satisfies Record<string, (years: Years, computer: Computer) => unknown>;
 
 export type MachineEvent = keyof typeof EVENTS;
@@ -205,6 +220,56 @@ class Years extends Cluster {
       );
   }
 
+  /** Recovers a machine that is only cut off. Both sides must keep their own writes, until one is given up. */
+  async split(lone: Computer, isLoneKept: boolean): Promise<void> {
+    const { keys, network, operator } = this;
+    const others = operator.running.filter((each) => each !== lone);
+    const groups = (await operator.status())?.groups ?? Infinity;
+    if (others.length !== 2 || operator.running.some(({ folders }) => folders.size < 2 + groups)) return;
+    for (const { index } of others) network.separate(lone.index, index);
+    await operator.sleep(2 * NOTICE_MS);
+    await operator.recover(lone);
+    const sides = [others, [lone]].map((computers, side) => ({
+      computers,
+      own: Array.from({ length: 20 }, (_, i) => `side:${side}:${keys.length}:${i}`),
+    }));
+    for (const { computers, own } of sides)
+      await this.send(
+        own.map((key) => ['SET', key, '']),
+        'survival',
+        computers,
+      );
+    const restartsFirst = this.pick([true, false]);
+    if (restartsFirst) for (const computer of others) computer.powerOff();
+    network.healAll();
+    for (const computer of others) {
+      if (!restartsFirst) computer.powerOff();
+      computer.start();
+      await operator.sleep(30_000);
+    }
+    for (const { computers, own } of sides) {
+      for (const computer of computers) {
+        const counts = await this.send(
+          sides.map((side) => ['EXISTS', ...side.own]),
+          'split',
+          [computer],
+        );
+        const isApart = sides.every((side, i) => counts[i] === (side.own === own ? own.length : 0));
+        demand(isApart, 'split', () => `${computer.name} has ${String(counts)} keys of the two sides`);
+        demand(computer.login!.split !== undefined, 'split', () => `${computer.name} reports none`);
+      }
+    }
+    const [kept, givenUp] = isLoneKept ? sides.reverse() : sides;
+    await operator.keep(this.pick(kept.computers));
+    for (const { formerKeys, name } of givenUp.computers)
+      demand(
+        sum(formerKeys.slice(-groups), Number) > keys.length || operator.acceptsLoss,
+        'split',
+        () => `${name} has set nothing aside`,
+      );
+    keys.push(...kept.own);
+  }
+
   private async judge(): Promise<void> {
     const { keys, operator, setting } = this;
     await operator.sleep(NOTICE_MS);
@@ -225,12 +290,17 @@ class Years extends Cluster {
   }
 
   /** Repeats the commands through any proxy until none of them fails. */
-  private async send(commands: readonly Words[], rule?: string): Promise<unknown[]> {
+  private async send(commands: readonly Words[], rule?: string, through?: readonly Computer[]): Promise<unknown[]> {
     const { operator, outside: network, password } = this;
     const { timers } = network.machine;
     let replies: unknown[] = [];
     const attempt = async (): Promise<boolean> => {
-      const client = await logIn(timers, { host: this.pick(operator.running).name, port: 6380, password, network });
+      const client = await logIn(timers, {
+        host: this.pick(through ?? operator.running).name,
+        port: 6380,
+        password,
+        network,
+      });
       replies = await within(timers, 10_000, 'the proxy', client.pipeline(commands)).finally(() => client.close());
       return !replies.some((reply) => reply instanceof Error);
     };

@@ -6,7 +6,7 @@ import { GIB, pause } from '../../../../src/base';
 import type { StatusReply } from '../../../../src/nodes/config';
 import { ConfigClient, Refusal } from '../../../../src/operations';
 import { Failure } from '../../../../src/programs/ctl/failure';
-import { RECOVERY_REQUEST } from '../../../../src/programs/ctl/machine-login';
+import { KEEP_REQUEST, RECOVERY_REQUEST } from '../../../../src/programs/ctl/machine-login';
 import { addMachine, drainMachine, removeMachine } from '../../../../src/programs/ctl/machine-verbs';
 import { daemonSettingOf, keepSetting } from '../../../../src/programs/ctl/setting-verbs';
 import { Reshaping } from '../../../../src/programs/ctl/shape/reshaping';
@@ -132,9 +132,11 @@ export class Operator {
     const endMs = time.nowMs + MENDING_MS_MAX;
     let shownSinceMs = new Map<string, number>();
     for (;;) {
-      const status = await this.status();
+      // The two sides of a split answer differently, so the operator stays with one.
+      const split = this.running.find(({ login }) => login?.split !== undefined)?.login!.split;
+      const status = split === undefined ? await this.status() : null;
       if (status?.verdict === 'healthy') return;
-      const outages = this.running.flatMap(({ login }) => login?.outage ?? []);
+      const outages = split ? [split] : this.running.flatMap(({ login }) => login?.outage ?? []);
       const texts = status?.problems!.map(({ id, problem, remedy }) => `${id} ${problem} ${remedy}`) ?? outages;
       if (time.nowMs > endMs) throw new Violation('remedies', texts.join('\n'));
       for (const { health } of status?.problems ?? []) probes.saw(health);
@@ -159,6 +161,8 @@ export class Operator {
     if (/systemctl start|Start the(m| missing)/.test(text) && stopped.length > 0)
       return [() => stopped.forEach((each) => each.start())];
     if (text.includes('machines recover')) return [() => this.recover()];
+    const sides = Array.from(text.matchAll(/machines keep --force' on ([\d.]+\d)/g), ([, name]) => name);
+    if (sides.length > 0) return sides.map((name) => () => this.keep(this.computers.get(name)!));
     if (/ Wait\b/.test(text)) return [];
     const steps: [RegExp, (found: RegExpExecArray) => unknown][] = [
       [/Add a machine/, () => this.buy()],
@@ -181,9 +185,14 @@ export class Operator {
     ];
   }
 
-  private async recover(): Promise<void> {
+  async keep(computer: Computer): Promise<void> {
+    if (computer.login!.split === undefined || computer.login!.outage !== undefined) return;
+    computer.disk.create(`${DIRECTORY}/${KEEP_REQUEST}`).close();
+    await this.until('the split ends', () => this.running.every(({ login }) => login!.split === undefined));
+  }
+
+  async recover(survivor = anyOf(this.cluster.random, this.running)): Promise<void> {
     this.cluster.probes.saw('recoveries');
-    const survivor = anyOf(this.cluster.random, this.running);
     survivor.disk.create(`${DIRECTORY}/${RECOVERY_REQUEST}`).close();
     await this.until(
       'the recovery ends',
