@@ -55,6 +55,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures redis',
   'nodes/server/scripts': 'managed',
+  operations: 'dumps',
   'package/built': 'kill platform',
   'package/examples': 'examples',
   'parts/replication': 'matrix redis-cli',

@@ -92,6 +92,7 @@ function Stored({ backups }: { backups: AnswerOf<'GET /backups'> }) {
         { title: 'By', value: ({ origin }) => origin ?? 'request', isOptional: true },
         { title: 'Id', unit: 'code', value: ({ id }) => id, isOptional: true },
         { title: 'Groups', unit: 'count', value: ({ files }) => files.length, isOptional: true },
+        { title: 'Keys', unit: 'count', value: ({ keys }) => keys ?? null, isOptional: true },
         { title: 'Size', unit: 'bytes', value: ({ files }) => sum(files, ({ bytes }) => bytes), isOptional: true },
         {
           title: 'Files',

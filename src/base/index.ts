@@ -95,6 +95,7 @@ export { LocalHealth } from './system/local-health';
 export { everyUnlessCalm, nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
+export { ENDLESS_MINUTES, periodMs, periodRule } from './period';
 export { similarName } from './settings/advice';
 export { formatExponential, formatFixed, formatGeneral } from './float-format';
 export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/data-room';

@@ -7,7 +7,7 @@ export { backUp, refuseUnfinishedRestore } from './backup/back-up';
 export type { Destination } from './backup/destinations/destination';
 export { DirectoryDestination } from './backup/destinations/directory';
 export { DESTINATION_SETTINGS, destinationOf, type DestinationSettings } from './backup/destinations/settings';
-export { dumpOf, Dumps } from './backup/dumps';
+export { dumpOf, Dumps, lastDropOf, type OpenDump } from './backup/dumps';
 export { snapshotOf } from './backup/fetch-rdb';
 export {
   divisionOf,
@@ -20,10 +20,25 @@ export {
   type Layout,
 } from './backup/layout';
 export { checkRdb, loadRdb, type FileSize } from './backup/load-rdb';
-export { FIRST_BACKUP_SHARE, periodMs, periodRule } from './backup/period';
+export {
+  beforeDrops,
+  contentText,
+  DELETED_AT_ONCE_MAX,
+  dispensable,
+  expiredOf,
+  FIRST_BACKUP_SHARE,
+  historyOf,
+  isDestinationFull,
+  isInFuture,
+  KEPT_COUNT_MIN,
+  nextSequence,
+  retentionOf,
+  type Retained,
+} from './backup/retention';
 export { requirePlainRoom } from './backup/room';
 export { hasKeys, restore, type RestoreContext } from './backup/restore';
 export { restoreControlSettings, setupIn, type Setup } from './backup/setup';
+export { seriesShelf } from './backup/shelves';
 export { findSurvivors } from './backup/survivors';
 export type { OperationContext } from './context';
 export { Caller, patientClient, type CallerOptions } from './control/caller';

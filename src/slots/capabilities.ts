@@ -31,6 +31,8 @@ export const CAPABILITY_LEVELS = {
   topology: 3,
   /** The state says whether a restore runs. */
   restores: 3,
+  /** The schedule and the retention of backups are settings of the cluster. */
+  'backup-settings': 4,
 } as const;
 
 /** Those of every cache-server that has a node id, as since version 0.2.0. */

@@ -4,7 +4,7 @@
  * The files are of different moments, so a backup fails if slots move, a master changes or a restore runs meanwhile. A Problem
  * says that an operator must act; after any other error, a later try may succeed.
  */
-import { CacheError, within, type Pieces } from '../../base';
+import { CacheError, sum, within, type Pieces } from '../../base';
 import { RESTORE_REMEDY, type NodeListRow } from '../../nodes/config';
 import { infoField } from '../../parts/metrics';
 import { clusterCan, type ClusterView } from '../../slots';
@@ -31,12 +31,16 @@ export interface Snapshot {
   readonly pieces: Pieces;
 }
 
-/** Each snapshot must be read to its end before the next. They are a backup only if the iteration ends without an error. */
+/**
+ * Each snapshot must be read to its end before the next. They are a backup only if the iteration ends without an error.
+ * `keys` then says about how many keys they have.
+ */
 export async function backUp(
   context: BackupContext,
-): Promise<{ view: ClusterView; snapshots: AsyncIterable<Snapshot> }> {
+): Promise<{ view: ClusterView; snapshots: AsyncIterable<Snapshot>; keys: () => number }> {
   const { signal, world } = context;
   const { members, stamp, view } = await readSources(context);
+  let keys = 0;
   async function* snapshots(): AsyncIterable<Snapshot> {
     for (const member of members) {
       const { group, id } = member;
@@ -44,12 +48,17 @@ export async function backUp(
       const usedBytes = Number(infoField(info, 'used_memory_dataset'));
       const isCompressed = Number(infoField(info, 'slotcache_compressed_keys')) > 0;
       yield { group, member: id, usedBytes, isCompressed, pieces: snapshotOf(world, context.loginAt(id), signal) };
-      await identify(context, member);
+      // The member may have been emptied, or filled, between the first look and the start of its snapshot.
+      keys += Math.min(keysIn(info), keysIn(await identify(context, member)));
     }
     if ((await readSources(context)).stamp !== stamp)
       throw interrupted('slots or masters have changed meanwhile, or a restore has run');
   }
-  return { view, snapshots: snapshots() };
+  return { view, snapshots: snapshots(), keys: () => keys };
+}
+
+function keysIn(info: string): number {
+  return sum([...info.matchAll(/^db\d+:keys=(\d+)/gm)], ([, count]) => Number(count));
 }
 
 /** The stamp changes with each move, change of master and restore. */

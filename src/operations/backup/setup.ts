@@ -4,6 +4,7 @@
 import * as v from 'valibot';
 import type { ClusterView, KeptSetting } from '../../slots';
 import type { ConfigClient } from '../control/client';
+import { isRefusal, Refusal } from '../control/refusal';
 import { badInput } from './archive';
 
 const TEXTS = v.record(v.string(), v.string());
@@ -43,7 +44,10 @@ export async function restoreControlSettings(
   let present = await control.read('SETTINGS');
   for (const name of Object.keys(present)) {
     if ((wanted[name] ?? present[name]) === present[name]) continue;
-    await control.change('SET', name, wanted[name]);
+    await control.change('SET', name, wanted[name]).catch((error: unknown) => {
+      // Only a cluster of machines has a schedule of its own.
+      if (!name.startsWith('backup-') || !(error instanceof Refusal) || isRefusal(error, 'unreachable')) throw error;
+    });
     present = await control.read('SETTINGS');
   }
 }

@@ -283,6 +283,7 @@ export const CATALOGUE = {
     balancer_retiring_seconds: gauge('seconds', 'How long a replaced load balancer has stayed.', 'cluster node'),
     address_hook_pending_seconds: gauge('seconds', 'How long a change has waited for `address-hook`.', 'cluster'),
     backup_overdue_seconds: gauge('seconds', 'The time since a scheduled backup was due; else 0.', 'cluster'),
+    backup_shrunk: gauge('boolean', 'Whether the backups have dropped to less than half in the last week.', 'cluster'),
     backup_destination_up: gauge('boolean', 'Whether the last scan of the destination has succeeded.'),
     backup_last_success_timestamp_seconds: gauge('Unix time', 'When the last backup was made.', 'cluster'),
     task_failed: gauge('boolean', 'Whether a task has failed, and waits for an operator.', 'task cluster'),

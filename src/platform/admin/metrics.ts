@@ -23,7 +23,7 @@ export function* adminSamples(platform: Platform): Iterable<Sample> {
   for (const record of store.all(CLUSTERS)) {
     const { nodes, spec } = record;
     const cluster = spec.name;
-    const backup = lastBackupOf(store, record);
+    const backup = lastBackupOf(store, record, world.clock.wallMs());
     if (backup !== undefined)
       yield ['slotcache_admin_backup_last_success_timestamp_seconds', backup.createdAtMs / 1000, { cluster }];
     for (const [rule, { length }] of groupBy(auditPlacement(platform, spec, nodes).violations, (each) => each.rule))

@@ -14,12 +14,17 @@ export interface BackupJob {
   /** If not, the job only tries the destination. */
   readonly takes: boolean;
   readonly keepMs: number | null;
+  /** A supervisor of 0.4.0 gives neither. */
+  readonly everyMs?: number | null;
+  readonly countMin?: number;
 }
 
 /** The newest backup of the cluster; '' and 0 if there is none. */
 export interface BackupOutcome {
   readonly name: string;
   readonly lastMs: number;
+  /** The backup before the last sharp drop, and a sentence about it. */
+  readonly drop?: { readonly name: string; readonly text: string };
 }
 
 /** `mustWait` says that the cluster was changing, as in a move or a restore. The error of `runBackupJob` has it too. */

@@ -1,11 +1,12 @@
 /**
  * The program for one BackupJob. Its supervisor kills it when it has told its outcome.
  */
-import { MINUTE_MS, realWorld } from '../../base';
+import { realWorld } from '../../base';
 import { addressOf } from '../../net';
 import { backUp } from '../../operations/backup/back-up';
 import { destinationOf } from '../../operations/backup/destinations/settings';
-import { dumpOf, Dumps } from '../../operations/backup/dumps';
+import { dumpOf, Dumps, lastDropOf } from '../../operations/backup/dumps';
+import { retentionOf } from '../../operations/backup/retention';
 import { Caller } from '../../operations/control/caller';
 import { callerOptions, tlsOf } from '../ctl/login';
 import { findMachineLogin } from '../ctl/machine-login';
@@ -13,28 +14,29 @@ import { progressOf } from '../ctl/verb';
 import type { BackupJob, BackupMessage } from './backup-job';
 
 const PATIENCE_MS = 30_000;
-/** A backup from a clock that was further ahead must not put off the next ones. */
-const AHEAD_MS_MAX = 10 * MINUTE_MS;
 
 const tell = (message: BackupMessage): void => void process.send!(message, () => undefined);
 
-async function work({ cluster, dir, keepMs, takes }: BackupJob): Promise<BackupMessage> {
+async function work({ cluster, countMin, dir, everyMs = null, keepMs, takes }: BackupJob): Promise<BackupMessage> {
   const login = findMachineLogin(dir)!;
   const world = realWorld();
   const report = progressOf({ say: (progress) => tell({ progress }) });
   const context = { world, report, signal: new AbortController().signal, patienceMs: PATIENCE_MS };
   const dumps = new Dumps(destinationOf({ settings: login.backups!, world }), context);
-  if (takes) {
+  const open = async () => {
     const { control } = new Caller(callerOptions(login, PATIENCE_MS));
     const loginAt = (member: string) => ({ ...addressOf(member), password: login.password, tls: tlsOf(login) });
     const sources = await backUp({ ...context, control, loginAt, prefersReplicas: true });
-    await dumps.add(cluster, login.application.host, dumpOf(sources, report), keepMs ?? Infinity);
-  } else {
-    await dumps.probe(login.application.host);
-  }
-  for await (const { atMs, name } of dumps.list(cluster))
-    if (atMs < world.clock.wallMs() + AHEAD_MS_MAX) return { name, lastMs: atMs };
-  return { name: '', lastMs: 0 };
+    return { pieces: dumpOf(sources, report), keys: sources.keys };
+  };
+  const { host } = login.application;
+  if (!takes) await dumps.probe(host);
+  const history = await (takes
+    ? dumps.add(cluster, host, open, retentionOf(everyMs, keepMs, countMin))
+    : dumps.history(cluster));
+  const { atMs: lastMs = 0, name = '' } = history.at(0) ?? {};
+  const drop = lastDropOf(history);
+  return { name, lastMs, ...(drop && { drop: { name: drop.before.name, text: drop.text } }) };
 }
 
 process.on('disconnect', () => process.exit(1));

@@ -4,13 +4,16 @@
  * The destination is the only record, so a restart neither repeats nor skips a backup. Each machine looks at it from time to
  * time, and tells on its card what it has found. A backup that is due falls to the first machine that answers and has not
  * failed; if all have, they take turns. Two machines that cannot see each other may both take one, under different names.
+ * A machine whose clock differs from most others takes none. The settings of the cluster override the flags.
  */
-import { HOUR_MS, MINUTE_MS, type World } from '../../base';
-import { FIRST_BACKUP_SHARE, periodMs } from '../../operations/backup/period';
+import { ENDLESS_MINUTES, HOUR_MS, MINUTE_MS, periodMs, type World } from '../../base';
+import { FIRST_BACKUP_SHARE, isInFuture, KEPT_COUNT_MIN } from '../../operations/backup/retention';
 import type { Facts } from '../../operations/machines/facts';
 import { durationText, timeText } from '../../parts/documents';
+import type { Trouble } from '../../parts/views';
 import type { BackupJob, BackupOutcome } from './backup-job';
 import type { Card } from './cards';
+import { hasWrongClock } from './self-check';
 import type { Site } from './site';
 import type { Troubles } from './troubles';
 
@@ -23,15 +26,21 @@ export interface BackupState {
 }
 
 const LOOK_EVERY_MS = HOUR_MS;
+/** An operator who has accepted a drop, or deleted the newest backup, waits for the end of a finding. */
+const LOOK_SOON_MS = 30_000;
 const RETRY_MS = { min: 15_000, max: 15 * MINUTE_MS };
 const LATE_MS_MAX = HOUR_MS;
 
+type Schedule = Required<Pick<BackupJob, 'countMin' | 'everyMs' | 'keepMs'>>;
+
 export class Backups {
-  state: BackupState = { lastMs: 0, failedAtMs: 0, isTaking: false };
-  private readonly everyMs: number;
-  private readonly firstDueMs: number;
+  private own: BackupState = { lastMs: 0, failedAtMs: 0, isTaking: false };
+  private schedule: Schedule;
+  private hasWrongClock = false;
+  private drop: BackupOutcome['drop'];
   private isBusy = false;
-  /** When the last job ended, on the monotonic clock. */
+  /** When the schedule began and when the last job ended, on the monotonic clock. */
+  private begunMs: number;
   private endedMs = -Infinity;
   private failure: { readonly reason: string; readonly mustWait: boolean; readonly retryMs: number } | null = null;
 
@@ -40,52 +49,88 @@ export class Backups {
     private readonly site: Pick<Site, 'host' | 'options'>,
     private readonly run: (job: BackupJob) => Promise<BackupOutcome>,
   ) {
-    this.everyMs = periodMs(site.options['backup-every'])!;
-    this.firstDueMs = world.clock.wallMs() + FIRST_BACKUP_SHARE * this.everyMs;
+    this.schedule = scheduleOf(site.options, {});
+    this.begunMs = world.clock.monotonicMs();
+  }
+
+  /** It is null without a schedule. With a wrong clock, this machine comes after all others. */
+  get state(): BackupState | null {
+    if (this.schedule.everyMs === null) return null;
+    return this.hasWrongClock ? { ...this.own, lastMs: 0, failedAtMs: Number.MAX_SAFE_INTEGER } : this.own;
   }
 
   /** @param cards those of all machines that answer, with the own one */
-  step(facts: Facts, cards: readonly Pick<Card, 'backup' | 'host'>[], troubles: Pick<Troubles, 'note'>): void {
+  step(
+    facts: Facts,
+    cards: readonly Pick<Card, 'backup' | 'host' | 'wallMs'>[],
+    troubles: Pick<Troubles, 'note'>,
+  ): void {
     const { failure, site, world } = this;
+    const { clock } = world;
+    this.schedule = scheduleOf(site.options, facts.view.settings);
+    this.hasWrongClock = hasWrongClock(site.host, cards);
+    const { everyMs } = this.schedule;
+    if (everyMs === null) this.begunMs = clock.monotonicMs();
+    if (everyMs === null || this.hasWrongClock) return;
     const able = cards
       .flatMap(({ backup, host }) => (backup === undefined ? [] : { host, ...backup }))
       .sort((a, b) => a.failedAtMs - b.failedAtMs || (a.host < b.host ? -1 : 1));
-    const lastMs = Math.max(this.state.lastMs, ...able.map((each) => each.lastMs));
-    const lateMs = world.clock.wallMs() - (lastMs === 0 ? this.firstDueMs : lastMs + this.everyMs);
+    const latestOf = (states: readonly BackupState[]): number =>
+      Math.max(0, ...states.map((each) => each.lastMs).filter((atMs) => !isInFuture(atMs, clock.wallMs())));
+    const lastMs = latestOf([this.own, ...able]);
+    const lateMs =
+      lastMs === 0
+        ? clock.monotonicMs() - this.begunMs - FIRST_BACKUP_SHARE * everyMs
+        : clock.wallMs() - lastMs - everyMs;
     const hasLooked = this.endedMs > -Infinity;
-    const isOverdue = hasLooked && lateMs > Math.min(this.everyMs, LATE_MS_MAX);
+    const isFirst = able.at(0)?.host === site.host;
+    const isOverdue = hasLooked && lateMs > Math.min(everyMs, LATE_MS_MAX);
+    for (const trouble of this.troublesOf(lastMs, isOverdue, isFirst)) troubles.note(trouble);
+
+    const restedMs = clock.monotonicMs() - this.endedMs;
+    if (this.isBusy || restedMs < Math.min(everyMs, failure?.retryMs ?? 0)) return;
+    const isCalm =
+      facts.view.moves.length + facts.view.leftovers.length === 0 &&
+      facts.view.groups.every(({ state }) => state === 'serving');
+    const takes = hasLooked && lateMs >= 0 && isCalm && isFirst && !able.some((each) => each.isTaking);
+    const isDoubted =
+      (isFirst && this.drop !== undefined) ||
+      able.some((each) => each.failedAtMs > 0 && each.lastMs > 0 && each.lastMs < lastMs);
+    const isStale = lastMs !== this.own.lastMs || restedMs >= (isDoubted ? LOOK_SOON_MS : LOOK_EVERY_MS);
+    // While a backup is due, only a backup shows that a failure is over.
+    const looks = failure === null ? isStale : lateMs < 0;
+    if (takes || looks)
+      void this.work(facts.view.cluster, takes, latestOf(able.filter(({ host }) => host !== site.host)));
+  }
+
+  private *troublesOf(lastMs: number, isOverdue: boolean, isFirst: boolean): Iterable<Trouble> {
+    const { drop, failure, site } = this;
     if (failure !== null && (isOverdue || !failure.mustWait)) {
       const problem = `${site.host} could not back the cluster up at its last try: ${failure.reason.replace(/\.?$/, '.')}`;
       const remedy = `Remove that cause if it lasts. It tries again within ${durationText(failure.retryMs)}.`;
-      troubles.note({ kind: 'backup-fails', id: site.host, problem, remedy });
+      yield { kind: 'backup-fails', id: site.host, problem, remedy };
     }
     if (isOverdue) {
       const problem = lastMs === 0 ? 'The first backup is overdue.' : `The last backup is from ${timeText(lastMs)}.`;
       const remedy = 'Mend the other problems. A backup also waits until no slots move.';
-      troubles.note({ kind: 'backup-overdue', id: '', problem, remedy });
+      yield { kind: 'backup-overdue', id: '', problem, remedy };
     }
-
-    const restedMs = world.clock.monotonicMs() - this.endedMs;
-    if (this.isBusy || restedMs < (failure?.retryMs ?? 0)) return;
-    const isCalm =
-      facts.view.moves.length + facts.view.leftovers.length === 0 &&
-      facts.view.groups.every(({ state }) => state === 'serving');
-    const takes =
-      hasLooked && lateMs >= 0 && isCalm && able[0].host === site.host && !able.some((each) => each.isTaking);
-    // While a backup is due, only a backup shows that a failure is over.
-    const looks = failure === null ? lastMs > this.state.lastMs || restedMs >= LOOK_EVERY_MS : lateMs < 0;
-    const ofOthers = able.filter(({ host }) => host !== site.host).map((each) => each.lastMs);
-    if (takes || looks) void this.work(facts.view.cluster, takes, Math.max(0, ...ofOthers));
+    if (drop !== undefined && isFirst) {
+      const remedy = `If keys were lost, 'cachectl restore --backup ${drop.name} --replace' brings them back. If not, run 'cachectl dumps --accept-drop'.`;
+      yield { kind: 'backup-shrunk', id: '', problem: drop.text, remedy };
+    }
   }
 
   private async work(cluster: string, takes: boolean, expectedMs: number): Promise<void> {
+    const { schedule } = this;
     const { clock, log } = this.world;
-    const { dir, 'backup-destination': destination, 'backup-keep': keep } = this.site.options;
+    const { dir, 'backup-destination': destination } = this.site.options;
     this.isBusy = true;
-    this.state = { ...this.state, isTaking: takes };
+    this.own = { ...this.own, isTaking: takes };
     try {
-      const { lastMs, name } = await this.run({ dir, cluster, takes, keepMs: periodMs(keep) });
-      this.state = { lastMs, failedAtMs: 0, isTaking: false };
+      const { drop, lastMs, name } = await this.run({ dir, cluster, takes, ...schedule });
+      this.own = { lastMs, failedAtMs: 0, isTaking: false };
+      this.drop = drop;
       if (takes) log('notice', `The backup ${name} is complete`);
       else if (lastMs < expectedMs)
         throw new Error(
@@ -93,12 +138,26 @@ export class Backups {
         );
       this.failure = null;
     } catch (error) {
-      const retryMs = Math.min(this.failure ? 2 * this.failure.retryMs : RETRY_MS.min, RETRY_MS.max, this.everyMs);
+      const retryMs = Math.min(this.failure ? 2 * this.failure.retryMs : RETRY_MS.min, RETRY_MS.max, schedule.everyMs!);
       const { message: reason, mustWait = false } = error as Error & { mustWait?: boolean };
       this.failure = { reason, mustWait, retryMs };
-      this.state = { ...this.state, failedAtMs: Math.floor(clock.wallMs()), isTaking: false };
+      this.own = { ...this.own, failedAtMs: Math.floor(clock.wallMs()), isTaking: false };
     }
     this.endedMs = clock.monotonicMs();
     this.isBusy = false;
   }
+}
+
+/** @param settings those of the cluster, in which 0 leaves a time to the flags */
+function scheduleOf(options: Site['options'], settings: Facts['view']['settings']): Schedule {
+  const msOf = (name: 'backup-every' | 'backup-keep'): number | null => {
+    const minutes = settings[name] ?? 0;
+    if (minutes === 0) return periodMs(options[name]);
+    return minutes === ENDLESS_MINUTES ? null : minutes * MINUTE_MS;
+  };
+  return {
+    everyMs: msOf('backup-every'),
+    keepMs: msOf('backup-keep'),
+    countMin: settings['backup-keep-last'] ?? KEPT_COUNT_MIN,
+  };
 }

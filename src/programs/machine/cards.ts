@@ -33,6 +33,8 @@ export interface Card extends Host {
   /** The fingerprints of the keys that any of its daemons may use, and of those that all of them accept. */
   readonly uses: readonly string[];
   readonly accepts: readonly string[];
+  /** The time by its clock. Version 0.4.0 does not tell. */
+  readonly wallMs?: number;
   /** It is missing if the machine takes no backups. */
   readonly backup?: BackupState;
 }
@@ -158,6 +160,7 @@ function parseCard(text: string): Card {
     groups: fields.numbers('groups'),
     uses: fields.texts('uses'),
     accepts: fields.texts('accepts'),
+    ...(fields.has('wallMs') && { wallMs: fields.number('wallMs') }),
     ...(backup && {
       backup: {
         lastMs: backup.number('lastMs'),

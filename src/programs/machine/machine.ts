@@ -11,7 +11,6 @@
 import { join } from 'node:path';
 import { pause, sleep, VERSION, type World } from '../../base';
 import type { Caller, ChangeRequest, ConfigClient } from '../../operations';
-import { periodMs } from '../../operations/backup/period';
 import { isRefusal } from '../../operations/control/refusal';
 import { readFacts, type Facts } from '../../operations/machines/facts';
 import { firstHostOf, on, type Layout } from '../../operations/machines/layout';
@@ -74,7 +73,7 @@ const FIRST_ADDED_ID = 1000;
 const ADDED_IDS = 90_000;
 
 export class Machine {
-  /** It is null without a schedule. */
+  /** It is null without a destination. */
   readonly backups: Backups | null;
   private readonly cards: Surroundings['cards'];
   private readonly daemons: Daemons;
@@ -119,8 +118,8 @@ export class Machine {
     this.review = new Review(site, this.troubles);
     this.failovers = new FailoverLog(world);
     this.split = new Split(world.clock);
-    const hasSchedule = site.options['backup-destination'] !== '' && periodMs(site.options['backup-every']) !== null;
-    this.backups = hasSchedule ? new Backups(world, site, surroundings.runBackupJob) : null;
+    const hasDestination = site.options['backup-destination'] !== '';
+    this.backups = hasDestination ? new Backups(world, site, surroundings.runBackupJob) : null;
   }
 
   /** Resolves after `stop`, when all daemons have ended. Rejects with BAD_SETTING if the machine does not fit the others. */
@@ -196,7 +195,8 @@ export class Machine {
       configs,
       dataBytes: site.dataBytes,
       groups: this.daemons.groups,
-      ...(this.backups && { backup: this.backups.state }),
+      wallMs: Math.floor(this.world.clock.wallMs()),
+      ...(this.backups?.state && { backup: this.backups.state }),
       uses: [keys.used, settledKeys.used].map(fingerprintOf),
       accepts: acceptedOf(keys)
         .filter((key) => acceptedOf(settledKeys).includes(key))
@@ -238,7 +238,10 @@ export class Machine {
     while (!this.ended.signal.aborted) {
       const troubles = this.troubles.reported;
       const { notes } = this.review;
-      const report: SelfReport = { ...NOTHING_TO_REPORT, machine: { ...own, troubles, notes: notes ?? [] } };
+      const report: SelfReport = {
+        ...NOTHING_TO_REPORT,
+        machine: { ...own, troubles, notes: notes ?? [] },
+      };
       if (notes !== null || troubles.length > 0)
         await this.connected.reports.control
           .read('NODE REPORT', 'MACHINE', host, JSON.stringify(report))
@@ -259,7 +262,10 @@ export class Machine {
     const { cluster, isRecovering = false } = this.record!;
     const { cards, missing } = await this.cards.read(isRecovering ? [...this.knownHosts, ...facts.hosts] : facts.hosts);
     if (await this.meetRivals([...cards, ...this.outsidersBesides(facts, cards)], facts)) return;
-    const ofCluster = [...cards.filter((card) => ['', cluster || facts.view.cluster].includes(card.cluster)), this.card];
+    const ofCluster = [
+      ...cards.filter((card) => ['', cluster || facts.view.cluster].includes(card.cluster)),
+      this.card,
+    ];
     if (isRecovering) return this.recover(facts, ofCluster);
     const all = ofCluster.filter((card) => !this.split.rivals.includes(card));
     await this.remember(facts);
@@ -277,7 +283,8 @@ export class Machine {
     this.applyRecord();
     this.review.ofMemory(layout, daemons.promisedBytes, this.surroundings.readMemory());
     this.review.ofCluster(facts, layout, plan, this.record!, missing);
-    this.review.ofBackups(all);
+    this.review.ofBackups(all, facts.view.settings['backup-every'] ?? 0);
+    this.review.ofClocks(all);
     await this.changeCluster(facts, layout, plan);
   }
 

@@ -19,7 +19,9 @@ export async function serveMetrics(
   const { metricsAddress: host, ports } = site;
   const port = ports.metricsOf(ports.card);
   const page = async (): Promise<[number, string]> => {
-    const own: Sample[] = backups ? [['slotcache_machine_backup_timestamp_seconds', backups.state.lastMs / 1000]] : [];
+    const own: Sample[] = backups?.state
+      ? [['slotcache_machine_backup_timestamp_seconds', backups.state.lastMs / 1000]]
+      : [];
     return [200, metricsText(own) + joinMetrics(await processes.scrape())];
   };
   await openHttpPort({ host, port, ...LIMITS }, { '/metrics': page }, world.log).catch((error: unknown) =>

@@ -2,7 +2,7 @@
  * Review: looks in each round for what is wrong or worth knowing, and changes nothing. The first machine speaks for the whole
  * cluster too, so that each thing is said once.
  */
-import { GIB } from '../../base';
+import { ENDLESS_MINUTES, GIB } from '../../base';
 import { capacityAdvice, capacityOf } from '../../operations/machines/capacity';
 import { wantedLayoutOf, type Facts } from '../../operations/machines/facts';
 import { firstHostOf, on, type Layout } from '../../operations/machines/layout';
@@ -10,7 +10,7 @@ import type { Plan } from '../../operations/machines/placement';
 import { bytesText } from '../../parts/documents';
 import type { Card, NoCard } from './cards';
 import type { MachineRecord } from './record';
-import { memoryTroubles, placementNotes, placementTroubles, replicaTroubles } from './self-check';
+import { clockTrouble, memoryTroubles, placementNotes, placementTroubles, replicaTroubles } from './self-check';
 import type { Site } from './site';
 import type { Troubles } from './troubles';
 
@@ -56,11 +56,28 @@ export class Review {
     this.notes = [...placementNotes(layout), ...this.capacity.notes];
   }
 
-  /** This is only a note, because the machines get their flags one after the other. */
-  ofBackups(cards: readonly Card[]): void {
-    const { host } = this.site;
+  /** This is only a note, because the machines get their flags one after the other. @param everyMinutes the setting of the cluster */
+  ofBackups(cards: readonly Card[], everyMinutes: number): void {
+    const { host, options } = this.site;
+    if (
+      options['backup-destination'] === '' &&
+      everyMinutes > 0 &&
+      everyMinutes < ENDLESS_MINUTES &&
+      cards.every(({ backup }) => !backup)
+    ) {
+      const remedy = "Give all machines a --backup-destination, or run 'cachectl settings set backup-every 0'.";
+      this.troubles.note(
+        { kind: 'backup-fails', id: '', problem: 'Backups have a schedule, but no destination.', remedy },
+        true,
+      );
+    }
     if (on(cards, host)[0].backup === undefined && cards.some(({ backup }) => backup !== undefined))
       this.notes = [...this.notes!, `${host} takes no backups. Give it the --backup flags of the other machines.`];
+  }
+
+  ofClocks(cards: readonly Card[]): void {
+    const trouble = clockTrouble(this.site.host, cards);
+    if (trouble !== null) this.troubles.note(trouble, true);
   }
 }
 

@@ -2,16 +2,23 @@
  * The differences between what is wanted and what a machine can do, in words for the operator. These are pure functions.
  */
 import { join } from 'node:path';
+import { MINUTE_MS } from '../../base';
 import { lackOf, orLighten } from '../../operations/machines/capacity';
 import type { Facts } from '../../operations/machines/facts';
 import { hostNamed, on, type Layout } from '../../operations/machines/layout';
 import { holds, SAME_SIZE } from '../../operations/machines/memory';
 import { without, type Plan } from '../../operations/machines/placement';
-import { bytesText } from '../../parts/documents';
+import { bytesText, durationText } from '../../parts/documents';
 import type { Trouble } from '../../parts/views';
+import type { Card } from './cards';
 import type { DaemonFault } from './daemons';
 import type { MachineRecord } from './record';
 import type { Site } from './site';
+
+type Dial = Pick<Card, 'host' | 'wallMs'>;
+
+/** Cards are some seconds old when they are compared. */
+const CLOCKS_APART_MS_MAX = 5 * MINUTE_MS;
 
 /** The members that find no place. */
 export function* placementTroubles(layout: Layout, plan: Plan): Iterable<Trouble> {
@@ -81,6 +88,27 @@ export function* memoryTroubles(
   const relief = orLighten(layout, { ...planned, dataBytes }, hasShrunk ? ` and then ${accept}` : '');
   const other = hasShrunk && fits ? `, or ${accept}` : relief;
   yield { kind: 'machine-small', id, problem, remedy: `Give it more memory (see --memory-limit)${other}.` };
+}
+
+/** Whether most machines have another time than this one. @param cards with its own */
+export function hasWrongClock(host: string, cards: readonly Dial[]): boolean {
+  const { apart, count } = compareClocks(host, cards);
+  return 2 * apart.length > count;
+}
+
+/** If there is no majority, all machines report it. */
+export function clockTrouble(id: string, cards: readonly Dial[]): Trouble | null {
+  const { apart, count } = compareClocks(id, cards);
+  if (2 * apart.length < count) return null;
+  const [{ aheadMs, host }] = apart;
+  const problem = `The clock of ${id} is ${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${host}. Keys expire by the clock of their master, and backups are dated by it.`;
+  return { kind: 'clock-differs', id, problem, remedy: 'Set the wrong clock, and let NTP keep it right.' };
+}
+
+function compareClocks(own: string, cards: readonly Dial[]) {
+  const ownMs = on(cards, own)[0].wallMs!;
+  const all = cards.flatMap(({ host, wallMs }) => (wallMs === undefined ? [] : { host, aheadMs: ownMs - wallMs }));
+  return { count: all.length, apart: all.filter(({ aheadMs }) => Math.abs(aheadMs) > CLOCKS_APART_MS_MAX) };
 }
 
 /** A folder may be given up only while the cluster has what is in it. */

@@ -10,6 +10,7 @@ import {
   integer,
   loadSettings,
   memory,
+  periodRule,
   Settings,
   settingsFromDisk,
   shownWord,
@@ -20,7 +21,6 @@ import {
   type Directives,
 } from '../../base';
 import { DESTINATION_SETTINGS, type DestinationSettings } from '../../operations/backup/destinations/settings';
-import { periodRule } from '../../operations/backup/period';
 import { GROUPS_MAX, isZone } from '../../slots';
 import { USUAL_DIRECTORY } from '../ctl/machine-login';
 
@@ -97,8 +97,16 @@ const table = {
   'replace-after': integer(60, {
     does: 'Seconds after which the daemons of a silent machine are rebuilt on the others; 0 for never.',
   }),
-  'backup-every': period('1d', 'never', 'Time between two backups, such as `30m`, `6h` or `1d`; or `never`.'),
-  'backup-keep': period('7d', 'forever', 'How long a backup is kept, or `forever`. The newest one always stays.'),
+  'backup-every': period(
+    '1d',
+    'never',
+    'Time between two backups, such as `30m`, `6h` or `1d`; or `never`. The setting of the cluster overrides it.',
+  ),
+  'backup-keep': period(
+    '7d',
+    'forever',
+    'How long a backup is kept, or `forever`. The setting of the cluster overrides it.',
+  ),
   ...withSecretFiles(DESTINATION_SETTINGS),
   'backup-destination': text('', {
     check: (given) =>

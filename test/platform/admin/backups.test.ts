@@ -13,6 +13,7 @@ import { adminSettings, type ClusterSpec, type Plan } from '../../../src/platfor
 import { serveHttp } from '../../../src/platform/admin/api/http-server';
 import { checked } from '../../../src/platform/admin/api/inputs';
 import { destinationOf } from '../../../src/operations/backup/destinations/settings';
+import { expire } from '../../../src/platform/admin/backups/expiry';
 import { BackupKeeper } from '../../../src/platform/admin/backups/keeper';
 import { decodeManifest, encodeManifest } from '../../../src/platform/admin/backups/manifest';
 import { BACKUPS, type Backup } from '../../../src/platform/admin/backups/records';
@@ -121,56 +122,72 @@ test('a backup starts when it is due, and again some time after a failure', asyn
   end('task-0', 'rolled-back');
   expect([...keeper.samples()].slice(1)).toEqual([
     ['slotcache_admin_backup_overdue_seconds', 3600, { cluster: 'shop' }],
+    ['slotcache_admin_backup_shrunk', 0, { cluster: 'shop' }],
   ]);
   expect([await startedAt(2.2), await startedAt(3)]).toEqual([1, 2]);
   end('task-1', 'succeeded');
   add('task-1', 3 / 24);
   add('imported', 1, { origin: 'import' });
   add('namesake', 1, { clusterCreatedAtMs: 5 });
+  add('from a wrong clock', 30);
   expect([await startedAt(26.9), await startedAt(27)]).toEqual([2, 3]);
 });
 
-test('only scheduled backups expire, and neither the last one nor one that is being restored', async () => {
+test('only scheduled backups expire, and neither the last ones nor one that is being restored', async () => {
   const { add, store, tidyOn } = newAdmin();
-  store.commit(CLUSTERS.put('shop', CLUSTER));
+  store.commit(CLUSTERS.put('shop', { ...CLUSTER, spec: { ...SHOP, 'backup-keep': '4d' } }));
   add('asked', 0, {});
   add('imported', 9, { origin: 'import' });
-  for (const day of [1, 2, 3]) add(`day-${day}`, day);
-  expect(await tidyOn(8.5)).toEqual(['asked', 'day-2', 'day-3', 'imported']);
+  for (const day of [1, 2, 3, 4, 5, 6]) add(`day-${day}`, day);
+  expect(await tidyOn(5.5)).toEqual(['asked', 'day-2', 'day-3', 'day-4', 'day-5', 'day-6', 'imported']);
   const steps: Plan['steps'] = [{ does: 'restore', backup: 'day-2', text: '' }];
   store.commit(TASKS.put('t', { id: 't', state: 'running' } as Task), PLANS.put('t', { steps } as Plan));
   expect(await tidyOn(100)).toContain('day-2');
   store.commit(TASKS.delete('t'), CLUSTERS.delete('shop'));
-  expect(await tidyOn(100)).toEqual(['asked', 'day-3', 'imported']);
+  expect(await tidyOn(100)).toEqual(['asked', 'day-4', 'day-5', 'day-6', 'imported']);
+});
+
+test('backups outlast a clock that is ahead and an emptied cluster, and a full disk takes only the oldest', async () => {
+  const { add, keeper, platform, store, tidyOn } = newAdmin();
+  store.commit(CLUSTERS.put('shop', CLUSTER));
+  for (const day of [1, 2, 3, 4, 5, 6]) add(`day-${day}`, day, { origin: 'schedule', keys: day < 2 ? 1000 : 0 });
+  expect(await tidyOn(6)).toHaveLength(6);
+  expect([...keeper.samples()]).toContainEqual(['slotcache_admin_backup_shrunk', 1, { cluster: 'shop' }]);
+  expect(await tidyOn(36)).toHaveLength(6);
+  expect([await expire(platform, true), await expire(platform, true), await expire(platform, true)]).toEqual([1, 1, 0]);
+  expect(await tidyOn(36)).toEqual(['day-1', 'day-4', 'day-5', 'day-6']);
 });
 
 test.each([
   ['group-1.rdb', 'missing'],
   ['group-1.rdb', 'damaged'],
   ['manifest.json', 'damaged'],
-])('the last good backup stays if %s of the newest is %s', async (file, fault) => {
+])('the good backups stay if %s of the newest is %s', async (file, fault) => {
   const { add, fileOf, store, tidyOn } = newAdmin();
-  for (const day of [1, 2, 3]) add(`day-${day}`, day);
-  await tidyOn(3);
-  if (fault === 'missing') rmSync(fileOf('day-3', file));
-  else writeFileSync(fileOf('day-3', file), DATA.toUpperCase());
+  for (const day of [1, 2, 3, 4]) add(`day-${day}`, day);
+  await tidyOn(4);
+  if (fault === 'missing') rmSync(fileOf('day-4', file));
+  else writeFileSync(fileOf('day-4', file), DATA.toUpperCase());
   await tidyOn(100).catch(() => undefined);
-  expect(store.all(BACKUPS).map((each) => each.fault)).toEqual([undefined, undefined, fault]);
-  expect(await tidyOn(100)).toEqual(['day-2']);
+  expect(store.all(BACKUPS).map((each) => each.fault)).toEqual([undefined, undefined, undefined, fault]);
+  expect(await tidyOn(100)).toEqual(['day-1', 'day-2', 'day-3']);
 });
 
 test('a new admin finds whole backups, and expires none before it manages their cluster', async () => {
   const { add, destination, fileOf } = newAdmin();
-  const [first] = ['a', 'b', 'broken', 'unfinished'].map((id, day) => add(id, day));
+  const [first] = ['a', 'b', 'c', 'd', 'broken', 'unfinished'].map((id, day) => add(id, day));
   writeFileSync(fileOf('broken', 'manifest.json'), '{');
   rmSync(fileOf('unfinished', 'manifest.json'));
   const { keeper, store, tidyOn } = newAdmin(destination);
-  expect(await keeper.scan()).toEqual({ found: ['a', 'b'], skipped: [expect.stringMatching(/^broken: .*not JSON/)] });
+  expect(await keeper.scan()).toEqual({
+    found: ['a', 'b', 'c', 'd'],
+    skipped: [expect.stringMatching(/^broken: .*not JSON/)],
+  });
   expect(store.get(BACKUPS, 'a')).toMatchObject(first);
   expect(JSON.stringify(store.all(BACKUPS))).not.toContain(hashOf('secret'));
-  expect(await tidyOn(100)).toHaveLength(4);
-  store.commit(CLUSTERS.put('shop', CLUSTER));
-  expect(await tidyOn(100)).toEqual(['b', 'broken', 'unfinished']);
+  expect(await tidyOn(100)).toHaveLength(6);
+  store.commit(CLUSTERS.put('shop', { ...CLUSTER, spec: { ...SHOP, 'backup-keep': '1d' } }));
+  expect(await tidyOn(100)).toEqual(['b', 'broken', 'c', 'd', 'unfinished']);
 });
 
 test('the backup of an older admin gets a manifest, with which a copy of its folder is found', async () => {
@@ -182,7 +199,7 @@ test('the backup of an older admin gets a manifest, with which a copy of its fol
   const backup = { ...FACTS, spec, id: 'old', createdAtMs: 5 };
   store.commit(BACKUPS.put('old', backup));
   await keeper.scan();
-  expect(lastBackupOf(store, CLUSTER)).toEqual(backup);
+  expect(lastBackupOf(store, CLUSTER, 5)).toEqual(backup);
   const other = newAdmin();
   cpSync(folder, other.fileOf('old'), { recursive: true });
   await other.keeper.scan();

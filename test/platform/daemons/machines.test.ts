@@ -191,6 +191,7 @@ test.for(['a directory', 'a bucket'])('new machines restore the last backup from
       );
       renameSync(`${folder}.away`, folder);
     }
+    await a.cachectl('settings', 'set', 'backup-keep-last', '1');
     await a.stop(0);
     const sinceMs = Date.now();
     await until(

@@ -1,13 +1,9 @@
-import { mkdirSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { DAY_MS, HOUR_MS, realFiles, realWorld, silentLog } from '../../../src/base';
-import { DirectoryDestination, Dumps, pack } from '../../../src/operations';
+import { DAY_MS, ENDLESS_MINUTES, HOUR_MS, realWorld, silentLog } from '../../../src/base';
 import type { Facts } from '../../../src/operations/machines/facts';
 import { Backups } from '../../../src/programs/machine/backups';
 import type { MachineOptions } from '../../../src/programs/machine/settings';
 import { ClusterView } from '../../../src/slots';
-import { makeFolder } from '../../harness/folder';
 
 let nowMs = Date.UTC(2030, 0);
 const world = realWorld({ log: silentLog, clock: { wallMs: () => nowMs, monotonicMs: () => nowMs } });
@@ -18,6 +14,7 @@ describe('the schedule', () => {
     const options = { 'backup-every': '1d', 'backup-keep': '7d' } as MachineOptions;
     const newest = new Map<string, number>();
     const running = new Map<string, Backups>();
+    const given = { settings: {}, aheadMs: new Map<string, number>(), drop: {} };
     let takers = '';
     const start = (host: string) =>
       running.set(
@@ -26,7 +23,7 @@ describe('the schedule', () => {
           const disk = diskOf(host, takes);
           if (takes) newest.set(disk, nowMs);
           if (takes) takers += host;
-          return { name: '', lastMs: newest.get(disk) ?? 0 };
+          return { name: '', lastMs: newest.get(disk) ?? 0, ...given.drop };
         }),
       );
     /** Returns who has taken backups meanwhile, and the troubles at the end. */
@@ -34,10 +31,14 @@ describe('the schedule', () => {
       const troubles = new Set<string>();
       takers = '';
       for (const endMs = nowMs + hours * HOUR_MS; nowMs < endMs; nowMs += 60_000) {
-        const cards = Array.from(running, ([host, { state }]) => ({ host, backup: state }));
+        const cards = Array.from(running, ([host, { state }]) => ({
+          host,
+          wallMs: nowMs + (given.aheadMs.get(host) ?? 0),
+          ...(state && { backup: state }),
+        }));
         troubles.clear();
         for (const each of running.values())
-          each.step({ view: ClusterView.empty } as Facts, cards, {
+          each.step({ view: ClusterView.empty.with({ settings: given.settings }) } as Facts, cards, {
             note: ({ id, kind }) => void troubles.add(`${kind} ${id}`.trim()),
           });
         await Promise.resolve();
@@ -45,7 +46,7 @@ describe('the schedule', () => {
       return [takers, ...[...troubles].sort()];
     };
     for (const host of 'abc') start(host);
-    return { pass, running, start };
+    return { given, pass, running, start };
   }
 
   test('gives each backup to one machine, also after restarts and without the first', async () => {
@@ -81,31 +82,31 @@ describe('the schedule', () => {
     expect(await pass(0.2)).toContain('backup-overdue');
   });
 
+  test('passes over a machine whose clock is wrong', async () => {
+    const { given, pass } = machinesWith();
+    given.aheadMs.set('a', 30 * DAY_MS);
+    expect(await pass(26)).toEqual(['bb']);
+  });
+
+  test('follows the settings of the cluster, and the flags again without them', async () => {
+    const { given, pass } = machinesWith();
+    given.settings = { 'backup-every': 120 };
+    expect(await pass(5)).toEqual(['aaa']);
+    given.settings = { 'backup-every': ENDLESS_MINUTES };
+    expect(await pass(30)).toEqual(['']);
+    given.settings = { 'backup-every': 0 };
+    expect(await pass(5)).toEqual(['a']);
+  });
+
+  test('reports a sharp drop until it is accepted', async () => {
+    const { given, pass } = machinesWith();
+    given.drop = { drop: { name: 'full', text: '' } };
+    expect(await pass(2)).toEqual(['a', 'backup-shrunk']);
+    given.drop = {};
+    expect(await pass(0.05)).toEqual(['']);
+  });
+
   test('reports a directory that is not shared', async () => {
     expect(await machinesWith((host) => host).pass(2)).toEqual(['a', 'backup-fails b', 'backup-fails c']);
   });
-});
-
-test('a dump goes only for a good one of its own cluster', async () => {
-  const folder = makeFolder();
-  const dumps = new Dumps(new DirectoryDestination(realFiles, folder), {
-    world,
-    signal: new AbortController().signal,
-    report: () => undefined,
-  });
-  const names = () => readdirSync(join(folder, 'dumps'));
-  const add = (cluster: string, pieces: Parameters<Dumps['add']>[2] = pack([[Buffer.from('{}')]])) => {
-    nowMs += 2 * DAY_MS;
-    return dumps.add(cluster.repeat(40), 'a', pieces, DAY_MS);
-  };
-  await expect(dumps.find('latest')).rejects.toThrow('has no backup');
-  const first = await add('1');
-  mkdirSync(join(folder, 'dumps', '2099-01-01T000000Z_11111111_crashed'));
-  expect(await dumps.find('latest')).toMatchObject({ name: first });
-  await expect(add('1', [Buffer.from('SLOTCACHE-DUMP 1\n')])).rejects.toThrow('incomplete');
-  const foreign = await add('2');
-  expect(names()).toEqual([first, foreign]);
-  await expect(dumps.find('latest')).rejects.toThrow(new RegExp(`several clusters.*${first}`, 's'));
-  const second = await add('1');
-  expect(names()).toEqual([foreign, second]);
 });

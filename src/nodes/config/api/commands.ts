@@ -37,7 +37,7 @@ import { COMMON_COMMANDS } from '../common/commands';
 import { DUAL_WRITE_COMMANDS } from '../dual-write/commands';
 import { FORMING_COMMANDS } from '../forming/commands';
 import { REPORTERS } from '../health/reports';
-import { MACHINE_COMMANDS } from '../machines/commands';
+import { MACHINE_COMMANDS, setForBackups } from '../machines/commands';
 import { changeMoves, MOVE_COMMANDS } from '../moves/commands';
 import { RECOVER_COMMAND } from '../recovery/request';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
@@ -264,9 +264,11 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   SET: {
     usage: 'name value',
     does: 'Changes a setting of the cluster.',
-    run({ args }) {
+    run({ args, state }) {
       // The state checks the name.
       const name = args[0].toLowerCase() as ClusterSettingName;
+      if (CLUSTER_SETTING_NAMES.includes(name) && name.startsWith('backup-'))
+        return setForBackups(state, name, args[1]);
       if (!CLUSTER_SETTING_NAMES.includes(name) && Number.isNaN(integer(args[1])))
         return error(`REFUSED there is no setting '${printable(name)}'`);
       const change = isMoveSetting(name) ? changeMoves : propose;

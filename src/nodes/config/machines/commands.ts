@@ -2,13 +2,15 @@
  * The commands for machines. api/commands.ts adds them to its table. The list has the hosts of any cluster, so that other
  * setups can ask whether one may stop too.
  */
+import { ENDLESS_MINUTES, MINUTE_MS, periodMs, periodRule } from '../../../base';
 import type { Group } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Declaration } from '../api/commands';
-import { error, propose, value, withInteger } from '../api/config-reply';
+import { error, propose, value, withInteger, type ConfigReply } from '../api/config-reply';
 import type { MachineListRow } from '../api/reply-types';
 import { livenessOf, proxyHostsOf } from '../health/machine-findings';
 import { couldTakeOver } from '../health/member-findings';
+import type { ClusterSettingName } from '../state/cluster-settings';
 import type { ConfigState } from '../state/state';
 import { allHosts, hostOf, MACHINE_STATES } from './records';
 
@@ -32,6 +34,20 @@ export const MACHINE_COMMANDS: Readonly<Record<string, Declaration>> = {
     },
   },
 };
+
+/** SET for the schedule and the retention of backups. Other setups would ignore them. */
+export function setForBackups({ machines }: ConfigState, name: ClusterSettingName, given: string): ConfigReply {
+  const set = (minutes: number): ConfigReply => propose({ does: 'set', name, value: minutes });
+  if (machines === undefined)
+    return error(
+      `REFUSED ${name} is for 'slotcache node'; use 'cachectl clusters set' on the platform, and the values of backup in the chart`,
+    );
+  if (name === 'backup-keep-last' || /^\d+$/.test(given)) return withInteger(given, 0, set);
+  const { message, pattern } = periodRule(name === 'backup-every' ? 'never' : 'forever');
+  if (!pattern.test(given)) return error(`REFUSED ${name} ${message}`);
+  const ms = periodMs(given);
+  return set(ms === null ? ENDLESS_MINUTES : ms / MINUTE_MS);
+}
 
 function describeMachine(state: ConfigState, status: ClusterStatus, host: string): MachineListRow {
   const entry = state.machines?.find((each) => each.host === host);

@@ -5,7 +5,7 @@
  * The type, the checks and the table in docs/reference/settings.md are derived from it. A new setting is one more entry here.
  * Snapshots of the state that were written before it existed get its default.
  */
-import { CacheError } from '../../../base';
+import { CacheError, ENDLESS_MINUTES } from '../../../base';
 
 interface ClusterSetting {
   readonly initial: number;
@@ -128,6 +128,24 @@ export const CLUSTER_SETTINGS = {
     least: 1,
     most: 65_536,
     does: 'Megabytes of changes that may wait at the source of a move. Above that, the batch is halved.',
+  },
+  'backup-every': {
+    initial: 0,
+    least: 0,
+    most: ENDLESS_MINUTES,
+    does: 'Minutes between two backups of `slotcache node`; it also takes `6h`, `1d` or `never`. 0: as the flags of the machines say.',
+  },
+  'backup-keep': {
+    initial: 0,
+    least: 0,
+    most: ENDLESS_MINUTES,
+    does: 'Minutes for which `slotcache node` keeps a backup; it also takes `30d` or `forever`. 0: as the flags of the machines say.',
+  },
+  'backup-keep-last': {
+    initial: 3,
+    least: 1,
+    most: 100_000,
+    does: 'So many of the newest backups of `slotcache node` always stay, even on a full disk.',
   },
 } as const satisfies Record<string, ClusterSetting>;
 

@@ -14,7 +14,7 @@ import type { ConfigCommand } from './records';
 import type { StateParts } from './state-parts';
 
 /** The highest level that this version knows. */
-export const LEVEL = 3;
+export const LEVEL = 4;
 
 /**
  * The author of the event that names a new cluster. It marks the cluster as one that gets the new defaults with its
@@ -39,6 +39,9 @@ const SETTING_LEVELS = new Map<ClusterSettingName, number>([
   ['move-may-evict', 1],
   ['failover-wait-ms', CAPABILITY_LEVELS['in-sync']],
   ['strict-subscribers', CAPABILITY_LEVELS.machines],
+  ['backup-every', CAPABILITY_LEVELS['backup-settings']],
+  ['backup-keep', CAPABILITY_LEVELS['backup-settings']],
+  ['backup-keep-last', CAPABILITY_LEVELS['backup-settings']],
 ]);
 
 const DUAL_WRITE_FIELDS = ['kind', 'masterName', 'seeds', 'feed', 'skipsUnknownKeys', 'access'] as const;

@@ -5,11 +5,11 @@
  * the machine's own disk without anybody noticing.
  */
 import { createReadStream } from 'node:fs';
-import { access, mkdir, readdir, rm } from 'node:fs/promises';
+import { access, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { fileFailed, MIB, replaceFileLater, type Files, type Pieces, type Saved } from '../../../base';
-import type { Destination } from './destination';
+import type { Destination, ListedFile } from './destination';
 
 export class DirectoryDestination implements Destination {
   constructor(
@@ -36,13 +36,22 @@ export class DirectoryDestination implements Destination {
   }
 
   async list(folder: string): Promise<string[]> {
-    const names = await this.attempt('list', folder, (full) =>
-      readdir(full).catch((error: NodeJS.ErrnoException) => {
-        if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return [];
-        throw error;
-      }),
-    );
-    return names.filter((name) => !name.endsWith('.part')).sort();
+    return (await this.attempt('list', folder, namesIn)).filter((name) => !name.endsWith('.part'));
+  }
+
+  listFiles(folder: string, isWanted: (entry: string) => boolean): Promise<ListedFile[]> {
+    const describe = async (entry: string, path: string): Promise<ListedFile[]> => {
+      const status = await stat(join(this.name, path)).catch(unlessGone(null));
+      return status === null ? [] : [{ entry, path, bytes: status.isFile() ? status.size : 0 }];
+    };
+    return this.attempt('list', folder, async (full) => {
+      const files = (await namesIn(full)).filter(isWanted).map(async (entry) => {
+        const path = `${folder}/${entry}`;
+        const inner = (await namesIn(join(full, entry))).map((name) => `${path}/${name}`);
+        return Promise.all([path, ...inner].map((each) => describe(entry, each)));
+      });
+      return (await Promise.all(files)).flat(2);
+    });
   }
 
   remove(path: string): Promise<void> {
@@ -54,4 +63,15 @@ export class DirectoryDestination implements Destination {
     await access(this.name).catch((cause) => Promise.reject(fileFailed('use the directory', this.name, cause)));
     return work(full).catch((cause) => Promise.reject(fileFailed(operation, full, cause)));
   }
+}
+
+async function namesIn(directory: string): Promise<string[]> {
+  return (await readdir(directory).catch(unlessGone<string[]>([]))).sort();
+}
+
+function unlessGone<Result>(result: Result): (error: NodeJS.ErrnoException) => Result {
+  return (error) => {
+    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return result;
+    throw error;
+  };
 }

@@ -7,7 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import { CacheError, MIB, type Pieces, type Saved } from '../../../base';
-import type { Destination } from './destination';
+import type { Destination, ListedFile } from './destination';
 import { RANGE_NOT_SATISFIABLE, textsOf, type S3Client } from './s3-client';
 
 /** S3 allows 10,000 parts, which makes 78 GiB. A data node has at most 32. */
@@ -71,12 +71,23 @@ export class S3Destination implements Destination {
   async list(folder: string, signal: AbortSignal): Promise<string[]> {
     const prefix = `${this.prefix}${folder}/`;
     const keys = await this.keys({ prefix, delimiter: '/' }, signal);
-    return keys.map((key) => key.slice(prefix.length).replace(/\/$/, '')).sort();
+    return keys.map(({ key }) => key.slice(prefix.length).replace(/\/$/, '')).sort();
+  }
+
+  async listFiles(folder: string, isWanted: (entry: string) => boolean, signal: AbortSignal): Promise<ListedFile[]> {
+    const prefix = `${this.prefix}${folder}/`;
+    return (await this.keys({ prefix }, signal))
+      .map(({ bytes, key }) => ({
+        entry: key.slice(prefix.length).split('/')[0],
+        path: key.slice(this.prefix.length),
+        bytes,
+      }))
+      .filter(({ entry }) => isWanted(entry));
   }
 
   async remove(path: string, signal: AbortSignal): Promise<void> {
     const prefix = `${this.prefix}${path}/`;
-    const inside = await this.keys({ prefix }, signal);
+    const inside = (await this.keys({ prefix }, signal)).map(({ key }) => key);
     for (const key of inside.length > 0 ? inside : [this.prefix + path])
       await this.client.send({ method: 'DELETE', key }, signal);
     await this.dropUploads(prefix);
@@ -92,16 +103,18 @@ export class S3Destination implements Destination {
     return hash.digest('hex') === sha256;
   }
 
-  private async keys(filter: { prefix: string; delimiter?: string }, signal: AbortSignal): Promise<string[]> {
-    const keys = [];
+  private async keys(filter: { prefix: string; delimiter?: string }, signal: AbortSignal) {
+    const keys: { key: string; bytes: number }[] = [];
     for (let page = {}; ;) {
       const query = { 'list-type': '2', ...filter, ...page };
       const { body } = await this.client.send({ method: 'GET', query }, signal);
       if (!body.includes('<ListBucketResult'))
         throw new CacheError('FILE_FAILED', `the endpoint of ${this.name} does not answer like S3`);
-      keys.push(...textsOf(body, 'Key'), ...textsOf(body, 'Prefix'));
+      const sizes = textsOf(body, 'Size');
+      for (const [i, key] of [...textsOf(body, 'Key'), ...textsOf(body, 'Prefix')].entries())
+        keys.push({ key, bytes: Number(sizes[i] ?? 0) });
       const [token] = textsOf(body, 'NextContinuationToken');
-      if (!token) return keys.filter((key) => key !== filter.prefix);
+      if (!token) return keys.filter(({ key }) => key !== filter.prefix);
       page = { 'continuation-token': token };
     }
   }

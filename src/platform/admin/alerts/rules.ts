@@ -460,6 +460,11 @@ const PLATFORM = {
     'max by (cluster) (slotcache_admin_backup_overdue_seconds) > 3600',
     'The scheduled backup of {cluster} is more than an hour late.',
   ),
+  SlotcacheBackupShrunk: warning(
+    '0s',
+    'max by (cluster) (slotcache_admin_backup_shrunk) == 1',
+    'The backups of {cluster} have dropped to less than half; `backups status` names the one before, which is kept.',
+  ),
   SlotcacheBackupDestinationDown: warning(
     '5m',
     'min by () (slotcache_admin_backup_destination_up) == 0',

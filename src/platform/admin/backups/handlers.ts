@@ -6,9 +6,10 @@ import type { Requester } from '../api/route';
 import type { Handlers } from '../api/routes';
 import { CLUSTERS } from '../clusters/records';
 import type { Store } from '../store';
+import { taskUsing } from './expiry';
 import type { BackupKeeper } from './keeper';
 import { BACKUPS, type Backup } from './records';
-import { backupDueAtMs, expiriesOf, lastBackupOf } from './schedule';
+import { backupDueAtMs, expiriesOf, lastBackupOf, reportedDropOf } from './schedule';
 import { checkFiles, deleteBackup, type Storage } from './storage';
 
 export interface ListedBackup extends Backup {
@@ -26,6 +27,8 @@ export interface BackupStatus {
     readonly keep: string;
     readonly lastAtMs: number | null;
     readonly dueAtMs: number | null;
+    /** The id of the backup that is kept because the later ones are much smaller. */
+    readonly beforeDrop: string | null;
   }[];
 }
 
@@ -42,10 +45,10 @@ function visibleBackup(store: Store, call: Requester, id: string): Backup {
 }
 
 export function backupHandlers(storage: Storage, keeper: BackupKeeper) {
-  const { settings, store } = storage;
+  const { settings, store, world } = storage;
   return {
     'GET /backups'(call) {
-      const expiries = expiriesOf(store);
+      const expiries = expiriesOf(store, world.clock.wallMs());
       return store
         .all(BACKUPS)
         .filter(({ spec }) => call.sees(spec.business))
@@ -62,8 +65,9 @@ export function backupHandlers(storage: Storage, keeper: BackupKeeper) {
           cluster: cluster.spec.name,
           every: cluster.spec['backup-every'] ?? 'never',
           keep: cluster.spec['backup-keep'] ?? 'forever',
-          lastAtMs: lastBackupOf(store, cluster)?.createdAtMs ?? null,
-          dueAtMs: backupDueAtMs(store, cluster),
+          lastAtMs: lastBackupOf(store, cluster, world.clock.wallMs())?.createdAtMs ?? null,
+          dueAtMs: backupDueAtMs(store, cluster, world.clock.wallMs()),
+          beforeDrop: reportedDropOf(store, cluster, world.clock.wallMs())?.id ?? null,
         })),
     }),
     'POST /backups/scan': () => keeper.scan(),
@@ -74,7 +78,7 @@ export function backupHandlers(storage: Storage, keeper: BackupKeeper) {
     'POST /backups/import': (call) => keeper.transfers.importTicket(call, call.input.business),
     async 'DELETE /backups/{id}'(call) {
       const backup = visibleBackup(store, call, call.params.id);
-      const task = keeper.taskUsing(backup.id);
+      const task = taskUsing(store, backup.id);
       if (task !== null) throw new Problem('conflict', `task ${task} uses backup ${backup.id}`);
       await deleteBackup(storage, backup);
       return backup;

@@ -2,17 +2,16 @@
  * BackupKeeper: starts the backups that are due, deletes those that have expired, and compares the state with the
  * destination. Starting has a loop of its own, so that a slow destination delays no backup.
  */
-import { HOUR_MS, MINUTE_MS } from '../../../base';
-import { destinationOf, periodMs } from '../../../operations';
+import { HOUR_MS, MINUTE_MS, periodMs } from '../../../base';
+import { destinationOf } from '../../../operations';
 import type { Sample } from '../../../parts/prometheus';
 import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Planner } from '../plans/planner';
 import { startRounds } from '../rounds';
-import { PLANS, TASKS, type TaskEngine } from '../tasks/engine';
-import { isOpen } from '../tasks/machine';
-import { BACKUPS } from './records';
-import { backupDueAtMs, expiriesOf, SCHEDULER } from './schedule';
-import { checkFiles, deleteBackup, finishRemoval, REMOVALS, scan, verify, type Scan, type Storage } from './storage';
+import { TASKS, type TaskEngine } from '../tasks/engine';
+import { expire } from './expiry';
+import { backupDueAtMs, reportedDropOf, SCHEDULER } from './schedule';
+import { finishRemoval, REMOVALS, scan, type Scan, type Storage } from './storage';
 import { Transfers } from './transfers';
 
 interface Tasks {
@@ -49,22 +48,16 @@ export class BackupKeeper {
     tidyNow();
   }
 
-  /** The id of the open task that makes or restores a backup, or null. */
-  taskUsing(backup: string): string | null {
-    const { store } = this.storage;
-    const restores = (id: string) =>
-      store.get(PLANS, id)!.steps.some((step) => 'backup' in step && step.backup === backup);
-    return store.all(TASKS).find((task) => isOpen(task) && (task.id === backup || restores(task.id)))?.id ?? null;
-  }
-
   *samples(): Iterable<Sample> {
     const { store, world } = this.storage;
     yield ['slotcache_admin_backup_destination_up', Number(this.failure === null)];
     for (const cluster of store.all(CLUSTERS)) {
-      const dueAtMs = backupDueAtMs(store, cluster);
+      const nowMs = world.clock.wallMs();
+      const dueAtMs = backupDueAtMs(store, cluster, nowMs);
       if (dueAtMs === null) continue;
-      const seconds = Math.max(0, world.clock.wallMs() - dueAtMs) / 1000;
-      yield ['slotcache_admin_backup_overdue_seconds', seconds, { cluster: cluster.spec.name }];
+      const labels = { cluster: cluster.spec.name };
+      yield ['slotcache_admin_backup_overdue_seconds', Math.max(0, nowMs - dueAtMs) / 1000, labels];
+      yield ['slotcache_admin_backup_shrunk', Number(reportedDropOf(store, cluster, nowMs) !== undefined), labels];
     }
   }
 
@@ -96,7 +89,7 @@ export class BackupKeeper {
     const removals = store.all(REMOVALS).filter(({ id }) => !this.transfers.uploads.has(id));
     const isStale = world.clock.monotonicMs() - this.scannedAtMs >= HOUR_MS;
     if (isStale || removals.length > 0 || this.failure !== null) await this.scan();
-    await this.expire();
+    await expire(this.storage);
     for (const removal of removals) await finishRemoval(this.storage, removal);
   }
 
@@ -104,37 +97,12 @@ export class BackupKeeper {
     const { store, world } = this.storage;
     const { name, 'backup-every': every } = cluster.spec;
     const nowMs = world.clock.wallMs();
-    if (nowMs < (backupDueAtMs(store, cluster) ?? Infinity)) return false;
+    if (nowMs < (backupDueAtMs(store, cluster, nowMs) ?? Infinity)) return false;
     if ((this.tasks.engine.taskOf(name) ?? this.tasks.drillOf(name)) !== null) return false;
     const scheduled = store.all(TASKS).filter(({ createdBy }) => createdBy === SCHEDULER);
     const last = scheduled.filter((task) => task.cluster === name).at(-1);
     const hasFailed = last !== undefined && last.state !== 'succeeded';
-    if (hasFailed && nowMs < last.endedAtMs + Math.min(RETRY_MS, periodMs(every)!)) return false;
+    if (hasFailed && Math.abs(nowMs - last.endedAtMs) < Math.min(RETRY_MS, periodMs(every)!)) return false;
     return scheduled.filter(({ state }) => state === 'running').length < AT_ONCE;
-  }
-
-  /** Before a backup goes, the files of its successor must be there. If that is all that stays, it is read too. */
-  private async expire(): Promise<void> {
-    const { storage } = this;
-    const { stopping, store, world } = storage;
-    const nowMs = world.clock.wallMs();
-    const expiries = [...expiriesOf(store)];
-    const expired = expiries.filter(([, { atMs }]) => atMs <= nowMs);
-    for (const successor of new Set(expired.map(([, expiry]) => expiry.successor))) {
-      await checkFiles(storage, successor);
-      if (store.get(BACKUPS, successor.id) !== successor) continue;
-      const isAlone = expiries.every(
-        ([id, expiry]) => expiry.successor !== successor || expiry.atMs <= nowMs || store.get(BACKUPS, id)?.fault,
-      );
-      if (isAlone) await verify(storage, successor);
-      for (const [id] of expired.filter(([, expiry]) => expiry.successor === successor)) {
-        // An operator may have deleted the successor, or changed the spec, meanwhile.
-        const expiry = expiriesOf(store).get(id);
-        if (stopping.aborted || expiry?.successor !== successor || expiry.atMs > nowMs || this.taskUsing(id) !== null)
-          continue;
-        world.log('notice', `Backup ${id} of ${successor.spec.name} has expired`);
-        await deleteBackup(storage, store.get(BACKUPS, id)!);
-      }
-    }
   }
 }

@@ -39,6 +39,8 @@ const MANIFEST = v.object({
   commonSettings: v.exactOptional(v.record(v.string(), v.string())),
   controlSettings: v.exactOptional(v.record(v.string(), COUNT)),
   users: v.array(v.pipe(v.string('must be text'), v.startsWith('user ', 'must be a user')), 'must be a list'),
+  sequence: v.exactOptional(COUNT),
+  keys: v.exactOptional(COUNT),
   usedBytes: SIZE,
   isCompressed: v.exactOptional(v.boolean()),
   files: v.pipe(v.array(FILE), v.nonEmpty(), v.maxLength(FILES_MAX)),

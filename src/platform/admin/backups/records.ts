@@ -2,7 +2,7 @@
  * What cache-admin stores about a backup.
  *
  * A backup is a folder with an RDB file for each group and a manifest (storage.ts). Steps of tasks make and restore it.
- * keeper.ts makes and expires backups as schedule.ts says, and transfers.ts exports and imports them.
+ * keeper.ts makes backups and expiry.ts deletes them as schedule.ts says, and transfers.ts exports and imports them.
  */
 import type { Layout } from '../../../operations';
 import type { ClusterSpec } from '../clusters/records';
@@ -36,6 +36,9 @@ export interface Backup extends Layout {
   readonly commonSettings?: Readonly<Record<string, string>>;
   /** The settings of the control plane. */
   readonly controlSettings?: Readonly<Record<string, number>>;
+  /** Its place among the backups of its cluster, and about how many keys it has. Older backups lack both. */
+  readonly sequence?: number;
+  readonly keys?: number;
   /** The memory that the data took. */
   readonly usedBytes: number;
   /** Whether values were compressed in that memory. Dumps and older backups do not tell. */

@@ -45,14 +45,14 @@ export class Checklist {
   /** The age of a cluster that has no backup; 0 if it has one, or if its owner wants none. */
   backupMissingMs(cluster: ClusterRecord): number {
     const { store, world } = this.platform;
-    const isMissing = wantsBackups(cluster) && lastBackupOf(store, cluster) === undefined;
+    const isMissing = wantsBackups(cluster) && lastBackupOf(store, cluster, world.clock.wallMs()) === undefined;
     return isMissing ? world.clock.wallMs() - cluster.createdAtMs : 0;
   }
 
   private backupItem(cluster: ClusterRecord): ExamItem {
-    const { store } = this.platform;
-    const lastMs = lastBackupOf(store, cluster)?.createdAtMs;
-    const dueAtMs = backupDueAtMs(store, cluster);
+    const { store, world } = this.platform;
+    const lastMs = lastBackupOf(store, cluster, world.clock.wallMs())?.createdAtMs;
+    const dueAtMs = backupDueAtMs(store, cluster, world.clock.wallMs());
     const advice = 'make one with `backups create`';
     // A backup that is due takes some time.
     const item =

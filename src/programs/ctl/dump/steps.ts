@@ -2,23 +2,28 @@
  * `cachectl dump` and `cachectl restore`: their files and logins. A restore checks all its input before it sends a key.
  */
 import { createReadStream } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { CacheError, replaceFileLater, type Pieces, type World } from '../../../base';
 import {
   backUp,
   badInput,
   checkRdb,
+  contentText,
   destinationOf,
+  DirectoryDestination,
   dumpOf,
   Dumps,
   findSurvivors,
   hasKeys,
+  KEPT_COUNT_MIN,
+  lastDropOf,
   loadRdb,
   logIn,
   Problem,
   readManifest,
   requirePlainRoom,
   restore,
+  seriesShelf,
   setupIn,
   snapshotOf,
   STANDALONE_LAYOUT,
@@ -26,9 +31,11 @@ import {
   type FileSize,
   type Layout,
   type NodeLogin,
+  type OpenDump,
   type RestoreContext,
   type Setup,
 } from '../../../operations';
+import { bytesText } from '../../../parts/documents';
 import { EXIT, Failure } from '../failure';
 import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from '../login';
 import { countText } from '../move-texts';
@@ -57,7 +64,9 @@ export async function dump(context: VerbContext, path: string | undefined, optio
   const save = path === undefined ? context.pipes?.write : (all: Pieces) => replaceFileLater(world.files, path, all);
   if (save === undefined)
     throw new Failure(EXIT.usage, 'name a file, or redirect the output (kubectl exec: without -t)');
-  const { standalone, survivor } = valuesOf(options);
+  const { keep, standalone, survivor } = valuesOf(options);
+  if (keep !== undefined && (path === undefined || !/^[1-9]\d*$/.test(keep)))
+    throw new Failure(EXIT.usage, '--keep needs a number above 0, and a path with which the names of the files begin');
   const own = loginOf(context);
   const facts = (standalone ?? survivor) === undefined ? await context.control.read('DUALWRITE FACTS') : null;
   const login = serverAccessOf(own, options, facts);
@@ -71,14 +80,39 @@ export async function dump(context: VerbContext, path: string | undefined, optio
       member,
       pieces: snapshotOf(world, loginAt(member), signal, view !== null),
     }));
-    return { snapshots, view };
+    return { snapshots, view, keys: undefined };
   };
-  const sources =
-    (standalone ?? survivor) === undefined
-      ? await backUp({ ...operation, loginAt, prefersReplicas: false })
-      : await withoutConfigs();
-  await save(dumpOf(sources, context.say)).catch(askForPassword('the data nodes', '--server-password-file'));
+  const open = async () => {
+    const sources =
+      (standalone ?? survivor) === undefined
+        ? await backUp({ ...operation, loginAt, prefersReplicas: false })
+        : await withoutConfigs();
+    return { pieces: dumpOf(sources, context.say), keys: sources.keys };
+  };
+  const saving =
+    keep === undefined
+      ? open().then(async ({ pieces }) => void (await save(pieces)))
+      : addToSeries(context, resolve(path!), Number(keep), open);
+  await saving.catch(askForPassword('the data nodes', '--server-password-file'));
   context.say('the dump is complete');
+}
+
+/** Only the run that finds a sharp drop fails, because a schedule such as cron has no other way to report it. */
+async function addToSeries(context: VerbContext, prefix: string, count: number, open: OpenDump): Promise<void> {
+  const operation = operationOf(context);
+  const folder = new DirectoryDestination(operation.world.files, dirname(prefix));
+  const dumps = new Dumps(folder, operation, seriesShelf(basename(prefix)));
+  const history = await dumps.add('', '', open, { keepMs: 0, count, countMin: Math.min(count, KEPT_COUNT_MIN) });
+  context.say(`${history[0].name}.dump has ${contentText(history[0])}`);
+  context.say(
+    `kept: ${history
+      .map(({ name }) => `${name}.dump`)
+      .reverse()
+      .join(' ')}`,
+  );
+  const drop = lastDropOf(history);
+  if (drop?.before === history[1]) throw new Failure(EXIT.degraded, `the dump is complete. ${drop.text}`);
+  if (drop !== null) context.say(`warning: ${drop.text}`);
 }
 
 export async function restoreFiles(
@@ -135,7 +169,8 @@ async function inputsOf(context: VerbContext, paths: readonly string[], backup: 
   if (backup !== undefined) {
     if (paths.length > 0) throw new Failure(EXIT.usage, 'give either files or --backup');
     const dumps = dumpsOf(context);
-    const { name } = await dumps.find(backup, (await context.control.view()).cluster);
+    const { name, warnings } = await dumps.find(backup, (await context.control.view()).cluster);
+    for (const warning of warnings) context.say(`warning: ${warning}`);
     context.say(`reading ${name}`);
     return [{ name, read: () => dumps.read(name) }];
   }
@@ -146,9 +181,30 @@ async function inputsOf(context: VerbContext, paths: readonly string[], backup: 
 
 export async function listDumps(context: VerbContext): Promise<void> {
   const dumps = dumpsOf(context);
-  const rows = [];
-  for await (const { atMs, cluster, name } of dumps.list()) rows.push({ name, 'at-ms': atMs, cluster });
-  context.show(rows, rows.length === 0 ? `${dumps.destination.name} has no backup yet` : textOf(rows));
+  const all = await dumps.list();
+  const rows = all.map(({ atMs, bytes, cluster, keys = null, name }) => ({
+    name,
+    'at-ms': atMs,
+    cluster,
+    keys,
+    bytes,
+  }));
+  const shown = rows.map(({ bytes, ...row }) => ({ ...row, size: bytesText(bytes) }));
+  context.show(rows, rows.length === 0 ? `${dumps.destination.name} has no backup yet` : textOf(shown));
+}
+
+export async function deleteDump(context: VerbContext, name: string): Promise<void> {
+  const dumps = dumpsOf(context);
+  const found = (await dumps.list()).find((dump) => dump.name === name);
+  if (found === undefined) throw new Failure(EXIT.refused, "there is no such backup; 'cachectl dumps' has the names");
+  await dumps.remove(found);
+  context.show({ name }, `${name} is deleted`);
+}
+
+export async function acceptDrops(context: VerbContext): Promise<void> {
+  const names = await dumpsOf(context).acceptDrops((await context.control.view()).cluster);
+  const done = `${names.join(' and ')} will expire as usual. The problem ends within a minute`;
+  context.show({ names }, names.length === 0 ? 'the backups of this cluster show no sharp drop' : done);
 }
 
 function dumpsOf(context: VerbContext): Dumps {

@@ -20,12 +20,21 @@ export const DUMP_VERBS: readonly Verb[] = [
         '--survivor <address>',
         'without config servers: find the groups through this data node; the last writes may be missing',
       ],
+      ['--keep <count>', 'for cron: write FILE-TIME.dump, and keep so many; code 5 if it is far smaller than the last'],
       STANDALONE,
     ],
     steps: async (context, [path], options) => (await import('./steps')).dump(context, path, options).catch(fail),
   }),
   read('dumps', '', 'on a machine of slotcache node: list the scheduled backups, newest first', {
-    steps: async (context) => (await import('./steps')).listDumps(context).catch(fail),
+    options: [
+      ['--delete <name>', 'instead: delete that backup'],
+      ['--accept-drop', 'instead: accept that the backups have become much smaller, so that the larger ones expire'],
+    ],
+    async steps(context, _words, options) {
+      const { acceptDrops, deleteDump, listDumps } = await import('./steps');
+      if (typeof options.delete === 'string') return deleteDump(context, options.delete).catch(fail);
+      return (options.acceptDrop === true ? acceptDrops : listDumps)(context).catch(fail);
+    },
   }),
   change('restore', '[files...]', 'load a dump or RDB files, or one from standard input, into a cluster of any shape', {
     options: [

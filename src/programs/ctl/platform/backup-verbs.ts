@@ -19,11 +19,12 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
     name: 'backups list',
     description: 'all backups',
     run: (context) =>
-      listing(context, api('GET /backups'), ({ createdAtMs, expiresAtMs, fault, files, id, origin, spec }) => ({
+      listing(context, api('GET /backups'), ({ createdAtMs, expiresAtMs, fault, files, id, keys, origin, spec }) => ({
         id,
         cluster: spec.name,
         made: timeText(createdAtMs),
         groups: files.length,
+        keys: keys ?? null,
         size: human(sum(files, ({ bytes }) => bytes)),
         by: origin ?? 'request',
         expires: timeOrNull(expiresAtMs),

@@ -252,6 +252,7 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['slotcache_admin_backup_last_success_timestamp_seconds', age(600_000)],
     ['slotcache_admin_backup_missing_seconds', gauge(600_000)],
   ],
+  BackupShrunk: [['slotcache_admin_backup_shrunk', gauge(0, 1)]],
   BackupDestinationDown: [['slotcache_admin_backup_destination_up', gauge(1, 0)]],
   StateBackupFailing: [['slotcache_admin_state_backup_failing', gauge(0, 1)]],
   BackupOld: [['slotcache_admin_backup_last_success_timestamp_seconds', age(172_000, 173_000)]],

@@ -3,9 +3,21 @@
  */
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { backUp, layoutOf, notFound, requirePlainRoom, restore, restoreControlSettings } from '../../../../operations';
+import {
+  backUp,
+  DELETED_AT_ONCE_MAX,
+  isDestinationFull,
+  layoutOf,
+  nextSequence,
+  notFound,
+  requirePlainRoom,
+  restore,
+  restoreControlSettings,
+} from '../../../../operations';
+import { expire } from '../../backups/expiry';
 import { connectorOf, loadInProcess, type LoadJob } from '../../backups/loader';
 import { BACKUPS, type Backup } from '../../backups/records';
+import { backupsOf } from '../../backups/schedule';
 import {
   deleteBackup,
   newFolder,
@@ -24,7 +36,7 @@ import type { StepContext, StepHandlers } from './context';
 
 export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' | 'restore-data'> = {
   'back-up': {
-    run: ({ isScheduled = false }, context) => saveBackup(context, isScheduled),
+    run: ({ isScheduled = false }, context) => saveWithRoom(context, isScheduled),
     undo: (_, { plan, platform }) =>
       deleteBackup(platform, platform.store.get(BACKUPS, plan.id) ?? newFolder(platform, plan.id)),
   },
@@ -45,13 +57,25 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' |
   },
 };
 
+/** A full destination would otherwise keep its expired backups for good, because they wait for newer ones. */
+async function saveWithRoom(context: StepContext, isScheduled: boolean): Promise<void> {
+  for (let tries = 0; ; tries++) {
+    try {
+      return await saveBackup(context, isScheduled);
+    } catch (error) {
+      if (!isDestinationFull(error) || tries === DELETED_AT_ONCE_MAX || (await expire(context.platform, true)) === 0)
+        throw error;
+    }
+  }
+}
+
 async function saveBackup(context: StepContext, isScheduled: boolean): Promise<void> {
   const { cluster, control, plan, platform, signal } = context;
   const { store, world } = platform;
   if (store.get(BACKUPS, plan.id) !== undefined) return;
   const loginAt = (member: string) =>
     sourceOf(accessOf(cluster, cluster.nodes.find((node) => endpointOf(node) === member) ?? notFound('node', member)));
-  const { snapshots, view } = await backUp({ ...context.operation, loginAt, prefersReplicas: true });
+  const { keys, snapshots, view } = await backUp({ ...context.operation, loginAt, prefersReplicas: true });
   const folder = newFolder(platform, plan.id);
   // An earlier try may have got as far as the manifest, which would not fit the new files.
   await removeManifest(platform, folder);
@@ -77,6 +101,8 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
     wholeDatabases: wholesOf(view, await control.measureSlots(view)),
     commonSettings: await control.commonSettings(),
     controlSettings: await control.read('SETTINGS'),
+    sequence: nextSequence(backupsOf(store, cluster)),
+    keys: keys(),
     usedBytes,
     isCompressed,
     files,

@@ -1,9 +1,9 @@
 /** The times of a schedule for backups: how often one is made, and how long it is kept. */
-import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from './units';
 
 const UNIT_MS: Readonly<Record<string, number>> = { m: MINUTE_MS, h: HOUR_MS, d: DAY_MS };
-/** A new cluster gets this part of the interval to be filled before its first backup: an hour, with daily backups. */
-export const FIRST_BACKUP_SHARE = 1 / 24;
+/** It stands for no limit where a time is stored as a number. */
+export const ENDLESS_MINUTES = 99_999_999;
 
 /** @param endless the word for no limit */
 export function periodRule(endless: 'never' | 'forever'): { pattern: RegExp; message: string } {
