@@ -7,6 +7,7 @@ export { Cgroup, memoryLimitBytes, numberAfter, systemFile } from './system/cgro
 export { daemonSettings } from './settings/daemon-settings';
 export { discardBy, discardCollected, discardGradually, type DropPages, discardPart, moveBytes } from './discard';
 export { parseDouble, POWERS_OF_TEN, readDouble, storeAsDoubles } from './doubles';
+export { diskSpaceOf } from './disk-space';
 export {
   AddressesExhausted,
   assert,

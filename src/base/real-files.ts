@@ -36,6 +36,7 @@ import {
 } from 'node:fs';
 import { sep } from 'node:path';
 import { claimDirectory, type Processes } from './directory-claim';
+import { diskSpaceOf } from './disk-space';
 import { assert, type CacheError } from './errors';
 import { fileFailed, type Files, type ReadableFile, type WritableFile } from './files';
 
@@ -73,15 +74,14 @@ export class RealFiles implements Files {
   }
 
   freeBytes(directory: string): number {
-    const { bavail, blocks, bsize } = attempt('look at', directory, () => statfsSync(directory));
+    const { freeBytes, totalBytes } = attempt('look at', directory, () => diskSpaceOf(directory));
     // Some network and memory file systems report no size.
-    return blocks === 0 ? Infinity : bavail * bsize;
+    return totalBytes === 0 ? Infinity : freeBytes;
   }
 
   /** @internal */
   totalBytes(directory: string): number {
-    const { blocks, bsize } = attempt('look at', directory, () => statfsSync(directory));
-    return blocks * bsize;
+    return attempt('look at', directory, () => diskSpaceOf(directory)).totalBytes;
   }
 
   /** @internal */

@@ -1,9 +1,9 @@
 /**
  * The metrics of a machine. Names, labels and units are those of node_exporter, so that its dashboards work.
  */
-import { realpathSync, statfsSync } from 'node:fs';
+import { realpathSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import { numberAfter, systemFile } from '../../../base';
+import { diskSpaceOf, numberAfter, systemFile } from '../../../base';
 import type { Sample } from '../../../parts/prometheus';
 import { readCores, readInterfaces, rowsOf } from './system';
 
@@ -61,11 +61,11 @@ function* networkSamples(): Iterable<Sample> {
 /** Returns no samples if the directory does not exist. */
 export function fileSystemSamples(directory: string): Sample[] {
   try {
-    const { bsize, blocks, bavail } = statfsSync(directory);
+    const { freeBytes, totalBytes } = diskSpaceOf(directory);
     const labels = mountOf(realpathSync(directory));
     return [
-      ['node_filesystem_size_bytes', blocks * bsize, labels],
-      ['node_filesystem_avail_bytes', bavail * bsize, labels],
+      ['node_filesystem_size_bytes', totalBytes, labels],
+      ['node_filesystem_avail_bytes', freeBytes, labels],
     ];
   } catch {
     return [];
