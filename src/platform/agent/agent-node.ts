@@ -20,6 +20,7 @@ import { findProgram } from './processes';
 import { clusterOfNode, type AgentCommand, type HostReport } from './protocol';
 import type { AgentSettings } from './settings';
 
+const FORMER_REPORTED_MAX = 64;
 const HTTP_LIMITS = { connectionsMax: 256, idleMsMax: 30_000 };
 const COMMANDS = 'ensure restart certify stop remove busy-ports describe log scrape begin-fault end-fault'.split(' ');
 
@@ -147,7 +148,7 @@ export class AgentNode extends EventEmitter {
       case 'stop':
         return nodes.stop(command.node);
       case 'remove':
-        return nodes.remove(command.node);
+        return nodes.remove(command.node, command.setsAside === true);
       case 'busy-ports':
         return nodes.busyPorts(command.ports);
       case 'describe': {
@@ -182,6 +183,7 @@ export class AgentNode extends EventEmitter {
       isSimulated: this.settings.values['capacity-memory'] > 0,
       ...this.gauge.usage(nodes.map(({ pid }) => pid).filter((pid) => pid !== 0)),
       nodes,
+      former: this.nodes.former.withData.slice(-FORMER_REPORTED_MAX),
     };
   }
 

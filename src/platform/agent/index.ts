@@ -42,6 +42,7 @@ export { stopNodes } from './host-stop';
 export { killNodes } from './node-process';
 export { adminPasswordOf, loginDirectivesOf, type ClusterSecrets } from './node-logins';
 export { PROXY_DEFAULTS, SERVER_DEFAULTS } from './node-settings';
+export { setAsideNote } from './former-folders';
 export { Installation } from './installation';
 export { tlsContextOf } from './node-tls';
 export { Nodes } from './nodes';

@@ -5,6 +5,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { World } from '../../base';
 import { Faults } from './faults';
+import { FormerFolders } from './former-folders';
 import type { Installation } from './installation';
 import { canListen } from './node-requests';
 import { NAME_PATTERN, POLL_MS, type NodeSpec, type NodeTls } from './protocol';
@@ -12,11 +13,15 @@ import { SupervisedNode, type NodeHost } from './supervised-node';
 import { Queues } from './queues';
 
 const SYNC_BACKENDS_MS = 5000;
+const TIDY_MS = 5000;
+/** No node has this name. */
+const TIDYING = '.former';
 
 export class Nodes implements NodeHost {
   readonly queues = new Queues();
   readonly byId = new Map<string, SupervisedNode>();
   readonly faults: Faults;
+  readonly former: FormerFolders;
   private readonly folder: string;
   private cancelTimers: (() => void)[] = [];
 
@@ -27,6 +32,7 @@ export class Nodes implements NodeHost {
   ) {
     this.folder = join(installation.directory, 'nodes');
     this.faults = new Faults(world, join(installation.directory, 'drills.json'), this.byId);
+    this.former = new FormerFolders(world, installation.directory);
   }
 
   /** Adopts the nodes that run, and starts those that should. */
@@ -47,6 +53,7 @@ export class Nodes implements NodeHost {
     this.cancelTimers = [
       timers.every(POLL_MS, () => this.byId.forEach((node) => this.inBackground(node, node.inspect()))),
       timers.every(SYNC_BACKENDS_MS, () => this.byId.forEach((node) => this.repairBackends(node))),
+      timers.every(TIDY_MS, () => void this.queues.run(TIDYING, () => this.former.tidy())),
     ];
   }
 
@@ -77,12 +84,13 @@ export class Nodes implements NodeHost {
     return this.queues.run(id, async () => this.byId.get(id)?.stop());
   }
 
-  remove(id: string): Promise<void> {
+  remove(id: string, setsAside = false): Promise<void> {
     return this.queues.run(id, async () => {
       await this.byId.get(id)?.kill();
       this.byId.delete(id);
       this.changed();
       // This is done for an unknown node too, whose removal may have been interrupted.
+      if (setsAside) this.former.add(id, this.installation.directoryOf(id));
       await rm(this.installation.directoryOf(id), { recursive: true, force: true });
       this.world.files.syncDirectory(this.folder);
     });

@@ -9,6 +9,7 @@
  *
  * Except for joining, requests have the header `Authorization: Bearer <key>`.
  */
+import type { FormerFolder } from './former-folders';
 import type { ProcessEnd } from './process-end';
 
 export const AGENT_PATHS = { join: '/agent/join', poll: '/agent/poll', outcome: '/agent/outcome' } as const;
@@ -111,8 +112,8 @@ export interface AgentCommands {
   certify: [{ readonly node: string; readonly tls: NodeTls }, null];
   /** Ends the node cleanly; a proxy drains first. It stays stopped until `ensure`. An unknown node is no error. */
   stop: [{ readonly node: string }, null];
-  /** Ends the node at once and deletes its directory. An unknown node is no error. */
-  remove: [{ readonly node: string }, null];
+  /** Ends the node at once and deletes its directory, or sets that aside. An unknown node is no error. */
+  remove: [{ readonly node: string; readonly setsAside?: boolean }, null];
   /** Returns those of the ports on which the host's address cannot listen. */
   'busy-ports': [{ readonly ports: readonly number[] }, number[]];
   /** Returns what the host has of a cluster. */
@@ -172,6 +173,8 @@ export interface HostReport {
   /** The lowest port that the system gives to outgoing connections. */
   readonly firstEphemeralPort: number;
   readonly nodes: readonly NodeStatus[];
+  /** The folders of removed nodes that have data. An older agent keeps none. */
+  readonly former?: readonly FormerFolder[];
 }
 
 /** The agent makes the key, and stores it before it sends it. So a join can be repeated. */

@@ -154,13 +154,19 @@ export class Daemons {
   async dropErased(): Promise<void> {
     for (const id of [...this.attempts.keys()].filter((each) => this.processes.stateOf(each).state === 'no-folder')) {
       this.world.log('warning', `The folder of ${id} is gone, so it begins afresh`);
-      await this.processes.retire(id, this.keptNameOf(id));
+      await this.processes.retire(id);
       this.forget(id);
     }
   }
 
   retireGroup(group: number): Promise<void> {
     return this.retire(`group-${group}`);
+  }
+
+  /** Like `retireGroup`, for a node whose keys no other has. */
+  async giveGroupUp(group: number): Promise<void> {
+    await this.processes.save(`group-${group}`);
+    await this.retireGroup(group);
   }
 
   async retireConfig(): Promise<void> {
@@ -177,17 +183,12 @@ export class Daemons {
 
   /** The folder is kept under another name, because it may have the only copy of writes that a failover has lost. */
   private async retire(id: string): Promise<void> {
-    const kept = this.keptNameOf(id);
-    await this.processes.retire(id, kept);
+    const kept = await this.processes.retire(id);
     this.forget(id);
     this.world.log(
       'notice',
-      `The cluster no longer needs ${id} on this machine. Its files are in ${kept}, which you may delete`,
+      `The cluster no longer needs ${id} on this machine${kept === null ? '' : `. Its files are in ${kept}`}`,
     );
-  }
-
-  private keptNameOf(id: string): string {
-    return join(this.site.options.dir, `former-${id}-${Math.floor(this.world.clock.wallMs())}`);
   }
 
   private forget(id: string): void {

@@ -238,9 +238,10 @@ export class Machine {
     while (!this.ended.signal.aborted) {
       const troubles = this.troubles.reported;
       const { notes } = this.review;
+      const { setAsideNotes } = this.surroundings.processes;
       const report: SelfReport = {
         ...NOTHING_TO_REPORT,
-        machine: { ...own, troubles, notes: notes ?? [] },
+        machine: { ...own, troubles, notes: [...(notes ?? []), ...setAsideNotes] },
       };
       if (notes !== null || troubles.length > 0)
         await this.connected.reports.control
@@ -415,7 +416,7 @@ export class Machine {
     const unwanted = isAhead ? daemons.groups : unwantedGroups(site.host, daemons.groups, theirs);
     // Otherwise the proxy would go on sending writes to the side that is given up.
     if (isAhead || unwanted.length > 0) await daemons.wantProxy(false);
-    for (const group of unwanted) await daemons.retireGroup(group);
+    for (const group of unwanted) await daemons.giveGroupUp(group);
     await daemons.retireConfig();
     this.facts = null;
     this.store({ ...joined, ...this.split.see(joined, cards, null) });

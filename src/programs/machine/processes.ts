@@ -5,13 +5,16 @@
  */
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { within, type World } from '../../base';
+import { MINUTE_MS, within, type World } from '../../base';
+import type { Client } from '../../net';
 import { logIn } from '../../operations/login';
+import { infoField } from '../../parts/metrics';
 import {
   Installation,
   Nodes,
   probeNode,
   readEnd,
+  setAsideNote,
   tlsContextOf,
   withResidentBytes,
   type NodeSpec,
@@ -28,6 +31,7 @@ export interface ProcessState {
 }
 
 const REPLY_MS_MAX = 10_000;
+const SAVE_MS_MAX = 15 * MINUTE_MS;
 const LOGIN_SETTING = /^(requirepass|cluster-secret|server-password)/;
 
 export class Processes {
@@ -69,8 +73,8 @@ export class Processes {
   }
 
   async ensure(spec: NodeSpec): Promise<void> {
-    const { files, log, timers } = this.world;
-    const { id, kind, port, settings, tls } = spec;
+    const { files, log } = this.world;
+    const { id, kind, settings } = spec;
     const { installation } = this.nodes;
     const isAdopted = this.adopted.delete(id);
     if (
@@ -83,12 +87,36 @@ export class Processes {
     await this.nodes.ensure(spec);
     if (kind !== 'config') return;
     // Of a config server, the supervision changes only the file.
-    const login = { host: installation.address, port, password: settings['requirepass'][0], tls: tlsContextOf(tls) };
-    const client = await logIn(timers, login, { limitMs: REPLY_MS_MAX });
     const words = Object.entries(settings).flatMap(([name, [value]]) =>
       LOGIN_SETTING.test(name) ? [name, value] : [],
     );
-    await within(timers, REPLY_MS_MAX, id, client.command('CONFIG', 'SET', ...words)).finally(() => client.close());
+    await this.talkTo(spec, REPLY_MS_MAX, (client) => client.command('CONFIG', 'SET', ...words));
+  }
+
+  /** Lets a data node without an append-only file write its keys into its folder. One that does not run has none to lose. */
+  async save(id: string): Promise<void> {
+    const node = this.nodes.byId.get(id);
+    if (node?.status.state !== 'running') return;
+    await this.talkTo(node.spec, SAVE_MS_MAX, async (client) => {
+      if (infoField(String(await client.command('INFO', 'persistence')), 'aof_enabled') === '0')
+        await client.command('SAVE');
+    });
+  }
+
+  private async talkTo(
+    { id, port, settings, tls }: NodeSpec,
+    limitMs: number,
+    talk: (client: Client) => Promise<unknown>,
+  ): Promise<void> {
+    const { timers } = this.world;
+    const login = {
+      host: this.nodes.installation.address,
+      port,
+      password: settings['requirepass'][0],
+      tls: tlsContextOf(tls),
+    };
+    const client = await logIn(timers, login, { limitMs: REPLY_MS_MAX });
+    await within(timers, limitMs, id, talk(client)).finally(() => client.close());
   }
 
   /** A stop is recorded first, which fails on a full disk. The daemon must end all the same. */
@@ -101,15 +129,17 @@ export class Processes {
     });
   }
 
-  /** Stops a daemon for good, and renames its folder if it has one. */
-  async retire(id: string, keptAs: string): Promise<void> {
-    const { files } = this.world;
+  /** Stops a daemon for good, and sets its folder aside. Returns its new path, or null if it has none. */
+  async retire(id: string): Promise<string | null> {
     await this.stop(id);
     this.nodes.byId.get(id)?.release();
     this.nodes.byId.delete(id);
     this.adopted.delete(id);
-    const directory = this.nodes.installation.directoryOf(id);
-    if (files.list(directory).length > 0) files.rename(directory, keptAs);
+    return this.nodes.former.add(id, this.nodes.installation.directoryOf(id));
+  }
+
+  get setAsideNotes(): string[] {
+    return this.nodes.former.withData.map((folder) => setAsideNote(this.site.host, folder));
   }
 
   /** The metrics of each daemon that should run, with its id. */

@@ -3,7 +3,16 @@
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -148,6 +157,9 @@ describeOnLinux('commands', () => {
     await twice({ does: 'remove', node: 'a' });
     expect([host.processesOf('a'), existsSync(host.pathOf('a'))]).toEqual([[], false]);
     await twice({ does: 'stop', node: 'a' });
+    await host.ensure(spec);
+    await twice({ does: 'remove', node: 'a', setsAside: true });
+    expect(readdirSync(join(host.pathOf('a'), '../..')).filter((name) => name.startsWith('former-a-'))).toHaveLength(1);
   });
 
   test('ensure changes the settings of a running node, and keeps none that it refuses', async () => {

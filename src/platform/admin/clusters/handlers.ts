@@ -2,12 +2,13 @@
  * The handlers that show clusters, and those that pass commands on to their config servers.
  */
 import { notFound, Problem, refuseOtherWriters, retrySwitch } from '../../../operations';
-import { endText } from '../../agent';
+import { endText, setAsideNote } from '../../agent';
 import { CLUSTER_SETTINGS, treatmentOf, type MachineListRow, type NodeListRow } from '../../../nodes/config';
 import { parseExternalUrl } from '../../../parts/external';
 import { addressText } from '../../../net';
 import type { Handlers } from '../api/routes';
 import { requireDeletable, setUser } from '../credentials/users';
+import { HOSTS } from '../hosts/records';
 import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
 import { urlOf } from './access';
@@ -166,5 +167,23 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
     };
   });
   const { notes = [], problems: findings = [], verdict = null } = judged ?? {};
-  return { ...summarize(platform, cluster, task), nodes, problems, risks, verdict, findings, notes };
+  return {
+    ...summarize(platform, cluster, task),
+    nodes,
+    problems,
+    risks,
+    verdict,
+    findings,
+    notes: [...notes, ...setAsideNotes(platform, cluster)] as typeof notes,
+  };
+}
+
+function setAsideNotes({ agents, store }: Platform, { spec }: ClusterRecord): string[] {
+  return store
+    .all(HOSTS)
+    .flatMap(({ name: host }) =>
+      (agents.reportOf(host)?.former ?? [])
+        .filter(({ node }) => node.replace(/-server-\d+$/, '') === spec.name)
+        .map((folder) => setAsideNote(host, folder)),
+    );
 }

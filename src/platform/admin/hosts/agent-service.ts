@@ -66,6 +66,7 @@ const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
     cpuBusy: AMOUNT,
     networkBusy: AMOUNT,
     firstEphemeralPort: PORT,
+    former: v.exactOptional(v.array(v.object({ node: v.string(), path: v.string(), bytes: AMOUNT, ageMs: AMOUNT }))),
     nodes: v.array(
       v.object({
         id: TEXT,

@@ -57,11 +57,16 @@ export class Deployer {
     else await this.ensure(cluster, node, signal);
   }
 
-  async remove(cluster: string, node: NodeRecord, signal: AbortSignal): Promise<void> {
+  /** @param isDeleted whether the whole cluster goes. If not, a data node may have writes that no other has, and is set aside. */
+  async remove(cluster: string, node: NodeRecord, isDeleted: boolean, signal: AbortSignal): Promise<void> {
     const { agents, world } = this.platform;
     await this.copies.untilSettled(cluster, signal);
     if (this.isLost(node)) return this.defer({ cluster, node, does: 'remove' });
-    await agents.send(node.host, { does: 'remove', node: node.id }, { signal });
+    await agents.send(
+      node.host,
+      { does: 'remove', node: node.id, setsAside: node.kind === 'server' && !isDeleted },
+      { signal },
+    );
     // The outcome can overtake the report, in which the node would look like an orphan.
     while (agents.statusOf(node) !== undefined && agents.livenessOf(node.host) === 'ready')
       await pause(world.timers, REPORT_POLL_MS, signal);
@@ -89,7 +94,7 @@ export class Deployer {
   private async carryOut({ cluster: name, does, node }: Deferred): Promise<void> {
     const { stopping, store } = this.platform;
     const cluster = store.get(CLUSTERS, name);
-    if (does === 'remove') await this.remove(name, node, stopping);
+    if (does === 'remove') await this.remove(name, node, cluster === undefined, stopping);
     else if (cluster?.nodes.some((each) => keyOf(each) === keyOf(node))) await this.ensure(cluster, node, stopping);
   }
 }

@@ -171,7 +171,7 @@ describe('an admin with an old copy of its directory', () => {
     const deployer = new Deployer(platform, copies);
     const outcomes = Promise.allSettled([
       deployer.ensure(old, node, platform.stopping),
-      deployer.remove('orders', node, platform.stopping),
+      deployer.remove('orders', node, false, platform.stopping),
       platform.agents.send('c1', { does: 'stop', node: node.id }),
     ]);
     await letAdopt(site);

@@ -160,7 +160,8 @@ export class Computer {
     const callers = new Set<string>();
     const ask = async (host: string) => {
       const other = this.all.get(host);
-      const isReached = other?.isPowered && !other.isCardBlocked && !this.cluster.network.isCut(this.index, other.index);
+      const isReached =
+        other?.isPowered && !other.isCardBlocked && !this.cluster.network.isCut(this.index, other.index);
       await pause(timers, isReached ? CARD_MS.answered : CARD_MS.silent);
       if (other?.served == null || !isReached) return { host, isForeign: false, reason: 'does not answer' };
       if (!acceptedOf(keys).includes(other.served.keys().used))
@@ -192,6 +193,8 @@ export class Computer {
       laterLines: () => '',
       load: () => Array.from(folders.values(), ({ spec }) => spec),
       release: () => undefined,
+      setAsideNotes: [],
+      save: async () => undefined,
       stateOf: (id) => ({
         state: erased.has(id) ? 'no-folder' : folders.get(id)?.process.isReady ? 'running' : 'crashloop',
         error: folders.get(id)?.isDamaged ? 'a file is damaged' : null,
@@ -214,10 +217,12 @@ export class Computer {
         await settle(() => !process.machine.isUp);
       },
       async retire(id) {
-        if (id.startsWith('group')) formerKeys.push(folders.get(id)?.process.node.keyspace.database(0).visibleSize ?? 0);
+        if (id.startsWith('group'))
+          formerKeys.push(folders.get(id)?.process.node.keyspace.database(0).visibleSize ?? 0);
         await processes.stop(id);
         folders.delete(id);
         erased.delete(id);
+        return null;
       },
     };
     return processes;

@@ -93,9 +93,10 @@ async function restart(step: Step<'restart'>, context: StepContext): Promise<voi
 
 async function remove(nodes: readonly NodeRecord[], context: StepContext): Promise<void> {
   const { deployer, plan, signal } = context;
-  await context.forAll(nodes, (node) => deployer.remove(plan.spec.name, node, signal));
+  const isDeleted = plan.kind === 'create' || plan.kind === 'delete';
+  await context.forAll(nodes, (node) => deployer.remove(plan.spec.name, node, isDeleted, signal));
   const proxies = nodes.filter(({ kind }) => kind === 'proxy').map(endpointOf);
-  if (proxies.length === 0 || plan.kind === 'create' || plan.kind === 'delete') return;
+  if (proxies.length === 0 || isDeleted) return;
   // A worker is registered as `address/number`.
   for (const { id } of await context.control.read('PROXY LIST'))
     if (proxies.includes(id.split('/')[0])) await context.change('PROXY DEREGISTER', id);
