@@ -2,6 +2,8 @@
  * cachectl: the commands that it sends to config servers (fakes, here), how often, what it shows, and its exit
  * codes. Only tests that need it start a process.
  */
+import { randomBytes } from 'node:crypto';
+import { readdirSync } from 'node:fs';
 import { CONTROL_WORDS } from '../../src/platform/api';
 import { DUMP_VERBS } from '../../src/programs/ctl/dump/verbs';
 import { runProgram } from '../../src/programs/ctl/program';
@@ -9,9 +11,10 @@ import { VERBS } from '../../src/programs/ctl/verbs';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { realWorld, silentLog } from '../../src/base';
 import { ConfigNode, configSettings, ConfigState, perform } from '../../src/public/config';
-import { build, Daemon, endAll } from '../harness/daemon';
+import { build, connectTo, Daemon, endAll, startServer } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
+import { until } from '../harness/until';
 import { DROP, FakeConfigServer, LATER, type FakeConnection, type Script } from './fake-config-server';
 
 const started: FakeConfigServer[] = [];
@@ -52,6 +55,25 @@ async function run(...args: string[]): Promise<{ code: number; stdout: string; s
   });
   return { code, stdout, stderr };
 }
+
+test('dump --keep ends with code 5 at a sharp drop, and keeps the dump before it', async () => {
+  const folder = makeFolder();
+  await startServer(ports[0]);
+  const client = await connectTo(ports[0]);
+  const dump = async (): Promise<number> => {
+    const words = ['dump', `${folder}/cache`, '--keep', '1', '--standalone', `127.0.0.1:${ports[0]}`];
+    // Two dumps of one second would have the same name.
+    const second = Math.floor(Date.now() / 1000);
+    await until(() => Math.floor(Date.now() / 1000) > second);
+    return (await run(...words)).code;
+  };
+  await client.command('SET', 'key', randomBytes(10_000));
+  expect(await dump()).toBe(0);
+  await client.command('FLUSHALL');
+  await client.close();
+  expect(await dump()).toBe(5);
+  expect(readdirSync(folder).filter((name) => name.endsWith('.dump'))).toHaveLength(2);
+});
 
 test('mistakes on the command line get the right form, and no password is repeated', async () => {
   expect((await run('users', 'set', 'app', 'on', '-@admin')).stderr).toContain('rules come after --');

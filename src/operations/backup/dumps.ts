@@ -145,7 +145,9 @@ export class Dumps {
       }
     }
     history = await this.history(cluster);
-    const expired = expiredOf(history, retention, nowMs).slice(0, deletionsLeft);
+    const expired = expiredOf(history, retention, nowMs)
+      .filter((dump) => dump.name !== name)
+      .slice(0, deletionsLeft);
     for (const dump of expired) await this.remove(dump);
     return history.filter((dump) => !expired.includes(dump));
   }

@@ -60,6 +60,10 @@ describe.skipIf(!hasMinio)('the destination (needs minio)', () => {
     const place = new S3Destination({ send } as S3Client, '', 'paged');
     for (const path of ['a/1', 'a/2', 'a/3', 'ab/1', "c & d's", 'e']) await place.write(`list/${path}`, [], signal);
     expect(await place.list('list', signal)).toEqual(['a', 'ab', "c & d's", 'e']);
+    await place.write('list/a/2', [Buffer.from('two')], signal);
+    expect(await place.listFiles('list', (entry) => entry === 'a', signal)).toEqual(
+      [0, 3, 0].map((bytes, i) => ({ entry: 'a', path: `list/a/${i + 1}`, bytes })),
+    );
     for (const path of ['a', 'e', 'none']) await place.remove(`list/${path}`, signal);
     expect(await place.list('list', signal)).toEqual(['ab', "c & d's"]);
   });

@@ -111,8 +111,9 @@ async function addToSeries(context: VerbContext, prefix: string, count: number, 
       .join(' ')}`,
   );
   const drop = lastDropOf(history);
-  if (drop?.before === history[1]) throw new Failure(EXIT.degraded, `the dump is complete. ${drop.text}`);
-  if (drop !== null) context.say(`warning: ${drop.text}`);
+  if (drop === null) return;
+  if (drop.before === history[1]) throw new Failure(EXIT.degraded, `the dump is complete. ${drop.text}`);
+  context.say(`warning: ${drop.text}`);
 }
 
 export async function restoreFiles(
