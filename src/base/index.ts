@@ -7,7 +7,7 @@ export { Cgroup, memoryLimitBytes, numberAfter, systemFile } from './system/cgro
 export { daemonSettings } from './settings/daemon-settings';
 export { discardBy, discardCollected, discardGradually, type DropPages, discardPart, moveBytes } from './discard';
 export { parseDouble, POWERS_OF_TEN, readDouble, storeAsDoubles } from './doubles';
-export { diskSpaceOf } from './disk-space';
+export { diskSpaceOf } from './system/disk-space';
 export {
   AddressesExhausted,
   assert,
@@ -90,13 +90,12 @@ export { ASYNC_DISPOSE, disposable } from './disposable';
 export { backOffMs, jitterMs } from './back-off';
 export { appendTo, groupBy, sum } from './lists';
 export { collect, removeFileLater, replaceFile, replaceFileLater, type Pieces, type Saved } from './replace-file';
-export { DAY_MS, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS } from './units';
+export { DAY_MS, ENDLESS_MINUTES, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, periodMs, periodRule, SECOND_MS } from './units';
 export { alignedTimers } from './system/aligned-timers';
 export { LocalHealth } from './system/local-health';
 export { everyUnlessCalm, nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
-export { ENDLESS_MINUTES, periodMs, periodRule } from './period';
 export { similarName } from './settings/advice';
 export { formatExponential, formatFixed, formatGeneral } from './float-format';
 export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/data-room';

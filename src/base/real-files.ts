@@ -36,7 +36,7 @@ import {
 } from 'node:fs';
 import { sep } from 'node:path';
 import { claimDirectory, type Processes } from './directory-claim';
-import { diskSpaceOf } from './disk-space';
+import { diskSpaceOf } from './system/disk-space';
 import { assert, type CacheError } from './errors';
 import { fileFailed, type Files, type ReadableFile, type WritableFile } from './files';
 
