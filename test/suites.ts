@@ -50,7 +50,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/proxy/gateway': 'cluster key-prefix middleware',
   'nodes/raft-service': 'service',
   'nodes/server':
-    'command-limits compaction disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
+    'catching-up command-limits compaction disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
   'nodes/server/direct': 'changes messages protocol',
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures redis',

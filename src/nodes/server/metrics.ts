@@ -92,7 +92,7 @@ function isReady({ controlPlane, isReplica, isShuttingDown, replication, setting
   // A removed replica still follows its former master.
   if (settings.values['group'] > 0 && controlPlane?.duty === 'unassigned') return false;
   if (!isReplica) return states.leaseRefusal === null;
-  return replication.replicaRole.isConnected && controlPlane?.isBehind !== true;
+  return replication.replicaRole.isSynchronised && controlPlane?.isBehind !== true;
 }
 
 function* infoSamples(node: DataNode): Iterable<Sample> {

@@ -1,9 +1,9 @@
 /**
  * BacklogFiles: a range of the replication stream in temporary files, for replicas that lack more than memory can keep.
  *
- * Another thread appends to the last file, and whole files are removed from the front. No later process reads them, so
- * they are never synced. A failed write-back would then go unnoticed, and a replica would apply whatever the disk returns.
- * So the bytes are written and read in *frames* of a fixed size, whose checksums stay in memory.
+ * Another thread appends to the last file, and whole files are removed from the front. Their loss costs only a full
+ * synchronisation, so they are never synced. A failed write-back would then go unnoticed, and a replica would apply whatever the disk returns.
+ * So the bytes are written and read in *frames* of a fixed size, whose checksums stay in memory, or in the `state` for the next process.
  */
 import Denque from 'denque';
 import { assert, CacheError, fileFailed, KIB, MIB, type Files, type WritableFile } from '../../base';
@@ -13,8 +13,15 @@ export const FRAME_BYTES = 16 * KIB;
 export const BACKLOG_FILE_BYTES = 16 * MIB;
 
 interface Segment {
+  readonly name: string;
   readonly path: string;
   readonly checksums: Uint32Array;
+}
+
+export interface BacklogFilesState {
+  readonly start: number;
+  readonly end: number;
+  readonly segments: readonly { readonly name: string; readonly checksums: readonly number[] }[];
 }
 
 export class BacklogFiles {
@@ -30,10 +37,36 @@ export class BacklogFiles {
   /** @param start the offset of the first byte */
   constructor(
     private readonly files: Files,
-    private readonly newPath: () => string,
+    private readonly pathOf: (name: string) => string,
+    private readonly newName: () => string,
     public start: number,
   ) {
     this.end = start;
+  }
+
+  get state(): BacklogFilesState {
+    const segments = this.segments.toArray().map(({ checksums, name }) => ({ name, checksums: [...checksums] }));
+    // A file that has just been begun has nothing that can be read.
+    return {
+      start: this.start,
+      end: this.end,
+      segments: segments.slice(0, Math.ceil(this.bytes / BACKLOG_FILE_BYTES)),
+    };
+  }
+
+  /** Takes over the files of an earlier process. @throws CacheError FILE_FAILED */
+  resume({ end, segments }: BacklogFilesState): void {
+    for (const { checksums, name } of segments)
+      this.segments.push({ name, path: this.pathOf(name), checksums: Uint32Array.from(checksums) });
+    this.end = end;
+    const lastBytes = this.bytes % BACKLOG_FILE_BYTES;
+    if (lastBytes === 0) return;
+    this.file = this.files.append(this.segments.peekBack()!.path);
+    this.file.truncate(lastBytes);
+  }
+
+  uses(name: string): boolean {
+    return this.segments.toArray().some((segment) => segment.name === name);
   }
 
   get bytes(): number {
@@ -107,13 +140,15 @@ export class BacklogFiles {
   }
 
   private addSegment(): WritableFile {
-    const path = this.newPath();
+    const name = this.newName();
+    const path = this.pathOf(name);
     const file = this.files.create(path);
-    this.segments.push({ path, checksums: new Uint32Array(BACKLOG_FILE_BYTES / FRAME_BYTES) });
+    this.segments.push({ name, path, checksums: new Uint32Array(BACKLOG_FILE_BYTES / FRAME_BYTES) });
     return file;
   }
 
-  private closeFile(): void {
+  /** Leaves the files for the next process. */
+  closeFile(): void {
     try {
       this.file?.close();
     } catch (error) {

@@ -17,6 +17,7 @@ import { ascii, type World } from '../../base';
 import { encodeCommand } from '../../resp';
 import type { Journal, JournalSink } from '../../storage';
 import { Backlog } from './backlog';
+import { CAUGHT_UP } from './handshake';
 import type { History } from './history';
 import type { ReplicaFeed } from './replica-feed';
 
@@ -42,6 +43,7 @@ const PING: Uint8Array = encodeCommand(['PING']);
 const GET_ACK: Uint8Array = encodeCommand(['REPLCONF', 'GETACK', '*']);
 /** Tells a waiting replica that the master is alive. */
 const BLANK_LINE = ascii('\n');
+const CAUGHT_UP_LINE = ascii(`${CAUGHT_UP}\r\n`);
 const KEEP_ALIVE_MS = 1000;
 
 export class Feeds implements JournalSink {
@@ -196,6 +198,9 @@ export class Feeds implements JournalSink {
   private sendTo(feed: ReplicaFeed, backlog: Backlog): void {
     this.sentBytes += feed.isJoining ? this.extension!.serve(feed, backlog) : feed.sendFrom(backlog);
     if (feed.mayGoOn(backlog)) this.continueLater();
+    if (!feed.awaitsEnd || feed.position < backlog.end || feed.state !== 'online') return;
+    feed.awaitsEnd = false;
+    feed.connection.write(CAUGHT_UP_LINE);
   }
 
   /** Continues sending in the next event-loop iteration, because enough was sent for this one. */
@@ -331,7 +336,8 @@ export class Feeds implements JournalSink {
       return;
     }
     const freedAfterSeconds = settings['repl-backlog-ttl'];
-    const isLeft = backlog !== null && nowMs - this.aloneSinceMs > freedAfterSeconds * 1000;
+    // A node that waits for its role has a backlog, but must keep the id of its stream.
+    const isLeft = backlog !== null && this.isReading && nowMs - this.aloneSinceMs > freedAfterSeconds * 1000;
     if (!isLeft || freedAfterSeconds === 0) return;
     // Without a new stream ID, a returning replica could ask for bytes that no backlog has any more.
     this.history.begin();

@@ -40,22 +40,31 @@ export interface Introduction {
  * - `partial`: the stream follows from the replica's offset on. If `id` is not null, the stream has this ID now.
  * - `later`: the master cannot synchronise yet.
  * - `failed`: the master refused or sent something unexpected.
+ *
+ * `tellsEnd` is present if the master will send CAUGHT_UP.
  */
 export type HandshakeEnd =
-  | { readonly kind: 'full'; readonly id: string; readonly offset: number }
-  | { readonly kind: 'partial'; readonly id: string | null }
+  | { readonly kind: 'full'; readonly id: string; readonly offset: number; readonly tellsEnd?: true }
+  | { readonly kind: 'partial'; readonly id: string | null; readonly tellsEnd?: true }
   | { readonly kind: 'later' | 'failed'; readonly reason: string };
 
 /** The capability that stands for `isObserver`. */
 export const OBSERVER = 'slotcache-observer';
 /** With this capability, a client that wants only the snapshot gets it from a node without a master or a role too. */
 export const TAKES_STALE = 'slotcache-stale';
+/**
+ * A replica may have gigabytes to catch up after PSYNC, and cannot tell that from the stream. With this capability, it asks
+ * its master to send the line CAUGHT_UP between two commands, when it has first been sent everything. That line does not count in
+ * the offsets. A master that will do so repeats the capability at the end of its answer to PSYNC.
+ */
+export const TELL_END = 'slotcache-tell-end';
+export const CAUGHT_UP = 'caught-up';
 
 /** Errors in reply to PING that only ask for authentication: the master is alive. */
 const ALIVE = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];
 const LATER = ['-NOMASTERLINK', '-LOADING'];
-const FULL = /^\+FULLRESYNC ([0-9a-f]{40}) (\d{1,15})$/;
-const PARTIAL = /^\+CONTINUE(?: ([0-9a-f]{40}))?\s*$/;
+const FULL = new RegExp(`^\\+FULLRESYNC ([0-9a-f]{40}) (\\d{1,15})(?: ${TELL_END})?$`);
+const PARTIAL = new RegExp(`^\\+CONTINUE(?: ([0-9a-f]{40}))?(?: ${TELL_END})?\\s*$`);
 
 interface Step {
   readonly command: readonly string[];
@@ -143,14 +152,15 @@ function isError(line: string): boolean {
 
 /** Interprets the reply to PSYNC. */
 function endOf(line: string): HandshakeEnd {
+  const promise = line.endsWith(TELL_END) && ({ tellsEnd: true } as const);
   const full = FULL.exec(line);
   if (full !== null && Number.isSafeInteger(Number(full[2]))) {
-    return { kind: 'full', id: full[1], offset: Number(full[2]) };
+    return { kind: 'full', id: full[1], offset: Number(full[2]), ...promise };
   }
   const partial = PARTIAL.exec(line);
   if (partial !== null) {
     const id = partial[1];
-    return { kind: 'partial', id: id !== undefined && isStreamId(id) ? id : null };
+    return { kind: 'partial', id: id !== undefined && isStreamId(id) ? id : null, ...promise };
   }
   if (LATER.some((error) => line.startsWith(error))) {
     return { kind: 'later', reason: `Master is currently unable to PSYNC but should be in the future: ${line}` };

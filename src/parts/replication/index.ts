@@ -3,14 +3,14 @@
  * that of the replica. `SlotFeed` copies single slots to another server.
  */
 export type { Backlog } from './backlog';
-export { BACKLOG_FILE_BYTES, BacklogFiles, FRAME_BYTES } from './backlog-files';
+export { BACKLOG_FILE_BYTES, BacklogFiles, FRAME_BYTES, type BacklogFilesState } from './backlog-files';
 export { Broadcast } from './broadcast';
 export { ExpiryWatch } from './slot-feed';
 export { commandsToUndoFlush } from './slot-flush';
 export { Feeds, type BacklogExtension } from './feeds';
 export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET } from './history';
-export { OBSERVER, TAKES_STALE, type Introduction } from './handshake';
+export { CAUGHT_UP, OBSERVER, TAKES_STALE, TELL_END, type Introduction } from './handshake';
 export { type Connect } from './link-attempt';
 export { LinkLine, STREAM_PIECE_BYTES } from './link-attempt';
 export { MasterLink, type LinkState, type LinkUser } from './master-link';

@@ -78,6 +78,8 @@ export class MasterLink {
   hasCopy = false;
   /** Whether the master answers PSYNC with empty lines, because it cannot begin the snapshot yet. @internal */
   isKeptWaiting = false;
+  /** Whether the master has promised to send CAUGHT_UP over this connection. Its user resets this then. @internal */
+  awaitsEnd = false;
   /** Why the last attempt has failed; '' once the master has accepted one. @internal */
   failure = '';
   /** The snapshot that is being received; null for none. */
@@ -251,7 +253,7 @@ export class MasterLink {
   }
 
   private enter(state: LinkState): void {
-    if (this.state === 'connected') this.downSinceMs = this.world.clock.monotonicMs();
+    if (this.state === 'connected' && !this.awaitsEnd) this.downSinceMs = this.world.clock.monotonicMs();
     this.wasTurnedAway = state === 'sync' || (state !== 'connected' && this.isLeftBehind);
     this.wasConnected ||= state === 'connected';
     this.hasCopy = state === 'connected' || (this.hasCopy && state !== 'sync');
@@ -274,6 +276,7 @@ export class MasterLink {
 
   private agreed(end: HandshakeEnd): void {
     const { user, world } = this;
+    this.awaitsEnd = 'tellsEnd' in end;
     switch (end.kind) {
       case 'full':
         world.log('notice', `Full resync from master: ${end.id}:${end.offset}`);

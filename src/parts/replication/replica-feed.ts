@@ -57,6 +57,8 @@ export class ReplicaFeed {
   wantsOnlySnapshot = false;
   /** @internal It accepts a snapshot that may lack the last writes. */
   takesStale = false;
+  /** @internal It has asked for CAUGHT_UP (handshake.ts), and has not been sent that yet. */
+  awaitsEnd = false;
   /** What the snapshot is to contain. */
   wantsKeys = true;
   wantsFunctions = true;

@@ -48,7 +48,7 @@ export class Settling {
       .membersOf(id, 'replica')
       .filter((each) => each.reaches(master) && formation.hasQuorum(each))) {
       const { history, offset, replicaRole } = replica.node.replication;
-      if (!replicaRole.isConnected || history.id !== replication.history.id || offset < offsets.get(master.node)!)
+      if (!replicaRole.isSynchronised || history.id !== replication.history.id || offset < offsets.get(master.node)!)
         return `${replica.name} is behind its master`;
       if (plane.state.members.get(addressText(replica))?.runId !== replica.node.runId)
         return `${replica.name} is not accepted yet`;

@@ -46,6 +46,12 @@ class Master {
     masters.push(this);
   }
 
+  async start(): Promise<void> {
+    this.node.persistence.lockDirectoryAtStart();
+    await this.node.persistence.start();
+    this.node.replication.start();
+  }
+
   get files(): string[] {
     return this.disk.list('/data').filter((name) => name.startsWith('temp-backlog'));
   }
@@ -153,14 +159,75 @@ describe('a replica that was away', () => {
     expect(await new RawReplica(master).ask(psync)).toMatch(/^\n*\+FULLRESYNC/);
   });
 
-  test('leaves no files after a stop of the master, or after its crash and start', async () => {
+  test('gets a full copy if that is much smaller than what it has missed', async () => {
+    const master = new Master();
+    const psync = await master.loseReplica();
+    await master.write(36);
+    await until(() => master.files.length === 0);
+    expect(master.log).toContain('a full copy is much smaller');
+    expect(await new RawReplica(master).ask(psync)).toMatch(/^\n*\+FULLRESYNC/);
+  });
+
+  test('is not awaited if it is a Valkey, which could not use the files', async () => {
+    const master = new Master();
+    const replica = new RawReplica(master);
+    await replica.ask('REPLCONF capa eof version 9.1.0');
+    await replica.sync();
+    replica.connection.destroy();
+    await until(() => master.node.replication.feeds.all.length === 0);
+    await master.write(2);
+    expect(master.files).toEqual([]);
+  });
+
+  test('leaves no files after a crash and a start of the master', async () => {
     const master = new Master();
     await master.loseReplica();
     await master.write(2);
     const restarted = new Master({ save: '' }, master.disk.crash(new Random(1), 'process'));
     expect(restarted.files).toHaveLength(1);
-    await Promise.all([master.node.stop(), restarted.node.persistence.start()]);
-    expect([master.files, restarted.files]).toEqual([[], []]);
+    await restarted.node.persistence.start();
+    expect(restarted.files).toEqual([]);
+  });
+
+  async function restart(master: Master, meanwhile = (): void => undefined): Promise<Master> {
+    expect(master.node.shutdown()).toBe('ready');
+    await master.node.stop();
+    meanwhile();
+    const restarted = new Master({}, master.disk.crash(new Random(1), 'process'));
+    await restarted.start();
+    return restarted;
+  }
+
+  test('continues although its master has restarted twice, and has written in between', async () => {
+    let master = new Master();
+    await master.start();
+    const psync = await master.loseReplica();
+    const missed: string[] = [];
+    for (let i = 0; i < 2; i++) {
+      await master.write(i === 0 ? 17 : 2);
+      missed.push(master.written);
+      master = await restart(master);
+    }
+    await master.write(1);
+    const replica = new RawReplica(master);
+    replica.say(psync);
+    replica.say('REPLCONF ACK 1');
+    await until(() => master.files.length === 0 || replica.isClosed);
+    await master.expectAllAt(replica);
+    const stream = replica.received.replace(/^\+CONTINUE\r\n/, '').replaceAll('*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n', '');
+    expect(stream === missed.join('') + master.written).toBe(true);
+    expect(master.disk.list('/data')).toEqual(['dump.rdb']);
+  });
+
+  test('gets a full copy if the stored backlog is damaged', async () => {
+    const master = new Master();
+    await master.start();
+    const psync = await master.loseReplica();
+    await master.write(2);
+    const restarted = await restart(master, () => master.disk.flip('/data/slotcache-backlog', 8 * 30_000));
+    expect(restarted.log).toContain('The stored replication backlog is not used: it is damaged');
+    expect(restarted.disk.list('/data')).toEqual(['dump.rdb']);
+    expect(await new RawReplica(restarted).ask(psync)).toMatch(/^\n*\+FULLRESYNC/);
   });
 
   test.each([0, 1])('needs no full synchronisation in a cluster, as member %i', (index) =>

@@ -42,6 +42,8 @@ export interface NodeInfo {
   readonly duty: string;
   /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
   readonly replicationError: string;
+  /** Whether this replica gets the stream, but has not caught up since it connected. @internal */
+  readonly isCatchingUp?: boolean;
   readonly hasLibraries: boolean;
   /** As a master, it takes no writes with fewer replicas than this. */
   readonly replicasNeeded?: number;
@@ -109,9 +111,7 @@ export function readInfo(text: string): NodeInfo | null {
     priority: number('slave_priority', 100),
     masterHost: isReplica ? word('master_host') : '',
     masterPort: isReplica ? number('master_port', 0) : 0,
-    isLinkUp: word('master_link_status') === 'up',
-    linkDownSeconds: word('master_link_status') === 'up' ? 0 : number('master_link_down_since_seconds', -1),
-    isSyncing: word('master_sync_in_progress') === '1',
+    ...linkOf(word),
     isLoading: word('loading') === '1' || word('async_loading') === '1',
     isPending: word('slotcache_pending') === '1',
     hasKeys: /^db\d+:keys=[1-9]/m.test(text),
@@ -141,6 +141,7 @@ export function readInfo(text: string): NodeInfo | null {
     renewedMsAgo: renewedMsAgo < 0 ? Infinity : renewedMsAgo,
     duty: word('slotcache_duty'),
     replicationError: word('slotcache_replication_error'),
+    ...(word('slotcache_catching_up') === '1' && { isCatchingUp: true }),
     hasLibraries: number('number_of_libraries', 0) > 0,
     replicasNeeded: number('slotcache_replicas_needed', 0),
     keepsFiles: hasSyncReport ? word('slotcache_keeps_files') !== '0' : word('aof_enabled') !== '0' || null,
@@ -161,6 +162,16 @@ function neededFields(text: string): Map<string, string> {
   const lines = text.startsWith('#') ? text : `\n${text}`;
   for (let match; (match = NEEDED.exec(lines)) !== null;) fields.set(match[1], match[2]);
   return fields;
+}
+
+/** A replica that catches up says that its link is down. A failover needs the true state, and judges the lag by the offsets. */
+function linkOf(word: (name: string) => string): Pick<MemberReport, 'isLinkUp' | 'isSyncing' | 'linkDownSeconds'> {
+  const isLinkUp = word('master_link_status') === 'up' || word('slotcache_catching_up') === '1';
+  return {
+    isLinkUp,
+    linkDownSeconds: isLinkUp ? 0 : wholeNumber(word('master_link_down_since_seconds'), -1),
+    isSyncing: word('master_sync_in_progress') === '1' && word('slotcache_catching_up') !== '1',
+  };
 }
 
 function workOf(number: (name: string) => number): NonNullable<NodeInfo['work']> {

@@ -38,7 +38,7 @@ export class Progress {
 
   /** @param hasGap whether the member is recorded as out of sync */
   update(info: NodeInfo, master: NodeInfo | null, hasGap: boolean, nowMs: number): void {
-    const work = workOf(info, master, hasGap);
+    const work = workOf(info, master, hasGap || info.isCatchingUp === true);
     if (work === null) {
       this.text = '';
       this.first = null;

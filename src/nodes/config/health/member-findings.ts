@@ -102,7 +102,7 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doi
   } else if (!report.isLinkUp) {
     const remedy = 'If that lasts, read its log, and check its masterauth and tls-replication.';
     yield warning('no-link', 'It is not connected to its master.', remedy);
-  } else if (hasGap) {
+  } else if (hasGap || info.isCatchingUp === true) {
     yield warning(
       'behind',
       doing ?? 'It does not keep up with its master.',
@@ -116,6 +116,7 @@ export function couldTakeOver(state: ConfigState, status: ClusterStatus, group: 
   const { health, info } = status.observation?.(id) ?? {};
   // A replica that is busy for a moment still has a fresh INFO. Under load, all replicas of a group can be so at once.
   if ((health !== 'up' && health !== 'busy') || info == null || state.members.get(id)?.gap !== undefined) return false;
-  if (whyTooSmall(info, status.observation?.(group.master!.id)?.info) !== null) return false;
+  if (info.isCatchingUp === true || whyTooSmall(info, status.observation?.(group.master!.id)?.info) !== null)
+    return false;
   return info.report.isLinkUp && !info.report.isSyncing && info.report.priority > 0;
 }

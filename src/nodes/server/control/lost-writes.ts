@@ -65,6 +65,7 @@ const LIMITS: ProtocolLimits = { ...defaultProtocolLimits(), bulkBytesMax: 2 ** 
 
 const LF = 10;
 const STAR = 42;
+const SELECT = '*2\r\n$6\r\nSELECT\r\n';
 /** Commands in a stream that change no data. */
 const NOT_CHANGES: ReadonlySet<string> = new Set(['ECHO', 'PING', 'PUBLISH', 'REPLCONF', 'SELECT', 'SPUBLISH']);
 const CHUNK_BYTES = 64 * 1024;
@@ -77,6 +78,8 @@ class StreamTail {
   private used = 0;
   changedBytes = 0;
   selects = false;
+  /** Whether a change comes before the first SELECT. */
+  needsDatabase = false;
 
   /** @param database the selected database before the first command */
   constructor(public database: number) {}
@@ -85,6 +88,7 @@ class StreamTail {
     const name = asBuffer(buffer).toString('latin1', starts[0], ends[0]).toUpperCase();
     const isChange = !NOT_CHANGES.has(name);
     if (name === 'SELECT') this.selects = true;
+    this.needsDatabase ||= isChange && !this.selects;
     if (!isChange && name !== 'SELECT') return;
     if (this.used + commandEnd - commandStart > this.chunk.length) {
       this.full.push(this.chunk.subarray(0, this.used));
@@ -157,6 +161,7 @@ function saveTail(node: DemotedMaster, replicationId: string, offset: number, ep
     );
     return { ...UNKNOWN, discardedBytes };
   }
+  if (start === offset && tail.selects && tail.needsDatabase) tail.database = databaseAt(node, replicationId, offset);
   const name = writeTail(node, tail, epoch);
   const saved = whole === null ? `only the last ${tail.changedBytes}` : 'they';
   world.log(
@@ -176,6 +181,15 @@ function bytesFrom(node: DemotedMaster, offset: number): Buffer {
   return Buffer.concat(parts);
 }
 
+/** The database that the stream has selected at this offset of the backlog; 0 if that is unknown. */
+function databaseAt(node: DemotedMaster, replicationId: string, offset: number): number {
+  const { start } = node.replication.feeds.backlog!;
+  const before = bytesFrom(node, start).subarray(0, offset - start);
+  const at = before.lastIndexOf(SELECT);
+  if (at < 0) return readTailFromDisk(node, replicationId, offset)?.database ?? 0;
+  return Number(before.toString('latin1', at + SELECT.length, at + SELECT.length + 20).split('\r\n')[1]) || 0;
+}
+
 /** Parses bytes of the stream. Null if they do not begin with a command, or are invalid. */
 function parseTail(node: DemotedMaster, bytes: Buffer): StreamTail | null {
   if (bytes.length > 0 && bytes[0] !== STAR) return null;
@@ -184,7 +198,7 @@ function parseTail(node: DemotedMaster, bytes: Buffer): StreamTail | null {
   parser.feed(bytes, 0, bytes.length);
   let answer = parser.next();
   for (; answer === COMMAND; answer = parser.next()) tail.take(parser);
-  // The database before the first SELECT is unknown. It is nearly always 0.
+  // These bytes do not show the database before their first SELECT.
   if (tail.selects) tail.database = 0;
   return answer === NEED_MORE ? tail : null;
 }

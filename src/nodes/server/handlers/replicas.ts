@@ -16,6 +16,7 @@ import {
   SAME_VERSION,
   STREAM_LEVEL,
   TAKES_STALE,
+  TELL_END,
 } from '../../../parts/replication';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { replyRole } from '../replication/info';
@@ -99,7 +100,7 @@ function reasonAgainstSyncs({ controlPlane, replication }: NodeCall['node']): st
   // Replicas retry. A master that has lost its data must not be copied before the control plane has confirmed that
   // it is the master.
   if (controlPlane?.isPending === true) return NO_MASTER_LINK;
-  return replication.isReplica && !replication.replicaRole.isConnected ? NO_MASTER_LINK : null;
+  return replication.isReplica && !replication.replicaRole.isSynchronised ? NO_MASTER_LINK : null;
 }
 
 /** Whether a client may become a replica now; false after the error reply. */
@@ -151,6 +152,7 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     else if (call.is(value, 'psync2')) feed.knowsPsync2 = true;
     else if (call.is(value, OBSERVER)) feed.isObserver = true;
     else if (call.is(value, TAKES_STALE)) feed.takesStale = true;
+    else if (call.is(value, TELL_END)) feed.awaitsEnd = true;
     else if (call.is(value, SAME_VERSION)) feed.release ??= EARLIER_SLOTCACHE;
     else if (call.is(value, STREAM_LEVEL)) feed.release = NEWEST_RELEASE;
   } else if (call.is(i, 'version')) {

@@ -37,7 +37,7 @@ export class AppendOnly implements JournalSink {
   state: AppendOnlyState = 'off';
   /** Failures of writes and syncs. */
   readonly health: AppendHealth;
-  /** Size of all files after the last rewrite, or when they were loaded. */
+  /** Size of all files after the last rewrite, or of the base that was loaded. */
   baseBytes = 0;
   /** Number of commits that had to wait for a sync. */
   delayedSyncs = 0;
@@ -143,7 +143,9 @@ export class AppendOnly implements JournalSink {
       if (last !== undefined) this.syncFile(last.path);
       this.appendTo(directory.startIncrement(), 'on');
     }
-    this.baseBytes = this.currentBytes;
+    // If the increments counted too, each restart would put the next rewrite off.
+    const [first] = directory.parts;
+    this.baseBytes = first.kind === 'base' ? this.sizeOf(first.path) : 0;
   }
 
   /**

@@ -230,7 +230,7 @@ export class BackgroundSave {
   }
 
   /** Removes temporary files that nothing uses any more. The directory must be locked. */
-  removeLeftovers(names = UNFINISHED_SNAPSHOT): void {
+  removeLeftovers(names: Pick<RegExp, 'test'> = UNFINISHED_SNAPSHOT): void {
     const { settings, world } = this.node;
     const { dir } = settings.values;
     for (const name of namesIn(world.files, dir)) {

@@ -15,7 +15,7 @@ import { AppendOnly } from './append-only';
 import { BackgroundSave } from './background-save';
 import { DirectoryLock } from './directory-lock';
 import { Loading, type LoadingProgress } from './loading';
-import { BACKLOG_FILE, namesIn, pathIn, reasonOf } from './paths';
+import { pathIn, reasonOf } from './paths';
 import { Rewrite } from './rewrite';
 import { SaveTail } from './save-tail';
 
@@ -156,15 +156,22 @@ export class Persistence {
   async start(): Promise<void> {
     if (this.directoryLock.isHeld) this.saves.removeLeftovers();
     const { values } = this.node.settings;
-    // A node that saves nothing has not locked its directory, but may have kept changes for replicas there.
-    const hasBacklogFiles = namesIn(this.node.world.files, values['dir']).some((name) => BACKLOG_FILE.test(name));
-    if (hasBacklogFiles && this.lockFailure(values['dir']) === null) this.saves.removeLeftovers(BACKLOG_FILE);
+    // After a crash, the load may need the room of these files.
+    if (!this.node.replication.storedBacklog.exists) this.removeUnusedBacklog();
     if (values['appendonly']) await this.startAppendOnly();
     else await this.loadSave();
+    this.removeUnusedBacklog();
     this.setLoading(false);
     this.hasStarted = true;
     this.switchAppendOnly(values['appendonly']);
     this.startTicking();
+  }
+
+  /** A node that saves nothing has not locked its directory, but may have kept changes for replicas there. */
+  private removeUnusedBacklog(): void {
+    const { replication, settings } = this.node;
+    if (replication.storedBacklog.hasLeftovers && this.lockFailure(settings.values['dir']) === null)
+      replication.storedBacklog.removeUnused();
   }
 
   private async loadSave(): Promise<void> {

@@ -12,13 +12,14 @@
  * The data files come first. If the disk is short, slow or broken, absent replicas are given up, and the changes for
  * joining ones stay in memory, where the throttle limits them (sync-backlog.ts).
  */
-import { buffers, CacheError, GIB, KIB, MIB, type ByteSink } from '../../../base';
+import { buffers, CacheError, KIB, MIB, type ByteSink } from '../../../base';
 import {
   BACKLOG_FILE_BYTES,
   BacklogFiles,
   FRAME_BYTES,
   type Backlog,
   type BacklogExtension,
+  type BacklogFilesState,
   type Feeds,
   type ReplicaFeed,
 } from '../../../parts/replication';
@@ -33,8 +34,9 @@ const READ_BYTES = 256 * KIB;
 /** So many changes wait in memory for a joining replica, so that a short synchronisation needs no disk. */
 const MEMORY_BYTES_MAX = 32 * MIB;
 const MEMORY_SHARE = 1 / 64;
-/** Beyond the size of the data, a full synchronisation is the quicker way back. Small nodes may keep this much all the same. */
-const ABSENT_BYTES_MIN = GIB;
+/** Beyond this multiple of the data, a full synchronisation is the quicker way back. Up to the minimum, either way is quick. */
+const ABSENT_FACTOR_MAX = 2;
+const ABSENT_BYTES_MIN = 32 * MIB;
 /** Of each byte that a joining replica is sent, this part must reduce its lag. So it also catches up with faster writers. */
 const CATCH_UP_SHARE = 1 / 8;
 const RETRY_AFTER_MS = 60_000;
@@ -44,8 +46,8 @@ const release = (bytes: Uint8Array): void => buffers.release(bytes);
 export class DiskBacklog implements BacklogExtension {
   /** `review` is due when the stream has reached this offset. */
   reviewOffset = Infinity;
+  readonly absent: AbsentReplicas;
   private files: BacklogFiles | null = null;
-  private readonly absent: AbsentReplicas;
   /** The offset from which the stream is kept for absent replicas; Infinity if none is awaited. */
   private absentFrom = Infinity;
   /** When the disk may be tried again after an error. It is Infinity as long as the files with the error are being read. */
@@ -96,11 +98,45 @@ export class DiskBacklog implements BacklogExtension {
     }
   }
 
-  /** The node stops. */
-  stop(): void {
+  /** The node stops. @param keepsFiles whether the next process has their `state` */
+  stop(keepsFiles: boolean): void {
     this.retryAtMs = Infinity;
+    if (keepsFiles) {
+      this.files?.closeFile();
+      this.files = null;
+    }
     this.clear();
-    if (this.filesMade > 0) this.node.persistence.saves.removeLeftovers(BACKLOG_FILE);
+    if (this.filesMade > 0 && !keepsFiles) this.node.persistence.saves.removeLeftovers(BACKLOG_FILE);
+  }
+
+  /** What the next process needs for `resume`. */
+  get state(): { replicas: number; files: BacklogFilesState | null } {
+    return { replicas: this.absent.expected, files: this.mayWrite ? (this.files?.state ?? null) : null };
+  }
+
+  /** Continues after a restart, before the backlog in memory is filled. @throws CacheError FILE_FAILED */
+  resume(replicas: number, state: BacklogFilesState | null): void {
+    this.absent.expected = replicas;
+    if (replicas > 0) this.absentFrom = state?.start ?? this.feeds.backlog!.start;
+    if (state === null) return;
+    this.filesMade = Math.max(0, ...state.segments.map(({ name }) => Number(name.split('-').at(-1))));
+    this.files = this.newFiles(state.start);
+    this.files.resume(state);
+  }
+
+  uses(name: string): boolean {
+    return this.files?.uses(name) === true;
+  }
+
+  private newFiles(start: number): BacklogFiles {
+    const { settings, world } = this.node;
+    const { dir } = settings.values;
+    return new BacklogFiles(
+      world.files,
+      (name) => pathIn(dir, name),
+      () => `temp-backlog-${++this.filesMade}`,
+      start,
+    );
   }
 
   /** Writes what is wanted on disk, and removes what is not. Must be called regularly, and when a replica has left. */
@@ -140,12 +176,13 @@ export class DiskBacklog implements BacklogExtension {
     const roomBytes = Math.min(bytesMax, (freeBytes + this.bytes - nextSaveBytes) / 2) - this.bytes;
     const wantedBytes = end - (this.files?.end ?? start);
     if (wantedBytes > roomBytes) this.giveUpAbsent('repl-backlog-disk-size or the disk has no room for more');
-    else if (this.bytes > Math.max(ABSENT_BYTES_MIN, memory.usedBytes())) this.giveUpAbsent('they exceed the data');
+    else if (this.bytes > Math.max(ABSENT_BYTES_MIN, ABSENT_FACTOR_MAX * memory.usedBytes()))
+      this.giveUpAbsent('a full copy is much smaller');
     else if (wantedBytes > backlog.bytesMax + 4 * this.memoryBytesMax) this.giveUpAbsent('the disk is too slow');
     const bytes = Math.min(wantedBytes, roomBytes, WRITE_BYTES_MAX, this.files?.appendBytesMax ?? Infinity);
     if (bytes < FRAME_BYTES || !this.mayWrite || this.files?.isWriting === true) return;
     if (this.files === null) persistence.lockDirectory();
-    this.files ??= new BacklogFiles(world.files, () => pathIn(dir, `temp-backlog-${++this.filesMade}`), start);
+    this.files ??= this.newFiles(start);
     this.append(this.files, backlog, bytes - (bytes % FRAME_BYTES));
   }
 

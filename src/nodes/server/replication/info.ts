@@ -67,9 +67,12 @@ function replicaText(feed: ReplicaFeed, lagSeconds: number): string {
 }
 
 /** The master and the link to it. A role that a transaction has asked for is shown before the node takes it. */
-function shownLink({ master, replicaRole: { isConnected, linkState }, requestedRole }: Replication) {
-  if (requestedRole === null) return { master, linkState, isConnected };
-  return { master: requestedRole.master, linkState: 'connect', isConnected: false };
+function shownLink({ master, replicaRole, requestedRole }: Replication) {
+  if (requestedRole !== null) return { master: requestedRole.master, linkState: 'connect', isConnected: false };
+  // Tools take a link that is up for a small lag, so catching up counts as the last phase of the synchronisation.
+  const isCatchingUp = replicaRole.isConnected && !replicaRole.isSynchronised;
+  const linkState = isCatchingUp ? 'sync' : replicaRole.linkState;
+  return { master, linkState, isConnected: replicaRole.isSynchronised, isCatchingUp };
 }
 
 /** Fields that only a replica has, about its master. */
@@ -77,7 +80,7 @@ function linkFields(node: DataNode): Fields {
   const { replication, settings } = node;
   const { values } = settings;
   const { replicaRole, offset } = replication;
-  const { master, linkState, isConnected } = shownLink(replication);
+  const { master, linkState, isConnected, isCatchingUp } = shownLink(replication);
   const { lastIoAtMs, syncedBytes, totalBytes } = replicaRole;
   const isSyncing = linkState === 'sync';
   const lastIoSeconds = lastIoAtMs === null ? -1 : secondsSince(node, lastIoAtMs);
@@ -100,6 +103,7 @@ function linkFields(node: DataNode): Fields {
       slotcache_sync_checked_bytes: replicaRole.checkedBytes,
     });
   }
+  if (isCatchingUp) fields.slotcache_catching_up = 1;
   if (!isConnected)
     fields.master_link_down_since_seconds = replicaRole.wasConnected ? secondsSince(node, replicaRole.downSinceMs) : -1;
   // Priority 0 tells config servers and sentinels not to promote this replica by themselves.

@@ -21,6 +21,7 @@ import {
   ANNOUNCED_VERSION,
   STREAM_LEVEL,
   STREAM_PIECE_BYTES,
+  TELL_END,
   MasterLink,
   ReadPacer,
   type Connect,
@@ -106,6 +107,8 @@ export class ReplicaRole implements Flushable {
           replication.feeds.relay(buffer, start, end);
         },
         acknowledgementRequested: () => this.acknowledgeSoon(),
+        told: (word) => replication.diskBacklog.absent.heard(word),
+        caughtUp: () => this.caughtUp(),
       },
       replication.marks,
     );
@@ -115,9 +118,14 @@ export class ReplicaRole implements Flushable {
 
   // ── status ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Whether the data are synchronized and the stream arrives. */
+  /** Whether the data have their position and the stream arrives. */
   get isConnected(): boolean {
     return this.link.state === 'connected';
+  }
+
+  /** @internal Whether it has also caught up since it connected. Only then it tells clients that its link is up. */
+  get isSynchronised(): boolean {
+    return this.isConnected && !this.link.awaitsEnd;
   }
 
   /** The position of the data in the master's stream; null if they have none. */
@@ -327,7 +335,7 @@ export class ReplicaRole implements Flushable {
       port: values['replica-announce-port'] === 0 ? ownPort : values['replica-announce-port'],
       address: values['replica-announce-ip'],
       version: ANNOUNCED_VERSION,
-      capabilities: [STREAM_LEVEL],
+      capabilities: [STREAM_LEVEL, TELL_END],
       place: position,
       handsOver: isFailover,
       expectation: this.node.controlPlane?.expectationOf(this.replication.master!) ?? [],
@@ -394,6 +402,13 @@ export class ReplicaRole implements Flushable {
       this.failWith(`it cannot apply the stream: ${applier.failure.reason}`);
     }
     this.checkDisk();
+  }
+
+  private caughtUp(): boolean {
+    if (!this.link.awaitsEnd) return false;
+    this.link.awaitsEnd = false;
+    this.onChange();
+    return true;
   }
 
   private limitTurn(startMs: number): void {

@@ -5,7 +5,7 @@
  * How a full sync goes:
  *
  *   1. The replica waits (state `waiting`). Before a streamed snapshot it waits for a few seconds, so that other
- *      replicas can share it (`repl-diskless-sync-delay`).
+ *      replicas can share it (`repl-diskless-sync-delay`). A long copy also waits for the missing members of its group.
  *   2. Between two commands, when the journal has nothing pending, the snapshot begins. The stream offset at that
  *      moment is its position, and the replicas are told it (+FULLRESYNC). From then on the backlog keeps the stream.
  *   3. A replica that understands the EOF mark receives the snapshot while it is made (Broadcast). For others, and with
@@ -18,7 +18,8 @@
  * itself a replica serves its replicas from its master's stream, as long as its data have a position in that. Saves
  * and rewrites may run at the same time, because snapshots are independent of each other. Log messages are Redis'.
  */
-import { Broadcast, FileTransfer, type ReplicaFeed } from '../../../parts/replication';
+import { KIB } from '../../../base';
+import { Broadcast, FileTransfer, TELL_END, type ReplicaFeed } from '../../../parts/replication';
 import { SnapshotFile, SnapshotStream, type StreamPosition } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { reasonOf } from '../persistence/paths';
@@ -30,6 +31,9 @@ import { isLagging, syncBacklog } from './sync-backlog';
 
 /** How long replicas may take to receive the rest of the stream when the node stops. */
 const FINISH_MS_MAX = 1000;
+/** A copy waits for other members for about half of the time that it takes, at this rate, but no longer than the maximum. */
+const GATHER_BYTES_PER_MS = 80 * KIB;
+const GATHER_MS_MAX = 10_000;
 
 export class ReplicaSyncs {
   /** The sessions of the replicas. */
@@ -58,7 +62,7 @@ export class ReplicaSyncs {
     if (feeds.canContinue(id, offset) && older.knowsStreamFrom(feed, offset)) {
       node.statistics.partialSyncs++;
       this.sessions.set(feed, session);
-      session.connection.write(Buffer.from(feed.knowsPsync2 ? `+CONTINUE ${history.id}\r\n` : '+CONTINUE\r\n'));
+      answerPsync(feed, feed.knowsPsync2 ? `+CONTINUE ${history.id}` : '+CONTINUE');
       this.log(
         `Partial resynchronization request from ${feed.name} accepted. ` +
           `Sending ${feeds.backlog!.end - offset} bytes of backlog starting from offset ${offset + 1}.`,
@@ -94,11 +98,12 @@ export class ReplicaSyncs {
 
   private reasonAgainst(id: string, offset: number): string {
     const { feeds, history } = this.replication;
-    if (id !== history.id && id !== history.formerId) {
+    const fork = history.forks.find((each) => each.id === id);
+    if (id !== history.id && fork === undefined) {
       return `Replication ID mismatch (Replica asked for '${id}', my replication IDs are '${history.id}' and '${history.formerId}')`;
     }
     if (!history.covers(id, offset)) {
-      return `Requested offset for second ID was ${offset + 1}, but I can reply up to ${history.formerEnd + 1}`;
+      return `Requested offset for second ID was ${offset + 1}, but I can reply up to ${fork!.end + 1}`;
     }
     if (feeds.canContinue(id, offset)) return 'the backlog may contain commands that the replica does not know';
     return `for lack of backlog (Replica request was: ${offset + 1}, it has ${feeds.backlog?.start ?? 0} to ${feeds.backlog?.end ?? 0})`;
@@ -194,7 +199,16 @@ export class ReplicaSyncs {
     const countMax = settings.values['repl-diskless-sync-max-replicas'];
     if ((countMax > 0 && group.length >= countMax) || this.node.isShuttingDown) return true;
     const waitedMs = world.clock.monotonicMs() - group[0].waitsSinceMs;
-    return waitedMs >= settings.values['repl-diskless-sync-delay'] * 1000;
+    return waitedMs >= Math.max(settings.values['repl-diskless-sync-delay'] * 1000, this.gatherMsFor(group));
+  }
+
+  /** A member that comes just after the start of a copy would have to wait for its end, and then for a second one. */
+  private gatherMsFor(group: readonly ReplicaFeed[]): number {
+    const { controlPlane, isReplica, memory } = this.node;
+    const isMember = (feed: ReplicaFeed): boolean => !feed.isObserver && !feed.wantsOnlySnapshot;
+    const isAnyMissing = this.replication.feeds.all.filter(isMember).length < (controlPlane?.replicaCount ?? 0);
+    if (isReplica || !isAnyMissing || !group.every(isMember)) return 0;
+    return Math.min(GATHER_MS_MAX, memory.usedBytes() / GATHER_BYTES_PER_MS);
   }
 
   /** Whether a replica receives the snapshot while it is made. */
@@ -222,10 +236,9 @@ export class ReplicaSyncs {
 
   /** Tells the replicas the position of the snapshot. */
   private announceSnapshot(group: readonly ReplicaFeed[], { id, offset }: StreamPosition): void {
-    const line = Buffer.from(`+FULLRESYNC ${id} ${offset}\r\n`);
     for (const feed of group) {
       feed.position = offset;
-      if (!feed.isOld) feed.connection.write(line);
+      if (!feed.isOld) answerPsync(feed, `+FULLRESYNC ${id} ${offset}`);
     }
   }
 
@@ -349,4 +362,8 @@ export class ReplicaSyncs {
   private log(message: string, level: 'notice' | 'warning' = 'notice'): void {
     this.node.world.log(level, message);
   }
+}
+
+function answerPsync({ awaitsEnd, connection }: ReplicaFeed, answer: string): void {
+  connection.write(Buffer.from(`${answer}${awaitsEnd ? ` ${TELL_END}` : ''}\r\n`));
 }

@@ -30,6 +30,7 @@ import { WriteQuorum } from './write-quorum';
 import { AcknowledgementWaits } from './acknowledgement-waits';
 import { ReplicaSyncs } from './replica-syncs';
 import { OlderReplicas } from './older-replicas';
+import { StoredBacklog } from './stored-backlog';
 
 const TICK_MS = 100;
 
@@ -44,6 +45,7 @@ export class Replication {
   /** The replicas of this node, and the backlog. */
   readonly feeds: Feeds;
   /** @internal */ readonly diskBacklog: DiskBacklog;
+  /** @internal */ readonly storedBacklog: StoredBacklog;
   /** Synchronizes replicas that connect. */
   readonly syncs: ReplicaSyncs;
   /** Serves replicas that cannot read everything. */
@@ -75,6 +77,7 @@ export class Replication {
     this.history = new History(world.random);
     this.feeds = new Feeds(node.journal, this.history, world, settings.values, () => this.commitPending());
     this.diskBacklog = this.feeds.extension = new DiskBacklog(node, this.feeds);
+    this.storedBacklog = new StoredBacklog(node);
     this.marks = new Marks(node, this.feeds);
     this.syncs = new ReplicaSyncs(node, this);
     this.older = new OlderReplicas(node, this);
@@ -121,7 +124,7 @@ export class Replication {
     this.feeds.stopReading();
     this.quorum.stop();
     this.older.stop();
-    this.diskBacklog.stop();
+    this.diskBacklog.stop(this.storedBacklog.write());
     return this.syncs.disconnectAll();
   }
 
@@ -141,6 +144,7 @@ export class Replication {
         this.lastChange = { offset: this.feeds.changedOffset, seenMs: node.world.clock.monotonicMs() };
       node.tasks.outsideScripts(this.checkFailover);
       this.diskBacklog.review();
+      if (this.master === null && !node.areWritesPaused) this.diskBacklog.absent.tellReplicas();
       this.feeds.tick();
       node.tasks.outsideScripts(this.checkSyncs);
       this.replicaRole.tick();
@@ -257,6 +261,7 @@ export class Replication {
       this.doubtWrites(position?.offset ?? 0);
     }
     this.master = master;
+    this.diskBacklog.absent.heard('');
     this.saveMasterSetting(master.host, String(master.port));
     node.world.log('notice', `Connecting to MASTER ${master.host}:${master.port}`);
     replicaRole.start(master, position, isFailover);
@@ -320,6 +325,9 @@ export class Replication {
     if (this.master !== null || position === null) return;
     this.replicaRole.stop();
     this.history.part(position.offset);
+    const { journal } = this.node;
+    const committed = journal.offset - journal.pendingBytes;
+    if (this.feeds.hasBacklog && this.feeds.backlog!.end !== committed) this.feeds.startOver(committed);
     this.feeds.startReading();
   }
 
@@ -363,6 +371,7 @@ export class Replication {
     const { feeds, replicaRole, history, node } = this;
     node.journal.moveTo(position.offset);
     history.follow(position.id);
+    this.storedBacklog.read(position);
     // A restarted master continues under a new id, because it may have lost the end of what it had sent.
     if (node.settings.values['replicaof'].length > 0 || node.controlPlane !== null) {
       replicaRole.resumeAt(position);
@@ -381,7 +390,7 @@ export class Replication {
     const isReplica = this.master !== null;
     const replicasNeeded = isReplica ? 0 : values['min-replicas-to-write'];
     states.isReadOnly = isReplica && values['replica-read-only'];
-    states.isStale = isReplica && !values['replica-serve-stale-data'] && !replicaRole.isConnected;
+    states.isStale = isReplica && !values['replica-serve-stale-data'] && !replicaRole.isSynchronised;
     this.quorum.require(isReplica ? 0 : values['write-quorum']);
     states.quorumRefusal = this.quorum.refusal;
     states.lacksReplicas = replicasNeeded > 0 && feeds.countGood(values['min-replicas-max-lag']) < replicasNeeded;

@@ -7,14 +7,14 @@
  * its beginning. `offset` is set before the unit runs, because the append-only file records it together with what the
  * unit propagates.
  *
- * A master sends only arrays, and every byte counts. If the bytes are neither a command nor the beginning of one, the
+ * Apart from the line CAUGHT_UP, a master sends only arrays, and every byte counts. If the bytes are neither a command nor the beginning of one, the
  * replica is at a wrong position in the stream: `received` returns false, and only a full sync helps. If a command
  * fails, `received` returns false too (`failure`), because the data would have a gap otherwise.
  */
-import { asBuffer, EMPTY_BUFFER } from '../../../base';
+import { asBuffer, EMPTY_BUFFER, stringOfBytes } from '../../../base';
 import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../../resp';
 import { isNamed, isNotUnderstood, Replayer, type ReplayHost } from '../replay';
-import { STREAM_LIMITS } from '../../../parts/replication';
+import { CAUGHT_UP, STREAM_LIMITS } from '../../../parts/replication';
 import type { Marks } from './marks';
 import { mayDifferFromValkey, VALKEY_DIFFERS } from './valkey-json';
 
@@ -34,6 +34,10 @@ export interface StreamListener {
   relay(buffer: Uint8Array, start: number, end: number): void;
   /** The master has sent REPLCONF GETACK. */
   acknowledgementRequested(): void;
+  /** That request had another argument than the usual star; see absent-replicas.ts. */
+  told?(word: string): void;
+  /** The master has sent CAUGHT_UP. Returns whether that was expected. */
+  caughtUp?(): boolean;
 }
 
 /** Why a unit of the stream could not be applied. */
@@ -128,9 +132,14 @@ export class StreamApplier {
       if (count > 0) continue;
       const answer = parser.next();
       if (answer !== COMMAND) return answer === NEED_MORE;
-      if (parser.inline || !this.apply(parser)) return false;
+      if (!(parser.inline ? this.takeLine(parser) : this.apply(parser))) return false;
       this.flushRelay();
     }
+  }
+
+  private takeLine(line: ReceivedCommand): boolean {
+    this.readOffset -= `${CAUGHT_UP}\r\n`.length;
+    return isNamed(line, CAUGHT_UP) && this.listener.caughtUp?.() === true;
   }
 
   /** Applies a command, or queues it for its EXEC. Returns false if it is invalid or cannot be applied. */
@@ -183,6 +192,8 @@ export class StreamApplier {
    */
   private run(command: ReceivedCommand): boolean {
     if (isNamed(command, 'replconf')) {
+      const { argc, buffer, ends, starts } = command;
+      if (argc === 3 && ends[2] - starts[2] > 1) this.listener.told?.(stringOfBytes(buffer, starts[2], ends[2]));
       this.listener.acknowledgementRequested();
       return true;
     }
