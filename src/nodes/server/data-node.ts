@@ -221,7 +221,10 @@ export class DataNode extends DeprecatedDataNode {
           throw new CacheError('BAD_SETTING', `'${name}' needs the setting 'config-servers'`);
       this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
       this.memory.account.open(this.settings.values['memory-limit']);
-      this.settings.onChange('memory-limit', (bytes) => this.memory.account.open(bytes));
+      this.settings.onChange('memory-limit', (bytes) => {
+        this.memory.account.open(bytes);
+        this.memory.noteInherited();
+      });
       this.users.loadAtStart();
       this.persistence.beginLoading();
       this.controlPlane?.storedSettings.restore();

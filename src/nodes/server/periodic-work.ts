@@ -147,7 +147,7 @@ export class PeriodicWork {
     keyspace.compression.tick();
     this.node.blocking.trim();
     this.node.watches.trim();
-    this.node.memory.reviewSegments();
+    this.node.memory.review();
     if (settings.values['activedefrag']) keyspace.compactor.check(this.node.memory.movedBytesMax);
   }
 

@@ -45,7 +45,7 @@ const STEP_BYTES = 64 * 1024;
 export class Compactor {
   /** The number of records that were moved since the start. */
   movedKeys = 0;
-  /** While this is false, a round moves nothing more, and only releases the segments that are empty. */
+  /** While this is false, a round moves blocks only into gaps, and into one new segment. */
   mayMove = true;
 
   private round: Steps | null = null;
@@ -111,6 +111,11 @@ export class Compactor {
     }
   }
 
+  /** A round that could move nothing would leave a full process full for good. */
+  private get hasRoom(): boolean {
+    return this.mayMove || this.gainedBytes >= -SEGMENT_BYTES;
+  }
+
   private *runRound(usedShareMax: number, movedBytesMax: number): Steps {
     const { keyspace, reclaimer } = this;
     const { arena } = keyspace;
@@ -138,7 +143,7 @@ export class Compactor {
 
   /** Only positions are kept across a `yield`, because commands run meanwhile. */
   private *moveSlot(database: Database, slot: number): Steps {
-    for (let hash = 0; this.mayMove && hash < HASH_LIMIT && database.keys.count(slot) > 0;) {
+    for (let hash = 0; this.hasRoom && hash < HASH_LIMIT && database.keys.count(slot) > 0;) {
       const { keys } = database;
       keys.relocate(slot, hash);
       const page = keys.pageOf(slot, hash);
@@ -179,7 +184,7 @@ export class Compactor {
   private *moveCollections(database: Database, slot: number, hash: number): Steps {
     const { found } = this;
     const { records, types } = this.keyspace;
-    for (let i = 0, position = 0; this.mayMove && i < database.keys.collectHash(slot, hash, found);) {
+    for (let i = 0, position = 0; this.hasRoom && i < database.keys.collectHash(slot, hash, found);) {
       position = records.root(found[i]) === 0 ? Infinity : types.open(database, found[i]).relocate(position);
       if (position === Infinity) {
         position = 0;

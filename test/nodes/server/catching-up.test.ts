@@ -61,11 +61,11 @@ async function write(stage: VirtualStage, bytes: number): Promise<void> {
 
 const ORDERS = ['012', '021', '102', '120', '201', '210'];
 
-test.each(ORDERS.flatMap((order) => (['aof', 'rdb'] as const).map((files) => [order, files] as const)))(
-  'a group whose members stop in the order %s under writes starts from its %s without a full synchronisation',
+test.each(ORDERS.flatMap((order) => (['everysec', 'rdb'] as const).map((files) => [order, files] as const)))(
+  'a group whose members stop in the order %s under writes starts without a full synchronisation, with the files %s',
   (order, files) =>
     play({ files, priorities: [100, 100, 100] }, async (stage) => {
-      const members = [...order].map((index) => stage.servers[Number(index)]);
+      const members = order.split('').map((index) => stage.servers[Number(index)]);
       for (const member of members) await stage.tell(member, 'CONFIG SET repl-backlog-size 16kb');
       for (const member of members) {
         await write(stage, 100_000);

@@ -329,14 +329,16 @@ describe('a master that restarts', () => {
     await writer.command('SET', 'lost', '2');
     await writer.command('SELECT', 0);
     await writer.command('SET', 'lost', '3');
-    const { offset: end } = first.node.replication;
     await writer.close();
     nodes.splice(nodes.indexOf(first), 1);
     await first.stop();
     const second = await RealManaged.start(settings);
     second.config.follow(freePort(), 4, 3, stream, offset);
     await until(() => second.node.replication.isReplica);
-    expect(second.node.controlPlane!.lastDemotion).toMatchObject({ discardedBytes: end - offset, file: 'lost-3.aof' });
+    expect(second.node.controlPlane!.lastDemotion).toMatchObject({
+      discardedBytes: sent('SET lost 2', 'SET lost 3').length,
+      file: 'lost-3.aof',
+    });
     expect(readFileSync(join(dir, 'lost-3.aof'), 'utf8')).toBe(
       sent('SELECT 2', 'SET lost 2', 'SELECT 0', 'SET lost 3'),
     );

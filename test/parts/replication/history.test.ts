@@ -28,7 +28,7 @@ describe('a history', () => {
     expect(history.covers(former, 100)).toBe(true);
     expect(history.covers(former, 101)).toBe(false);
     history.part(50, 'b'.repeat(40));
-    expect(history.covers(former, 10)).toBe(false);
+    expect([history.covers(former, 50), history.covers(former, 51)]).toEqual([true, false]);
     expect(history.covers('b'.repeat(40), 1000)).toBe(true);
   });
 

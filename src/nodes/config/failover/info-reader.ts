@@ -67,6 +67,8 @@ export interface NodeInfo {
   readonly overridden?: readonly string[];
   /** The free bytes of its disk, if they are few. @internal */
   readonly lowDiskBytes?: number;
+  /** Whether it has been at its `memory-limit` for seconds. @internal */
+  readonly isMemoryShort?: boolean;
   /** `maxBytes` is 0 without a limit. `hasVictims`: there are keys that its policy may evict. */
   readonly memory: {
     readonly usedBytes: number;
@@ -197,6 +199,7 @@ function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
   return {
     ...Object.fromEntries(Object.entries(faults).filter(([, text]) => text !== '')),
     ...(lowDiskBytes >= 0 && { lowDiskBytes }),
+    ...(word('slotcache_memory_short') === '1' && { isMemoryShort: true }),
   };
 }
 

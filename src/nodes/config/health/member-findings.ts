@@ -48,6 +48,12 @@ export function* memberFindings(
       `Its disk has only ${bytesText(info.lowDiskBytes)} left.`,
       'Make room there, or enlarge it.',
     );
+  if (info.isMemoryShort === true)
+    yield warning(
+      'memory-short',
+      `It is at its memory-limit, so ${role === 'master' ? 'writes wait or are refused' : 'it may not follow its master'}.`,
+      'If that lasts, give it more memory, or add a group.',
+    );
   if (health === 'no-lease') {
     const found = info.configError === undefined ? null : diagnoseAny(info.configError, CONFIG_LOGIN);
     if (found === null) yield outage(health, problem, 'Check its config-servers, config-password and network.');
@@ -100,7 +106,10 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doi
     const { cause, remedy } = diagnoseAny(linkError, MASTER_LOGIN);
     yield warning('no-link', `It gets no writes from its master: ${cause}.`, remedy);
   } else if (!report.isLinkUp) {
-    const remedy = 'If that lasts, read its log, and check its masterauth and tls-replication.';
+    const remedy =
+      info.isMemoryShort === true
+        ? 'Mend the other problems.'
+        : 'If that lasts, read its log, and check its masterauth and tls-replication.';
     yield warning('no-link', 'It is not connected to its master.', remedy);
   } else if (hasGap || info.isCatchingUp === true) {
     yield warning(

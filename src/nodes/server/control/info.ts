@@ -48,6 +48,7 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_overridden: controlPlane.overridden.join(' '),
     slotcache_announcement: node.direct === null ? '' : announcementOf(node),
     slotcache_low_disk_bytes: node.diskSpace.lowBytes() ?? '',
+    slotcache_memory_short: Number(node.memory.isShort),
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',
     last_demotion_discarded_bytes: lastDemotion?.discardedBytes ?? 0,

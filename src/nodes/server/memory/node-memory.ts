@@ -43,6 +43,10 @@ const STUCK_MESSAGE_BYTES_MAX = 64 * MIB;
 const ELEMENT_BYTES = 24;
 /** Eviction begins when only this share of the arena's segments is left. */
 const SPARE_SEGMENTS_SHARE = 1 / 32;
+/** A process that is full for so long needs the attention of an operator. */
+const FULL_MS_MAX = 3000;
+/** By this share of the limit, a replica that has inherited too much data may grow while it waits for its master's deletions. */
+const INHERITED_GROWTH_SHARE = 1 / 8;
 
 export class NodeMemory implements AccountOwner {
   /** The used part of V8's heap before any data were loaded. */
@@ -56,7 +60,13 @@ export class NodeMemory implements AccountOwner {
   /** When the data were largest, in ms since the epoch. */
   peakAtMs: number;
 
+  /** Whether the process has been full for seconds, so that writes wait or are refused. */
+  isShort = false;
+
   private peak = 0;
+  private fullSinceMs = Infinity;
+  /** See `noteInherited`; 0 once the process has had room. */
+  private inheritedBytesMax = 0;
   /** How much data the limit of the process leaves room for. */
   private fittingBytes = Infinity;
   /** How much data the segments of the arena have room for; ∞ while enough of them are left. */
@@ -111,7 +121,30 @@ export class NodeMemory implements AccountOwner {
   /** A round of compaction allocates before it releases, and must not exhaust the process. */
   get movedBytesMax(): number {
     const { exhaustedBytes, marginBytes, usedBytes } = this.account;
+    if (this.isAboveLimit) return Math.max(SEGMENT_BYTES, marginBytes);
     return Math.max(SEGMENT_BYTES, 0.7 * Math.min(marginBytes, exhaustedBytes - usedBytes));
+  }
+
+  /** Then no kernel enforces the limit, and it matters more to get below it soon than not to grow. */
+  private get isAboveLimit(): boolean {
+    return this.account.usedBytes > this.account.limitBytes;
+  }
+
+  /** Whether a replica must stop applying the writes of its master. */
+  get isExhaustedByMaster(): boolean {
+    return this.account.isExhausted && this.usedBytes() >= this.inheritedBytesMax;
+  }
+
+  /**
+   * Must be called after a load and after a new limit. If the data of a replica exceed the limit then, only the stream of its master
+   * can bring the deletions that make them fit.
+   */
+  noteInherited(): void {
+    const { account, node } = this;
+    if (account.limitBytes === Infinity) return;
+    account.invalidate();
+    account.check(node.world.clock.monotonicMs());
+    if (account.isExhausted) this.inheritedBytesMax = this.usedBytes() + account.limitBytes * INHERITED_GROWTH_SHARE;
   }
 
   /** Whether a full process is going to have room again without help. */
@@ -177,7 +210,8 @@ export class NodeMemory implements AccountOwner {
     const { arena, compactor } = node.keyspace;
     clients.measured();
     node.tracing.tracking.measured(account, node.world);
-    compactor.mayMove = account.usedBytes < (account.exhaustedBytes + account.limitBytes) / 2;
+    compactor.mayMove = account.usedBytes < (account.exhaustedBytes + account.limitBytes) / 2 || this.isAboveLimit;
+    if (!account.isFull) this.inheritedBytesMax = 0;
     const passingBytes =
       clients.totalBytes + (node.direct?.messages.unsentBytes ?? 0) + sum(Object.values(node.throttle.parts()));
     const roomBytes =
@@ -196,9 +230,28 @@ export class NodeMemory implements AccountOwner {
   }
 
   /** Must be called about once a second. */
-  reviewSegments(): void {
+  review(): void {
+    this.reviewShortage();
     if (this.spareSegmentsTaken < 0) this.setAddressable(Infinity);
     else this.node.keyspace.compactor.hurry(this.movedBytesMax);
+  }
+
+  private reviewShortage(): void {
+    const { account, node } = this;
+    const nowMs = node.world.clock.monotonicMs();
+    this.fullSinceMs = account.isFull ? Math.min(this.fullSinceMs, nowMs) : Infinity;
+    const wasShort = this.isShort;
+    this.isShort = nowMs - this.fullSinceMs >= FULL_MS_MAX;
+    if (this.isShort === wasShort) return;
+    if (!this.isShort) return node.world.log('notice', "The process has room within 'memory-limit' again");
+    const [used, limit, data] = [account.usedBytes, account.limitBytes, this.usedBytes()].map((bytes) =>
+      Math.ceil(bytes / MIB),
+    );
+    const effect = node.isReplica ? 'The writes of its master may have to wait' : 'Writes wait or are refused';
+    node.world.log(
+      'warning',
+      `The process has ${used} MiB, ${data} of them data, and 'memory-limit' is ${limit} MiB. ${effect}`,
+    );
   }
 
   outputGrows(out: Output, bytes: number): void {

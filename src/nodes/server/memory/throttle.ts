@@ -132,7 +132,7 @@ export class Throttle {
 
   /** A replica cannot refuse a write. So it falls behind if the data of its master do not fit. */
   private get holdsMaster(): boolean {
-    return this.node.isReplica && (this.level === 'writers' || this.node.memory.account.isExhausted);
+    return this.node.isReplica && (this.level === 'writers' || this.node.memory.isExhaustedByMaster);
   }
 
   private bytesOf(session: Session): number {

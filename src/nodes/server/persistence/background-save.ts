@@ -111,6 +111,7 @@ export class BackgroundSave {
       beganMs = node.world.clock.monotonicMs();
       const path = this.temporaryPath();
       this.runningChanges = node.changes;
+      if (!node.settings.values['appendonly']) node.persistence.loadPeak.began();
       const general = rdbOptions(node, 'rdb', false);
       const options = { ...general, aux: [...general.aux, ...node.persistence.tail.saveBegins()] };
       const run = new SnapshotRun(
@@ -160,6 +161,7 @@ export class BackgroundSave {
       if (error === null) {
         node.world.log('notice', 'Background saving terminated with success');
         node.persistence.tail.saved(true);
+        if (!node.settings.values['appendonly']) node.persistence.loadPeak.replaced();
         this.succeeded(this.runningChanges);
       } else {
         node.persistence.tail.saveFailed(isRenamed);
@@ -198,12 +200,18 @@ export class BackgroundSave {
     files.removeLater(elsewhere, ignore);
   }
 
-  /** Begins a save if a save point is reached. */
+  /** Begins a save if a save point is reached, or if the last save would no longer fit into memory. */
   tick(): void {
     const { node } = this;
     const nowSeconds = this.unixSeconds();
     if (this.hasFailed && nowSeconds - this.lastTriedAt <= RETRY_AFTER_SECONDS) return;
-    for (const { seconds, changes } of node.settings.values['save']) {
+    const { appendonly, save } = node.settings.values;
+    if (!appendonly && save.length > 0 && node.persistence.loadPeak.isUnfit) {
+      node.world.log('notice', 'The data have shrunk. Saving...');
+      this.begin();
+      return;
+    }
+    for (const { seconds, changes } of save) {
       if (this.unsavedChanges < changes || nowSeconds - this.lastSavedAt <= seconds) continue;
       node.world.log('notice', `${changes} changes in ${seconds} seconds. Saving...`);
       this.begin();

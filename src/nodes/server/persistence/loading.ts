@@ -15,6 +15,7 @@ import type { ReceivedCommand } from '../../../resp';
 import { libraryName, type Libraries } from '../scripts/library-codes';
 import { isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import type { ServerSettings } from '../settings';
+import { EarlyDeletions } from './early-deletions';
 import { fileNameOf, TAIL_FIELD, tailIdsOf, tailPath } from './paths';
 import { takeMarks } from './snapshot-options';
 
@@ -63,6 +64,8 @@ export class Loading implements LoadingProgress {
   private readonly tailIds: readonly string[];
   private partIndex = 0;
   private isOriginLogged = false;
+  /** From then on, a command may fail because its key is gone. */
+  private hasDeletedEarly = false;
   private file: ReadableFile | null = null;
   private loader: Step | null = null;
   private passedBytes = 0;
@@ -144,6 +147,33 @@ export class Loading implements LoadingProgress {
   }
 
   /**
+   * Returns the steps that read ahead and delete keys early, which throw as `step` does. It is null while that is not possible.
+   * The load must not go on before they are done. @internal
+   */
+  deleteEarly(isTimeUp: () => boolean): Iterator<void, void> | null {
+    const part = this.parts.at(this.partIndex);
+    // The single file of an older Redis has commands after its RDB, at a position that is not known yet.
+    if (part === undefined || (part.isRdb && !part.path.endsWith('.rdb')) || this.replayer.isInTransaction) return null;
+    this.hasDeletedEarly = true;
+    return this.readAhead(new EarlyDeletions(this.node.keyspace, this.replayer.database.index), isTimeUp);
+  }
+
+  private *readAhead(deletions: EarlyDeletions, isTimeUp: () => boolean): Generator<void, void> {
+    for (const part of this.parts.slice(this.partIndex).filter(({ isRdb }) => !isRdb)) {
+      const loadedEnd = part === this.parts[this.partIndex] ? (this.loader?.position ?? 0) : 0;
+      const file = this.node.world.files.open(part.path);
+      try {
+        const loader: AofLoader = new AofLoader(file, this.optionsOf(part, 0), (command) => {
+          if (loader.position > loadedEnd) deletions.take(command);
+        });
+        while (!deletions.isOver && !loader.step(isTimeUp)) yield;
+      } finally {
+        file.close();
+      }
+    }
+  }
+
+  /**
    * Keeps expired keys, between slices too: a client may WATCH a key meanwhile, and that lookup would delete it if it
    * has expired.
    */
@@ -189,20 +219,19 @@ export class Loading implements LoadingProgress {
   }
 
   private commandsOf(part: AofPart, from: number): AofLoader {
-    const { node } = this;
-    const isLast = this.partIndex === this.parts.length - 1;
-    return new AofLoader(
-      this.file!,
-      {
-        path: part.path,
-        from,
-        mayBeCut: isLast && (node.settings.values['aof-load-truncated'] || !this.isAppendOnly),
-        hasOnlyBatches: !this.isAppendOnly,
-        limits: STREAM_LIMITS,
-      },
-      (command) => this.execute(part, command),
-      this.streamPosition,
-    );
+    const execute = (command: ReceivedCommand): void => this.execute(part, command);
+    return new AofLoader(this.file!, this.optionsOf(part, from), execute, this.streamPosition);
+  }
+
+  private optionsOf(part: AofPart, from: number): ConstructorParameters<typeof AofLoader>[1] {
+    const isLast = part === this.parts.at(-1);
+    return {
+      path: part.path,
+      from,
+      mayBeCut: isLast && (this.node.settings.values['aof-load-truncated'] || !this.isAppendOnly),
+      hasOnlyBatches: !this.isAppendOnly,
+      limits: STREAM_LIMITS,
+    };
   }
 
   /**
@@ -215,7 +244,8 @@ export class Loading implements LoadingProgress {
     if (isNotUnderstood(error)) {
       throw new CacheError('BAD_AOF', `${path}: ${error.slice('ERR '.length)} (reading the append only file)`);
     }
-    this.node.world.log('warning', `${path}: a command fails that succeeded when it was written: ${error}`);
+    if (!this.hasDeletedEarly)
+      this.node.world.log('warning', `${path}: a command fails that succeeded when it was written: ${error}`);
   }
 
   private endOfLoader(part: AofPart, loader: Step): void {

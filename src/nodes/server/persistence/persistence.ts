@@ -14,6 +14,8 @@ import { CANNOT_SAVE, cannotAppend } from '../error-replies';
 import { AppendOnly } from './append-only';
 import { BackgroundSave } from './background-save';
 import { DirectoryLock } from './directory-lock';
+import { LoadPeak } from './load-peak';
+import { LoadRoom } from './load-room';
 import { Loading, type LoadingProgress } from './loading';
 import { pathIn, reasonOf } from './paths';
 import { Rewrite } from './rewrite';
@@ -32,6 +34,7 @@ export class Persistence {
   readonly saves: BackgroundSave;
   readonly rewrites: Rewrite;
   readonly tail: SaveTail;
+  /** @internal */ readonly loadPeak: LoadPeak;
   /** Progress of loading; null if nothing is being loaded. */
   loading: LoadingProgress | null = null;
   /** Numbers of the last RDB that was loaded. */
@@ -67,6 +70,7 @@ export class Persistence {
     this.directoryLock = new DirectoryLock(world.files);
     this.appendOnly = new AppendOnly(node);
     this.tail = new SaveTail(node);
+    this.loadPeak = new LoadPeak(node);
     this.saves = new BackgroundSave(node, lockDirectory, ended);
     this.rewrites = new Rewrite(node, this.appendOnly, lockDirectory, ended);
     this.appendOnly.health.onChange = () => this.updateGate();
@@ -161,6 +165,7 @@ export class Persistence {
     if (values['appendonly']) await this.startAppendOnly();
     else await this.loadSave();
     this.removeUnusedBacklog();
+    this.node.memory.noteInherited();
     this.setLoading(false);
     this.hasStarted = true;
     this.switchAppendOnly(values['appendonly']);
@@ -232,6 +237,8 @@ export class Persistence {
   /** Loads in slices, and lets the event loop run between them. Resolves with what was loaded. */
   private load(loading: Loading): Promise<Loading> {
     const { clock, timers } = this.node.world;
+    const room = new LoadRoom(this.node, loading);
+    const mustPause = (): boolean => this.isSliceOver() || room.isSearchDue;
     this.loading = loading;
     return new Promise((resolve, reject) => {
       const slice = (): void => {
@@ -240,12 +247,13 @@ export class Persistence {
           let isDone = false;
           this.node.tasks.timed(() => {
             this.sliceEndMs = clock.monotonicMs() + LOADING_SLICE_MS;
-            isDone = loading.step(this.isSliceOver);
+            isDone = room.make(this.isSliceOver) && loading.step(mustPause);
           });
           if (!isDone) return timers.endOfTurn(slice);
           this.noteLoaded(loading);
           resolve(loading);
         } catch (error) {
+          room.close();
           loading.close();
           this.loading = null;
           reject(error as Error);
@@ -299,6 +307,7 @@ export class Persistence {
   private tick(): void {
     this.appendOnly.tick();
     this.tail.tick();
+    this.loadPeak.note();
     this.node.tasks.outsideScripts(this.beginDueSnapshot);
   }
 

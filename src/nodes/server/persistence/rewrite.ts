@@ -1,6 +1,6 @@
 /**
  * Rewrite: writes the append-only file anew, as short as possible: for BGREWRITEAOF, after growth beyond
- * `auto-aof-rewrite-percentage`, and for the first files after `appendonly` was switched on.
+ * `auto-aof-rewrite-percentage`, after the data have shrunk (load-peak.ts), and for the first files after `appendonly` was switched on.
  *
  * In one moment between two commands, the snapshot for the new base begins and the journal changes from the former
  * increment to a new one. So the new base and the new increment together contain everything. Other threads do the disk
@@ -144,6 +144,7 @@ export class Rewrite {
     const options = rdbOptions(node, attempt.isRdb ? 'rdb' : 'commands', true);
     if (!attempt.startsAnew) appendOnly.beginSwitch(increment);
     attempt.increment = increment;
+    if (appendOnly.state !== 'off') node.persistence.loadPeak.began();
     this.running = new SnapshotRun(
       node,
       (done) => new SnapshotFile(node.keyspace, node.world.files, base, options, done),
@@ -180,6 +181,7 @@ export class Rewrite {
     this.noteEnd(attempt);
     this.hasFailed = false;
     this.consecutiveFailures = 0;
+    if (this.appendOnly.state !== 'off') this.node.persistence.loadPeak.replaced();
     this.appendOnly.rewritten(attempt.syncFailuresBefore);
     this.node.world.log('notice', 'Background AOF rewrite finished successfully');
     this.ended();
@@ -240,7 +242,7 @@ export class Rewrite {
     world.log('warning', `Background AOF rewrite terminated with error: ${reasonOf(error)}`);
   }
 
-  /** Begins a rewrite if the files are incomplete or cannot be trusted, or have grown too much. */
+  /** Begins a rewrite if the files are incomplete or cannot be trusted, or are much larger than needed. */
   tick(): void {
     const { appendOnly, node } = this;
     if (appendOnly.state === 'off' || appendOnly.health.hasFailed) return;
@@ -252,10 +254,14 @@ export class Rewrite {
     if (this.waitsForMoves()) return;
     const growth = this.growthPercent();
     const { values } = node.settings;
+    const { loadPeak } = node.persistence;
     const percentage = values['auto-aof-rewrite-percentage'];
     const isLarge = appendOnly.currentBytes > values['auto-aof-rewrite-min-size'];
     if (percentage > 0 && isLarge && growth >= percentage) {
       node.world.log('notice', `Starting automatic rewriting of AOF on ${growth}% growth`);
+      this.begin();
+    } else if (percentage > 0 && ((isLarge && loadPeak.hasShrunk) || loadPeak.isUnfit)) {
+      node.world.log('notice', 'Starting automatic rewriting of AOF: the data have shrunk');
       this.begin();
     } else if (percentage > 0 && appendOnly.directory.parts.length > INCREMENTS_MAX) {
       node.world.log('notice', 'Starting automatic rewriting of AOF: it has many increments');

@@ -165,7 +165,9 @@ export class Shutdown {
     const { controlPlane, persistence } = this.node;
     const isRewriting = persistence.appendOnly.state === 'starting' && persistence.isSnapshotRunning;
     if (controlPlane !== null && isRewriting && (isInTime || isForced !== true)) return true;
-    return isInTime && this.isAnyBehind;
+    // The next start may need the new files in order to stay within the memory limit.
+    const isShrinking = persistence.rewrites.isBusy && persistence.loadPeak.isUnfit;
+    return isInTime && (isShrinking || this.isAnyBehind);
   }
 
   /**
