@@ -53,7 +53,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
     'catching-up command-limits compaction disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
   'nodes/server/direct': 'changes messages protocol',
   'nodes/server/embedded': 'cache',
-  'nodes/server/persistence': 'append-only failures redis',
+  'nodes/server/persistence': 'append-only failures load-room redis',
   'nodes/server/scripts': 'managed',
   operations: 'dumps',
   'package/built': 'kill platform',

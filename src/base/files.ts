@@ -61,6 +61,10 @@ export interface Files {
   totalBytes?(directory: string): number;
   /** @internal Whether the files of a directory take memory instead of a disk. */
   isInMemory?(directory: string): boolean;
+  /** @internal When a file or a directory was last changed, by the time of day; null if it does not exist. */
+  modifiedMs?(path: string): number | null;
+  /** @internal Removes a directory with all that is in it. */
+  removeFolderLater?(path: string, done: (error: Error | null) => void): void;
   /** The sorted names in a directory; empty if it does not exist. */
   list(directory: string): string[];
   /** Does nothing if the directory exists. */

@@ -26,6 +26,7 @@ import {
   readSync,
   rename,
   renameSync,
+  rm,
   stat,
   statfsSync,
   statSync,
@@ -87,6 +88,16 @@ export class RealFiles implements Files {
   /** @internal */
   isInMemory(directory: string): boolean {
     return IN_MEMORY_TYPES.includes(attempt('look at', directory, () => statfsSync(directory)).type);
+  }
+
+  /** @internal */
+  modifiedMs(path: string): number | null {
+    return attempt('look at', path, () => unlessMissing(() => statSync(path).mtimeMs));
+  }
+
+  /** @internal */
+  removeFolderLater(path: string, done: (error: Error | null) => void): void {
+    rm(path, { recursive: true, force: true }, (error) => done(failureOf('remove', path, error)));
   }
 
   list(directory: string): string[] {

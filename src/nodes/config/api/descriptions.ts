@@ -7,6 +7,7 @@
 import { clusterCan, type Group } from '../../../slots';
 import { findingsOf, problemsAndNotes, verdictOf } from '../health/findings';
 import { machineNotes } from '../health/machine-findings';
+import { setAsideNotes } from '../health/member-findings';
 import { overrideNotes } from '../health/wanted-findings';
 import { movesOf, weightOf } from '../moves/records';
 import type { FailoverReport, RunningFailover } from '../state/records';
@@ -119,7 +120,14 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
   const { view } = state;
   const groupsIn = (each: Group['state']): number => view.groups.filter((group) => group.state === each).length;
   const { notes: refusals, problems } = problemsAndNotes(findingsOf(state, status));
-  const notes = [...new Set([...refusals, ...machineNotes(state, status), ...overrideNotes(state, status)])];
+  const notes = [
+    ...new Set([
+      ...refusals,
+      ...machineNotes(state, status),
+      ...overrideNotes(state, status),
+      ...setAsideNotes(state, status),
+    ]),
+  ];
   return {
     verdict: verdictOf(problems),
     'cluster-id': state.clusterId,

@@ -69,6 +69,8 @@ export interface NodeInfo {
   readonly lowDiskBytes?: number;
   /** Whether it has been at its `memory-limit` for seconds. @internal */
   readonly isMemoryShort?: boolean;
+  /** The files with data that it has given up: how many, their size, and the path of the newest. @internal */
+  readonly setAside?: { readonly count: number; readonly bytes: number; readonly path: string };
   /** `maxBytes` is 0 without a limit. `hasVictims`: there are keys that its policy may evict. */
   readonly memory: {
     readonly usedBytes: number;
@@ -196,7 +198,9 @@ function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
     certificateEnd: word('slotcache_certificate_end'),
   };
   const lowDiskBytes = wholeNumber(word('slotcache_low_disk_bytes'), -1);
+  const [, count, bytes, path] = /^(\d+) (\d+) (.+)$/.exec(word('slotcache_set_aside')) ?? [];
   return {
+    ...(path !== undefined && { setAside: { count: Number(count), bytes: Number(bytes), path } }),
     ...Object.fromEntries(Object.entries(faults).filter(([, text]) => text !== '')),
     ...(lowDiskBytes >= 0 && { lowDiskBytes }),
     ...(word('slotcache_memory_short') === '1' && { isMemoryShort: true }),

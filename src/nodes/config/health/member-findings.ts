@@ -120,6 +120,17 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doi
   }
 }
 
+/** Names the data that members have given up. */
+export function setAsideNotes({ members }: ConfigState, status: ClusterStatus): string[] {
+  return [...members.keys()].flatMap((id) => {
+    const { bytes, count, path } = status.observation?.(id)?.info?.setAside ?? {};
+    if (path === undefined) return [];
+    const files = count === 1 ? 'one file' : `${count} files`;
+    const remedy = `On its machine, 'cachectl restore ${path}' loads ${count === 1 ? 'it' : 'the newest'}`;
+    return `set-aside: ${id} keeps data that the cluster may lack, in ${files} of ${bytesText(bytes!)}. ${remedy}.`;
+  });
+}
+
 /** Whether an automatic failover could promote this replica now, and would keep the data. */
 export function couldTakeOver(state: ConfigState, status: ClusterStatus, group: Group, id: string): boolean {
   const { health, info } = status.observation?.(id) ?? {};

@@ -44,7 +44,7 @@ import { Identity } from './identity';
 import { JoinRequest } from './join-request';
 import { LeaseGuard } from './lease-guard';
 import type { Demotion } from './lost-writes';
-import { Rollback, type Fork } from './rollback';
+import type { Fork, Rollback } from './rollback';
 import { WriteFreeze } from './write-freeze';
 
 /** The lease that the node grants itself under the failpoint `pending-serves`. */
@@ -121,7 +121,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.identity = new Identity(node);
     this.grants = new Grants(node.world, this.identity);
     this.cleanStop = new CleanStop(node, this.identity);
-    this.rollback = new Rollback(node);
+    this.rollback = node.replication.rollback;
     this.directChanges = new DirectChanges(node);
     this.groupLease = new GroupLease(node, this.guard);
     this.connect = connectAsSet(node.settings.values, networkOf(node.world));
@@ -167,7 +167,6 @@ export class ControlPlaneClient implements ViewFollower {
   stop(): void {
     this.cancelTick?.();
     if (this.link !== null) this.storedSettings.store();
-    this.rollback.stop();
     this.groupLease.close();
     this.guard.closeUnacknowledged();
     this.writeFreeze.end();

@@ -5,17 +5,22 @@
  * snapshot, `lost-<epoch>.rdb`, and the synchronisation waits for that. It also does so if it cannot tell whether it is
  * ahead. The model is the rollback files of MongoDB.
  *
- * The group needs its replica more than these files. So only the last `lost-snapshots-max` are kept, none may take the
- * room of the node's next save, and a failure is only logged.
+ * A replica without config servers does the same if it keeps files and its master has less of the stream, as after a start with an empty disk.
+ *
+ * Only `lost-snapshots-max` snapshots are kept, and none may take the room of the node's next save. If one cannot be kept and the fork
+ * is known, the loss is that of any failover, and is only logged. If it is unknown, these may be the only good data, so a node that keeps
+ * files refuses the synchronisation.
  */
-import { CacheError, isFailpointOn } from '../../../base';
+import { CacheError, isFailpointOn, sum } from '../../../base';
 import { SnapshotFile, type StreamPosition } from '../../../storage';
 import type { ServerLeaseAnswer } from '../../../parts/views';
 import type { DataNode } from '../data-node';
-import { pathIn, reasonOf } from '../persistence/paths';
+import { failureOf, pathIn, reasonOf } from '../persistence/paths';
 import { rdbOptions } from '../persistence/snapshot-options';
 import { SnapshotRun } from '../persistence/snapshot-run';
 import { freeName, writeLostWrites, type Demotion } from './lost-writes';
+
+const MUCH_LARGER_FACTOR = 2;
 
 export type Fork = Pick<ServerLeaseAnswer, 'epoch' | 'forkOffset' | 'forkStream'>;
 
@@ -26,8 +31,10 @@ export class Rollback {
   last: Demotion | null = null;
   /** The data that `last` is about, as their stream and offset. */
   private lastData = '';
+  /** The same for the last snapshot. */
+  private savedData = '';
   private run: SnapshotRun | null = null;
-  private proceed: () => void = () => undefined;
+  private proceed: (refusal: string | null) => void = () => undefined;
 
   constructor(private readonly node: DataNode) {}
 
@@ -36,29 +43,37 @@ export class Rollback {
     const { epoch, forkOffset, forkStream } = this.fork;
     const demotion = writeLostWrites(this.node, forkStream, forkOffset, epoch);
     // The fork says nothing about a restarted replica that is in the master's own stream. A full sync shows if it is not.
-    if (demotion.discardedBytes >= 0 || !this.node.controlPlane!.isPending) this.record(demotion);
+    if (demotion.discardedBytes >= 0 || this.node.controlPlane?.isPending !== true) this.record(demotion);
+    if (demotion.file !== '') this.node.persistence.setAside.review();
     return demotion;
   }
 
   /**
    * Must be called when the master announces a snapshot with this position. Returns whether the data may be replaced at
-   * once. If not, `proceed` is called when they may.
+   * once. If not, `proceed` is called later, with the reason if they must stay.
    */
-  allowsFullSync({ id, offset }: Omit<StreamPosition, 'database'>, proceed: () => void): boolean {
-    const { moves, replication, settings } = this.node;
+  allowsFullSync({ id, offset }: Omit<StreamPosition, 'database'>, proceed: (refusal: string | null) => void): boolean {
+    const { controlPlane, keyspace, persistence, replication, settings } = this.node;
     this.proceed = proceed;
     if (this.run !== null) return false;
-    if (!moves!.hasKeys || (id === replication.history.id && offset >= replication.offset)) return true;
+    const isMasterAhead = offset >= replication.offset && (id === replication.history.id || controlPlane === null);
+    if (isMasterAhead || keyspace.usedDatabases().every(({ size }) => size === 0)) return true;
+    if (controlPlane === null && !persistence.keepsFiles) return true;
     // If nothing was saved so far, a newer fork may give another result.
     const { discardedBytes = 0, isComplete = false } = this.last ?? {};
     const isKnown = this.lastData === this.data && (discardedBytes > 0 || (discardedBytes < 0 && isComplete));
     const demotion = isKnown ? this.last! : this.saveWrites();
-    if (demotion.isComplete || isFailpointOn('better-copy-destroyed')) return true;
+    const isSaved = this.isUnrelated ? this.savedData === this.data : demotion.isComplete;
+    if (isSaved || isFailpointOn('better-copy-destroyed')) return true;
     // A failed snapshot is not repeated for the same data.
     this.record({ ...demotion, isComplete: true });
-    if (settings.values['lost-snapshots-max'] === 0) this.logFailure('lost-snapshots-max is 0');
-    else this.attempt(() => this.beginSnapshot());
-    return this.run === null;
+    if (settings.values['lost-snapshots-max'] === 0) {
+      this.logFailure('lost-snapshots-max is 0');
+      return true;
+    }
+    const failure = failureOf(() => this.beginSnapshot());
+    if (failure !== null) this.node.world.timers.endOfTurn(() => this.ended(failure));
+    return false;
   }
 
   stop(): void {
@@ -70,9 +85,7 @@ export class Rollback {
     const path = node.persistence.saves.temporaryPath();
     const written = (error: Error | null): void => {
       this.run = null;
-      if (error === null) this.attempt(() => this.keep(path));
-      else this.logFailure(reasonOf(error));
-      node.tasks.betweenCommands(this.proceed);
+      this.ended(error === null ? failureOf(() => this.keep(path)) : reasonOf(error));
     };
     const options = rdbOptions(node, 'rdb', false);
     this.run = new SnapshotRun(
@@ -82,34 +95,45 @@ export class Rollback {
     );
   }
 
+  private ended(failure: string | null): void {
+    const { persistence, tasks } = this.node;
+    const isRefused = failure !== null && (this.isUnrelated || this.last!.discardedBytes < 0) && persistence.keepsFiles;
+    if (isRefused) this.last = { ...this.last!, isComplete: false };
+    else if (failure !== null) this.logFailure(failure);
+    const remedy = "Make room on its disk, or accept their loss with 'lost-snapshots-max 0'";
+    const refusal = `it may have data that its master lacks, and cannot set them aside (${failure}). ${remedy}`;
+    tasks.betweenCommands(() => this.proceed(isRefused ? refusal : null));
+  }
+
+  /** @throws CacheError FILE_FAILED */
   private keep(temporaryPath: string): void {
     const { files, log } = this.node.world;
     const { dir, 'lost-snapshots-max': countMax } = this.node.settings.values;
-    const neededBytes = this.node.persistence.keepsFiles ? files.size(temporaryPath)! : 0;
-    const lacksRoom = (): boolean => (files.freeBytes?.(dir) ?? Infinity) < neededBytes;
+    const sizeOf = (name: string): number => files.size(pathIn(dir, name)) ?? 0;
+    const bytes = files.size(temporaryPath)!;
+    const earlier = oldestFirst(files.list(dir));
+    // The snapshots of a node that has been emptied must not push out the one that has its data.
+    const largest = [...earlier].sort((a, b) => sizeOf(b) - sizeOf(a)).at(0);
+    const spare = earlier.filter((name) => name !== largest || sizeOf(name) <= MUCH_LARGER_FACTOR * bytes);
+    let lackingBytes = this.node.persistence.keepsFiles ? bytes - (files.freeBytes?.(dir) ?? Infinity) : 0;
+    if (lackingBytes > sum(spare, sizeOf)) {
+      files.remove(temporaryPath);
+      throw new CacheError('FILE_FAILED', 'it would leave no room for the next save');
+    }
     const name = freeName(files, dir, this.fork.epoch, 'rdb');
-    const kept = [...oldestFirst(files.list(dir)), name];
     files.rename(temporaryPath, pathIn(dir, name));
     files.syncDirectory(dir);
-    while (kept.length > countMax || (kept.length > 0 && lacksRoom())) {
-      log(
-        'warning',
-        `Removing ${kept[0]}: ${kept.length > countMax ? 'lost-snapshots-max is reached' : 'the disk is short'}`,
-      );
-      files.remove(pathIn(dir, kept.shift()!));
-    }
-    if (kept.length === 0) return this.logFailure('it would leave no room for the next save');
     this.last = { ...this.last!, file: name };
+    this.savedData = this.data;
     log('warning', `This node may have writes that its master lacks. All its data are saved in ${name}`);
-  }
-
-  private attempt(work: () => void): void {
-    try {
-      work();
-    } catch (error) {
-      if (!(error instanceof CacheError)) throw error;
-      this.logFailure(reasonOf(error));
+    for (const [i, old] of spare.entries()) {
+      const isSurplus = earlier.length - i >= countMax;
+      if (!isSurplus && lackingBytes <= 0) break;
+      log('warning', `Removing ${old}: ${isSurplus ? 'lost-snapshots-max is reached' : 'the disk is short'}`);
+      lackingBytes -= sizeOf(old);
+      files.remove(pathIn(dir, old));
     }
+    this.node.persistence.setAside.review();
   }
 
   private logFailure(reason: string): void {
@@ -119,6 +143,11 @@ export class Rollback {
   private record(demotion: Demotion): void {
     this.last = demotion;
     this.lastData = this.data;
+  }
+
+  /** A successor that forks at the very start of the stream may also lack the data with which that stream began. */
+  private get isUnrelated(): boolean {
+    return this.fork.forkOffset === 0;
   }
 
   private get data(): string {

@@ -21,7 +21,7 @@ import { AofDirectory, AofWriter, type FileOperation, type JournalSink } from '.
 import type { DataNode } from '../data-node';
 import { AppendHealth } from './append-health';
 import { LogFile } from './log-file';
-import { reasonOf } from './paths';
+import { failureOf, reasonOf } from './paths';
 
 /** Under `everysec`, older bytes at risk are synced on another thread, and still older ones make replies wait. */
 const SYNC_AT_RISK_MS = 800;
@@ -53,6 +53,8 @@ export class AppendOnly implements JournalSink {
   private stampedSeconds = 0;
   /** Something was written under `always` and is not synced yet. */
   private needsSync = false;
+  /** The next commit must sync under any policy. */
+  private owesSync = false;
   /** The replication offset at the end of the file. */
   private writtenStreamOffset = NO_OFFSET;
   /** The next increment, during the change to it; see `beginSwitch`. */
@@ -263,6 +265,16 @@ export class AppendOnly implements JournalSink {
     if (this.health.syncFailure !== null) throw new CacheError('FILE_FAILED', this.health.syncFailure);
   }
 
+  /**
+   * @internal A command has saved. A start takes this file for the newer one (file-choice.ts), so it must have as much after a loss
+   * of power. The commands of this turn are not written yet, and are synced before their replies leave.
+   */
+  keepUpWithSave(): void {
+    if (this.state !== 'on' || this.health.failure !== null) return;
+    failureOf(() => this.syncNow());
+    this.owesSync = this.node.journal.isPending;
+  }
+
   private syncNow(): void {
     try {
       this.current?.sync();
@@ -368,7 +380,8 @@ export class AppendOnly implements JournalSink {
 
   /** Syncs if the policy requires it now. Returns whether the written data are as safe as the policy promises. */
   private syncAsPromised(): boolean {
-    const policy = this.node.settings.values['appendfsync'];
+    const policy = this.owesSync ? 'always' : this.node.settings.values['appendfsync'];
+    this.owesSync = false;
     if (policy === 'no' || this.health.syncFailure !== null || this.isSyncSuspended()) return true;
     if (policy === 'everysec') {
       if (this.current === null || this.current.riskMs <= WAIT_AT_RISK_MS) return true;
@@ -441,16 +454,5 @@ export class AppendOnly implements JournalSink {
 
   private log(level: LogLevel, message: string): void {
     this.node.world.log(level, message);
-  }
-}
-
-/** Runs a disk operation. Returns why it has failed; null if it has not. */
-function failureOf(operation: () => void): string | null {
-  try {
-    operation();
-    return null;
-  } catch (error) {
-    if (error instanceof CacheError) return reasonOf(error);
-    throw error;
   }
 }

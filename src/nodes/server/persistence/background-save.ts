@@ -7,7 +7,7 @@
  * to data loss. Texts, conditions and times are Redis'.
  */
 import { CacheError } from '../../../base';
-import { SnapshotFile } from '../../../storage';
+import { SnapshotFile, type SnapshotOptions } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { namesIn, pathIn, reasonOf, UNFINISHED_SNAPSHOT } from './paths';
 import { rdbOptions } from './snapshot-options';
@@ -63,7 +63,11 @@ export class BackgroundSave {
     this.count++;
     const changes = node.changes;
     try {
-      this.putInPlace(this.writeNow());
+      this.lockDirectory();
+      node.persistence.choice.protectSave();
+      const path = this.writeNow();
+      node.persistence.appendOnly.keepUpWithSave();
+      this.putInPlace(path);
     } catch (error) {
       const reason = reasonOf(error);
       node.world.log('warning', `Error saving DB on disk: ${reason}`);
@@ -92,8 +96,13 @@ export class BackgroundSave {
     const { node } = this;
     this.lockDirectory();
     const path = this.temporaryPath();
-    new SnapshotFile(node.keyspace, node.world.files, path, rdbOptions(node, 'rdb', false), never).runToEnd();
+    new SnapshotFile(node.keyspace, node.world.files, path, this.options([]), never).runToEnd();
     return path;
+  }
+
+  private options(fields: SnapshotOptions['aux']): SnapshotOptions {
+    const general = rdbOptions(this.node, 'rdb', false);
+    return { ...general, aux: [...general.aux, ...this.node.persistence.choice.fields, ...fields] };
   }
 
   /**
@@ -108,12 +117,12 @@ export class BackgroundSave {
     this.lastTriedAt = this.unixSeconds();
     try {
       this.lockDirectory();
+      node.persistence.choice.protectSave();
       beganMs = node.world.clock.monotonicMs();
       const path = this.temporaryPath();
       this.runningChanges = node.changes;
       if (!node.settings.values['appendonly']) node.persistence.loadPeak.began();
-      const general = rdbOptions(node, 'rdb', false);
-      const options = { ...general, aux: [...general.aux, ...node.persistence.tail.saveBegins()] };
+      const options = this.options(node.persistence.tail.saveBegins());
       const run = new SnapshotRun(
         node,
         (done) => new SnapshotFile(node.keyspace, node.world.files, path, options, done),
@@ -135,9 +144,18 @@ export class BackgroundSave {
    * time.
    */
   private snapshotWritten(run: SnapshotRun, path: string, error: Error | null): void {
+    if (error !== null) return this.finish(run, error);
+    // A start takes the append-only file for the newer one (file-choice.ts), also after a loss of power.
+    // The first wait may be for a sync that began before the snapshot.
+    const { appendOnly } = this.node.persistence;
+    const synced = (): void =>
+      this.running === run ? this.rename(run, path) : this.node.world.files.removeLater(path, ignore);
+    appendOnly.prepareSwitch(() => appendOnly.prepareSwitch(synced));
+  }
+
+  private rename(run: SnapshotRun, path: string): void {
     const { settings, world } = this.node;
     const { dir, dbfilename } = settings.values;
-    if (error !== null) return this.finish(run, error);
     this.pathBeingRenamed = path;
     world.files.renameLater(path, pathIn(dir, dbfilename), (cannotRename) => {
       if (this.running !== run) return;

@@ -6,14 +6,17 @@
  */
 import { fixed, type Fields } from '../../../parts/metrics';
 import type { DataNode } from '../data-node';
+import { oneLine } from '../replication/info';
 
 /** The fields that say whether the node loads, and whether its files work. */
 export function fileStateFields({ persistence, states }: DataNode) {
   const { appendOnly, saves, rewrites } = persistence;
+  const { summary } = persistence.setAside;
   return {
     loading: Number(persistence.isLoading),
     async_loading: Number(states.isAsyncLoading),
     rdb_last_bgsave_status: status(!saves.hasFailed),
+    ...(summary !== '' && { slotcache_set_aside: oneLine(summary) }),
     aof_enabled: Number(appendOnly.state !== 'off'),
     aof_last_bgrewrite_status: status(!rewrites.hasFailed),
     aof_last_write_status: status(appendOnly.health.failure === null),
@@ -58,6 +61,7 @@ export function persistenceFields(node: DataNode): Fields {
     aof_last_cow_size: rewrites.lastPreImageBytes,
     module_fork_in_progress: 0,
     module_fork_last_cow_size: 0,
+    ...(state.slotcache_set_aside !== undefined && { slotcache_set_aside: state.slotcache_set_aside }),
     ...(appendOnly.state === 'off' ? {} : appendOnlyFields(node)),
     ...loadingFields(node),
   };

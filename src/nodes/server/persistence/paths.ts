@@ -14,6 +14,17 @@ export function reasonOf(error: unknown): string {
   return systemReason(cause);
 }
 
+/** Runs a disk operation. Returns why it has failed; null if it has not. */
+export function failureOf(operation: () => void): string | null {
+  try {
+    operation();
+    return null;
+  } catch (error) {
+    if (error instanceof CacheError) return reasonOf(error);
+    throw error;
+  }
+}
+
 /** The last part of a path. */
 export function fileNameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);

@@ -14,12 +14,14 @@ import { CANNOT_SAVE, cannotAppend } from '../error-replies';
 import { AppendOnly } from './append-only';
 import { BackgroundSave } from './background-save';
 import { DirectoryLock } from './directory-lock';
+import { FileChoice } from './file-choice';
 import { LoadPeak } from './load-peak';
 import { LoadRoom } from './load-room';
 import { Loading, type LoadingProgress } from './loading';
 import { pathIn, reasonOf } from './paths';
 import { Rewrite } from './rewrite';
 import { SaveTail } from './save-tail';
+import { SetAside } from './set-aside';
 
 /** How often save points, the growth of the append-only file, failures and the age of unsynced bytes are checked. */
 const TICK_MS = 100;
@@ -35,6 +37,8 @@ export class Persistence {
   readonly rewrites: Rewrite;
   readonly tail: SaveTail;
   /** @internal */ readonly loadPeak: LoadPeak;
+  /** @internal */ readonly choice: FileChoice;
+  /** @internal */ readonly setAside: SetAside;
   /** Progress of loading; null if nothing is being loaded. */
   loading: LoadingProgress | null = null;
   /** Numbers of the last RDB that was loaded. */
@@ -71,6 +75,8 @@ export class Persistence {
     this.appendOnly = new AppendOnly(node);
     this.tail = new SaveTail(node);
     this.loadPeak = new LoadPeak(node);
+    this.choice = new FileChoice(node);
+    this.setAside = new SetAside(node);
     this.saves = new BackgroundSave(node, lockDirectory, ended);
     this.rewrites = new Rewrite(node, this.appendOnly, lockDirectory, ended);
     this.appendOnly.health.onChange = () => this.updateGate();
@@ -131,7 +137,11 @@ export class Persistence {
   lockDirectoryAtStart(): void {
     const { settings, world } = this.node;
     const { values } = settings;
-    if (values['save'].length === 0 && !values['appendonly']) return;
+    if (!this.keepsFiles) {
+      const mayLoadLog = this.choice.hasLog && this.lockFailure(values['dir']) === null;
+      if (mayLoadLog && !this.choice.loadsLog) this.directoryLock.drop();
+      return;
+    }
     try {
       this.lockDirectory();
     } catch (error) {
@@ -162,8 +172,11 @@ export class Persistence {
     const { values } = this.node.settings;
     // After a crash, the load may need the room of these files.
     if (!this.node.replication.storedBacklog.exists) this.removeUnusedBacklog();
-    if (values['appendonly']) await this.startAppendOnly();
+    if (this.choice.loadsLog) await this.loadAppendOnly();
+    else if (values['appendonly']) await this.adoptSave();
     else await this.loadSave();
+    this.choice.noteOwnSave();
+    this.choice.tick();
     this.removeUnusedBacklog();
     this.node.memory.noteInherited();
     this.setLoading(false);
@@ -187,7 +200,7 @@ export class Persistence {
     this.saves.noteLoaded();
   }
 
-  private async startAppendOnly(): Promise<void> {
+  private async loadAppendOnly(): Promise<void> {
     const { node, appendOnly } = this;
     const { log } = node.world;
     const { parts } = appendOnly.directory;
@@ -199,18 +212,21 @@ export class Persistence {
     }
     const loading = Loading.ofParts(node, parts);
     this.resumeStream(await this.load(loading));
-    appendOnly.resume(loading.endsWithBatch, loading.sealStart);
+    if (node.settings.values['appendonly']) appendOnly.resume(loading.endsWithBatch, loading.sealStart);
     this.saves.noteLoaded();
   }
 
   /**
-   * Appendonly was switched on, and there is only an RDB file. Loads it and makes its data the first append-only file.
+   * Appendonly was switched on, and only the RDB file has the newest data. Loads it and makes its data the first append-only file.
    * (Redis starts without data, and its next save replaces the RDB file.) Clients are served only after that, because
    * until then a crash would lose their writes.
    */
   private async adoptSave(): Promise<void> {
     const { appendOnly, node, rewrites } = this;
-    node.world.log('notice', `There is no append-only file yet. It will begin with the data of ${this.savePath}`);
+    node.world.log(
+      'notice',
+      `${this.choice.hasLog ? 'The append-only file is outdated' : 'There is no append-only file yet'}. It will begin with the data of ${this.savePath}`,
+    );
     await this.loadSave();
     appendOnly.state = 'starting';
     await new Promise<void>((resolve) => {
@@ -224,7 +240,7 @@ export class Persistence {
     }
   }
 
-  private get savePath(): string {
+  /** @internal */ get savePath(): string {
     const { dir, dbfilename } = this.node.settings.values;
     return pathIn(dir, dbfilename);
   }
@@ -291,6 +307,7 @@ export class Persistence {
     this.saves.abandon();
     this.rewrites.abandon();
     this.closeAppendOnly();
+    this.choice.tick();
     this.appendOnly.closeDirectory();
     // Replies that waited for the disk can leave now.
     this.node.turn.flush();
@@ -308,6 +325,8 @@ export class Persistence {
     this.appendOnly.tick();
     this.tail.tick();
     this.loadPeak.note();
+    this.choice.tick();
+    this.setAside.tick();
     this.node.tasks.outsideScripts(this.beginDueSnapshot);
   }
 
@@ -412,6 +431,7 @@ export class Persistence {
     this.tail.end();
     if (!keepsKeys) this.dropData();
     this.loadNow(Loading.ofRdb(this.node, this.savePath, replaces));
+    this.choice.noteOwnSave();
     this.saves.noteLoaded();
   }
 
@@ -458,7 +478,10 @@ export class Persistence {
       if (!wasHeld) this.directoryLock.drop();
       return reason;
     });
-    settings.onChange('dir', () => this.appendOnly.forgetDirectory());
+    settings.onChange('dir', () => {
+      this.appendOnly.forgetDirectory();
+      this.choice.forgetLog();
+    });
     for (const name of ['dir', 'dbfilename'] as const) settings.onChange(name, () => this.tail.end());
     settings.onChange('appendonly', (isOn) => this.node.tasks.betweenCommands(() => this.switchAppendOnly(isOn)));
     settings.onChange('save', () => {

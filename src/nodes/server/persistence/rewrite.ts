@@ -93,6 +93,7 @@ export class Rewrite {
     };
     try {
       this.lockDirectory();
+      node.persistence.choice.protectLog();
       const { directory } = appendOnly;
       this.attempt = attempt;
       node.world.log('notice', 'Background append only file rewriting started');

@@ -358,9 +358,13 @@ export class ReplicaRole implements Flushable {
     this.snapshotPosition = { id, offset };
     this.isFailover = false;
     this.onPsyncAnswered(true);
-    const { link, node } = this;
-    const proceed = (): void => (link.state === 'sync' && this.loader === null ? link.release() : undefined);
-    if (node.controlPlane?.rollback.allowsFullSync({ id, offset }, proceed) === false) link.hold();
+    const { link } = this;
+    const proceed = (refusal: string | null): void => {
+      if (link.state !== 'sync' || this.loader !== null) return;
+      if (refusal === null) link.release();
+      else this.failWith(refusal);
+    };
+    if (!this.replication.rollback.allowsFullSync({ id, offset }, proceed)) link.hold();
   }
 
   private resumed(id: string | null): void {

@@ -9,7 +9,7 @@
  * A role changes only between two commands. What a demoted master does with writes that the new master lacks: it keeps
  * its data until the new master has answered its PSYNC. If the new master can continue the stream, nothing is lost.
  * Otherwise it sends a snapshot, which replaces the data, and those writes are gone. A node that is managed by config
- * servers saves them to a file first (control/rollback.ts).
+ * servers or keeps files saves them first (control/rollback.ts).
  *
  * A replica that becomes a master gives the stream a new id and remembers the former one, so that other replicas of
  * the former master need only what they lack. Whenever the id changes, the node disconnects its own replicas; they
@@ -20,6 +20,7 @@ import type { CommandArguments } from '../../../commands';
 import { Feeds, History } from '../../../parts/replication';
 import { ReplyWriter } from '../../../resp';
 import type { StreamPosition } from '../../../storage';
+import { Rollback } from '../control/rollback';
 import type { DataNode } from '../data-node';
 import { ROLE_CHANGED } from '../error-replies';
 import { ReplicaRole } from './replica-role';
@@ -46,6 +47,7 @@ export class Replication {
   readonly feeds: Feeds;
   /** @internal */ readonly diskBacklog: DiskBacklog;
   /** @internal */ readonly storedBacklog: StoredBacklog;
+  /** @internal */ readonly rollback: Rollback;
   /** Synchronizes replicas that connect. */
   readonly syncs: ReplicaSyncs;
   /** Serves replicas that cannot read everything. */
@@ -78,6 +80,7 @@ export class Replication {
     this.feeds = new Feeds(node.journal, this.history, world, settings.values, () => this.commitPending());
     this.diskBacklog = this.feeds.extension = new DiskBacklog(node, this.feeds);
     this.storedBacklog = new StoredBacklog(node);
+    this.rollback = new Rollback(node);
     this.marks = new Marks(node, this.feeds);
     this.syncs = new ReplicaSyncs(node, this);
     this.older = new OlderReplicas(node, this);
@@ -122,6 +125,7 @@ export class Replication {
     this.cancelTick?.();
     this.replicaRole.disconnect();
     this.feeds.stopReading();
+    this.rollback.stop();
     this.quorum.stop();
     this.older.stop();
     this.diskBacklog.stop(this.storedBacklog.write());

@@ -147,7 +147,7 @@ test('switched on while an old file exists: it is replaced, not continued', asyn
   const old = await StoredNode.start({ dir, appendonly: 'yes' });
   await old.say('SET old 1');
   await old.stop();
-  const node = await StoredNode.start({ dir });
+  const node = await StoredNode.start({ dir, appendonly: 'no' });
   expect(await node.say('DBSIZE')).toBe(0);
   await node.say('SET new 1');
   await node.say('CONFIG SET appendonly yes');

@@ -1,0 +1,138 @@
+/**
+ * SetAside: the files in which a node keeps data that it has given up, until an operator has looked at them.
+ *
+ *   lost-<epoch>.aof, lost-<epoch>.rdb     what the node had and its master lacked (control/rollback.ts)
+ *   former-<id or time>.rdb                the keys of a group that it has left, or an RDB file that it was about to replace
+ *   former-files-<time>/                   append-only files that it was about to replace without having loaded them
+ *
+ * They are bounded on the disk and in age. Together they take at most as much as is still free, but the newest and the largest stay.
+ * A file's age counts only if this process has seen a part of it pass, so that a wrong clock removes nothing.
+ */
+import { resolve } from 'node:path';
+import { CacheError, DAY_MS, sum, type Files } from '../../../base';
+import type { DataNode } from '../data-node';
+import { namesIn, pathIn, reasonOf } from './paths';
+
+const NAME = /^(lost-\d+(-\d+)?\.(aof|rdb)|former-([0-9a-f]{40}|\d{13})\.rdb|former-files-\d{13})$/;
+const AGE_MS_MAX = 30 * DAY_MS;
+const SEEN_MS_MIN = 7 * DAY_MS;
+const REVIEW_EVERY_MS = 5000;
+const TIME_DIGITS = 13;
+
+interface Entry {
+  readonly path: string;
+  readonly bytes: number;
+  /** The time of day at which it was written, and the monotonic time at which this process has first seen it. */
+  readonly writtenMs: number;
+  readonly seenMs: number;
+}
+
+export class SetAside {
+  /** The oldest comes first. */
+  private entries: readonly Entry[] = [];
+  private reviewAtMs = 0;
+
+  constructor(private readonly node: DataNode) {}
+
+  /** For INFO: how many there are, their bytes, and the path of the newest; '' if there are none. */
+  get summary(): string {
+    const { entries } = this;
+    if (entries.length === 0) return '';
+    return `${entries.length} ${sum(entries, ({ bytes }) => bytes)} ${resolve(entries.at(-1)!.path)}`;
+  }
+
+  /** Must be called regularly. */
+  tick(): void {
+    const { controlPlane, persistence, world } = this.node;
+    const isDue = world.clock.monotonicMs() >= this.reviewAtMs;
+    if (isDue && (controlPlane !== null || persistence.directoryLock.isHeld)) this.review();
+  }
+
+  /** Finds the files, and removes those beyond the bounds. Must be called after a new one was written. */
+  review(): void {
+    const { settings, world } = this.node;
+    const { dir } = settings.values;
+    this.reviewAtMs = world.clock.monotonicMs() + REVIEW_EVERY_MS;
+    try {
+      const paths = namesIn(world.files, dir).flatMap((name) => (NAME.test(name) ? pathIn(dir, name) : []));
+      const known = new Map(this.entries.map((entry) => [entry.path, entry]));
+      this.entries = paths
+        .map((path) => known.get(path) ?? this.entryOf(path))
+        .sort((a, b) => a.seenMs - b.seenMs || a.writtenMs - b.writtenMs);
+      this.removeSurplus();
+    } catch (error) {
+      if (!(error instanceof CacheError)) throw error;
+      world.log('verbose', `The files that were set aside cannot be reviewed: ${error.message}`);
+    }
+  }
+
+  /** Gives an RDB file a name under which no save replaces it. @throws CacheError FILE_FAILED */
+  takeSave(path: string): void {
+    const target = this.freePath((time) => `former-${time}.rdb`);
+    this.node.world.files.rename(path, target);
+    this.noteMoved(path, target);
+  }
+
+  /** Moves append-only files into a folder that looks like a `dir`. @throws CacheError FILE_FAILED */
+  takeLog(names: readonly string[]): void {
+    const { files } = this.node.world;
+    const { appenddirname, dir } = this.node.settings.values;
+    const folder = this.freePath((time) => `former-files-${time}`);
+    const [from, to] = [pathIn(dir, appenddirname), pathIn(folder, appenddirname)];
+    files.makeDirectory(folder);
+    files.makeDirectory(to);
+    for (const path of [dir, folder]) files.syncDirectory(path);
+    for (const name of names) files.rename(pathIn(from, name), pathIn(to, name));
+    for (const path of [to, from]) files.syncDirectory(path);
+    this.noteMoved(from, folder);
+  }
+
+  private noteMoved(from: string, to: string): void {
+    const remedy = `'cachectl restore ${resolve(to)}' loads them`;
+    this.node.world.log('warning', `${from} has data that this node has not loaded. They are set aside, and ${remedy}`);
+    this.review();
+  }
+
+  private freePath(nameOf: (time: string) => string): string {
+    const { settings, world } = this.node;
+    const names = namesIn(world.files, settings.values['dir']);
+    for (let timeMs = Math.floor(world.clock.wallMs()); ; timeMs++) {
+      const name = nameOf(String(timeMs).padStart(TIME_DIGITS, '0'));
+      if (!names.includes(name)) return pathIn(settings.values['dir'], name);
+    }
+  }
+
+  private entryOf(path: string): Entry {
+    const { clock, files } = this.node.world;
+    const writtenMs = files.modifiedMs?.(path) ?? clock.wallMs();
+    return { path, bytes: bytesIn(files, path), writtenMs, seenMs: this.reviewAtMs - REVIEW_EVERY_MS };
+  }
+
+  private removeSurplus(): void {
+    const { clock, files } = this.node.world;
+    for (const entry of this.entries) {
+      const isOld = clock.wallMs() - entry.writtenMs > AGE_MS_MAX && clock.monotonicMs() - entry.seenMs > SEEN_MS_MIN;
+      const sizes = this.entries.map(({ bytes }) => bytes);
+      const maySpare =
+        entry !== this.entries.at(-1) && sizes.lastIndexOf(Math.max(...sizes)) !== this.entries.indexOf(entry);
+      if (isOld) this.remove(entry, 'it is 30 days old');
+      else if (maySpare && sum(sizes) > (files.freeBytes?.(this.node.settings.values['dir']) ?? Infinity))
+        this.remove(entry, 'the disk is short');
+    }
+  }
+
+  private remove(entry: Entry, reason: string): void {
+    const { files, log } = this.node.world;
+    log('warning', `Removing ${entry.path}: ${reason}`);
+    this.entries = this.entries.filter((each) => each !== entry);
+    const removed = (error: Error | null): void => {
+      if (error !== null) log('warning', `${entry.path} cannot be removed: ${reasonOf(error)}`);
+    };
+    if (files.size(entry.path) === null) files.removeFolderLater?.(entry.path, removed);
+    else files.removeLater(entry.path, removed);
+  }
+}
+
+function bytesIn(files: Files, path: string): number {
+  return files.size(path) ?? sum(namesIn(files, path), (name) => bytesIn(files, pathIn(path, name)));
+}

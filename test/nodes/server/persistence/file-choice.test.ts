@@ -1,0 +1,147 @@
+/**
+ * A start loads the newer kind of file, and what a node has not loaded is set aside before it is replaced.
+ */
+import { copyFileSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { DAY_MS, realFiles, realWorld } from '../../../../src/base';
+import { until } from '../../../harness/until';
+import { follow, OwnPeer, stopAll, stopLater, untilLinked } from '../replicas';
+import { endAll, StoredNode, type Settings } from './stored-node';
+
+let dir = '';
+beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'slotcache-choice-'))));
+afterEach(async () => {
+  await endAll();
+  await stopAll();
+  rmSync(dir, { recursive: true, force: true });
+});
+
+const LOG = { appendonly: 'yes' };
+const SAVES = { save: '3600 1' };
+
+/** Starts a node, sends the lines, and stops it without a save. Returns the value that `k` had at the start. */
+async function run(settings: Settings, ...lines: string[]): Promise<unknown> {
+  const stored = await StoredNode.start({ dir, 'enable-protected-configs': 'yes', ...settings });
+  const value = await stored.say('GET k');
+  for (const line of lines) {
+    await stored.say(line);
+    await until(() => !stored.node.persistence.isSnapshotRunning);
+  }
+  await stored.stop();
+  return value;
+}
+
+const setAside = (folder = dir): string[] => readdirSync(folder).filter((name) => /^(former|lost)-/.test(name));
+
+function shiftTime(path: string, days: number): void {
+  const time = new Date(Date.now() + days * DAY_MS);
+  utimesSync(path, time, time);
+}
+
+test.each<[string, Settings]>([
+  ['no flag', {}],
+  ['save points', SAVES],
+  ['appendonly no', { ...SAVES, appendonly: 'no' }],
+])('newer append-only files are loaded with %s', async (_, settings) => {
+  await run(LOG, 'SET k old', ...('save' in settings ? ['SAVE'] : []), 'SET k new');
+  expect(await run(settings, 'CONFIG SET appendonly yes')).toBe('new');
+  expect([await run(LOG), setAside()]).toEqual(['new', []]);
+});
+
+test('a newer RDB file is loaded with appendonly yes, whatever its time says', async () => {
+  await run(LOG, 'SET k old', 'CONFIG SET appendonly no', 'SET k new', 'SAVE');
+  shiftTime(join(dir, 'dump.rdb'), -30);
+  expect(await run(SAVES, 'SET k newer', 'SAVE')).toBe('new');
+  expect(await run(LOG, 'SET k newest')).toBe('newer');
+  shiftTime(join(dir, 'dump.rdb'), 30);
+  expect([await run(LOG), setAside()]).toEqual(['newest', []]);
+});
+
+test('data do not come back after a node has gone on without files', async () => {
+  await run(LOG, 'SET k old', 'CONFIG SET appendonly no', 'SET k new');
+  expect(await run({})).toBeNull();
+});
+
+test('append-only files that were not loaded are set aside before a rewrite', async () => {
+  await run(LOG, 'SET k only');
+  expect(await run({ appendonly: 'no' }, 'CONFIG SET appendonly yes')).toBeNull();
+  expect(await run({ ...LOG, dir: join(dir, ...setAside()) })).toBe('only');
+});
+
+test('a backup that an operator has put in place is loaded, and the append-only files are kept', async () => {
+  await run(LOG, 'SET k old', 'SAVE', 'SET k new');
+  copyFileSync(join(dir, 'dump.rdb'), join(dir, 'backup'));
+  copyFileSync(join(dir, 'backup'), join(dir, 'dump.rdb'));
+  shiftTime(join(dir, 'dump.rdb'), 1);
+  expect(await run(SAVES, 'CONFIG SET appendonly yes')).toBe('old');
+  expect(await run({ ...LOG, dir: join(dir, ...setAside()) })).toBe('new');
+});
+
+test('a save sets aside the file to which CONFIG SET has pointed it, but not its own', async () => {
+  await run({ dbfilename: 'backup.rdb' }, 'SET k backup', 'SAVE');
+  const [there, back] = ['backup', 'dump'].map((name) => `CONFIG SET dbfilename ${name}.rdb`);
+  await run({}, 'SAVE', there, 'SAVE', 'BGSAVE', back, 'SAVE');
+  expect(await run({ dbfilename: setAside().join() })).toBe('backup');
+});
+
+test('old files are removed, but not by a clock that is ahead, and not those of others', async () => {
+  const names = ['former-employees.rdb', 'lost-1.aof', 'lost-2.rdb'];
+  for (const name of names) writeFileSync(join(dir, name), 'data');
+  const { clock } = realWorld();
+  const ahead = { wall: 40 * DAY_MS, monotonic: 0 };
+  const shifted = {
+    wallMs: () => clock.wallMs() + ahead.wall,
+    monotonicMs: () => clock.monotonicMs() + ahead.monotonic,
+  };
+  const stored = await StoredNode.start({ dir, ...SAVES }, { clock: shifted });
+  await until(async () => (await stored.info('slotcache_set_aside')).startsWith(`2 8 ${dir}/lost-`));
+  expect(setAside()).toEqual(names);
+  ahead.monotonic = 8 * DAY_MS;
+  await until(() => setAside().length === 1);
+  expect(setAside()).toEqual(['former-employees.rdb']);
+});
+
+test('on a short disk, the newest and the largest file stay', async () => {
+  for (const [i, bytes] of [10, 500, 20, 30].entries()) {
+    writeFileSync(join(dir, `lost-${i}.aof`), 'x'.repeat(bytes));
+    shiftTime(join(dir, `lost-${i}.aof`), i - 5);
+  }
+  await StoredNode.start(
+    { dir, ...SAVES },
+    { files: Object.assign(Object.create(realFiles), { freeBytes: () => 100 }) },
+  );
+  await until(() => setAside().length === 2);
+  expect(setAside()).toEqual(['lost-1.aof', 'lost-3.aof']);
+});
+
+async function replicaOfEmptiedMaster(meanwhile: (replica: OwnPeer) => void): Promise<OwnPeer> {
+  const master = await OwnPeer.start();
+  const replica = stopLater(await OwnPeer.start(LOG));
+  await follow(replica, master);
+  await master.say('SET', 'k', 'only');
+  await until(async () => (await replica.say('GET', 'k')) === 'only');
+  await master.stop();
+  meanwhile(replica);
+  const emptied = stopLater(await OwnPeer.start());
+  await replica.say('REPLICAOF', '127.0.0.1', String(emptied.port));
+  return replica;
+}
+
+test('a replica without config servers sets its data aside before it follows an empty master', async () => {
+  const replica = await replicaOfEmptiedMaster(() => undefined);
+  await untilLinked(replica);
+  expect(await replica.say('DBSIZE')).toBe(0);
+  copyFileSync(join(replica.directory, ...setAside(replica.directory)), join(dir, 'dump.rdb'));
+  expect(await run({})).toBe('only');
+});
+
+test('it keeps them, and says why, if its disk has no room for that', async () => {
+  const replica = await replicaOfEmptiedMaster(({ node }) =>
+    Object.assign(node.world, { files: Object.assign(Object.create(realFiles), { freeBytes: () => 0 }) }),
+  );
+  await until(() => replica.node.replication.replicaRole.error !== '');
+  expect(replica.node.replication.replicaRole.error).toContain("accept their loss with 'lost-snapshots-max 0'");
+  expect([await replica.say('GET', 'k'), setAside(replica.directory)]).toEqual(['only', []]);
+});
