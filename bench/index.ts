@@ -117,7 +117,7 @@ Options
   --quick      fewer requests and keys: for a first impression, not for publication
   --only TEXT  for basket, unusual, tails and cliffs: the workloads whose name contains TEXT; may be repeated
                for cluster: idle, proxy, file, direct, clients, clients-file or failover
-               for machines: reboot, crash, dump or move
+               for machines: reboot, crash, dump, move or restart
   --against D  for builds: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
   --write      put the tables into ${TABLES_PAGE}, and renew the summary, the charts and README

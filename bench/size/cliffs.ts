@@ -16,6 +16,7 @@ import { CACHE_SERVER } from '../programs';
 import { circumstances, figure, type Options, type Report, type Table } from '../table';
 import { addProbe, takeTurns } from '../turns';
 import { numberOf, untilField } from './fields';
+import { restartsAfterHistories } from './histories';
 import { SHAPES, type Shape } from './shapes';
 import { below, writeDuring } from './writer';
 
@@ -50,6 +51,7 @@ export async function benchCliffs(options: Options): Promise<Report> {
       `${figure(10 * n)} elements; the first table compares them with ${figure(n)}. An element of the string is 64 bytes. CPU is that of sender and receiver, with their clients' commands and with compilation, which weighs more at the smaller size. The CPU of a load includes the start of the process; its turns count from when the file is opened.`,
       `${figure(WRITES_PER_SECOND)} changes a second go on during all jobs but load, expire and evict. Extra memory is the peak of a process above what it has before and after the job.`,
       `The master is 90 % full under allkeys-lru and \`maxmemory auto\`, unless its data are under 16 MiB. Keys that were evicted during other jobs than evict: ${evicted}.`,
+      'In the last table, a node with 600 MB loses about two thirds of them, and gets a `memory-limit` of 480 MiB. It is ended as soon as it is below that limit, and starts with it.',
       ...(await circumstances([CACHE_SERVER], options)),
     ],
     ...table('CPU per element, large ÷ small', (large, small) => figure(large.cpuMicros / 10 / small.cpuMicros, 2)),
@@ -57,6 +59,7 @@ export async function benchCliffs(options: Options): Promise<Report> {
       table('CPU per element, µs', ({ cpuMicros }) => figure(cpuMicros / (10 * n), 2)),
       table('longest turn, ms of CPU', ({ turnMs }) => figure(turnMs)),
       table('extra memory, MiB', ({ extraBytes }) => figure(extraBytes / MIB)),
+      await restartsAfterHistories(options),
     ],
   };
 }

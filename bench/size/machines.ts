@@ -1,4 +1,4 @@
-/** The setup of the guide to production with gigabytes of data: a machine reboots, one crashes, and a group is added. */
+/** The setup of the guide to production with gigabytes of data: a machine reboots, one crashes, a group is added, and all restart. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { MINUTE_MS, sum } from '../../src/base';
@@ -26,6 +26,7 @@ export async function benchMachines(options: Options): Promise<Report> {
         crash: () => loseMaster(machines, keys, 'after kill -9', (lost) => lost.crash()),
         dump: () => dump(machines[0], keys),
         move: () => addGroup(machines[0], keys),
+        restart: () => restartAll(machines, keys),
       };
       const rows: string[][] = [];
       for (const [name, step] of Object.entries(steps)) {
@@ -81,6 +82,25 @@ async function loseMaster(machines: Machine[], keys: number, title: string, lose
     row(`return ${title}, s`, (performance.now() - startMs) / 1000, null),
     row('… full synchronisations', sum(machines, (machine) => machine.fullSyncs) - syncsBefore, { must: 0, aim: 0 }),
     row('… longest wait of a write, ms', longestWaitMs, null),
+  ];
+}
+
+async function restartAll(machines: Machine[], keys: number): Promise<string[][]> {
+  const syncsBefore = sum(machines, (machine) => machine.fullSyncs);
+  await Promise.all(machines.map((machine) => machine.stop(0)));
+  const startMs = Date.now();
+  for (const machine of machines) machine.start();
+  await machines[0].untilHealthy();
+  const healthyMs = Date.now();
+  await underWrites(machines[0], keys, 1000, () => sleep(1000));
+  const loads = machines.flatMap(({ dataLogs }) =>
+    dataLogs.map((log) => /.*DB loaded from append only file: (\S+)/s.exec(log)),
+  );
+  const loadSeconds = Math.max(...loads.map((match) => Number(match?.[1] ?? 0)));
+  return [
+    row('all stop and start: the longest load, s', loadSeconds, null),
+    row('… until healthy, without that, s', (healthyMs - startMs) / 1000 - loadSeconds, { must: 15, aim: 5 }),
+    row('… full synchronisations', sum(machines, (machine) => machine.fullSyncs) - syncsBefore, { must: 0, aim: 0 }),
   ];
 }
 

@@ -84,11 +84,18 @@ export class Machine {
     spawnSync('kill', ['-KILL', ...this.pids.map(String)]);
   }
 
-  get fullSyncs(): number {
-    const folder = join(this.dir, 'nodes', 'group-1');
-    const logs = readdirSync(folder).filter((name) => name.endsWith('.log'));
+  /** The logs of its data nodes. */
+  get dataLogs(): string[] {
+    const folder = join(this.dir, 'nodes');
+    const logs = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((path) =>
+      /^group-.*\.log$/.test(path),
+    );
     if (logs.length === 0) throw new Error(`${folder} has no log`);
-    return sum(logs, (name) => readFileSync(join(folder, name), 'utf8').split('Full resync from master').length - 1);
+    return logs.map((path) => readFileSync(join(folder, path), 'utf8'));
+  }
+
+  get fullSyncs(): number {
+    return sum(this.dataLogs, (log) => log.split('Full resync from master').length - 1);
   }
 
   startCachectl(...words: string[]): Child {

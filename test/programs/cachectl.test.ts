@@ -3,7 +3,7 @@
  * codes. Only tests that need it start a process.
  */
 import { randomBytes } from 'node:crypto';
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { CONTROL_WORDS } from '../../src/platform/api';
 import { DUMP_VERBS } from '../../src/programs/ctl/dump/verbs';
 import { runProgram } from '../../src/programs/ctl/program';
@@ -11,10 +11,12 @@ import { VERBS } from '../../src/programs/ctl/verbs';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { realWorld, silentLog } from '../../src/base';
 import { ConfigNode, configSettings, ConfigState, perform } from '../../src/public/config';
+import { encodeCommand } from '../../src/resp';
 import { build, connectTo, Daemon, endAll, startServer } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
 import { until } from '../harness/until';
+import { StoredNode } from '../nodes/server/persistence/stored-node';
 import { DROP, FakeConfigServer, LATER, type FakeConnection, type Script } from './fake-config-server';
 
 const started: FakeConfigServer[] = [];
@@ -73,6 +75,43 @@ test('dump --keep ends with code 5 at a sharp drop, and keeps the dump before it
   await client.close();
   expect(await dump()).toBe(5);
   expect(readdirSync(folder).filter((name) => name.endsWith('.dump'))).toHaveLength(2);
+});
+
+test('a dump sets aside a much larger file of its name', async () => {
+  const folder = makeFolder();
+  await startServer(ports[0]);
+  const client = await connectTo(ports[0]);
+  const standalone = ['--standalone', `127.0.0.1:${ports[0]}`];
+  await client.command('SET', 'key', randomBytes(10_000));
+  for (const _ of [1, 2]) await run('dump', `${folder}/cache.dump`, ...standalone);
+  await client.command('FLUSHALL');
+  const { code, stderr } = await run('dump', `${folder}/cache.dump`, ...standalone);
+  expect([code, readdirSync(folder).length]).toEqual([0, 2]);
+  await run('restore', /kept as (\S+)/.exec(stderr)![1], ...standalone);
+  expect(await client.command('STRLEN', 'key')).toBe(10_000);
+  await client.close();
+});
+
+test('restore loads the folder of a data node, and lost writes', async () => {
+  const [dir, other] = [makeFolder(), makeFolder()];
+  const former = await StoredNode.start({ dir, appendonly: 'yes' });
+  for (const line of ['SET gone 1', 'SAVE', 'DEL gone', 'SELECT 3', 'SET counter 5']) await former.say(line);
+  await former.stop();
+  await startServer(ports[0]);
+  const client = await connectTo(ports[0]);
+  const restore = (...words: string[]) => run('restore', ...words, '--standalone', `127.0.0.1:${ports[0]}`);
+  const replay = (lines: string[], ...words: string[]) => {
+    writeFileSync(`${other}/lost-2.aof`, Buffer.concat(lines.map((line) => encodeCommand(line.split(' ')))));
+    return restore(`${other}/lost-2.aof`, ...words);
+  };
+  expect((await restore(other)).stderr).toContain('has neither dump.rdb nor appendonlydir');
+  expect((await restore(dir)).stdout).toBe('restored 1 keys\n');
+  const writes = ['SELECT 3', ...Array<string>(2500).fill('INCR counter')];
+  expect((await replay(writes)).stderr).toContain('--replace runs them all');
+  expect((await replay([...writes, 'FLUSHDB'], '--replace')).stderr).toContain('has a FLUSHDB');
+  expect((await replay([...writes, 'LPUSH counter x'], '--replace')).stderr).toContain('first LPUSH: WRONGTYPE');
+  expect(await client.pipeline([['DBSIZE'], ['SELECT', 3], ['GET', 'counter']])).toEqual([0, 'OK', '2505']);
+  await client.close();
 });
 
 test('mistakes on the command line get the right form, and no password is repeated', async () => {

@@ -85,7 +85,7 @@ export class Dumps {
   }
 
   /** @param wanted a name, or `latest` @throws Problem refused (rejects) */
-  async find(wanted: string, ownCluster = ''): Promise<{ name: string; warnings: string[] }> {
+  async find(wanted: string, ownCluster = ''): Promise<{ name: string; warnings: string[]; doubt?: string }> {
     const all = await this.list();
     const { name: place } = this.destination;
     if (all.length === 0) throw new Problem('refused', `${place} has no backup`);
@@ -96,7 +96,11 @@ export class Dumps {
     if (wanted === 'latest' && clusters.length === 1 && history.length > 0) {
       const skipped =
         history.length < all.length ? `${all[0].name} is skipped, because its date is in the future.` : null;
-      return { name: history[0].name, warnings: [skipped, lastDropOf(history)?.text].flatMap((each) => each ?? []) };
+      const drop = lastDropOf(history);
+      const isForeign = !ownCluster.startsWith(history[0].cluster);
+      const doubt = isForeign ? 'is of another cluster' : drop && 'is much smaller than an earlier one';
+      const warnings = [skipped, drop?.text].flatMap((each) => each ?? []);
+      return { name: history[0].name, warnings, ...(doubt && { doubt }) };
     }
     const doubt = clusters.length > 1 ? 'has backups of several clusters' : 'has only backups from the future';
     const names = clusters

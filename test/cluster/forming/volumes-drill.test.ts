@@ -64,6 +64,21 @@ describe('a node with data', () => {
       expect(await pods.values()).toEqual(['first']);
     }));
 
+  it('keeps the last copy of its group, although it is removed by mistake', () =>
+    play(PAIR, async (pods) => {
+      pods.files = 'always';
+      const [master, replica] = await pods.install();
+      const { node } = pods.view.group(1)!.members.find(({ id }) => id === idOf(replica))!;
+      await pods.ask('FAILOVER', 'PAUSE');
+      master.kill('disk');
+      await pods.runFor(5000);
+      await expect(pods.ask('GROUP', 'REMOVE', 1, idOf(replica))).rejects.toThrow('may have the newest data');
+      await pods.ask('GROUP', 'REMOVE', 1, idOf(replica), 'FORCE');
+      await pods.ask('NODE', 'ADMIT', idOf(replica));
+      await pods.runFor(5000);
+      expect(readWhole(replica.disk, `former-${node}.rdb`).includes(KEYS[0])).toBe(true);
+    }));
+
   it('is not promoted if its master dies before it has synchronized again', () =>
     play(PAIR, async (pods) => {
       pods.files = 'always';

@@ -64,7 +64,7 @@ test('DEBUG is refused unless a setting permits it', async () => {
 
 test('protected settings cannot be changed unless a setting permits it', async () => {
   await expect(start().client()('CONFIG SET dir .')).rejects.toThrow("can't set protected config");
-  expect(await start({ 'enable-protected-configs': 'yes' }).client()('CONFIG SET dir .')).toBe('OK');
+  expect(await start({ 'enable-protected-configs': 'yes' }).client()(`CONFIG SET dir ${makeFolder()}`)).toBe('OK');
 });
 
 test('DEBUG PROTOCOL shows every type of RESP3', async () => {

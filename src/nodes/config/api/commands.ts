@@ -427,7 +427,11 @@ function removeMember({ args: [id, memberId], options, state, status }: Call): C
   return withInteger(id, 0, (group) => {
     const isReplica = state.view.group(group)?.master?.id !== memberId;
     const isAwaited = isReplica && status.groupProblem?.(group)?.['waits-for']?.includes(memberId) === true;
-    if (isAwaited && state.view.slotsOf(group).length > 0 && !options.has('FORCE'))
+    const { master = null, members = [] } = state.view.group(group) ?? {};
+    const healthOf = (member: string): string | undefined => status.observation?.(member)?.health;
+    const alive = members.filter((each) => healthOf(each.id) !== 'down').map((each) => each.id);
+    const isLastCopy = master !== null && isReplica && alive.join() === memberId;
+    if ((isAwaited || isLastCopy) && state.view.slotsOf(group).length > 0 && !options.has('FORCE'))
       return error(`UNSAFE ${memberId} may have the newest data of group ${group}; FORCE does it anyway`);
     return propose({ does: 'remove-member', group, memberId });
   });

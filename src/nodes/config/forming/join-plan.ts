@@ -69,7 +69,7 @@ export function planJoins(context: JoinContext, candidates: readonly Candidate[]
       const { host, id, info, port, runId, zone } = candidate;
       const role = ahead === 0 && state.view.group(group)?.master == null ? 'master' : 'replica';
       const blocker = joinBlocker(state, id, group, ahead);
-      const answer = blocker === null ? answerAboutData(state, candidate, role) : waitFor(blocker);
+      const answer = blocker === null ? answerAboutData(context, candidate, role) : waitFor(blocker);
       if (answer !== null) answers.set(runId, answer);
       if (answer !== null || typeof info === 'string') continue;
       joiners.push({ group, runId, member: { host, port, zone, role, node: info.node } });
@@ -89,7 +89,8 @@ export function planJoins(context: JoinContext, candidates: readonly Candidate[]
 }
 
 /** Returns null if the data of the node let it take this role. */
-function answerAboutData(state: StateParts, candidate: Candidate, role: 'master' | 'replica'): JoinAnswer | null {
+function answerAboutData(context: JoinContext, candidate: Candidate, role: 'master' | 'replica'): JoinAnswer | null {
+  const { state } = context;
   const { group, id, info } = candidate;
   if (typeof info === 'string') return waitFor(info);
   if (isOfOtherCluster(state, candidate))
@@ -106,7 +107,10 @@ function answerAboutData(state: StateParts, candidate: Candidate, role: 'master'
   } else {
     const former = state.formerMembers?.find(({ node }) => node === info.node);
     const reason = `it was a member of group ${info.dataGroup}, and its data are out of date`;
-    if (!hasKeys || former?.wasReplica) return { order: 'discard', reason };
+    // A former replica may have the last copy, unless its group was deleted, or has a master with keys.
+    const master = state.view.group(info.dataGroup)?.master;
+    const hasNewerCopy = master == null || context.hasKeys(master.id) === true;
+    if (!hasKeys || (former?.wasReplica && hasNewerCopy)) return { order: 'discard', reason };
     if (former !== undefined) return { order: 'set-aside', reason };
   }
   const force = role === 'replica' ? `, or let 'cachectl groups add ${group} ${id} --force' replace them` : '';

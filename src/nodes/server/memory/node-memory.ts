@@ -243,14 +243,14 @@ export class NodeMemory implements AccountOwner {
     const wasShort = this.isShort;
     this.isShort = nowMs - this.fullSinceMs >= FULL_MS_MAX;
     if (this.isShort === wasShort) return;
-    if (!this.isShort) return node.world.log('notice', "The process has room within 'memory-limit' again");
+    if (!this.isShort) return node.world.log('notice', "This node has room within 'memory-limit' again");
     const [used, limit, data] = [account.usedBytes, account.limitBytes, this.usedBytes()].map((bytes) =>
       Math.ceil(bytes / MIB),
     );
     const effect = node.isReplica ? 'The writes of its master may have to wait' : 'Writes wait or are refused';
     node.world.log(
       'warning',
-      `The process has ${used} MiB, ${data} of them data, and 'memory-limit' is ${limit} MiB. ${effect}`,
+      `This node has ${used} MiB, ${data} of them data, and 'memory-limit' is ${limit} MiB. ${effect}`,
     );
   }
 

@@ -188,8 +188,10 @@ export class Persistence {
   /** A node that saves nothing has not locked its directory, but may have kept changes for replicas there. */
   private removeUnusedBacklog(): void {
     const { replication, settings } = this.node;
-    if (replication.storedBacklog.hasLeftovers && this.lockFailure(settings.values['dir']) === null)
-      replication.storedBacklog.removeUnused();
+    const wasHeld = this.directoryLock.isHeld;
+    if (!replication.storedBacklog.hasLeftovers || this.lockFailure(settings.values['dir']) !== null) return;
+    replication.storedBacklog.removeUnused();
+    if (!wasHeld) this.directoryLock.drop();
   }
 
   private async loadSave(): Promise<void> {

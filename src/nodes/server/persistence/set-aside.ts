@@ -88,7 +88,7 @@ export class SetAside {
   }
 
   private noteMoved(from: string, to: string): void {
-    const remedy = `'cachectl restore ${resolve(to)}' loads them`;
+    const remedy = `'cachectl restore --replace ${resolve(to)}' loads them`;
     this.node.world.log('warning', `${from} has data that this node has not loaded. They are set aside, and ${remedy}`);
     this.review();
   }

@@ -1,7 +1,7 @@
 /**
  * `cachectl dump` and `cachectl restore`: their files and logins. A restore checks all its input before it sends a key.
  */
-import { createReadStream } from 'node:fs';
+import { createReadStream, mkdtempSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { CacheError, replaceFileLater, type Pieces, type World } from '../../../base';
 import {
@@ -42,11 +42,16 @@ import { countText } from '../move-texts';
 import { textOf } from '../present';
 import { makeRestoreFolder } from '../temporary-folder';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { hasLostWrites, isFolder, replayLostWrites, snapshotOfFolder } from './set-aside';
 import { restoreLayout, restoreSettings, restoreUsers } from './setup';
+import { sparingLarger } from './spare';
 
 interface Input {
   readonly name: string;
-  readonly read: () => AsyncIterable<Uint8Array>;
+  /** Why it may not be the backup that the operator means. */
+  readonly doubt?: string | undefined;
+  /** @param scratch a folder for temporary files */
+  readonly read: (scratch: string) => AsyncIterable<Uint8Array>;
 }
 
 interface Unpacked {
@@ -61,7 +66,10 @@ const MAGIC_BYTES = 6;
 export async function dump(context: VerbContext, path: string | undefined, options: VerbOptions): Promise<void> {
   const operation = operationOf(context);
   const { signal, world } = operation;
-  const save = path === undefined ? context.pipes?.write : (all: Pieces) => replaceFileLater(world.files, path, all);
+  const save =
+    path === undefined
+      ? context.pipes?.write
+      : (all: Pieces) => replaceFileLater(world.files, path, sparingLarger(world, path, all, context.say));
   if (save === undefined)
     throw new Failure(EXIT.usage, 'name a file, or redirect the output (kubectl exec: without -t)');
   const { keep, standalone, survivor } = valuesOf(options);
@@ -121,15 +129,21 @@ export async function restoreFiles(
   paths: readonly string[],
   options: VerbOptions,
 ): Promise<void> {
-  const inputs = await inputsOf(context, paths, valuesOf(options).backup);
+  const inputs = await inputsOf(context, paths, options);
   const target = await targetOf(context, options);
   const { connect, report, signal, world } = target;
   const flushes = options.flush === true;
   const isFilled = await hasKeys(target).catch(askForPassword('the proxy', '--proxy-password-file'));
+  if (paths.some(hasLostWrites)) return replay(context, target, paths, options);
   if (isFilled && options.replace !== true && !flushes)
     throw new Failure(
       EXIT.refused,
       'there are keys already; --replace replaces those that the backup has too, and --flush deletes all',
+    );
+  if (isFilled && inputs[0].doubt !== undefined)
+    throw new Failure(
+      EXIT.refused,
+      `the latest backup ${inputs[0].doubt}. To let it replace the present keys, name it: --backup ${inputs[0].name}`,
     );
   const folder = makeRestoreFolder();
   try {
@@ -166,16 +180,42 @@ export async function restoreFiles(
   }
 }
 
-async function inputsOf(context: VerbContext, paths: readonly string[], backup: string | undefined): Promise<Input[]> {
+async function replay(
+  context: VerbContext,
+  target: RestoreContext,
+  paths: readonly string[],
+  options: VerbOptions,
+): Promise<void> {
+  if (paths.length > 1 || options.flush === true || options.withSettings === true)
+    throw new Failure(EXIT.usage, 'lost writes are restored alone, and without --flush or --with-settings');
+  if (options.replace !== true && (await hasKeys(target)))
+    throw new Failure(
+      EXIT.refused,
+      'these writes may overwrite newer ones, and a proxy may have repeated the last of them; --replace runs them all',
+    );
+  const { commands, errors } = await replayLostWrites(target, paths[0]);
+  context.show({ commands, failed: errors.length }, `ran ${countText(commands)} commands`);
+  if (errors.length > 0) throw new Failure(EXIT.refused, `${errors.length} of them have failed, first ${errors[0]}`);
+}
+
+async function inputsOf(context: VerbContext, paths: readonly string[], options: VerbOptions): Promise<Input[]> {
+  const { backup } = valuesOf(options);
+  async function* read(path: string, scratch: string): AsyncIterable<Uint8Array> {
+    const { world } = operationOf(context);
+    const copy = (): string => mkdtempSync(join(scratch, 'folder-'));
+    yield* createReadStream(
+      isFolder(path) ? await snapshotOfFolder(world, path, copy(), options.force === true) : path,
+    );
+  }
   if (backup !== undefined) {
     if (paths.length > 0) throw new Failure(EXIT.usage, 'give either files or --backup');
     const dumps = dumpsOf(context);
-    const { name, warnings } = await dumps.find(backup, (await context.control.view()).cluster);
+    const { doubt, name, warnings } = await dumps.find(backup, (await context.control.view()).cluster);
     for (const warning of warnings) context.say(`warning: ${warning}`);
     context.say(`reading ${name}`);
-    return [{ name, read: () => dumps.read(name) }];
+    return [{ name, doubt, read: () => dumps.read(name) }];
   }
-  if (paths.length > 0) return paths.map((name) => ({ name, read: () => createReadStream(name) }));
+  if (paths.length > 0) return paths.map((name) => ({ name, read: (scratch) => read(name, scratch) }));
   if (context.pipes?.read) return [{ name: 'standard input', read: context.pipes.read }];
   throw new Failure(EXIT.usage, 'name a file, or redirect the input (kubectl exec: -i without -t)');
 }
@@ -250,7 +290,7 @@ async function unpackInto(
   };
   for (const { name, read } of inputs) {
     try {
-      const { all, magic } = await peek(read());
+      const { all, magic } = await peek(read(directory));
       if (RDB_MAGIC.test(magic)) {
         await keep(all);
         continue;

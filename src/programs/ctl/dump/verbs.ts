@@ -36,26 +36,32 @@ export const DUMP_VERBS: readonly Verb[] = [
       return (options.acceptDrop === true ? acceptDrops : listDumps)(context).catch(fail);
     },
   }),
-  change('restore', '[files...]', 'load a dump or RDB files, or one from standard input, into a cluster of any shape', {
-    options: [
-      ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
-      ['--with-settings', 'also restore users, settings, slot rules and database modes'],
-      ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
-      ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
-      ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
-      ['--flush', 'delete all keys of the cluster first'],
-      ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
-      ['--force', 'even if keys that were in one group may be divided, or the data fit only compressed'],
-      ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
-      STANDALONE,
-    ],
-    async steps(context, paths, options) {
-      if (options.abandon !== true) return (await import('./steps')).restoreFiles(context, paths, options).catch(fail);
-      if (paths.length > 0 || (options.backup ?? options.standalone) !== undefined)
-        throw new Failure(EXIT.usage, '--abandon takes no backup, and is only for a cluster');
-      context.show(await context.control.change('RESTORE END'), 'the keys stay as they are, and backups go on');
+  change(
+    'restore',
+    '[files...]',
+    'load a dump, RDB files, standard input, or data that were set aside, into a cluster',
+    {
+      options: [
+        ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
+        ['--with-settings', 'also restore users, settings, slot rules and database modes'],
+        ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
+        ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
+        ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
+        ['--flush', 'delete all keys of the cluster first'],
+        ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
+        ['--force', 'even if keys that were in one group may be divided, or the data fit only compressed'],
+        ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
+        STANDALONE,
+      ],
+      async steps(context, paths, options) {
+        if (options.abandon !== true)
+          return (await import('./steps')).restoreFiles(context, paths, options).catch(fail);
+        if (paths.length > 0 || (options.backup ?? options.standalone) !== undefined)
+          throw new Failure(EXIT.usage, '--abandon takes no backup, and is only for a cluster');
+        context.show(await context.control.change('RESTORE END'), 'the keys stay as they are, and backups go on');
+      },
     },
-  }),
+  ),
 ];
 
 /** Errors of nodes and of files are neither bugs nor wrong usage. */
