@@ -97,10 +97,8 @@ export class Dumps {
       const skipped =
         history.length < all.length ? `${all[0].name} is skipped, because its date is in the future.` : null;
       const drop = lastDropOf(history);
-      const isForeign = !ownCluster.startsWith(history[0].cluster);
-      const doubt = isForeign ? 'is of another cluster' : drop && 'is much smaller than an earlier one';
       const warnings = [skipped, drop?.text].flatMap((each) => each ?? []);
-      return { name: history[0].name, warnings, ...(doubt && { doubt }) };
+      return { name: history[0].name, warnings, ...(drop && { doubt: 'is much smaller than an earlier one' }) };
     }
     const doubt = clusters.length > 1 ? 'has backups of several clusters' : 'has only backups from the future';
     const names = clusters
