@@ -79,6 +79,7 @@ export class Comparison {
     const { copier, databases, primary, secondary } = this.mirror;
     const servers = [...secondary.servers, ...primary.servers];
     await allEnded(servers.map((server) => server.refresh()));
+    this.mirror.lossGuard.check();
     copier.unknown.forgetAll();
     copier.unchanged.clear();
     return servers.flatMap((server) => Array.from(databases, (database) => ({ server, database, cursor: '0' })));

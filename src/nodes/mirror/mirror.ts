@@ -17,6 +17,7 @@ import { checkSides } from './check';
 import { Comparison, NO_VERIFICATION, Verifier } from './comparison';
 import { Copier, copyFunctions } from './copier';
 import { NoFeed } from './feeds/no-feed';
+import { LossGuard } from './loss-guard';
 import type { MirrorNode } from './mirror-node';
 import { ExternalSide } from './servers/external-side';
 import type { MirroredServer } from './servers/mirrored-server';
@@ -41,6 +42,7 @@ export class Mirror {
   readonly own: OwnSide;
   readonly external: ExternalSide;
   readonly copier: Copier;
+  readonly lossGuard: LossGuard;
   /** The databases that have had keys on either side. */
   readonly databases = new Set([0]);
   /** Differing keys that verifications have found. */
@@ -64,6 +66,7 @@ export class Mirror {
     this.own = new OwnSide(this);
     this.external = new ExternalSide(this);
     this.copier = new Copier(this);
+    this.lossGuard = new LossGuard(this);
     this.fullCopy = new Comparison(this);
     const isWatched = this.dualWrite.external === 'source' && node.settings.values['mirror-watch-writers'];
     this.writers = isWatched ? new OtherWriters(this) : null;
@@ -100,7 +103,9 @@ export class Mirror {
     const { mode } = this.dualWrite;
     this.view = view;
     this.own.follow(view);
-    if (mode !== this.dualWrite.mode) this.forgetVerification();
+    if (mode === this.dualWrite.mode) return;
+    this.forgetVerification();
+    this.lossGuard.switched();
   }
 
   stop(): void {

@@ -9,7 +9,7 @@ import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { Authority, hasOpenssl } from '../../net/authority';
 import { startPeers } from '../proxy/over-tcp';
-import { infoOf } from '../server/replicas';
+import { infoOf, OwnPeer } from '../server/replicas';
 import { addressOf, startStage, startWriters } from './stage';
 
 const pairs = (count: number, prefix = 'k') => Array.from({ length: 2 * count }, (_, i) => `${prefix}${i}`);
@@ -37,6 +37,25 @@ test('a start that would lose data or cannot work is refused with its reason', a
   expect([await external.say('KEYS', '*'), await proxies[0].say('KEYS', '*')]).toEqual([['theirs'], ['ours']]);
   await must(`dualwrite start --force --to ${addressOf(external)}`);
   await expect.poll(() => external.say('KEYS', '*')).toEqual(['ours']);
+});
+
+test('a source that restarts without its data does not empty the cluster, but one that is flushed does', async () => {
+  const { begin, must, proxies, servers, shows } = await startStage();
+  const keysOfCluster = async () => Number(await servers[0].say('DBSIZE')) + Number(await servers[1].say('DBSIZE'));
+  const source = await OwnPeer.start();
+  await source.say('MSET', ...pairs(300));
+  await begin('from', source);
+  await source.say('FLUSHALL');
+  await expect.poll(keysOfCluster).toBe(0);
+  await source.say('MSET', ...pairs(300));
+  await expect.poll(keysOfCluster).toBe(300);
+  await source.stop();
+  const [emptied] = await startPeers(1, { port: String(source.port) });
+  await shows({ problem: expect.stringContaining('restarted without its data') });
+  expect(await keysOfCluster()).toBe(300);
+  await must('dualwrite set-mode target-first --force');
+  await shows({ state: 'following', problem: '' });
+  expect([await proxies[0].say('DBSIZE'), await emptied.say('DBSIZE')]).toEqual([300, 300]);
 });
 
 test('the verifier names the keys that differ, and repairs them', async () => {

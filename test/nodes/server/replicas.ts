@@ -73,7 +73,7 @@ export class OwnPeer implements Peer {
     directory = mkdtempSync(join(tmpdir(), 'slotcache-replica-')),
   ): Promise<OwnPeer> {
     const table = serverSettings();
-    const port = freePort();
+    const port = Number(settings['port'] ?? freePort());
     const log: string[] = [];
     table.assign({
       save: '',

@@ -19,6 +19,8 @@ export class MirroredServer implements FeedSite {
   readonly isOwn: boolean;
   /** The number of its keys at the last refresh. */
   keyCount = 0;
+  /** The process that had them. */
+  runId = '';
   /** It is null except at a master of a Redis Cluster that allows CLUSTER NODES. */
   clusterNode: ClusterNode | null = null;
   /** Whether its JSON commands, if it has any, have the same results as ours. */
@@ -86,6 +88,7 @@ export class MirroredServer implements FeedSite {
     if (side.isCluster) await this.readClusterNode();
     const counts = await this.keyCounts(info);
     this.keyCount = sum([...counts.values()]);
+    this.runId = info.get('run_id') ?? '';
     for (const database of counts.keys()) {
       if (!mirror.databases.has(database) && mirror.primary.isTracked)
         this.missed(`database ${database} is in use now`);
