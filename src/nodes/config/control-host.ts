@@ -8,7 +8,7 @@ import type { World } from '../../base';
 import type { Opinions, PeerMessage } from '../../parts/peers';
 import type { SettingFault } from '../../parts/views';
 import type { NodeId } from '../../raft';
-import type { ClusterView } from '../../slots';
+import type { ClusterView, CommonEntry } from '../../slots';
 import type { GroupProblem } from './api/reply-types';
 import type { ModeDriver } from './databases/driver';
 import type { DualWriteDriver } from './dual-write/driver';
@@ -170,6 +170,7 @@ export interface ControlParts {
   readonly common?: {
     awaitSupply(memberId: string | null, done: () => void): void;
     /** @internal */ faultOf?(memberId: string): SettingFault | null;
+    /** @internal */ lackOf?(memberId: string, entry: CommonEntry): string | null;
   };
   /** All parts, in the order in which they are started and notified. */
   readonly all: readonly ControlPart[];

@@ -407,6 +407,7 @@ export class ControlPlane implements ControlHost {
       reports: this.reports,
       observation: (memberId) => parts.monitor.observation?.(memberId),
       settingFault: (memberId) => parts.common?.faultOf?.(memberId) ?? null,
+      settingLack: (memberId, entry) => parts.common?.lackOf?.(memberId, entry) ?? null,
       levelObstacles: () => this.levelKeeper.obstacles,
       proxyProblem: (runId) =>
         this.state.view.databases.needsHomes && parts.modes?.oldFollowers.has(runId)

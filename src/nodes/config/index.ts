@@ -53,3 +53,4 @@ export type {
   UserListReply,
 } from './api/reply-types';
 export { RESTORE_REMEDY } from './state/restores';
+export type { DaemonRow } from './common/daemons';

@@ -252,9 +252,14 @@ export class ControlPlaneClient implements ViewFollower {
 
   /** @internal `answered` is not called while no config server is connected. */
   sendReport(report: SelfReport, answered: ReplyHandler): void {
-    const { firstRefusal } = this.kept;
-    const settingFault = firstRefusal && { ...firstRefusal, kind: 'proxy-setting' };
-    const whole: SelfReport = { ...report, overridden: this.kept.overridden(), ...(settingFault && { settingFault }) };
+    const { lastRefusal, version: settingsVersion } = this.kept;
+    const settingFault = lastRefusal && { ...lastRefusal, kind: 'proxy-setting' };
+    const whole: SelfReport = {
+      ...report,
+      settingsVersion,
+      overridden: this.kept.overridden(),
+      ...(settingFault && { settingFault }),
+    };
     this.link.ask(['NODE', 'REPORT', 'PROXY', this.runId, JSON.stringify(whole)], answered);
   }
 

@@ -12,6 +12,7 @@ export interface Reads {
   SETTINGS(): Readonly<Record<string, number>>;
   EVENTS(count: number): config.EventRow[];
   'COMMON AWAIT'(): number;
+  'COMMON DAEMONS'(): config.DaemonRow[];
   'COMMON LIST'(): Record<'kind' | 'name' | 'value', string>[];
   'CONFIG LIST'(): config.ConfigListRow[];
   'DATABASES LIST'(): config.DatabaseListRow[];
@@ -38,7 +39,7 @@ export interface Changes {
   SET: [name: string, value: number];
   'CLUSTER RECOVER': [...words: string[]];
   'COMMON SET': [kind: 'setting' | 'proxy-setting', name: string, value: string];
-  'COMMON UNSET': [kind: 'setting', name: string];
+  'COMMON UNSET': [kind: 'setting' | 'proxy-setting', name: string];
   'CONFIG ADD': [id: number, peerAddress: string, address: string, ...options: Word[]];
   'CONFIG LEADER': [id: number];
   'CONFIG REMOVE': [id: number];

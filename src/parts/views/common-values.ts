@@ -45,6 +45,11 @@ export function commandToGive({ content, kind, name }: CommonValue): string[] {
   return content === '' ? ['FUNCTION', 'DELETE', name] : ['FUNCTION', 'LOAD', 'REPLACE', content];
 }
 
+/** Whether a daemon has refused a setting only because it runs. */
+export function needsRestart(reason: string): boolean {
+  return /can't set immutable config$|needs a restart$/.test(reason);
+}
+
 /** What one process has: some of its settings, and all its libraries. */
 export class Inventory {
   /** It is '' if the server has not said it. */
@@ -55,6 +60,8 @@ export class Inventory {
   readonly overwritten: readonly number[];
   /** Those among them whose new value it takes only when it becomes a master. */
   readonly deferred: readonly number[];
+  /** Why it could not store its settings for its next start; else ''. */
+  readonly unstored: string;
   private readonly settings: ReadonlyMap<string, string>;
 
   static questions(names: readonly CommonName[]): string[][] {
@@ -68,6 +75,7 @@ export class Inventory {
     const versionsIn = (field: string): number[] => infoField(textOf(info), field)?.split(' ').map(Number) ?? [];
     this.overwritten = versionsIn('slotcache_overwritten');
     this.deferred = versionsIn('slotcache_deferred');
+    this.unstored = infoField(textOf(info), 'slotcache_settings_error') ?? '';
     this.libraries = Array.isArray(list) ? new Map(list.map(nameAndCodeOf)) : null;
     this.settings = new Map(settings.flatMap(pairsOf));
   }

@@ -10,6 +10,7 @@ export {
   entryValueOf,
   Inventory,
   mayBeCommon,
+  needsRestart,
   pairsOf,
   type CommonName,
   type CommonValue,
@@ -52,6 +53,8 @@ export {
   serverAccessSettings,
   type ServerCredentials,
 } from './settings';
+export { riskOf } from './risky-settings';
+export { bytesOf, fittingBytesOf, processBytesOf, readRoom, ROOM_SETTINGS, roomText, type RoomValues } from './room';
 export { StoredView } from './stored-view';
 export { ViewLink, type ViewFollower } from './view-link';
 export { CrossSlotUses, EXAMPLE_CHARS_MAX } from './cross-slot-uses';

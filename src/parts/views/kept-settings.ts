@@ -14,9 +14,15 @@ export class KeptSettings<Table extends SettingsTable> {
     this.own = new Map(given.map((name) => [name, settings.getText(name)]));
   }
 
-  get firstRefusal(): { name: string; reason: string } | null {
-    for (const [name, { refusal }] of this.applied) if (refusal !== null) return { name, reason: refusal };
+  /** The refusal of the newest entry that has one, which is the one that an operator may be waiting for. */
+  get lastRefusal(): { name: string; reason: string } | null {
+    for (const [name, { refusal }] of [...this.applied].reverse())
+      if (refusal !== null) return { name, reason: refusal };
     return null;
+  }
+
+  get version(): number {
+    return Math.max(0, ...Array.from(this.applied.values(), ({ version }) => version));
   }
 
   /** Applies each version of an entry once, so a later CONFIG SET at this daemon stays until its restart. */

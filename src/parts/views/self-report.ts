@@ -25,6 +25,8 @@ export interface SelfReport {
   /** A proxy lists these only while the leader asks for them. The text of a key has one character for each byte. */
   readonly hotKeys: readonly { readonly key: string; readonly group: number; readonly requests: number }[];
   readonly settingFault?: SettingFault;
+  /** The version of the newest setting of the cluster that a proxy has applied or refused. */
+  readonly settingsVersion?: number;
   /** The settings of the cluster for which its flags or its file have other values. */
   readonly overridden?: readonly string[];
   readonly machine?: MachineReport;
@@ -77,6 +79,7 @@ export function readSelfReport(text: string): SelfReport | null {
       ...(report.has('settingFault') && {
         settingFault: textsOf(report.fields('settingFault'), 'kind', 'name', 'reason'),
       }),
+      ...(report.has('settingsVersion') && { settingsVersion: report.number('settingsVersion') }),
       ...(report.has('overridden') && { overridden: report.texts('overridden').slice(0, ITEMS_MAX) }),
       ...(report.has('machine') && { machine: readMachineReport(report.fields('machine')) }),
     };

@@ -22,12 +22,18 @@ export function joinAddresses(command: Command): string[] {
 }
 
 /** Joins `--to host port` to `--to host:port`. */
-export function joinOptionAddresses(words: readonly string[]): string[] {
-  const at = words.findIndex((word) => OPTIONS.includes(word)) + 1;
+export function joinOptionAddresses(words: readonly string[], options = optionsIn(words)): string[] {
+  const at = words.findIndex((word) => options.includes(word)) + 1;
   if (at === 0) return [...words];
   const after = words.slice(at);
   joinFirst(after);
-  return [...words.slice(0, at), ...after.splice(0, 1), ...joinOptionAddresses(after)];
+  return [...words.slice(0, at), ...after.splice(0, 1), ...joinOptionAddresses(after, options)];
+}
+
+/** In the verbs of settings, `--proxy` has no value, and a name and a number may follow it. */
+function optionsIn(words: readonly string[]): readonly string[] {
+  const isOfSettings = words.some((word, i) => /^settings [gs]et$/.test(`${word} ${words[i + 1]}`));
+  return OPTIONS.filter((option) => !isOfSettings || option !== '--proxy');
 }
 
 /** Joins the first two words if they are a host without a port, and a port. */

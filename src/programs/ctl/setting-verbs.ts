@@ -5,10 +5,11 @@
  * and after each start. The platform has such values in the spec of a cluster, so there this verb changes the spec.
  */
 import { decodeUtf8, encodeUtf8, realTimers, sleep } from '../../base';
-import type { ConfigClient } from '../../operations';
-import { bytesText } from '../../parts/documents';
-import { cutsData, REPORT_EVERY_MS } from '../../parts/views';
+import type { DaemonRow } from '../../nodes/config';
+import { awaitDaemons, whyNoRoom, type ConfigClient, type SettingChanges } from '../../operations';
+import { needsRestart, REPORT_EVERY_MS, riskOf } from '../../parts/views';
 import { api } from '../../platform/api';
+import type { ClusterView } from '../../slots';
 import { isKeepable, TABLES } from './daemon-settings';
 import { EXIT, Failure } from './failure';
 import { problemText } from './health-verbs';
@@ -18,6 +19,7 @@ import { change, read, type Verb, type VerbContext, type VerbOptions } from './v
 
 const KINDS = { server: 'setting', proxy: 'proxy-setting' } as const;
 type Daemon = keyof typeof KINDS;
+const SYNC_DELAY_SECONDS_MAX = 3600;
 
 export interface DaemonSetting {
   readonly daemon: Daemon;
@@ -68,6 +70,7 @@ export const unsetCommon: NonNullable<Verb['steps']> = async (context, words) =>
   const [kind, name] = args;
   const daemon = chosen({}).find((each) => KINDS[each] === kind.toLowerCase());
   const kept = (await control.read('COMMON LIST')).find((row) => row.kind === kind.toLowerCase() && row.name === name);
+  if (daemon === 'server' && kept !== undefined) await requireRoom(context, { [name]: null });
   const version = await control.send(words, 'with-id');
   if (daemon !== undefined && kept !== undefined)
     context.say(
@@ -107,13 +110,10 @@ export async function daemonSettingOf(
 
 /** Returns the version of the view that has the setting. */
 export async function keepSetting(control: ConfigClient, { daemon, name, value }: DaemonSetting): Promise<number> {
+  if (daemon === 'server') await requireRoom({ control }, { [name]: value });
   const view = await control.view();
-  const small = view.groups.find(({ members }) => members.length > 0 && members.length <= Number(value));
-  if (/^(write-quorum|min-replicas-to-write)$/.test(name) && small !== undefined)
-    throw new Failure(
-      EXIT.refused,
-      `group ${small.id} has ${small.members.length - 1} replicas, and would take no writes`,
-    );
+  const harm = daemon === 'server' ? await harmOf(control, view, name, Number(value)) : null;
+  if (harm !== null) throw new Failure(EXIT.refused, harm);
   const content = encodeUtf8(value);
   // A repetition changes nothing, but it must reach a member at which the setting was changed directly.
   if (daemon === 'server' && view.common.some((entry) => entry.name === name && entry.value === content))
@@ -122,31 +122,97 @@ export async function keepSetting(control: ConfigClient, { daemon, name, value }
   return control.read('COMMON AWAIT');
 }
 
-async function refuseLimitBelowData({ control, managed }: VerbContext, limitBytes: number): Promise<void> {
-  if ((await control.read('SETTINGS'))['move-may-evict'] === 1) return;
-  for (const { id, 'max-bytes': maxBytes, 'used-bytes': usedBytes } of await control.read('NODE LIST'))
-    if (cutsData(limitBytes, usedBytes ?? 0, maxBytes ?? 0))
-      throw new Failure(
-        EXIT.refused,
-        `${id} has ${bytesText(usedBytes!)} of data, which would not fit. To accept that, run 'cachectl settings set move-may-evict 1${managed ? ` --cluster ${managed.name}` : ''}' first`,
-      );
+/** Returns why the groups could not work with a value that a data node accepts, or null. */
+async function harmOf(
+  control: ConfigClient,
+  { groups }: ClusterView,
+  name: string,
+  value: number,
+): Promise<string | null> {
+  const small = groups.find(({ members }) => members.length > 0 && members.length <= value);
+  if (/^(write-quorum|min-replicas-to-write)$/.test(name) && small !== undefined)
+    return `group ${small.id} has ${small.members.length - 1} replicas, and would take no writes`;
+  if (name === 'repl-diskless-sync-delay' && value > SYNC_DELAY_SECONDS_MAX)
+    return `a group would stay without its replica for so long; give at most ${SYNC_DELAY_SECONDS_MAX}`;
+  if (name !== 'maxclients') return null;
+  // Each config server watches a node, and its replicas follow it. The leader and a proxy must be able to connect too.
+  const least =
+    (await control.read('CONFIG LIST')).length + Math.max(1, ...groups.map(({ members }) => members.length)) + 1;
+  return value < least
+    ? `the daemons of the cluster need ${least} connections to a data node, also to undo this`
+    : null;
+}
+
+/** @throws Failure (rejects) if a node lacks the memory for these values, or for its data with them */
+export async function requireRoom(
+  { control, managed }: Pick<VerbContext, 'control' | 'managed'>,
+  changes: SettingChanges,
+): Promise<void> {
+  const reason = await whyNoRoom(control, realTimers, changes);
+  if (reason === null) return;
+  const consent = `. To accept that, run 'cachectl settings set move-may-evict 1${managed ? ` --cluster ${managed.name}` : ''}' first`;
+  throw new Failure(EXIT.refused, reason.text + (reason.isLoss ? consent : ''));
 }
 
 async function setForDaemons(context: VerbContext, setting: DaemonSetting): Promise<void> {
-  const { control, managed, show } = context;
+  const { managed, say } = context;
   const { daemon, name, value } = setting;
-  if (daemon === 'server' && name === 'maxmemory') await refuseLimitBelowData(context, Number(value));
-  if (managed !== undefined) {
-    const field =
-      name === 'maxmemory' || name === 'workers' ? { [name]: value } : { [`${KINDS[daemon]}s`]: { [name]: value } };
-    return planAndRun(managed.admin, api('POST /plans/set', { name: managed.name, ...field }), { yes: true });
-  }
+  const risk = daemon === 'server' ? riskOf(name, value) : null;
+  if (risk !== null) say(risk);
+  if (managed === undefined) return keepAndConfirm(context, setting);
+  if (daemon === 'server') await requireRoom(context, { [name]: value });
+  const field =
+    name === 'maxmemory' || name === 'workers' ? { [name]: value } : { [`${KINDS[daemon]}s`]: { [name]: value } };
+  return planAndRun(managed.admin, api('POST /plans/set', { name: managed.name, ...field }), { yes: true });
+}
+
+/** Prints `done` only when each daemon that runs has the value. */
+async function keepAndConfirm(context: VerbContext, setting: DaemonSetting): Promise<void> {
+  const { control, say, show } = context;
+  const { daemon, name } = setting;
+  const former = (await control.read('COMMON LIST')).find((row) => row.kind === KINDS[daemon] && row.name === name);
   const version = await keepSetting(control, setting);
-  if (daemon === 'proxy') await sleep(realTimers, 1.5 * REPORT_EVERY_MS);
+  const outcomes = await outcomesOf(context, setting);
+  const running = outcomes.filter(({ isRunning }) => isRunning);
+  const failed = running.filter(({ lack }) => lack !== null && !needsRestart(lack));
+  const lines = failed.map(({ id, lack }) => `\n  ${id}: ${lack}`).join('');
+  if (failed.length > 0 && running.every((each) => failed.includes(each) && isRefusal(each.lack))) {
+    if (former === undefined) await control.change('COMMON UNSET', KINDS[daemon], name);
+    else await control.change('COMMON SET', KINDS[daemon], name, former.value);
+    throw new Failure(EXIT.refused, `no daemon takes this ${name}, so it stays as it was:${lines}`);
+  }
   const { problems = [] } = await control.read('STATUS');
-  const unmet = problems.filter(({ health }) => health === 'setting-refused' || health === 'restart-pending');
-  for (const problem of unmet) context.say(problemText(problem));
+  const unmet = problems.filter(
+    ({ health, problem }) => /^(setting-refused|restart-pending)$/.test(health) && problem.split(/[ :]/).includes(name),
+  );
+  for (const problem of unmet) say(problemText(problem));
+  for (const { id, isRunning } of outcomes) if (!isRunning) say(`${id} is down, and gets the value when it is back.`);
+  if (failed.length > 0)
+    throw new Failure(EXIT.refused, `the cluster keeps ${name} and goes on trying, but these daemons lack it:${lines}`);
+  // Older config servers tell of a refusal only here.
   if (unmet.some(({ health }) => health === 'setting-refused'))
     throw new Failure(EXIT.refused, 'the setting is kept, but not all daemons have all settings');
-  show(version, `done: version ${version}`);
+  const isPending = running.some(({ lack }) => lack !== null);
+  show(version, `${isPending ? 'kept for the next start' : 'done'}: version ${version}`);
+}
+
+/** Waits until each daemon that runs has taken or refused the value. `lack` is the reason why it does not have it. */
+async function outcomesOf({ control, timeoutMs }: VerbContext, { daemon, name }: DaemonSetting) {
+  const outcomesIn = (rows: readonly DaemonRow[]) =>
+    rows
+      .filter(({ group }) => (group === null) === (daemon === 'proxy'))
+      .map(({ id, lacks, running }) => ({
+        id,
+        isRunning: running === 'yes',
+        lack: lacks.find((each) => each.name === name)?.reason ?? null,
+      }));
+  const areSettled = (rows: readonly DaemonRow[]): boolean =>
+    outcomesIn(rows).every(({ isRunning, lack }) => !isRunning || lack === null || isRefusal(lack));
+  // An older proxy does not say which version its report is about.
+  if (daemon === 'proxy') await sleep(realTimers, 1.5 * REPORT_EVERY_MS);
+  return outcomesIn(await awaitDaemons(control, realTimers, areSettled, timeoutMs));
+}
+
+function isRefusal(lack: string | null): boolean {
+  return lack?.startsWith('ERR ') === true;
 }

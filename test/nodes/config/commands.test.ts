@@ -302,6 +302,7 @@ describe('the commands', () => {
         "USER SET name [rule ...]",
         "USER DELETE name",
         "COMMON LIST",
+        "COMMON DAEMONS",
         "COMMON SET setting|library|proxy-setting name content [NEW] [CLUSTER id]",
         "COMMON UNSET setting|library|proxy-setting name",
         "COMMON AWAIT [host:port]",

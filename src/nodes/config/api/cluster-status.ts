@@ -6,6 +6,7 @@
  */
 import type { NodeId } from '../../../raft';
 import type { MirrorReport, SettingFault } from '../../../parts/views';
+import type { CommonEntry } from '../../../slots';
 import type { Figures, Observation } from '../control-host';
 import type { FormingDriver } from '../forming/driver';
 import type { Reports } from '../health/reports';
@@ -34,6 +35,8 @@ export interface ClusterStatus {
   readonly health: (memberId: string) => Figures;
   /** @internal */ readonly observation?: (memberId: string) => Observation | undefined;
   /** @internal */ readonly settingFault?: (memberId: string) => SettingFault | null;
+  /** @internal See `Supplier.lackOf`. */
+  readonly settingLack?: (memberId: string, entry: CommonEntry) => string | null;
   /** @internal */ readonly reports?: Reports;
   /** The lease of a proxy or data node, by its run id. */
   readonly lease: (runId: string) => Figures;

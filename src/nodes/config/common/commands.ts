@@ -6,6 +6,7 @@ import type { Declaration } from '../api/commands';
 import { error, operate, propose, refusalText, value, type ConfigReply } from '../api/config-reply';
 import type { ConfigState } from '../state/state';
 import { changesNothing, PROXY_SETTING, type SetCommon } from './changes';
+import { describeDaemons } from './daemons';
 
 export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
   'COMMON LIST': {
@@ -14,6 +15,12 @@ export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
     isRead: true,
     run: ({ state: { view } }) =>
       value([...view.common, ...view.proxySettings].map((entry) => ({ kind: PROXY_SETTING, ...entry }))),
+  },
+  'COMMON DAEMONS': {
+    usage: '',
+    does: 'For each server and proxy, the settings that it has not confirmed, and for a server the size of its data.',
+    isRead: true,
+    run: ({ state, status }) => value(describeDaemons(state, status)),
   },
   'COMMON SET': {
     usage: 'setting|library|proxy-setting name content [NEW] [CLUSTER id]',

@@ -14,7 +14,7 @@
  *
  * A cluster without entries and libraries has no rounds.
  */
-import { clusterCan, routesOutside } from '../../../slots';
+import { clusterCan, routesOutside, type CommonEntry } from '../../../slots';
 import {
   commonEntryOf,
   commonKeyOf,
@@ -89,6 +89,11 @@ export class CommonKeeper implements ControlPart {
 
   faultOf(memberId: string): SettingFault | null {
     return this.suppliers.get(memberId)?.fault ?? null;
+  }
+
+  lackOf(memberId: string, entry: CommonEntry): string | null {
+    const supplier = this.suppliers.get(memberId);
+    return supplier === undefined ? '' : supplier.lackOf(entry);
   }
 
   private visit(suppliers: readonly Supplier[], done: () => void): void {

@@ -45,6 +45,12 @@ export class Supplier {
   private isStopped = false;
   private failures = 0;
   private refusal: (CommonEntry & SettingFault) | null = null;
+  /** Why the last attempt to give each version of an entry has failed. */
+  private errors = new Map<number, string>();
+  /** Why the last visit has got no replies; else ''. */
+  private silence = '';
+  /** Why the server has not stored its settings for its next start; else ''. */
+  private unstored = '';
   private cancelRetry: (() => void) | null = null;
 
   constructor(
@@ -66,6 +72,14 @@ export class Supplier {
   get fault(): SettingFault | null {
     const { host, refusal } = this;
     return host.state.view.common.some(({ version }) => version === refusal?.version) ? refusal : null;
+  }
+
+  /** Returns null if the server has this entry, and else the reason, which is '' if it is not known yet. */
+  lackOf(entry: CommonEntry): string | null {
+    const isSameRun = this.tenure.startsWith(`${this.monitor.status(this.member.id).report?.runId} `);
+    if (!isSameRun || this.given.get(commonKeyOf(entry))?.version !== entry.version)
+      return this.silence || (this.errors.get(entry.version) ?? '');
+    return this.unstored === '' ? null : `it uses the value, but cannot store it for its next start: ${this.unstored}`;
   }
 
   stop(): void {
@@ -155,6 +169,7 @@ export class Supplier {
     const due = this.dueEntries(inventory, takesLibraries);
     if (due.length === 0) {
       this.inventory = inventory;
+      this.unstored = printable(inventory.unstored);
       this.refusal = null;
       return done(isComplete);
     }
@@ -167,10 +182,14 @@ export class Supplier {
       const after = new Inventory(replies.slice(changes.length));
       if (after.runId !== inventory.runId) return done(false);
       this.inventory = after;
+      this.unstored = printable(after.unstored);
+      this.errors = new Map();
       for (const [i, entry] of due.entries()) {
         const shown = entry.kind === 'setting' ? after.contentOf(entry) : entry.content;
         this.reset.delete(entry.version);
-        if (!(outcomes[i] instanceof Error)) this.given.set(commonKeyOf(entry), { version: entry.version, shown });
+        const outcome = outcomes[i];
+        if (outcome instanceof Error) this.errors.set(entry.version, printable(outcome.message));
+        else this.given.set(commonKeyOf(entry), { version: entry.version, shown });
       }
       this.noteRefusal(due, outcomes);
       done(isComplete && !outcomes.some(isPassingError) && !(this.isConflict && obstacles.length === 0));
@@ -217,9 +236,10 @@ export class Supplier {
     const { host, member } = this;
     const dial: ServerDialer = (address, events) => host.dial(address, events, 'latin1');
     const [first = ['INFO', 'server']] = expectationOf(host.state.view, member.id);
-    askServer({ dial, world: host.world }, member, [first, ...commands], (replies) =>
-      done(typeof replies === 'string' ? null : replies.slice(1)),
-    );
+    askServer({ dial, world: host.world }, member, [first, ...commands], (replies) => {
+      this.silence = typeof replies === 'string' ? printable(`it ${replies}`) : '';
+      done(typeof replies === 'string' ? null : replies.slice(1));
+    });
   }
 }
 

@@ -65,6 +65,8 @@ export interface NodeInfo {
   readonly compression?: { readonly setting: string; readonly savedBytes: number };
   /** The settings of the cluster for which its flags or its file have other values. @internal */
   readonly overridden?: readonly string[];
+  /** See views/room.ts. @internal */
+  readonly room?: string;
   /** The free bytes of its disk, if they are few. @internal */
   readonly lowDiskBytes?: number;
   /** Whether it has been at its `memory-limit` for seconds. @internal */
@@ -213,6 +215,7 @@ function settingsOf(word: (name: string) => string, announcement = ''): Partial<
   return {
     ...(ANNOUNCEMENT.test(announcement) && { announcement }),
     policy: word('maxmemory_policy'),
+    ...(word('slotcache_room') !== '' && { room: word('slotcache_room') }),
     ...(setting !== '' && {
       compression: { setting, savedBytes },
       overridden: word('slotcache_overridden').split(' '),

@@ -3,7 +3,7 @@
  */
 import { decodeUtf8, groupBy } from '../../../base';
 import { User } from '../../../parts/acl';
-import type { SettingFault } from '../../../parts/views';
+import { needsRestart, riskOf, type SettingFault } from '../../../parts/views';
 import type { Member } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding } from '../api/reply-types';
@@ -120,7 +120,7 @@ function* unmet({ machines }: ConfigState, subject: Subject, fault?: SettingFaul
   const { kind, name, reason } = fault;
   const { warning } = about(subject);
   const forget = `run 'cachectl common unset ${kind} ${name}'`;
-  if (!/can't set immutable config$|needs a restart$/.test(reason))
+  if (!needsRestart(reason))
     return yield warning('setting-refused', `It refuses ${name}: ${reason}.`, `Give another value, or ${forget}.`);
   const host = hostOf(subject.id);
   const restart = machines?.some((each) => each.host === host)
@@ -129,7 +129,7 @@ function* unmet({ machines }: ConfigState, subject: Subject, fault?: SettingFaul
   yield warning('restart-pending', `It takes the new ${name} only at a start.`, `${restart}. Or ${forget}.`);
 }
 
-/** Names the daemons whose own flags or files have lost against a setting of the cluster. */
+/** Names the daemons whose own flags or files have lost against a setting of the cluster, and the settings that risk data. */
 export function overrideNotes(
   { members, proxies, view }: ConfigState,
   { observation, reports }: ClusterStatus,
@@ -150,7 +150,8 @@ export function overrideNotes(
       overridden.map(({ address }) => address),
     );
   });
-  return [...ofServers, ...ofProxies];
+  const risks = view.common.flatMap(({ kind, name, value }) => (kind === 'setting' && riskOf(name, value)) || []);
+  return [...risks, ...ofServers, ...ofProxies];
 }
 
 function someOf(ids: readonly string[]): string {

@@ -8,22 +8,26 @@
  * What the cluster has changed meanwhile comes with the first view, as an ordinary change of a node that has its data. Only
  * then does a setting that the cluster has forgotten return to the value of the flags.
  */
+import { totalmem } from 'node:os';
 import { CacheError, decodeUtf8, JsonFields, readWhole, replaceFile, Settings } from '../../../base';
-import { mayBeCommon, StoredView } from '../../../parts/views';
+import type { Fields } from '../../../parts/metrics';
+import { mayBeCommon, roomText, StoredView } from '../../../parts/views';
 import type { ClusterView, CommonEntry } from '../../../slots';
 import { VIEW_FILE } from '../control/identity';
 import type { DataNode } from '../data-node';
 import { pathIn } from '../persistence/paths';
+import { oneLine } from '../replication/info';
 
 const FILE = 'slotcache-settings.json';
 const FORMAT = 1;
 const RETRY_MS = 5000;
+const MACHINE_BYTES = totalmem();
 /** The commands have their names before the node starts. */
 const TOO_LATE = ['rename-command'];
 
 export class StoredSettings {
   /** Why the file lacks the present values; else ''. */
-  failure = '';
+  private failure = '';
   /** The values of flags, file and defaults. */
   private readonly own = new Map<string, string>();
   /** The settings that the cluster has or had. One that cannot change while the node runs has its value for the next start. */
@@ -38,8 +42,19 @@ export class StoredSettings {
     for (const name of Object.keys(node.settings.table)) if (isStorable(name)) this.own.set(name, this.textOf(name));
   }
 
-  ownText(name: string): string {
-    return this.own.get(name) ?? this.textOf(name);
+  get infoFields(): Fields {
+    return this.failure === '' ? {} : { slotcache_settings_error: oneLine(this.failure) };
+  }
+
+  /** See views/room.ts. */
+  get roomText(): string {
+    const { memory } = this.node.world;
+    const sizes = [memory === undefined ? 0 : MACHINE_BYTES, memory?.limitBytes ?? 0] as const;
+    return roomText(
+      ...sizes,
+      (name) => this.textOf(name),
+      (name) => this.own.get(name)!,
+    );
   }
 
   /** Applies the stored values. The node must count as loading, so that no change begins to write a file. */
@@ -68,7 +83,7 @@ export class StoredSettings {
     for (const [name, startText] of before) {
       if (this.kept.has(name) || startText !== null) continue;
       if (this.hasView) this.kept.set(name, null);
-      else this.give(name, this.ownText(name), false);
+      else this.give(name, this.own.get(name)!, false);
     }
     this.hasView = true;
     this.store();

@@ -60,6 +60,7 @@ import {
 import { shapeWithRoom } from './making-room';
 import type { Plan, SlotTransfer, Step } from './plan';
 import { BACK_UP, stepsOfChange, stepsOfCreation, stepsOfDeletion, stepsOfRestart } from './sequence';
+import { requireRoomForSettings } from './settings-room';
 import { shapeOf, type Shape } from './shape';
 import {
   auditPlacement,
@@ -158,6 +159,7 @@ export class Planner {
       const share = measures === null ? 1 / spec.groups : fullestShare(view, measures, transfers);
       warnings.push(...checkRoom(spec, isMoving ? share * sum(used) : Math.max(...used), mayEvict));
     }
+    await requireRoomForSettings(control, before, spec, isForced);
     const allowsEviction = isMoving && warnings.length > 0 && (await control.read('SETTINGS'))['move-may-evict'] === 0;
     const steps = stepsOfChange({ before, spec, nodes, masters, shape, transfers, modes, allowsEviction });
     if (steps.some(({ does }) => does === 'restart')) this.requireRestartable(cluster, spec, shape.leaving);

@@ -7,12 +7,12 @@
 import { decodeUtf8, realTimers, sleep } from '../../../base';
 import { CLUSTER_SETTINGS } from '../../../nodes/config';
 import { Problem } from '../../../operations';
-import { memberProblem } from '../../../parts/views';
+import { memberProblem, riskOf } from '../../../parts/views';
 import type { RunningChange, WantedChange } from '../../../platform/admin';
 import { CONTROL_WORDS } from '../../../platform/api';
 import { TABLES } from '../daemon-settings';
 import { failureOf } from '../failure';
-import { chosen, daemonSettingOf, SETTING_VERBS } from '../setting-verbs';
+import { chosen, daemonSettingOf, requireRoom, SETTING_VERBS } from '../setting-verbs';
 import { SHAPE_VERB } from '../shape/verb';
 import type { VerbContext, VerbOptions } from '../verb';
 
@@ -44,6 +44,7 @@ const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
     const setting = await daemonSettingOf(given, text, chosen(options));
     if (setting === null) throw new Problem('refused', `there is no setting '${given}'`);
     const { daemon, name, value } = setting;
+    if (daemon === 'server') await requireRoom({ control }, { [name]: value });
     const { common, proxySettings } = await control.view();
     const kept = (daemon === 'server' ? common : proxySettings).find((entry) => entry.name === name);
     const { does, immutable } = (await TABLES[daemon]()).settings.table[name].traits;
@@ -52,6 +53,8 @@ const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
       `All ${daemon === 'server' ? 'data nodes' : 'proxies'} get ${name} '${value}' ${immutable ? 'at their next start' : 'at once'}, in place of ${before}`,
     );
     if (does) say(does);
+    const risk = daemon === 'server' ? riskOf(name, value) : null;
+    if (risk !== null) say(risk);
   },
 };
 
