@@ -154,6 +154,7 @@ test('the nodes of a lost host are replaced if the cluster allows it, and remove
   );
   testbed.launch(host);
   await until('its nodes are removed', () => readdirSync(join(testbed.directory, host, 'nodes')).length === 0);
+  await until('they are shown', async () => (await testbed.cachectl('clusters show shop')).includes(`former ${id} in`));
 });
 
 test('all config servers can be replaced without a restart of the other nodes', async () => {

@@ -76,9 +76,10 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
         ([key, value]) => [`proxy ${key}`, value] as const,
       );
       const warnings = [...cluster.problems, ...cluster.risks].map((each) => `\nWarning: ${each}`).join('');
+      const remarks = warnings + (cluster.notes ?? []).map((each) => `\nNote: ${each}`).join('');
       context.show(
         cluster,
-        `${textOf({ ...rowOf(cluster), ...cluster.spec.settings, ...Object.fromEntries(ofProxies), nodes })}${warnings && `\n${warnings}`}`,
+        `${textOf({ ...rowOf(cluster), ...cluster.spec.settings, ...Object.fromEntries(ofProxies), nodes })}${remarks && `\n${remarks}`}`,
       );
     },
   },

@@ -231,7 +231,7 @@ class Years extends Cluster {
     await operator.recover(lone);
     const sides = [others, [lone]].map((computers, side) => ({
       computers,
-      own: Array.from({ length: 20 }, (_, i) => `side:${side}:${keys.length}:${i}`),
+      own: Array.from({ length: 20 + 20 * side }, (_, i) => `side:${side}:${keys.length}:${i}`),
     }));
     for (const { computers, own } of sides)
       await this.send(
@@ -239,9 +239,17 @@ class Years extends Cluster {
         'survival',
         computers,
       );
+    // A power cut takes the last second of writes along.
+    await operator.sleep(NOTICE_MS);
     const restartsFirst = this.pick([true, false]);
     if (restartsFirst) for (const computer of others) computer.powerOff();
     network.healAll();
+    if (!restartsFirst) {
+      // A failover on one side must not choose a member that serves the other.
+      const first = this.pick(others);
+      for (const [id, { process }] of first.folders) if (id.startsWith('group')) process.kill();
+      await operator.sleep(30_000);
+    }
     for (const computer of others) {
       if (!restartsFirst) computer.powerOff();
       computer.start();
