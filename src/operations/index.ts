@@ -45,6 +45,7 @@ export { Caller, patientClient, type CallerOptions } from './control/caller';
 export { ConfigClient, plainOf, type Plain } from './control/client';
 export { isRefusal, Refusal, refusalOf, unlessUnknown } from './control/refusal';
 export type { ChangeRequest } from './control/requests';
+export { refuseStrays } from './control/strays';
 export { awaitDaemons, whyNoRoom, type SettingChanges } from './control/setting-checks';
 export { accessFinding, isObstacle, leftToMirror, LOGIN_REFUSED, survey, tryAccess } from './import/check';
 export {

@@ -70,7 +70,10 @@ describe.each([
     const { dumps, take } = dumpsOn(shelf);
     await take([1, 2]);
     expect(await take(from(3, 12), { keys })).toEqual([2, ...from(6, 12)]);
-    expect((await dumps.find('latest')).warnings).toEqual([expect.stringContaining('has 1000 keys')]);
+    expect(await dumps.find('latest')).toMatchObject({
+      warnings: [expect.stringContaining('has 1000 keys')],
+      doubt: 'is much smaller than an earlier one',
+    });
     await dumps.acceptDrops(CLUSTER);
     expect(lastDropOf(await dumps.history(CLUSTER))).toBeNull();
     expect(await take([13], { keys })).toEqual(from(7, 13));

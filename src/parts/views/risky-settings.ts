@@ -8,9 +8,9 @@ const NO_SAVE_AT_STOP =
 const RISKS: Readonly<Record<string, readonly [value: RegExp, cost: string]>> = {
   appendonly: [
     /^no$/,
-    'a group whose members all end loses its writes since the last save, or all keys if it never saves',
+    'a group whose members all crash loses its writes since the last save, or all keys if it never saves',
   ],
-  save: [/^$/, 'without appendonly, a group whose members all stop loses all keys'],
+  save: [/^$/, 'a group without appendonly can lose all keys if all its members crash'],
   appendfsync: [/^no$/, 'a loss of power can cost the writes of half a minute'],
   'shutdown-on-sigterm': [/nosave/, NO_SAVE_AT_STOP],
   'shutdown-on-sigint': [/nosave/, NO_SAVE_AT_STOP],

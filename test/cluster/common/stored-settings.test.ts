@@ -66,6 +66,28 @@ slowTest('an append-only file that the cluster has switched off is not loaded in
   }),
 );
 
+test.each([
+  ['everysec', { appendonly: 'no', save: '' }],
+  ['rdb', { save: '' }],
+] as const)('orderly restarts keep all keys after the cluster has turned the files %s off', (files, settings) =>
+  play({ files, priorities: [100, 100] }, async (stage) => {
+    await stage.viaProxy('SET a old');
+    await keep(stage, settings);
+    for (const value of ['new', 'newer']) {
+      await stage.viaProxy(`SET a ${value}`);
+      await restartAlone(stage);
+      await stage.recover();
+      expect(await stage.viaProxy('GET a')).toEqual([value]);
+      expect(ownersOf(stage).map(({ node }) => node.statistics.fullSyncs)).toEqual([0, 0]);
+    }
+    await stage.viaProxy('DEL a');
+    await stage.runFor(1000);
+    for (const server of ownersOf(stage)) server.kill();
+    await stage.recover();
+    expect(await stage.viaProxy('GET a')).toEqual([null]);
+  }),
+);
+
 slowTest('a confirmed value outlasts a loss of power at that moment, and no secret is stored', () =>
   play({}, async (stage) => {
     const master = stage.masterOf(1);

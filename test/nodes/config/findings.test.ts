@@ -5,12 +5,14 @@ import { expect, test } from 'vitest';
 import type { ClusterStatus } from '../../../src/nodes/config/api/cluster-status';
 import { readInfo } from '../../../src/nodes/config/failover/info-reader';
 import { findingsOf } from '../../../src/nodes/config/health/findings';
+import { setAsideNotes } from '../../../src/nodes/config/health/member-findings';
 import { FakeHost } from './fake-host';
 
-/** The kinds of the findings of a master and a replica on one machine. */
-function kindsWith(replicaHealth: string, isFresh: boolean): string[] {
+/** A master and a replica on one machine. */
+function clusterWith(replicaHealth: string, isFresh: boolean, fields = {}): Parameters<typeof findingsOf> {
   const host = new FakeHost();
   const [master] = host.group(1, 'redis', 2);
+  master.fields = fields;
   host.decide({ does: 'spread-slots', groups: [1], force: false });
   const observation = (id: string) => ({
     health: id === master.id ? 'up' : replicaHealth,
@@ -19,8 +21,11 @@ function kindsWith(replicaHealth: string, isFresh: boolean): string[] {
     ageMs: 0,
     failure: 'no answer',
   });
-  return findingsOf(host.state, { observation } as unknown as ClusterStatus).map(({ health }) => health);
+  return [host.state, { observation } as unknown as ClusterStatus];
 }
+
+const kindsWith = (...args: Parameters<typeof clusterWith>): string[] =>
+  findingsOf(...clusterWith(...args)).map(({ health }) => health);
 
 test.each([
   ['up', true, ['one-machine']],
@@ -29,4 +34,12 @@ test.each([
   ['up', false, ['down', 'no-failover', 'one-machine']],
 ])('a replica that is %s (with a fresh INFO: %s) gives %j', (health, isFresh, kinds) => {
   expect(kindsWith(health, isFresh)).toEqual(kinds);
+});
+
+test('a node that waits for memory is a problem, and data that it has set aside are a note', () => {
+  expect(kindsWith('up', true, { memory_short: 1 })).toEqual(['memory-short', 'one-machine']);
+  const [state, status] = clusterWith('up', true, { set_aside: '2 4096 /my data/lost-1.rdb' });
+  expect(setAsideNotes(state, status)).toEqual([
+    expect.stringMatching(/2 files of 4 KiB.*restore --replace \/my data\/lost-1\.rdb' loads the newest/),
+  ]);
 });

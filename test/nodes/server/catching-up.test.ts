@@ -79,3 +79,19 @@ test.each(ORDERS.flatMap((order) => (['everysec', 'rdb'] as const).map((files) =
       expect(members.map(({ node }) => node.statistics.fullSyncs)).toEqual([0, 0, 0]);
     }),
 );
+
+test('members that need a copy at about the same time share one', () =>
+  play({ priorities: [100, 100, 100] }, async (stage) => {
+    const master = stage.masterOf(1);
+    const replicas = stage.servers.filter((each) => each.group === 1 && each !== master);
+    for (const replica of replicas) replica.kill('disk');
+    await stage.tell(master, 'CONFIG SET repl-diskless-sync-delay 0', 'SETRANGE k 60000000 v');
+    const before = master.node.persistence.snapshots;
+    for (const replica of replicas) {
+      replica.start();
+      await stage.runFor(400);
+    }
+    await stage.recover();
+    for (const replica of replicas) expect(await stage.tell(replica, 'STRLEN k')).toEqual([60_000_001]);
+    expect(master.node.persistence.snapshots - before).toBe(1);
+  }));

@@ -22,7 +22,7 @@ import { deleteBackup, REMOVALS, usersIn } from '../../../src/platform/admin/bac
 import { hashOf } from '../../../src/platform/admin/access/secrets';
 import { CLUSTERS, type ClusterRecord } from '../../../src/platform/admin/clusters/records';
 import { DEFAULT_SPEC, SPEC, specOf } from '../../../src/platform/admin/clusters/spec';
-import { checkRoom, mayEvictFor } from '../../../src/platform/admin/plans/checks';
+import { checkRoom, mayEvictFor, warningsOf } from '../../../src/platform/admin/plans/checks';
 import type { Platform } from '../../../src/platform/admin/platform';
 import { Store } from '../../../src/platform/admin/store';
 import { PLANS, TASKS } from '../../../src/platform/admin/tasks/engine';
@@ -310,4 +310,13 @@ test('data that hardly fit get a warning in a cache, and a refusal in a store', 
   expect(shrink('volatile-lru', true)).toContain('keys may be evicted');
   expect(() => shrink('volatile-lru', false)).toThrow('more than 85 %');
   expect(() => shrink('noeviction', true)).toThrow('more than 85 %');
+});
+
+test('a plan warns when the files end, and when it restarts the only copy', () => {
+  const spec = { ...SHOP, replicas: 0, settings: { appendonly: 'no' } };
+  const steps = [{ does: 'restart', node: 'shop-server-1', text: '' }] as const;
+  expect(warningsOf({ before: SHOP, spec, steps: [] }, []).join()).toContain('all stop loses all keys');
+  expect(warningsOf({ before: spec, spec, steps }, []).join()).toContain('has no files, so it loses all keys');
+  const saving = { ...spec, settings: { appendonly: 'no', save: '60 1' } };
+  expect(warningsOf({ before: SHOP, spec: saving, steps }, []).join()).not.toContain('loses');
 });

@@ -63,7 +63,11 @@ test.for(batchesOf(trials).map((batch) => ({ batch })))('batch %$', { timeout: 3
   expect(await failuresOf(batch)).toEqual([]);
 });
 
-test('appendonly holds at nodes whose flags keep no files', { timeout: 5 * MINUTE_MS }, async () => {
-  const { digests } = await play([{ owner: 'server', name: 'appendonly', value: 'yes' }], new Stage({ save: '' }));
-  expect(digests).toEqual([expected, expected]);
+test.for([
+  ['appendonly', 'yes', { save: '' }],
+  ['appendonly', 'no', { save: '', appendonly: 'yes' }],
+  ['save', '', {}],
+] as const)("%s '%s' holds with the flags %j", { timeout: 5 * MINUTE_MS }, async ([name, value, flags]) => {
+  const outcome = await play([{ owner: 'server', name, value }], new Stage(flags));
+  expect(outcome).toEqual({ digests: [expected, expected], lacking: [] });
 });

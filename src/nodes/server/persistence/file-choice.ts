@@ -4,7 +4,8 @@
  * A node whose `appendonly` has changed has both an RDB file and append-only files, the *log*. Their times may be wrong, so a save
  * says in a field what it knows: that the log was being written, or the *stamp* at which the log had ended. A log that has not
  * grown since then is older. Times decide only without such a proof, as for the files of Redis, or a backup that an operator has put there.
- * A node that saves nothing notes the stamp in a file of its own, so that its old data do not come back.
+ * A node that saves nothing notes the stamp in a file of its own, so that its old data do not come back. For the same reason
+ * it removes a *parting* save, which only carries its data over one restart, as soon as they have changed.
  *
  * What always holds: a log that is not known to be an earlier state of the present data is set aside before a rewrite replaces
  * it. So is an RDB file to which CONFIG SET has pointed the node.
@@ -16,11 +17,14 @@ import { fileNameOf, namesIn, pathIn } from './paths';
 
 const FIELD = 'slotcache:log';
 const LIVE = 'live';
+const PARTING_FIELD = 'slotcache:parting';
 const LEFT_FILE = 'slotcache-log-left';
 /** An RDB file has its time in whole seconds, and the clock of a file system may be coarse too. */
 const TIME_ERROR_MS = 2000;
 
 export class FileChoice {
+  /** Whether the next save is a parting one. */
+  isParting = false;
   private kind: 'log' | 'save' | null = null;
   /** Whether the present data are those of the log, or come from them. */
   private isLogKnown = false;
@@ -60,7 +64,8 @@ export class FileChoice {
     const { health, state } = this.node.persistence.appendOnly;
     if (state === 'on') return health.failure === null ? [[FIELD, LIVE]] : [];
     const word = this.isLogKnown ? this.stamp() : null;
-    return word === null ? [] : [[FIELD, word]];
+    const fields: [string, string][] = this.isParting ? [[PARTING_FIELD, '1']] : [];
+    return word === null ? fields : [...fields, [FIELD, word]];
   }
 
   /** Must be called before a rewrite. @throws CacheError FILE_FAILED */
@@ -86,10 +91,12 @@ export class FileChoice {
   tick(): void {
     const { changes, persistence, world } = this.node;
     if (persistence.keepsFiles || persistence.rewrites.isBusy || !persistence.hasStarted) this.loggedChanges = changes;
-    if (!this.isLogKnown || !(changes > this.loggedChanges)) return;
+    if (!(changes > this.loggedChanges)) return;
     this.loggedChanges = NaN;
-    const stamp = this.stamp();
+    const stamp = this.isLogKnown ? this.stamp() : null;
     if (stamp !== null) this.attempt(() => replaceFile(world.files, this.pathOf(LEFT_FILE), stamp));
+    if (this.isParting || !persistence.directoryLock.isHeld) return;
+    this.attempt(() => this.fieldsOfSave().has(PARTING_FIELD) && world.files.remove(persistence.savePath));
   }
 
   private choose(): 'log' | 'save' {

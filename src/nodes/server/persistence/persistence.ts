@@ -95,6 +95,11 @@ export class Persistence {
     return appendonly || save.length > 0;
   }
 
+  /** @internal Whether it stores its data by itself, if only when it stops. One setting must not cost all keys at the next restart. */
+  get usesDirectory(): boolean {
+    return this.keepsFiles || this.node.controlPlane?.storedSettings.hasEndedFiles === true;
+  }
+
   /** Whether a save or a rewrite is under way. */
   get isSnapshotRunning(): boolean {
     return this.saves.running !== null || this.rewrites.isBusy;
@@ -137,7 +142,7 @@ export class Persistence {
   lockDirectoryAtStart(): void {
     const { settings, world } = this.node;
     const { values } = settings;
-    if (!this.keepsFiles) {
+    if (!this.usesDirectory) {
       const mayLoadLog = this.choice.hasLog && this.lockFailure(values['dir']) === null;
       if (mayLoadLog && !this.choice.loadsLog) this.directoryLock.drop();
       return;

@@ -6,7 +6,7 @@
  *      grow, and the replicas are asked to acknowledge. If a member of its group has no link, a managed master stays a
  *      moment after its last write, so that the member or the config servers find out that it is behind.
  *   3. Abandons unfinished saves and rewrites, and writes and syncs the append-only file. If there are save points, or
- *      the caller asks for it, all data are saved while the event loop is blocked.
+ *      the caller asks for it, or the cluster has turned all files off, all data are saved while the event loop is blocked.
  *   4. Pauses writes for good, so that no client gets OK for a write that no file has, and emits `shutdown`.
  *
  * If step 3 fails, the node continues to run, unless the shutdown is forced: the operator should decide whether to
@@ -135,9 +135,9 @@ export class Shutdown {
 
   private hasToSave({ saves }: ShutdownOptions): boolean {
     const { persistence, settings } = this.node;
+    const isWanted = settings.values['save'].length > 0 || (persistence.usesDirectory && !persistence.keepsFiles);
     // If loading is not finished, a save would replace the data on disk by a part of them.
-    const hasPoints = persistence.hasStarted && !persistence.isSuspended && settings.values['save'].length > 0;
-    return !persistence.isLoading && (saves ?? hasPoints);
+    return !persistence.isLoading && (saves ?? (isWanted && persistence.hasStarted && !persistence.isSuspended));
   }
 
   /** Aborts a shutdown that waits for replicas. Returns whether there was one. */
@@ -229,8 +229,11 @@ export class Shutdown {
   /** Stores the data as step 3 says. Returns whether the process may end. The log has the reasons of failures. */
   private saveAll(options: ShutdownOptions): boolean {
     const { controlPlane, isReplica, persistence, replication, world } = this.node;
-    const isForced =
-      options.isForced === true || (controlPlane !== null && isReplica && replication.replicaRole.isConnected);
+    // The files may have been turned off because the disk is full.
+    const isUnasked = !persistence.keepsFiles && options.saves === undefined && persistence.usesDirectory;
+    persistence.choice.isParting = isUnasked;
+    const isCopy = controlPlane !== null && isReplica && replication.replicaRole.isConnected;
+    const isForced = options.isForced === true || isUnasked || isCopy;
     const { log } = world;
     const { appendonly } = this.node.settings.values;
     let isStored = appendonly ? persistence.appendOnly.state === 'on' : this.hasToSave(options);

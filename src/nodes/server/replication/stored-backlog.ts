@@ -39,7 +39,7 @@ export class StoredBacklog {
     const { persistence, replication, world } = this.node;
     const { diskBacklog, feeds, history, streamPosition } = replication;
     const { backlog } = feeds;
-    const hasFiles = persistence.hasStarted && persistence.keepsFiles && !persistence.isSuspended;
+    const hasFiles = persistence.hasStarted && persistence.usesDirectory && !persistence.isSuspended;
     if (!hasFiles || backlog === null || streamPosition === null) return false;
     const { start, end } = backlog;
     const { id, forks } = history;

@@ -46,6 +46,13 @@ export class StoredSettings {
     return this.failure === '' ? {} : { slotcache_settings_error: oneLine(this.failure) };
   }
 
+  /** Whether the flags keep files, and only settings of the cluster have turned them all off. */
+  get hasEndedFiles(): boolean {
+    const { kept, node, own } = this;
+    const isOwnWish = own.get('appendonly') === 'no' && own.get('save') === '';
+    return !node.persistence.keepsFiles && !isOwnWish && (kept.has('appendonly') || kept.has('save'));
+  }
+
   /** See views/room.ts. */
   get roomText(): string {
     const { memory } = this.node.world;
@@ -68,7 +75,7 @@ export class StoredSettings {
     if (values.length === 0 || !this.ownsDirectory()) return;
     this.version = stored?.version ?? 0;
     for (const [name, text] of values) if (this.keep(name, text)) this.give(name, text, true);
-    if (!persistence.keepsFiles) persistence.directoryLock.drop();
+    if (!persistence.usesDirectory) persistence.directoryLock.drop();
     world.log('notice', `These settings have the values of the cluster: ${[...this.kept.keys()].join(', ')}`);
   }
 

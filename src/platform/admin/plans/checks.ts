@@ -3,6 +3,7 @@
  */
 import { shortageOf } from '../../../nodes/config';
 import { Problem } from '../../../operations';
+import { SERVER_DEFAULTS } from '../../agent';
 import { chargeOf } from '../clusters/node-spec';
 import { databaseCountOf, evicts, type ClusterSpec, type NodeRecord } from '../clusters/records';
 import type { Host } from '../hosts/inventory';
@@ -92,9 +93,20 @@ export function warningsOf(
     ),
     ...leaving.filter(isEntrance).map(({ address, port }) => `clients must stop using ${address}:${port}`),
     ...(restarts && spec.replicas === 0 ? ['a group without a replica is unavailable while it restarts'] : []),
+    ...(restarts && spec.replicas === 0 && !keepsFiles(spec)
+      ? ['such a group has no files, so it loses all keys']
+      : []),
+    ...(before !== null && keepsFiles(before) && !keepsFiles(spec)
+      ? ['without appendonly and save, a group whose members all stop loses all keys']
+      : []),
     ...(restarts && spec.proxies === 1 ? ['the cluster is unavailable while its only proxy restarts'] : []),
     ...(restarts && spec.configs === 1 ? ['no group can fail over while the only config server restarts'] : []),
   ];
+}
+
+function keepsFiles({ settings }: ClusterSpec): boolean {
+  const { appendonly, save } = { ...SERVER_DEFAULTS, ...settings };
+  return /^yes$/i.test(appendonly) || save !== '';
 }
 
 /** A backup knows only the size that its data had in memory. */

@@ -8,7 +8,7 @@
  * nodes their hosts and ports, and sequence.ts orders the steps. The result is a value (plan.ts) that a task runs.
  */
 import { MINUTE_MS, sum } from '../../../base';
-import { Problem, refuseUnfinishedRestore, whyNotRestorable } from '../../../operations';
+import { Problem, refuseStrays, refuseUnfinishedRestore, whyNotRestorable } from '../../../operations';
 import {
   batchesOf,
   clusterCan,
@@ -141,6 +141,7 @@ export class Planner {
       options.moving === undefined
         ? shapeOf(cluster, spec, states)
         : shapeWithRoom(cluster, states, (each) => fitsHosts(this.platform, requestOf(each)));
+    if (shape.goneGroups.length > 0) await refuseStrays(control, spec.groups + 1);
     const measures = shape.newGroups.length + shape.goneGroups.length > 0 ? await control.measureSlots(view) : null;
     const transfers = await transfersOf(control, view, shape, measures);
     const modes = modeChangesOf(view, options.databases);

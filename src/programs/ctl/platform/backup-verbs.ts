@@ -7,6 +7,7 @@ import { api } from '../../../platform/api';
 import { CacheError, realWorld, replaceFileLater, sum, systemReason } from '../../../base';
 import { timeText } from '../../../parts/documents';
 import { human } from '../../../parts/metrics';
+import { sparingLarger } from '../dump/spare';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import { valuesOf } from '../verb';
@@ -51,7 +52,9 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
     description: 'save a backup as one file (<backup>.backup)',
     async run(context, [id, file = `${id}.backup`]) {
       const answer = await context.transfer((await context.call('POST /backups/{id}/export', { id })).path);
-      const saved = await replaceFileLater(realWorld().files, file, answer).catch((error: Error) => {
+      const world = realWorld();
+      const pieces = sparingLarger(world, file, answer, context.say);
+      const saved = await replaceFileLater(world.files, file, pieces).catch((error: Error) => {
         answer.destroy();
         const reason = error instanceof CacheError ? error.message : 'the transfer was cut; see the log of cache-admin';
         throw new Failure(EXIT.refused, reason);

@@ -280,7 +280,7 @@ test('the exam notices an old backup and different versions', async () => {
       .of('shop')
       .exam.filter(({ title }) => /backup|version|drill/.test(title))
       .map(({ detail, isPassed }) => [isPassed, detail]);
-  fleet.store.commit(BACKUPS.put('b', { spec: shop.spec, createdAtMs: fleet.wallMs } as Backup));
+  fleet.store.commit(BACKUPS.put('b', { spec: shop.spec, createdAtMs: fleet.wallMs, files: [] } as unknown as Backup));
   expect(results()).toEqual([
     [true, 'the last was 0 ms ago'],
     [true, '1.0.0'],

@@ -2,6 +2,7 @@
  * The steps that add data nodes to groups and config servers to the control plane, and take them out.
  */
 import type { ConfigListRow } from '../../../../nodes/config';
+import { refuseStrays } from '../../../../operations';
 import { peerPortOf } from '../../clusters/ports';
 import { configRowOf } from '../../clusters/readiness';
 import { endpointOf, type NodeRecord } from '../../clusters/records';
@@ -65,6 +66,7 @@ async function leave(ids: readonly string[], successor: string, context: StepCon
   if (group == null) return;
   const present = nodes.filter((node) => group.members.some(({ id }) => id === endpointOf(node)));
   const isWholeGroup = present.length === group.members.length;
+  if (isWholeGroup) await refuseStrays(context.control, first.group);
   const isMaster = (node: NodeRecord): number => Number(endpointOf(node) === group.master?.id);
   for (const node of present.sort((a, b) => isMaster(a) - isMaster(b))) {
     if (!isWholeGroup) await stepDown(node, context.nodes([successor])[0] ?? null, context);
