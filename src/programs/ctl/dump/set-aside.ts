@@ -42,7 +42,9 @@ export async function snapshotOfFolder(
   for (const name of names)
     cpSync(join(folder, name), join(scratch, name), { recursive: true, preserveTimestamps: true });
   const settings = serverSettings();
-  settings.assign({ dir: scratch, port: 0, save: '', databases: DATABASES_MAX });
+  // With appendonly, the contents of the files decide which are newer. Their times do not outlast each copy.
+  const appendonly = names.includes('appendonlydir');
+  settings.assign({ dir: scratch, port: 0, save: '', appendonly, databases: DATABASES_MAX });
   const node = new DataNode({ ...world, log: silentLog }, settings);
   const freeBytes = freemem();
   let isTooLarge = false;
