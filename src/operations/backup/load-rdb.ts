@@ -91,7 +91,7 @@ export interface FileSize {
 }
 
 /** Decodes a whole file, and keeps nothing of it. @throws CacheError BAD_RDB */
-export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean): FileSize {
+export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean): FileSize & { isEmpty: boolean } {
   const file = world.files.open(path);
   const keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
   try {
@@ -101,10 +101,11 @@ export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean):
     const text = rest.toString('latin1', 0, file.read(rest, 0, rest.length, loader.position));
     if (text !== '' && !(text.length === END_MARK_BYTES && /^\w+$/.test(text)))
       throw new CacheError('BAD_RDB', 'more data follow the RDB, as in an append-only file or in joined files');
+    const isEmpty = loader.keysLoaded === 0;
     if (!loader.aux.has(COMPRESSED_FIELD))
-      return { plainBytes: Number(loader.aux.get('used-mem')) || 0, wasCompressed: false };
+      return { isEmpty, plainBytes: Number(loader.aux.get('used-mem')) || 0, wasCompressed: false };
     const { compressedBytes, plainBytes } = estimateFile(world, path);
-    return { plainBytes, wasCompressed: compressedBytes < plainBytes };
+    return { isEmpty, plainBytes, wasCompressed: compressedBytes < plainBytes };
   } finally {
     keyspace.flushAll();
     file.close();

@@ -79,7 +79,9 @@ export async function whyNoRoom(
       };
     const fittingBytes = fittingBytesOf(room, after);
     if (!mayEvict && cutsData(fittingBytes, data['used-bytes'], fittingBytesOf(room, before))) {
-      const text = `${id} has ${bytesText(data['used-bytes'])} of data, which would not fit into ${bytesText(fittingBytes)}`;
+      const place =
+        fittingBytes > 1 ? ` into ${bytesText(fittingBytes)}` : ', because no memory would be left for them';
+      const text = `${id} has ${bytesText(data['used-bytes'])} of data, which would not fit${place}`;
       return { text, isLoss: true };
     }
   }

@@ -57,6 +57,9 @@ export const SETTING_VERBS: readonly Verb[] = [
         const isOwn = Object.hasOwn((await import('../../nodes/config')).CLUSTER_SETTINGS, args[0].toLowerCase());
         const setting = isOwn ? null : await daemonSettingOf(args[0], args[1], chosen(options));
         if (setting !== null) return setForDaemons(context, setting);
+        // The config servers count minutes, and an operator may mean days.
+        if (/^backup-(every|keep)$/i.test(args[0]) && /^0*[1-9]\d*$/.test(args[1]))
+          throw new Failure(EXIT.refused, `give a unit: ${args[1]}m, ${args[1]}h or ${args[1]}d`);
         const version = await control.send(words, 'with-id');
         show(version, `done: version ${textOf(version)}`);
       },
@@ -150,7 +153,7 @@ export async function requireRoom(
 ): Promise<void> {
   const reason = await whyNoRoom(control, realTimers, changes);
   if (reason === null) return;
-  const consent = `. To accept that, run 'cachectl settings set move-may-evict 1${managed ? ` --cluster ${managed.name}` : ''}' first`;
+  const consent = `. Choose another value. To accept the loss of keys instead, run 'cachectl settings set move-may-evict 1${managed ? ` --cluster ${managed.name}` : ''}' first`;
   throw new Failure(EXIT.refused, reason.text + (reason.isLoss ? consent : ''));
 }
 

@@ -61,8 +61,10 @@ export function withMachines(state: ConfigState, status: ClusterStatus, found: r
 
 /** What does not change the verdict, but is worth knowing. */
 export function machineNotes({ machines = [] }: ConfigState, { reports }: ClusterStatus): string[] {
+  const troubles = machines.flatMap(({ host }) => reports?.ofMachine(host)?.troubles ?? []);
+  const isRival = (host: string): boolean => troubles.some(({ id, kind }) => kind === 'split' && id === host);
   return machines.flatMap(({ host, state }) =>
-    state === 'replaced'
+    state === 'replaced' && !isRival(host)
       ? `The machine ${host} was given up, and joins again if it returns. 'cachectl machines remove ${host}' ends that.`
       : (reports?.ofMachine(host)?.notes ?? []),
   );

@@ -133,13 +133,13 @@ export const CLUSTER_SETTINGS = {
     initial: 0,
     least: 0,
     most: ENDLESS_MINUTES,
-    does: 'Minutes between two backups of `slotcache node`; it also takes `6h`, `1d` or `never`. 0: as the flags of the machines say.',
+    does: 'The time between two backups of `slotcache node`, as in `6h`, `1d` or `never`. It is shown in minutes. 0: as the flags of the machines say.',
   },
   'backup-keep': {
     initial: 0,
     least: 0,
     most: ENDLESS_MINUTES,
-    does: 'Minutes for which `slotcache node` keeps a backup; it also takes `30d` or `forever`. 0: as the flags of the machines say.',
+    does: 'How long `slotcache node` keeps a backup, as in `30d` or `forever`. It is shown in minutes. 0: as the flags of the machines say.',
   },
   'backup-keep-last': {
     initial: 3,

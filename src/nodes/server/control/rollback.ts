@@ -5,7 +5,8 @@
  * snapshot, `lost-<epoch>.rdb`, and the synchronisation waits for that. It also does so if it cannot tell whether it is
  * ahead. The model is the rollback files of MongoDB.
  *
- * A replica without config servers does the same if it keeps files and its master has less of the stream, as after a start with an empty disk.
+ * A replica without config servers does the same if it keeps files and its master has less of the stream, as after a start with an empty
+ * disk. So does a single server that is made a replica, perhaps by a REPLICAOF in the wrong direction.
  *
  * Only `lost-snapshots-max` snapshots are kept, and none may take the room of the node's next save. If one cannot be kept and the fork
  * is known, the loss is that of any failover, and is only logged. If it is unknown, these may be the only good data, so a node that keeps
@@ -56,7 +57,9 @@ export class Rollback {
     const { controlPlane, keyspace, persistence, replication, settings } = this.node;
     this.proceed = proceed;
     if (this.run !== null) return false;
-    const isMasterAhead = offset >= replication.offset && (id === replication.history.id || controlPlane === null);
+    // A server that has never had a replica has no stream, so its offset says nothing about its data.
+    const isComparable = id === replication.history.id || (controlPlane === null && replication.offset > 0);
+    const isMasterAhead = isComparable && offset >= replication.offset;
     if (isMasterAhead || keyspace.usedDatabases().every(({ size }) => size === 0)) return true;
     if (controlPlane === null && !persistence.keepsFiles) return true;
     // If nothing was saved so far, a newer fork may give another result.

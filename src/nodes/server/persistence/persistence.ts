@@ -183,6 +183,7 @@ export class Persistence {
     this.choice.noteOwnSave();
     this.choice.tick();
     this.removeUnusedBacklog();
+    this.setAside.copyIfCut();
     this.node.memory.noteInherited();
     this.setLoading(false);
     this.hasStarted = true;

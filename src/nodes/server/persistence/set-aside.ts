@@ -16,6 +16,8 @@ import { namesIn, pathIn, reasonOf } from './paths';
 const NAME = /^(lost-\d+(-\d+)?\.(aof|rdb)|former-([0-9a-f]{40}|\d{13})\.rdb|former-files-\d{13})$/;
 const AGE_MS_MAX = 30 * DAY_MS;
 const SEEN_MS_MIN = 7 * DAY_MS;
+/** A full cache can load a little more than it had, because its tables have other sizes. */
+const CUT_FACTOR_MIN = 1.5;
 const REVIEW_EVERY_MS = 5000;
 const TIME_DIGITS = 13;
 
@@ -87,9 +89,27 @@ export class SetAside {
     this.noteMoved(from, folder);
   }
 
+  /** Must be called after the load. A mistyped `maxmemory` would evict most keys at once, and from the files too. */
+  copyIfCut(): void {
+    const { memory, persistence, settings, world } = this.node;
+    const { maxmemory, 'maxmemory-policy': policy } = settings.values;
+    const isCut = maxmemory > 0 && policy !== 'noeviction' && memory.usedBytes() > CUT_FACTOR_MIN * maxmemory;
+    if (!isCut || !persistence.keepsFiles || persistence.lastKeysLoaded + this.node.changes === 0) return;
+    const path = this.freePath((time) => `former-${time}.rdb`);
+    const failure = persistence.saves.saveCopy(path);
+    const cause = 'The loaded data are far above maxmemory, so keys will be evicted';
+    if (failure === null) this.noteKept(cause, path);
+    else world.log('warning', `${cause}. They cannot be set aside: ${failure}`);
+  }
+
   private noteMoved(from: string, to: string): void {
-    const remedy = `'cachectl restore --replace ${resolve(to)}' loads them`;
-    this.node.world.log('warning', `${from} has data that this node has not loaded. They are set aside, and ${remedy}`);
+    this.noteKept(`${from} has data that this node has not loaded`, to);
+  }
+
+  private noteKept(cause: string, path: string): void {
+    const target = this.node.controlPlane === null ? ' --standalone HOST:PORT' : '';
+    const remedy = `'cachectl restore --replace${target} ${resolve(path)}' loads them`;
+    this.node.world.log('warning', `${cause}. They are set aside, and ${remedy}`);
     this.review();
   }
 

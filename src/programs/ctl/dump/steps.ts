@@ -57,7 +57,7 @@ interface Input {
 interface Unpacked {
   layout: Layout;
   setup: Setup | null;
-  readonly files: (FileSize & { path: string; sha256: string; skipsUnknownKeys: boolean })[];
+  readonly files: (FileSize & { isEmpty: boolean; path: string; sha256: string; skipsUnknownKeys: boolean })[];
 }
 
 const RDB_MAGIC = /^(REDIS|VALKEY)/;
@@ -148,6 +148,7 @@ export async function restoreFiles(
   const folder = makeRestoreFolder();
   try {
     const { files, layout, setup } = await unpackInto(world, folder.path, inputs, options.skipUnknownKeys === true);
+    if (isFilled && flushes && options.force !== true) refuseFlush(target, paths, files);
     const withSettings = options.withSettings === true;
     if (withSettings && (setup === null || target.control === null))
       throw new Failure(
@@ -178,6 +179,14 @@ export async function restoreFiles(
   } finally {
     folder.remove();
   }
+}
+
+/** `--flush` asks for the state of a backup. These inputs are more likely a mistake than such a state. */
+function refuseFlush({ control }: RestoreContext, paths: readonly string[], files: Unpacked['files']): void {
+  const isPart = control !== null && paths.some(isFolder);
+  if (!isPart && files.some(({ isEmpty }) => !isEmpty)) return;
+  const cause = isPart ? 'a folder has the keys of only one group' : 'this backup has no keys';
+  throw new Failure(EXIT.refused, `${cause}, and --flush would delete all others. Use --replace, or add --force`);
 }
 
 async function replay(

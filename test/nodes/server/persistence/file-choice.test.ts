@@ -145,3 +145,20 @@ test('it keeps them, and says why, if its disk has no room for that', async () =
   expect(replica.node.replication.replicaRole.error).toContain("accept their loss with 'lost-snapshots-max 0'");
   expect([await replica.say('GET', 'k'), setAside(replica.directory)]).toEqual(['only', []]);
 });
+
+test('a single server sets its data aside after a REPLICAOF in the wrong direction', async () => {
+  const [full, empty] = [stopLater(await OwnPeer.start(LOG)), stopLater(await OwnPeer.start())];
+  await full.say('SET', 'k', 'only');
+  await follow(full, empty);
+  expect(await full.say('DBSIZE')).toBe(0);
+  copyFileSync(join(full.directory, ...setAside(full.directory)), join(dir, 'dump.rdb'));
+  expect(await run({})).toBe('only');
+});
+
+test('a start with a mistyped maxmemory sets a copy aside before it evicts', async () => {
+  await run(LOG, 'SET k only', 'SETRANGE long 9000000 v');
+  await run({ ...LOG, maxmemory: '9mb', 'maxmemory-policy': 'allkeys-lru' });
+  expect(setAside()).toEqual([]);
+  await run({ ...LOG, maxmemory: '2mb', 'maxmemory-policy': 'allkeys-lru' }, 'SET other 1', 'DEL k');
+  expect(await run({ dbfilename: setAside()[0], appenddirname: 'none' })).toBe('only');
+});
