@@ -110,6 +110,7 @@ test('restore loads the folder of a data node, and lost writes', async () => {
   await empty.say('SAVE');
   expect((await restore('--flush', empty.node.persistence.savePath)).stderr).toContain('this backup has no keys');
   await empty.stop();
+  expect((await restore('--flush', dir)).stdout).toBe('restored 1 keys\n');
   const writes = ['SELECT 3', ...Array<string>(2500).fill('INCR counter')];
   expect((await replay(writes)).stderr).toContain('--replace runs them all');
   expect((await replay([...writes, 'FLUSHDB'], '--replace')).stderr).toContain('has a FLUSHDB');

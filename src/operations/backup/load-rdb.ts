@@ -101,7 +101,8 @@ export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean):
     const text = rest.toString('latin1', 0, file.read(rest, 0, rest.length, loader.position));
     if (text !== '' && !(text.length === END_MARK_BYTES && /^\w+$/.test(text)))
       throw new CacheError('BAD_RDB', 'more data follow the RDB, as in an append-only file or in joined files');
-    const isEmpty = loader.keysLoaded === 0;
+    // A trial loads no key, and counts each as expired.
+    const isEmpty = loader.keysExpired === 0;
     if (!loader.aux.has(COMPRESSED_FIELD))
       return { isEmpty, plainBytes: Number(loader.aux.get('used-mem')) || 0, wasCompressed: false };
     const { compressedBytes, plainBytes } = estimateFile(world, path);
