@@ -14,7 +14,7 @@ import { closeSync, fdatasyncSync, mkdtempSync, openSync, writeFileSync, writeSy
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from '../src/base';
-import { NEW_CLUSTER_SETTINGS } from '../src/nodes/config/state/cluster-settings';
+import { CLUSTER_SETTINGS } from '../src/nodes/config/state/cluster-settings';
 import type { Client } from '../src/net';
 import type { CommandArgument, Reply } from '../src/resp';
 import type { Cluster } from '../test/harness/cluster';
@@ -323,7 +323,7 @@ async function monitor(sentinel: ServerProcess, masters: readonly Node[]): Promi
       'SET',
       `group${i + 1}`,
       'down-after-milliseconds',
-      NEW_CLUSTER_SETTINGS['down-after-ms'],
+      CLUSTER_SETTINGS['down-after-ms'].ofNew,
     );
   }
   await client.close();

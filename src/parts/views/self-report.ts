@@ -6,6 +6,7 @@ import { CacheError, JsonFields } from '../../base';
 import type { Listeners } from '../../net';
 import { printable, timeText } from '../documents';
 import type { Sample } from '../prometheus';
+import type { FindingKind } from './finding-kinds';
 
 export const REPORT_EVERY_MS = 1000;
 
@@ -36,7 +37,7 @@ export interface SelfReport {
 export type SettingFault = Readonly<Record<'kind' | 'name' | 'reason', string>>;
 
 /** A finding that only a machine can make. `id` is the address of a daemon, the name of a machine, or '' for the cluster. */
-export type Trouble = Readonly<Record<'kind' | 'id' | 'problem' | 'remedy', string>>;
+export type Trouble<Kind = FindingKind> = Readonly<{ kind: Kind } & Record<'id' | 'problem' | 'remedy', string>>;
 
 export interface MachineReport {
   readonly version: string;
@@ -45,7 +46,8 @@ export interface MachineReport {
   readonly proxy: string;
   /** The memory for all its data nodes. */
   readonly dataBytes: number;
-  readonly troubles: readonly Trouble[];
+  /** A machine of a later version may know more kinds. */
+  readonly troubles: readonly Trouble<string>[];
   readonly notes: readonly string[];
 }
 

@@ -7,7 +7,7 @@
 import { decodeUtf8, encodeUtf8, realTimers, sleep } from '../../base';
 import type { DaemonRow } from '../../nodes/config';
 import { awaitDaemons, whyNoRoom, type ConfigClient, type SettingChanges } from '../../operations';
-import { needsRestart, REPORT_EVERY_MS, riskOf } from '../../parts/views';
+import { needsRestart, REPORT_EVERY_MS, riskOf, type FindingKind } from '../../parts/views';
 import { api } from '../../platform/api';
 import type { ClusterView } from '../../slots';
 import { isKeepable, TABLES } from './daemon-settings';
@@ -19,6 +19,7 @@ import { change, read, type Verb, type VerbContext, type VerbOptions } from './v
 
 const KINDS = { server: 'setting', proxy: 'proxy-setting' } as const;
 type Daemon = keyof typeof KINDS;
+const UNMET: readonly string[] = ['setting-refused', 'restart-pending'] satisfies FindingKind[];
 const SYNC_DELAY_SECONDS_MAX = 3600;
 
 export interface DaemonSetting {
@@ -186,7 +187,7 @@ async function keepAndConfirm(context: VerbContext, setting: DaemonSetting): Pro
   }
   const { problems = [] } = await control.read('STATUS');
   const unmet = problems.filter(
-    ({ health, problem }) => /^(setting-refused|restart-pending)$/.test(health) && problem.split(/[ :]/).includes(name),
+    ({ health, problem }) => UNMET.includes(health) && problem.split(/[ :]/).includes(name),
   );
   for (const problem of unmet) say(problemText(problem));
   for (const { id, isRunning } of outcomes) if (!isRunning) say(`${id} is down, and gets the value when it is back.`);

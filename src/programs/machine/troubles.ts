@@ -3,14 +3,17 @@
  * config servers, where they become findings of `cachectl status`.
  */
 import type { World } from '../../base';
-import type { Trouble } from '../../parts/views';
+import type { FindingKind, Trouble } from '../../parts/views';
 
 /** A usual start or election is over before the first warning. */
 const WARN_AFTER_MS = 3000;
 const WARN_AGAIN_MS = 60_000;
 
+/** A machine that is in no cluster has nobody to report to, so these two kinds are only logged. */
+type OwnTrouble = Trouble<FindingKind | 'admission' | 'removed'>;
+
 interface Entry {
-  readonly trouble: Trouble;
+  readonly trouble: OwnTrouble;
   readonly warnAtMs: number;
   readonly isReported: boolean;
   isPresent: boolean;
@@ -25,12 +28,12 @@ export class Troubles {
     return this.entries.size === 0;
   }
 
-  get reported(): Trouble[] {
+  get reported(): OwnTrouble[] {
     return [...this.entries.values()].filter(({ isReported }) => isReported).map(({ trouble }) => trouble);
   }
 
   /** @param mayPass whether this happens in normal operation too, and is reported only if it lasts */
-  note(trouble: Trouble, mayPass = false): void {
+  note(trouble: OwnTrouble, mayPass = false): void {
     const nowMs = this.world.clock.monotonicMs();
     const key = `${trouble.kind} ${trouble.id}`;
     const { isReported = !mayPass, warnAtMs = nowMs + WARN_AFTER_MS } = this.entries.get(key) ?? {};

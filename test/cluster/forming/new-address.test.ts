@@ -1,12 +1,12 @@
 /** The machine of a master goes silent, and its pod returns with its volume at another address. */
 import { expect, test } from 'vitest';
-import { NEW_CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
+import { CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
 import { rounds } from '../../rounds';
 import { valueAt, type Server } from '../../sim/real-nodes/process';
 import { idOf, KEYS, play, type Pods } from './pods';
 
 const PAIR = { groups: 1, replicas: 1 };
-const OUTAGE_MS_MAX = NEW_CLUSTER_SETTINGS['down-after-ms'] + 1000;
+const OUTAGE_MS_MAX = CLUSTER_SETTINGS['down-after-ms'].ofNew + 1000;
 const DELAYS_MS = [2000, 200, 1200, 2700, 3000].slice(0, rounds(1, 5));
 
 async function install(pods: Pods): Promise<Server[]> {

@@ -9,14 +9,14 @@
  * One group owns all slots, and server 1 is its first master. The data nodes are ours, which follow the config
  * servers, or stock redis-servers. The drill itself runs outside of the zones and can reach all processes.
  */
-import { NEW_CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
+import { CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
 import { Cluster, type EngineName, type Fields } from '../../harness/cluster';
 import { askOf, type Node } from '../../harness/node';
 import { insist } from '../../harness/until';
 import { Zones, type Zone } from '../../harness/zones';
 
 /** A fault must last longer than this to be taken for the loss of a node. */
-export const DOWN_AFTER_MS = NEW_CLUSTER_SETTINGS['down-after-ms'];
+export const DOWN_AFTER_MS = CLUSTER_SETTINGS['down-after-ms'].ofNew;
 export const APPEND_ONLY = ['--appendonly', 'yes', '--save', ''];
 
 /** Whether the config servers are in the zones of the data nodes, or in zones of their own. */

@@ -30,18 +30,18 @@ export interface Home {
   readonly newOwner?: number;
 }
 
-/** A record, so that the compiler finds a missing command. */
-export const DATABASE_COMMAND_NAMES: Readonly<Record<DatabaseCommand['does'], true>> = {
-  'set-database-mode': true,
-  'end-mode-change': true,
-  'abandon-mode-change': true,
-  'note-use': true,
-  'allow-division': true,
-  'forget-uses': true,
+/** The level of each command; see state/levels.ts. */
+export const DATABASE_COMMAND_LEVELS: Readonly<Record<DatabaseCommand['does'], number>> = {
+  'set-database-mode': 1,
+  'end-mode-change': 1,
+  'abandon-mode-change': 1,
+  'note-use': 1,
+  'allow-division': 1,
+  'forget-uses': 1,
 };
 
 export function isDatabaseCommand(command: { readonly does: string }): command is DatabaseCommand {
-  return Object.hasOwn(DATABASE_COMMAND_NAMES, command.does);
+  return Object.hasOwn(DATABASE_COMMAND_LEVELS, command.does);
 }
 
 /** The command as the event log shows it. */

@@ -58,19 +58,19 @@ export type FormingCommand =
   | { readonly does: 'readmit'; readonly memberId: string }
   | { readonly does: 'set-zone'; readonly memberId: string; readonly zone: string };
 
-/** A record, so that the compiler finds a missing command. */
-export const FORMING_COMMAND_NAMES: Readonly<Record<FormingCommand['does'], true>> = {
-  'set-shape': true,
-  'note-balance': true,
-  'drop-group': true,
-  'join-members': true,
-  'form-cluster': true,
-  readmit: true,
-  'set-zone': true,
+/** The level of each command; see state/levels.ts. */
+export const FORMING_COMMAND_LEVELS: Readonly<Record<FormingCommand['does'], number>> = {
+  'set-shape': 1,
+  'note-balance': 1,
+  'drop-group': 1,
+  'join-members': 1,
+  'form-cluster': 1,
+  readmit: 1,
+  'set-zone': 1,
 };
 
 export function isFormingCommand(command: { readonly does: string }): command is FormingCommand {
-  return Object.hasOwn(FORMING_COMMAND_NAMES, command.does);
+  return Object.hasOwn(FORMING_COMMAND_LEVELS, command.does);
 }
 
 /** The command as the event log shows it. */

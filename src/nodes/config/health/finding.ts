@@ -1,10 +1,11 @@
 /**
  * Makes the rows of `problems`.
  */
+import type { FindingKind } from '../../../parts/views';
 import type { Finding } from '../api/reply-types';
 
 export type Subject = Pick<Finding, 'group' | 'id' | 'role'>;
-export type MakeFinding = (kind: string, problem: string, remedy: string) => Finding;
+export type MakeFinding = (kind: FindingKind, problem: string, remedy: string) => Finding;
 
 export const CLUSTER: Subject = { group: null, id: '', role: 'cluster' };
 

@@ -7,6 +7,7 @@
  */
 import { isFailpointOn } from '../../../base';
 import { diagnoseAny, isLoopback } from '../../../net';
+import type { FindingKind } from '../../../parts/views';
 import { SLOT_COUNT, type Group } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding, Verdict } from '../api/reply-types';
@@ -63,7 +64,8 @@ function* groupFindings(state: ConfigState, status: ClusterStatus, group: Group)
   const outage = hasSlots ? critical : warning;
   const spare = status.forming?.waiting().find((each) => each.group === id)?.id;
   const known = status.groupProblem?.(id, spare) ?? null;
-  if (known !== null) yield { ...outage(known.health, known.problem, OUTAGE_REMEDIES[known.health]), ...known };
+  if (known !== null)
+    yield { ...outage(known.health as FindingKind, known.problem, OUTAGE_REMEDIES[known.health]), ...known };
   else if (group.state === 'failing-over')
     yield outage('failing-over', 'It is being replaced.', "Wait a moment. 'cachectl failover list' shows the phase.");
   else if (master === null && hasSlots)

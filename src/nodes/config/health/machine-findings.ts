@@ -4,6 +4,7 @@
  * A cause is named once. A dead machine stands for its daemons, and what a machine says about a daemon replaces what the
  * leader can only guess from outside.
  */
+import type { FindingKind } from '../../../parts/views';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding, MachineListRow } from '../api/reply-types';
 import { hostOf, isGone } from '../machines/records';
@@ -12,7 +13,7 @@ import { about, CLUSTER } from './finding';
 import { SILENT_MS_MAX } from './reports';
 
 /** These kinds say only that a daemon is absent. */
-const ABSENCES = ['down', 'proxy-down', 'config-down', 'unobserved'];
+const ABSENCES: readonly string[] = ['down', 'proxy-down', 'config-down', 'unobserved'] satisfies FindingKind[];
 
 /** @param found the findings about the daemons */
 export function withMachines(state: ConfigState, status: ClusterStatus, found: readonly Finding[]): Finding[] {
@@ -46,7 +47,14 @@ export function withMachines(state: ConfigState, status: ClusterStatus, found: r
       const absence = all.find((each) => each.id === id && ABSENCES.includes(each.health));
       if (kind === 'daemon-fails' && absence !== undefined)
         replace((each) => each === id, { ...absence, problem, remedy });
-      else all.push(about(id === '' ? CLUSTER : { group: null, id, role: 'machine' }).warning(kind, problem, remedy));
+      else
+        all.push(
+          about(id === '' ? CLUSTER : { group: null, id, role: 'machine' }).warning(
+            kind as FindingKind,
+            problem,
+            remedy,
+          ),
+        );
     }
   }
   // The remedies for a silent machine are wrong for one that serves the other side of a split.

@@ -117,22 +117,22 @@ export type MoveCommand =
   | { readonly does: 'resume-moves' }
   | { readonly does: 'set-weight'; readonly group: number; readonly weight: number };
 
-/** A record, so that the compiler finds a missing command. */
-export const MOVE_COMMAND_NAMES: Readonly<Record<MoveCommand['does'], true>> = {
-  'queue-moves': true,
-  'begin-move': true,
-  'allow-copy': true,
-  'requeue-move': true,
-  'hold-slots': true,
-  'release-slots': true,
-  'give-slots': true,
-  'cancel-moves': true,
-  'clear-leftovers': true,
-  'pause-moves': true,
-  'resume-moves': true,
-  'set-weight': true,
+/** The level of each command; see state/levels.ts. */
+export const MOVE_COMMAND_LEVELS: Readonly<Record<MoveCommand['does'], number>> = {
+  'queue-moves': 0,
+  'begin-move': 0,
+  'allow-copy': 0,
+  'requeue-move': 0,
+  'hold-slots': 0,
+  'release-slots': 0,
+  'give-slots': 0,
+  'cancel-moves': 0,
+  'clear-leftovers': 0,
+  'pause-moves': 0,
+  'resume-moves': 0,
+  'set-weight': 0,
 };
 
 export function isMoveCommand(command: { readonly does: string }): command is MoveCommand {
-  return Object.hasOwn(MOVE_COMMAND_NAMES, command.does);
+  return Object.hasOwn(MOVE_COMMAND_LEVELS, command.does);
 }

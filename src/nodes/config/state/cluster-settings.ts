@@ -2,13 +2,18 @@
  * The settings of the cluster, which operators change with `cachectl settings set`: one table with default, limits and
  * description.
  *
- * The type, the checks and the table in docs/reference/settings.md are derived from it. A new setting is one more entry here.
+ * The type, the checks and the table in docs/reference/settings.md are derived from it. A new setting is one more entry here,
+ * with a level that is not released yet.
  * Snapshots of the state that were written before it existed get its default.
  */
 import { CacheError, ENDLESS_MINUTES } from '../../../base';
 
 interface ClusterSetting {
+  /** The first level whose config servers all know it; see levels.ts. An older one would refuse it, and keep another state. */
+  readonly level: number;
   readonly initial: number;
+  /** The default of a cluster that this version forms, if that differs. Older clusters keep their values. */
+  readonly ofNew?: number;
   readonly least: number;
   readonly most: number;
   readonly does: string;
@@ -16,132 +21,159 @@ interface ClusterSetting {
 
 export const CLUSTER_SETTINGS = {
   'down-after-ms': {
+    level: 0,
     initial: 1000,
+    ofNew: 3000,
     least: 300,
     most: 600_000,
     does: 'Silence in milliseconds after which a config server considers a server down.',
   },
   'lease-ms': {
+    level: 0,
     initial: 800,
     least: 100,
     most: 480_000,
     does: 'How long a lease lasts, in milliseconds from the sending of its renewal; at most 0.8 × `down-after-ms`.',
   },
   'busy-limit-ms': {
+    level: 1,
     initial: 30_000,
     least: 0,
     most: 3_600_000,
     does: 'Milliseconds for which one command may keep a cache-server from answering before it is considered down.',
   },
   'unwritable-after-ms': {
+    level: 1,
     initial: 5000,
     least: 0,
     most: 3_600_000,
     does: 'Milliseconds after which a master that answers but cannot write is replaced by a healthy replica; 0: never.',
   },
   'strict-slots': {
+    level: 1,
     initial: 0,
+    ofNew: 1,
     least: 0,
     most: 1,
     does: '1: a cache-server refuses keys of other groups from direct clients too, and not only from proxies.',
   },
   'strict-scripts': {
+    level: 1,
     initial: 0,
+    ofNew: 1,
     least: 0,
     most: 1,
     does: '1: a script gets an error for an undeclared key of another group. 0: that is only counted and logged.',
   },
   'strict-subscribers': {
+    level: 3,
     initial: 0,
+    ofNew: 1,
     least: 0,
     most: 1,
     does: '1: the default of `pubsub-gap` at the proxies is `close`.',
   },
   'lag-limit-bytes': {
+    level: 0,
     initial: 0,
     least: 0,
     most: Number.MAX_SAFE_INTEGER,
     does: 'A replica that is known to lack more bytes than this is not promoted automatically; 0: no limit.',
   },
   'failover-wait-ms': {
+    level: 2,
     initial: 0,
     least: 0,
     most: 86_400_000,
     does: 'Milliseconds after which a group without `write-quorum` stops waiting for members with newer data, and goes on with older data; 0: never.',
   },
   'failover-interval-ms': {
+    level: 0,
     initial: 60_000,
     least: 0,
     most: 86_400_000,
     does: 'Milliseconds between automatic failovers of one group, unless the process of the new master is gone.',
   },
   'failovers-at-once-percent': {
+    level: 0,
     initial: 50,
     least: 1,
     most: 100,
     does: 'Percentage of the groups that may fail over at the same time.',
   },
   'switch-timeout-ms': {
+    level: 0,
     initial: 2000,
     least: 10,
     most: 60_000,
     does: 'Milliseconds after which a planned switch is given up; commands are held back for as long.',
   },
   'moves-at-once': {
+    level: 0,
     initial: 4,
     least: 1,
     most: 64,
     does: 'How many batches of slots may be copied at the same time.',
   },
   'move-batch-slots': {
+    level: 0,
     initial: 64,
     least: 1,
     most: 1024,
     does: 'The most slots that move together.',
   },
   'move-batch-mb': {
+    level: 0,
     initial: 256,
     least: 1,
     most: 1_048_576,
     does: 'The most megabytes that move together, unless one slot has more.',
   },
   'move-hold-ms': {
+    level: 0,
     initial: 200,
     least: 10,
     most: 5000,
     does: 'Milliseconds after which a hand-over is put off at first; commands for its slots are held back for as long.',
   },
   'move-may-evict': {
+    level: 1,
     initial: 1,
+    ofNew: 0,
     least: 0,
     most: 1,
     does: '1: slots also move to a group that must evict keys to take them.',
   },
   'move-latency-percent': {
+    level: 0,
     initial: 150,
     least: 101,
     most: 10_000,
     does: 'A move slows down if the latency of a busy master exceeds this percentage of what it was before.',
   },
   'move-pending-mb': {
+    level: 0,
     initial: 256,
     least: 1,
     most: 65_536,
     does: 'Megabytes of changes that may wait at the source of a move. Above that, the batch is halved.',
   },
   'backup-every': {
+    level: 4,
     initial: 0,
     least: 0,
     most: ENDLESS_MINUTES,
     does: 'The time between two backups of `slotcache node`, as in `6h`, `1d` or `never`. It is shown in minutes. 0: as the flags of the machines say.',
   },
   'backup-keep': {
+    level: 4,
     initial: 0,
     least: 0,
     most: ENDLESS_MINUTES,
     does: 'How long `slotcache node` keeps a backup, as in `30d` or `forever`. It is shown in minutes. 0: as the flags of the machines say.',
   },
   'backup-keep-last': {
+    level: 4,
     initial: 3,
     least: 1,
     most: 100_000,
@@ -158,14 +190,12 @@ export const DEFAULT_CLUSTER_SETTINGS = Object.fromEntries(
   CLUSTER_SETTING_NAMES.map((name) => [name, CLUSTER_SETTINGS[name].initial]),
 ) as ClusterSettings;
 
-/** The defaults of a cluster that this version forms, where they differ. Older clusters keep their values. */
-export const NEW_CLUSTER_SETTINGS = {
-  'down-after-ms': 3000,
-  'strict-slots': 1,
-  'strict-scripts': 1,
-  'strict-subscribers': 1,
-  'move-may-evict': 0,
-} satisfies Partial<ClusterSettings>;
+/** The defaults of a cluster that this version forms, where they differ. */
+export const NEW_CLUSTER_SETTINGS: Partial<ClusterSettings> = Object.fromEntries(
+  Object.entries<ClusterSetting>(CLUSTER_SETTINGS).flatMap(([name, { ofNew }]) =>
+    ofNew === undefined ? [] : [[name, ofNew]],
+  ),
+);
 
 /** As a share of `down-after-ms`: a lease must have lapsed before a replica is promoted. */
 const LEASE_SHARE_MAX = 0.8;

@@ -10,10 +10,7 @@
  */
 import { CacheError, JsonFields } from '../../../base';
 import type { Entry, StateMachine } from '../../../raft';
-import { knownLevel } from './levels';
-import { DATABASE_COMMAND_NAMES } from '../databases/records';
-import { FORMING_COMMAND_NAMES } from '../forming/records';
-import { MOVE_COMMAND_NAMES } from '../moves/records';
+import { COMMAND_LEVELS, knownLevel } from './levels';
 import type { ConfigCommand } from './records';
 import { ConfigState, type Acceptance, type Refusal } from './state';
 import type { ConfigEvent, Stamp } from './state-parts';
@@ -37,47 +34,6 @@ export interface Applied {
 }
 
 const FORM = 1;
-
-/**
- * The commands that this version can apply. It is a record, because the compiler then finds a missing one, which would
- * stop every config server.
- */
-const KNOWN: Readonly<Record<ConfigCommand['does'], true>> = {
-  'create-group': true,
-  'delete-group': true,
-  'add-member': true,
-  'remove-member': true,
-  'identify-member': true,
-  'confirm-members': true,
-  'raise-level': true,
-  'note-stream': true,
-  'note-member': true,
-  'assign-slots': true,
-  'spread-slots': true,
-  'register-proxy': true,
-  'deregister-proxy': true,
-  'begin-failover': true,
-  'end-failover': true,
-  'abandon-failover': true,
-  'pause-failover': true,
-  'resume-failover': true,
-  set: true,
-  recover: true,
-  'set-slot-rules': true,
-  'set-user': true,
-  'set-common': true,
-  'set-proxy-setting': true,
-  'set-machine': true,
-  'mark-restore': true,
-  'set-dual-write': true,
-  'register-worker': true,
-  'name-cluster': true,
-  'add-config': true,
-  'remove-config': true,
-  ...MOVE_COMMAND_NAMES,
-  ...DATABASE_COMMAND_NAMES,
-  ...FORMING_COMMAND_NAMES,
-};
 
 export class ConfigMachine implements StateMachine {
   private current = ConfigState.empty;
@@ -147,7 +103,7 @@ function decodeCommand(data: Uint8Array): LoggedCommand {
   const form = fields.number('v');
   if (form !== FORM) throw new CacheError('BAD_MESSAGE', `it has the form ${form}; this version knows ${FORM}`);
   const does = fields.fields('command').text('does');
-  if (!Object.hasOwn(KNOWN, does))
+  if (!Object.hasOwn(COMMAND_LEVELS, does))
     throw new CacheError('BAD_MESSAGE', `this version does not know the command '${does}'`);
   if (does === 'raise-level') knownLevel(fields.fields('command').number('level'));
   return {

@@ -6,10 +6,16 @@
  * order. slots/capabilities.ts says what each level brings.
  */
 import { CacheError } from '../../../base';
-import { CAPABILITY_LEVELS, plainRule } from '../../../slots';
-import { isDatabaseCommand } from '../databases/records';
-import { isFormingCommand } from '../forming/records';
-import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettingName, type ClusterSettings } from './cluster-settings';
+import { plainRule } from '../../../slots';
+import { DATABASE_COMMAND_LEVELS } from '../databases/records';
+import { FORMING_COMMAND_LEVELS } from '../forming/records';
+import { MOVE_COMMAND_LEVELS } from '../moves/records';
+import {
+  CLUSTER_SETTINGS,
+  DEFAULT_CLUSTER_SETTINGS,
+  type ClusterSettingName,
+  type ClusterSettings,
+} from './cluster-settings';
 import type { ConfigCommand } from './records';
 import type { StateParts } from './state-parts';
 
@@ -22,27 +28,46 @@ export const LEVEL = 4;
  */
 export const FOUNDERS = 'the founders';
 
-const COMMAND_LEVELS: Partial<Record<ConfigCommand['does'], number>> = {
+/**
+ * The commands that this version can apply, each with the first level whose config servers all know it. The compiler finds
+ * a missing one. A new command needs a level that is not released yet.
+ */
+export const COMMAND_LEVELS: Readonly<Record<ConfigCommand['does'], number>> = {
+  'create-group': 0,
+  'delete-group': 0,
+  'add-member': 0,
+  'remove-member': 0,
+  'identify-member': 0,
+  'raise-level': 0,
+  'note-stream': 0,
+  'assign-slots': 0,
+  'spread-slots': 0,
+  'register-proxy': 0,
+  'deregister-proxy': 0,
+  'begin-failover': 0,
+  'end-failover': 0,
+  'abandon-failover': 0,
+  'pause-failover': 0,
+  'resume-failover': 0,
+  set: 0,
+  'set-slot-rules': 0,
+  'set-user': 0,
+  'set-dual-write': 0,
+  'register-worker': 0,
+  'name-cluster': 0,
+  'add-config': 0,
+  'remove-config': 0,
   'confirm-members': 1,
-  'set-common': 1,
   recover: 1,
-  'note-member': CAPABILITY_LEVELS['in-sync'],
-  'set-machine': CAPABILITY_LEVELS.machines,
-  'mark-restore': CAPABILITY_LEVELS.restores,
-  'set-proxy-setting': CAPABILITY_LEVELS.machines,
+  'set-common': 1,
+  'note-member': 2,
+  'set-proxy-setting': 3,
+  'set-machine': 3,
+  'mark-restore': 3,
+  ...MOVE_COMMAND_LEVELS,
+  ...DATABASE_COMMAND_LEVELS,
+  ...FORMING_COMMAND_LEVELS,
 };
-const SETTING_LEVELS = new Map<ClusterSettingName, number>([
-  ['busy-limit-ms', 1],
-  ['unwritable-after-ms', 1],
-  ['strict-slots', 1],
-  ['strict-scripts', 1],
-  ['move-may-evict', 1],
-  ['failover-wait-ms', CAPABILITY_LEVELS['in-sync']],
-  ['strict-subscribers', CAPABILITY_LEVELS.machines],
-  ['backup-every', CAPABILITY_LEVELS['backup-settings']],
-  ['backup-keep', CAPABILITY_LEVELS['backup-settings']],
-  ['backup-keep-last', CAPABILITY_LEVELS['backup-settings']],
-]);
 
 const DUAL_WRITE_FIELDS = ['kind', 'masterName', 'seeds', 'feed', 'skipsUnknownKeys', 'access'] as const;
 
@@ -53,10 +78,12 @@ export function needsNewNodes(dualWrite: Partial<Record<(typeof DUAL_WRITE_FIELD
 
 /** The level that a cluster needs for this command. */
 export function levelOf(command: ConfigCommand): number {
-  if (isDatabaseCommand(command) || isFormingCommand(command)) return 1;
   if (command.does === 'set-dual-write') return needsNewNodes(command.after) || command.after?.checksName ? 1 : 0;
   if (command.does === 'set-slot-rules') return command.rules.some((rule) => rule !== plainRule(rule)) ? 1 : 0;
-  return (command.does === 'set' ? SETTING_LEVELS.get(command.name) : COMMAND_LEVELS[command.does]) ?? 0;
+  // An unknown setting is refused when it is applied.
+  if (command.does === 'set' && Object.hasOwn(CLUSTER_SETTINGS, command.name))
+    return CLUSTER_SETTINGS[command.name].level;
+  return COMMAND_LEVELS[command.does];
 }
 
 /** @throws CacheError BAD_MESSAGE if this version does not know the level */

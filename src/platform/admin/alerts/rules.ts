@@ -7,6 +7,7 @@
  * What is wrong with a cluster is decided by its config servers (nodes/config/health). The rules give those findings a name and
  * the labels of their node, and the score takes them from the alerts (health/faults.ts).
  */
+import type { FindingKind } from '../../../parts/views';
 import { byInstance } from './promql';
 
 export const SEVERITIES = ['critical', 'warning', 'info'] as const;
@@ -47,17 +48,18 @@ const NODE = '(business, cluster, host, pod)';
 
 const ON_NODE = 'and on (cluster, instance)';
 const SERVERS = 'up{component="server"}';
-const finding = (kinds: string, more = ''): string => `slotcache_config_problem{kind=~"${kinds}"${more}}`;
+const finding = (kinds: readonly FindingKind[], more = ''): string =>
+  `slotcache_config_problem{kind=~"${kinds.join('|')}"${more}}`;
 /** The samples of those nodes about which there is such a finding. */
-const withFinding = (samples: string, kinds: string, more = ''): string =>
+const withFinding = (samples: string, kinds: readonly FindingKind[], more = ''): string =>
   `(${samples} ${ON_NODE} ${byInstance(finding(kinds, more))})`;
 /** The second expression stands in where there are no findings: before version 0.3.0, and without a leader. */
 const orUnjudged = (found: string, standIn: string): string =>
   `${found} or (${standIn}) unless on (cluster) slotcache_config_problems`;
 /** Only the platform knows of a node that should run and has never joined, or has left. `up` is 0 if its agent is silent. */
-const isDown = (component: string, kind?: string): string => {
+const isDown = (component: string, kind?: FindingKind): string => {
   const up = `up{component="${component}"}`;
-  return `slotcache_node_${up} == 0 or ${up} == 0${kind === undefined ? '' : ` or ${withFinding(up, kind)}`}`;
+  return `slotcache_node_${up} == 0 or ${up} == 0${kind === undefined ? '' : ` or ${withFinding(up, [kind])}`}`;
 };
 const MEMORY_SHARE = 'redis_memory_used_dataset_bytes / (redis_memory_max_bytes > 0)';
 const linkShare = (direction: string): string =>
@@ -75,11 +77,29 @@ const UNLESS_SCHEDULED = 'unless on (cluster) slotcache_admin_backup_overdue_sec
 const SESSIONS = `by ${NODE} (haproxy_server_current_sessions)`;
 
 /** These kinds of findings raise alerts with names of their own. All others raise the two of `problemRules`. */
-const NAMED_KINDS = `down no-master failing-over no-lease disk-error saves-fail no-slots no-link syncing
-  no-failover failover-paused memory-full memory-low proxy-down config-down import-stalled`.split(/\s+/);
+const NAMED_KINDS: readonly FindingKind[] = [
+  'down',
+  'no-master',
+  'failing-over',
+  'no-lease',
+  'disk-error',
+  'saves-fail',
+  'no-slots',
+  'no-link',
+  'syncing',
+  'no-failover',
+  'failover-paused',
+  'memory-full',
+  'memory-low',
+  'proxy-down',
+  'config-down',
+  'import-stalled',
+];
 
 /** The rules for the findings of `cachectl status`, except for those of some kinds. */
-export function problemRules(exceptKinds: readonly string[]): Record<string, Declaration> {
+export function problemRules(
+  exceptKinds: readonly FindingKind[],
+): Record<`SlotcacheProblem${'Critical' | 'Warning'}`, Declaration> {
   const others = exceptKinds.length === 0 ? '' : `, kind!~"${exceptKinds.join('|')}"`;
   const found = (severity: string): string =>
     `max by (business, cluster, kind, node) (slotcache_config_problem{severity="${severity}"${others}}) > 0`;
@@ -140,7 +160,7 @@ const SATURATION = {
   SlotcacheServerMemoryHigh: critical(
     '1m',
     orUnjudged(
-      withFinding(MEMORY_SHARE, 'memory-low|memory-full'),
+      withFinding(MEMORY_SHARE, ['memory-low', 'memory-full']),
       `${MEMORY_SHARE} > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}`,
     ),
     '{pod} uses more than 90 % of maxmemory, and will refuse writes at 100 %.',
@@ -210,7 +230,7 @@ const FAILURES = {
     critical(
       '15s',
       orUnjudged(
-        `max by ${GROUP} ${withFinding(SERVERS, 'down|no-master|failing-over|wrong-node|no-lease|disk-error', ', severity="critical"')}`,
+        `max by ${GROUP} ${withFinding(SERVERS, ['down', 'no-master', 'failing-over', 'wrong-node', 'no-lease', 'disk-error'], ', severity="critical"')}`,
         `max by ${GROUP} (slotcache_config_group_masters) == 0`,
       ),
       'Group {group} of {cluster} has no master.',
@@ -227,7 +247,7 @@ const FAILURES = {
   SlotcachePersistenceFailing: critical(
     '1m',
     orUnjudged(
-      withFinding(SERVERS, 'disk-error|saves-fail'),
+      withFinding(SERVERS, ['disk-error', 'saves-fail']),
       'redis_rdb_last_bgsave_status == 0 or redis_aof_last_write_status == 0',
     ),
     '{pod} cannot write its snapshot or its append-only file.',
@@ -245,10 +265,10 @@ const FAILURES = {
 };
 
 const NO_FAILOVER = orUnjudged(
-  `max by ${GROUP} ${withFinding(SERVERS, 'no-failover')}`,
+  `max by ${GROUP} ${withFinding(SERVERS, ['no-failover'])}`,
   `max by ${GROUP} (slotcache_config_group_replicas_in_sync) == 0`,
 );
-const NO_LINK = orUnjudged(withFinding('redis_master_link_up', 'no-link|syncing'), 'redis_master_link_up == 0');
+const NO_LINK = orUnjudged(withFinding('redis_master_link_up', ['no-link', 'syncing']), 'redis_master_link_up == 0');
 
 const REPLICATION = {
   SlotcacheGroupTwoMasters: causedByTasks(
@@ -360,7 +380,7 @@ const CONTROL = {
   SlotcacheFailoverPaused: warning(
     '0s',
     orUnjudged(
-      `count by ${CLUSTER} (${finding('failover-paused')})`,
+      `count by ${CLUSTER} (${finding(['failover-paused'])})`,
       `count by ${CLUSTER} (avg by ${GROUP} (slotcache_config_failover_paused) > 0.5)`,
     ),
     'Automatic failover is paused in {cluster}, so a master that fails is not replaced.',
@@ -393,7 +413,7 @@ const IMPORTS = {
   SlotcacheImportStalled: critical(
     '1m',
     orUnjudged(
-      `max by ${CLUSTER} (${finding('import-stalled')})`,
+      `max by ${CLUSTER} (${finding(['import-stalled'])})`,
       `max by ${CLUSTER} (slotcache_proxy_dualwrite_stalled) == 1`,
     ),
     'The import of {cluster} cannot copy; `imports show` says why.',
@@ -512,7 +532,7 @@ const PLATFORM = {
   ),
 };
 
-export const RULES: readonly Rule[] = Object.entries({
+const RULE_GROUPS = {
   saturation: SATURATION,
   failures: FAILURES,
   replication: REPLICATION,
@@ -520,7 +540,15 @@ export const RULES: readonly Rule[] = Object.entries({
   control: CONTROL,
   imports: IMPORTS,
   platform: PLATFORM,
-}).flatMap(([group, rules]) => Object.entries<Declaration>(rules).map(([name, rule]) => ({ ...rule, name, group })));
+};
+
+export type AlertName = {
+  [Group in keyof typeof RULE_GROUPS]: keyof (typeof RULE_GROUPS)[Group];
+}[keyof typeof RULE_GROUPS];
+
+export const RULES: readonly Rule[] = Object.entries(RULE_GROUPS).flatMap(([group, rules]) =>
+  Object.entries<Declaration>(rules).map(([name, rule]) => ({ ...rule, name, group })),
+);
 
 /** The summary, with each `{label}` replaced. */
 export function summaryOf({ summary }: Rule, valueOf: (label: string) => string | undefined): string {

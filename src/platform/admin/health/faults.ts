@@ -4,12 +4,13 @@
  */
 import { percentText } from '../../../parts/documents';
 import type { AlertView } from '../alerts/alert-book';
+import type { AlertName } from '../alerts/rules';
 import type { NodeRecord } from '../clusters/records';
 import { CAPS, type Cap } from './parts';
 
 const isDown = ({ host, id }: NodeRecord): Cap => CAPS.nodeDown(`${id} on ${host} does not answer`);
 
-const NODE_CAPS: Partial<Record<string, (node: NodeRecord, alert: AlertView) => Cap>> = {
+const NODE_CAPS: Partial<Record<AlertName, (node: NodeRecord, alert: AlertView) => Cap>> = {
   SlotcacheServerDown: isDown,
   SlotcacheProxyDown: isDown,
   SlotcacheConfigDown: isDown,
@@ -25,23 +26,21 @@ const NODE_CAPS: Partial<Record<string, (node: NodeRecord, alert: AlertView) => 
 export class Faults {
   constructor(private readonly alerts: readonly AlertView[]) {}
 
-  /** @param name that of an alert, without `Slotcache` */
-  named(name: string, group?: number): AlertView[] {
+  named(name: AlertName, group?: number): AlertView[] {
     return this.alerts.filter(
-      ({ labels }) =>
-        labels['alertname'] === `Slotcache${name}` && (group === undefined || labels['group'] === String(group)),
+      ({ labels }) => labels['alertname'] === name && (group === undefined || labels['group'] === String(group)),
     );
   }
 
   capsOf(node: NodeRecord): Cap[] {
     return this.alerts
       .filter(({ labels }) => labels['pod'] === node.id)
-      .flatMap((alert) => NODE_CAPS[alert.labels['alertname']]?.(node, alert) ?? []);
+      .flatMap((alert) => NODE_CAPS[alert.labels['alertname'] as AlertName]?.(node, alert) ?? []);
   }
 
   /** The findings that have no alert of their own. */
   *otherCaps(): Iterable<Cap> {
-    for (const { labels } of [...this.named('ProblemCritical'), ...this.named('ProblemWarning')])
+    for (const { labels } of [...this.named('SlotcacheProblemCritical'), ...this.named('SlotcacheProblemWarning')])
       yield (labels['severity'] === 'critical' ? CAPS.criticalFinding : CAPS.finding)(
         `${labels['node']}: ${labels['kind']}`,
       );

@@ -83,7 +83,7 @@ export class Structure {
   }
 
   *caps(): Iterable<Cap> {
-    for (const { value } of this.faults.named('SlotsUnassigned'))
+    for (const { value } of this.faults.named('SlotcacheSlotsUnassigned'))
       yield CAPS.slotsUnserved(`${value} slots belong to no group`);
     const masterless = this.groups.filter((group) => !this.hasMaster(group)).map(({ id }) => id);
     if (masterless.length > 0)
@@ -107,7 +107,7 @@ export class Structure {
   /** What the masters of these groups fail to do, with the reasons that the config servers know. */
   private lackOf(groups: readonly number[]): string {
     const reasons = groups
-      .flatMap((group) => this.faults.named('ServerUnfit', group))
+      .flatMap((group) => this.faults.named('SlotcacheServerUnfit', group))
       .map(({ labels }) => `${labels['node']}: ${labels['state']}`);
     return reasons.length === 0 ? 'answers' : `can write (${reasons.join(', ')})`;
   }
@@ -131,15 +131,18 @@ export class Structure {
   }
 
   private hasMaster({ id }: GroupMeasurement): boolean {
-    return this.faults.named('GroupNoMaster', id).length === 0;
+    return this.faults.named('SlotcacheGroupNoMaster', id).length === 0;
   }
 
   private hasReplica({ id, members }: GroupMeasurement): boolean {
-    return members.length > 1 && this.faults.named('GroupNoReplica', id).length === 0;
+    return members.length > 1 && this.faults.named('SlotcacheGroupNoReplica', id).length === 0;
   }
 
   private working({ id, members }: GroupMeasurement): NodeMeasurement[] {
-    const lost = [...this.faults.named('ServerDown', id), ...this.faults.named('ReplicaLinkDown', id)];
+    const lost = [
+      ...this.faults.named('SlotcacheServerDown', id),
+      ...this.faults.named('SlotcacheReplicaLinkDown', id),
+    ];
     return members.filter(
       (member) => this.mayRun(member) || !lost.some(({ labels }) => labels['pod'] === member.node.id),
     );

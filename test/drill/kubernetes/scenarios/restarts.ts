@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
 import { slotOf } from '../../../../src/slots';
-import { NEW_CLUSTER_SETTINGS } from '../../../../src/nodes/config/state/cluster-settings';
+import { CLUSTER_SETTINGS } from '../../../../src/nodes/config/state/cluster-settings';
 import { insist } from '../../../harness/until';
 import type { Pod, Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
 import { secondsSince, underWrites } from './writer';
 
-const PAUSE_MS_MAX = NEW_CLUSTER_SETTINGS['down-after-ms'] + 1000;
+const PAUSE_MS_MAX = CLUSTER_SETTINGS['down-after-ms'].ofNew + 1000;
 /** Replication is asynchronous, so a master that crashes may take its last writes with it. */
 const LOSS_MS_MAX = 1000;
 
