@@ -50,6 +50,8 @@ export interface World {
   readonly log: Log;
   /** @internal Only a node that has its process to itself gets this, and keeps to `memory-limit`. */
   readonly memory?: ProcessMemory;
+  /** @internal A test sets the time of all nodes at once, so they follow each step without asking. */
+  readonly trustsClock?: true;
 }
 
 /** @internal */

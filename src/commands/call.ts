@@ -65,6 +65,8 @@ export interface CallNode {
   /** The error that replaces WRONGPASS while the node does not know its users. @internal */
   readonly loginError?: string | null;
   readonly world: { readonly clock: Clock };
+  /** The clock by which keys expire, if that may be another. @internal */
+  readonly clock?: Clock;
   /** Whether the node is a replica of another; absent on nodes that cannot be one. */
   readonly isReplica?: boolean;
   /** The default of `availability-zone`. @internal */

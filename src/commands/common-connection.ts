@@ -83,7 +83,7 @@ export const commonServerHandlers = {
   'CONFIG HELP': containerHelp,
 
   TIME({ reply, node }) {
-    const nowMicroseconds = Math.floor(node.world.clock.wallMs() * 1000);
+    const nowMicroseconds = Math.floor((node.clock ?? node.world.clock).wallMs() * 1000);
     reply.array(2);
     reply.bulkInteger(Math.floor(nowMicroseconds / 1_000_000));
     reply.bulkInteger(nowMicroseconds % 1_000_000);

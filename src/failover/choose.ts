@@ -19,6 +19,8 @@
  * A replica that has not reached the master since its start has only the data of its files, which may be hours old. So it
  * gives way to any other that has more.
  *
+ * A replica with a wrong clock comes last, because it may expire keys early.
+ *
  * Otherwise a priority outranks an offset, as in Redis. Which replicas have enough data for a failover is decided
  * before that, in succession.ts.
  */
@@ -32,6 +34,8 @@ export interface Candidate {
   readonly isHealthy: boolean;
   /** It gets no lease or its disk fails. */
   readonly isImpaired?: boolean;
+  /** Its time of day differs from that of most machines. */
+  readonly hasWrongClock?: boolean;
   /** It has not been connected to a master since its start. */
   readonly isRestarted?: boolean;
   /** Its `replica-priority`. The lowest is preferred, and 0 is never chosen. */
@@ -99,6 +103,7 @@ function mayBeInLaterStream({ stream, isFollower }: Candidate, rules: ChoiceRule
 }
 
 function byRank(a: Candidate, b: Candidate): number {
+  if (!a.hasWrongClock !== !b.hasWrongClock) return a.hasWrongClock ? 1 : -1;
   if (a.priority !== b.priority) return a.priority - b.priority;
   if (a.offset !== b.offset) return isFailpointOn('lower-offset-chosen') ? a.offset - b.offset : b.offset - a.offset;
   if (a.isPromoted !== b.isPromoted) return a.isPromoted ? -1 : 1;

@@ -83,6 +83,8 @@ export interface MemberStatus {
   readonly isDown: boolean;
   /** It gets no lease or its disk fails, so it could not take writes as a master. */
   readonly isImpaired?: boolean;
+  /** Its time of day differs from that of most machines. */
+  readonly hasWrongClock?: boolean;
   /** Its master has gone on without it, and it has not caught up since. */
   readonly isOutOfSync?: boolean;
   /** It is known to have got no acknowledged write beyond this position. */
@@ -115,7 +117,7 @@ export function isNewerThan({ report, askedMs }: MemberStatus, sinceMs: number):
  */
 export function candidateOf(
   memberId: string,
-  { report, isReachable, isImpaired = false, askedMs }: MemberStatus,
+  { report, isReachable, isImpaired = false, hasWrongClock, askedMs }: MemberStatus,
   formerMaster: string,
   lastSeen: LastSeenPosition | null,
   history: ReplicationHistory = [],
@@ -126,6 +128,7 @@ export function candidateOf(
     memberId,
     isHealthy: isReachable && !isLoading && !isSyncing,
     isImpaired,
+    ...(hasWrongClock === true && { hasWrongClock }),
     isRestarted: isPending || (role === 'replica' && report!.linkDownSeconds < 0),
     priority,
     ...positionOf(report!, history),

@@ -10,7 +10,7 @@
  * The model is Kafka's set of in-sync replicas with KIP-966.
  *
  * With `write-quorum k`, a replica in sync is not enough, because the last confirmed write may be on k others. So fewer
- * than k replicas may be unaccounted for, and no priority outranks an offset.
+ * than k replicas may be unaccounted for, and no priority outranks an offset. Then none of them needs to be in sync, either.
  */
 import { isFailpointOn } from '../base';
 import { isWithinLagLimit, preferredOf } from './choose';
@@ -52,11 +52,13 @@ export function successionOf(group: DataEvidence, rules: SuccessionRules): Succe
   const master = fit.find((copy) => copy === copies.master) ?? null;
   const replica = preferredOf(fit.filter((copy) => copy !== master));
   // A replica that has kept running knows which interrupted writes have run. If all have restarted, the roles stay.
-  const keepsRoles = master?.isRestarted === true && !master.isImpaired && replica?.isRestarted === true;
+  const keepsRoles =
+    master?.isRestarted === true && !master.isImpaired && !master.hasWrongClock && replica?.isRestarted === true;
   return { successor: keepsRoles ? master : (replica ?? master), awaited, copies };
 }
 
-function awaitedOf({ master, replicas, writeQuorum }: DataEvidence, copies: Copies): string[] {
+function awaitedOf(group: DataEvidence, copies: Copies): string[] {
+  const { master, replicas, writeQuorum } = group;
   if (copies.master?.isInSync === true) return [];
   const best = copies.all.at(0);
   const mayHaveGotMore = ({ hasAtMost, isGone, isReachable }: NamedStatus): boolean => {
@@ -67,10 +69,23 @@ function awaitedOf({ master, replicas, writeQuorum }: DataEvidence, copies: Copi
   const isWitness = ({ id }: NamedStatus): boolean => copies.all.some((one) => one.memberId === id && !one.isRestarted);
   const unaccounted = replicas.filter((member) => !isWitness(member) && mayHaveGotMore(member));
   const hasQuorum = writeQuorum === 0 || unaccounted.length < writeQuorum || isFailpointOn('quorum-not-awaited');
-  if (hasQuorum && copies.all.some(({ isInSync }) => isInSync)) return [];
+  if (hasQuorum && (copies.all.some(({ isInSync }) => isInSync) || hasAllAcknowledged(group, copies))) return [];
   return [master, ...unaccounted]
     .filter((member) => copies.absent.includes(member) && mayBringData(member, writeQuorum))
     .map(({ id }) => id);
+}
+
+/**
+ * Under a quorum, a replica that was cut off has missed only writes that others have confirmed, or that nobody was promised.
+ * The quorum may be younger than the data, so the best copy must also reach what the master has last called acknowledged.
+ */
+function hasAllAcknowledged({ floor, master, masterRunId, writeQuorum }: DataEvidence, copies: Copies): boolean {
+  const { report } = master;
+  const best = copies.all.at(0);
+  if (writeQuorum === 0 || best === undefined || report?.runId !== masterRunId || report.role !== 'master')
+    return false;
+  const isWhole = copies.all.every(({ isHealthy }) => isHealthy);
+  return isWhole && copies.reaches(best, { stream: report.stream, offset: promisedOffset(report, floor) });
 }
 
 function mayBringData({ isGone, isVolatile, silentMs = 0 }: NamedStatus, writeQuorum: number): boolean {

@@ -6,6 +6,8 @@
  */
 import type { Connection, ConnectionHandler } from './connection';
 
+export const TOO_MANY_CLIENTS = 'ERR max number of clients reached';
+
 export interface AdmissionSettings {
   readonly maxclients: number;
   readonly 'protected-mode': boolean;
@@ -24,7 +26,7 @@ export function refusalOf(
   clientCount: number,
   hasPassword = settings.requirepass !== '',
 ): string | null {
-  if (clientCount >= settings.maxclients) return 'ERR max number of clients reached';
+  if (clientCount >= settings.maxclients) return TOO_MANY_CLIENTS;
   if (connection.isLocal || !settings['protected-mode'] || hasPassword) return null;
   return (
     `DENIED ${program} is running in protected mode because protected mode is enabled and no password is set for ` +

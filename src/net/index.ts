@@ -1,4 +1,4 @@
-export { refusalOf, rejectConnection } from './admission';
+export { refusalOf, rejectConnection, TOO_MANY_CLIENTS } from './admission';
 export { Client, type ClientEvents } from './client';
 export {
   addressOf,
@@ -13,10 +13,10 @@ export {
 export { Listeners } from './listeners';
 export { clientSettings, listenerSettings, protocolLimitsOf, REDIS_VERSION } from './listener-settings';
 export { memoryPair, type MemoryEnd } from './memory';
-export { rememberNames, useNameCache } from './name-cache';
+export { firstLookupOf, lookUpAny, rememberName, useNameCache } from './name-cache';
 export { isLoopback, type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles, RESERVED_FILES } from './open-files';
-export { connect, listen, networkOf, systemNetwork, type Network } from './transport';
+export { connect, listen, networkOf, rememberNames, systemNetwork, type Network } from './transport';
 export { makeBatchThreads } from './native/addon';
 export { atEndOfTurn, currentTransport, useTransport, type Transport } from './transport-choice';
 export { listenForTls, peerCheckOf, TlsGate } from './tls';
@@ -38,3 +38,4 @@ export {
 export { diagnose, diagnoseAny, type LoginNames } from './diagnosis';
 export { certificateOf, newKey, signCertificate, type Certificate, type Party } from './x509';
 export { SOCKET_BUFFERS } from './socket-buffers';
+export { asInsider, INSIDER_MARK, Reserve } from './reserve';

@@ -44,6 +44,8 @@ export class Listeners {
   constructor(
     private readonly world: World,
     readonly accept: (connection: Connection) => ConnectionHandler,
+    /** How many connections the reserve has let in beyond `maxclients`. */
+    private readonly insiders = (): number => 0,
   ) {}
 
   private readonly acceptSocket = (connection: Connection): ConnectionHandler => {
@@ -67,6 +69,7 @@ export class Listeners {
     const { bind } = values;
     const { port, unixsocket } = ports;
     const backlog = values['tcp-backlog'];
+    const { insiders } = this;
     // These two are read for each connection, because CONFIG SET may change them.
     const options = {
       backlog,
@@ -74,7 +77,7 @@ export class Listeners {
         return values['tcp-keepalive'];
       },
       get socketsMax() {
-        return socketsWithinOpenFiles(values.maxclients + REFUSED_SOCKETS_MAX);
+        return socketsWithinOpenFiles(values.maxclients + insiders() + REFUSED_SOCKETS_MAX);
       },
     };
     const opened: Listener[] = [];

@@ -37,6 +37,12 @@ export class NameCache {
     if (entry.addresses === null) this.ask(host, entry).catch(() => undefined);
   }
 
+  /** Null unless the first question about this name is open. */
+  firstAnswer(host: string): Promise<unknown> | null {
+    const entry = this.entries.get(host);
+    return (entry?.addresses === null && entry.question?.catch(() => undefined)) || null;
+  }
+
   /** The option `lookup` of node:net for a name that is kept; undefined for any other. */
   lookupOf(host: string): LookupFunction | undefined {
     const entry = this.entries.get(host);
@@ -70,18 +76,34 @@ export class NameCache {
   }
 }
 
-/** Only daemons have one, so that nodes on a simulated network ask no real resolver. */
+/** Only programs have one, so that nodes on a simulated network ask no real resolver. */
 let cache: NameCache | null = null;
 
-export function useNameCache(timers: Timers): void {
+/** A command runs once, so it cannot leave the first answer to a later attempt. */
+let waitsForNames = false;
+
+export function useNameCache(timers: Timers, isCommand = false): void {
   cache = new NameCache(timers, async (host) => {
     const { promises, ADDRCONFIG } = await import('node:dns');
     return promises.lookup(host, { all: true, hints: ADDRCONFIG });
   });
+  waitsForNames = isCommand;
 }
 
-export function rememberNames(addresses: readonly Address[]): void {
-  for (const address of addresses) if ('host' in address) cache?.remember(address.host);
+/** In a command, resolves after the first answer about a kept name, so that no time limit includes it. Otherwise null. */
+export function firstLookupOf(host: string): Promise<unknown> | null {
+  return waitsForNames ? cache!.firstAnswer(host) : null;
+}
+
+/** The option `lookup` for a caller that connects to several hosts, such as an agent of node:http. */
+export const lookUpAny: LookupFunction = (host, options, done) => {
+  const kept = cache?.lookupOf(host);
+  if (kept !== undefined) kept(host, options, done);
+  else void import('node:dns').then(({ lookup }) => lookup(host, options, done));
+};
+
+export function rememberName(host: string): void {
+  cache?.remember(host);
 }
 
 export function lookupOf(address: Address): LookupFunction | undefined {

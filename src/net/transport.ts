@@ -3,6 +3,7 @@
  */
 import type { World } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
+import { rememberName } from './name-cache';
 import type { ListenOptions } from './sockets';
 import { connectOverNode, listenOverNode } from './tcp';
 import { connectUnderTls } from './tls';
@@ -44,10 +45,16 @@ export function connect(
 export interface Network {
   readonly connect: typeof connect;
   readonly listen: typeof listen;
+  /** @internal Keeps the addresses of a host; see name-cache.ts. */
+  readonly rememberName?: (host: string) => void;
 }
 
-export const systemNetwork: Network = { connect, listen };
+export const systemNetwork: Network = { connect, listen, rememberName };
 
 export function networkOf(world: Pick<World, 'log'> & { readonly network?: Network }): Network {
   return world.network ?? systemNetwork;
+}
+
+export function rememberNames(network: Network, addresses: readonly Address[]): void {
+  for (const address of addresses) if ('host' in address) network.rememberName?.(address.host);
 }

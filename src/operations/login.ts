@@ -2,7 +2,17 @@
  * Opens a connection to any node of a cluster, and logs in.
  */
 import { within, type Timers } from '../base';
-import { addressText, Client, type ClientEvents, type Network, type TlsContext } from '../net';
+import {
+  addressText,
+  asInsider,
+  Client,
+  firstLookupOf,
+  rememberNames,
+  systemNetwork,
+  type ClientEvents,
+  type Network,
+  type TlsContext,
+} from '../net';
 
 export interface NodeLogin {
   readonly host: string;
@@ -35,14 +45,12 @@ const GREETING_MS_MAX = 2000;
 export async function logIn(timers: Timers, login: NodeLogin, options: ConnectOptions = {}): Promise<Client> {
   const { binary = false, events, limitMs = GREETING_MS_MAX, protocol = 3 } = options;
   const { host, name = addressText(login), password, path, port, tls, username } = login;
-  const connecting = Client.connect(
-    path === undefined ? { host, port } : { path },
-    timers,
-    events,
-    { binary },
-    tls,
-    login.network,
-  );
+  const { network = systemNetwork } = login;
+  const address = path === undefined ? { host, port } : { path };
+  rememberNames(network, [address]);
+  const lookup = firstLookupOf(host);
+  if (lookup !== null) await lookup;
+  const connecting = Client.connect(address, timers, events, { binary }, tls, asInsider(network));
   const greeted = connecting.then(async (client) => {
     await client.command('HELLO', protocol, ...(password === '' ? [] : ['AUTH', username || 'default', password]));
     return client;

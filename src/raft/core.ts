@@ -68,6 +68,8 @@ export class RaftCore {
   private lastReadNumber = 0;
   /** The commit index on the disk is to reach this entry, even if nothing else has to be saved. */
   private commitToKeep = 0;
+  /** A leader has counted on this node for the entries up to here, although its disk lacks them. */
+  private forgottenUpTo = 0;
 
   /** Starts as a follower. `membership` applies if the log has none; `NO_MEMBERS` for a node that others will add. */
   constructor(options: RaftOptions, savedLog: SavedLog, membership: Membership, nowMs: number) {
@@ -133,6 +135,14 @@ export class RaftCore {
     return this.leadership?.hasFollowers === false;
   }
 
+  /**
+   * @internal Whether this node has lost entries that it had acknowledged, as after its disk was reset to a snapshot. Until
+   * it has them again, it does not campaign, confirms no leader that counts on them, and votes for no shorter log.
+   */
+  get hasForgotten(): boolean {
+    return this.log.commit < this.forgottenUpTo;
+  }
+
   /** When `tick` must be called next; Infinity if this node never campaigns. */
   get wakeAtMs(): number {
     if (this.leadership !== null) return this.leadership.wakeAtMs;
@@ -157,6 +167,7 @@ export class RaftCore {
   step(message: Message, nowMs: number): void {
     if (message.to !== this.id || message.from === this.id || message.from === NOBODY || !isValid(message)) return;
     this.advanceClock(nowMs);
+    if (message.type === 'heartbeat') this.noteForgotten(message);
     if (message.term > this.currentTerm) {
       if (!this.meetHigherTerm(message)) return;
     } else if (message.term < this.currentTerm) {
@@ -190,6 +201,11 @@ export class RaftCore {
   /** @internal False unless this node leads; see Leadership. */
   hasCaughtUp(node: NodeId): boolean {
     return this.leadership?.hasCaughtUp(node) ?? false;
+  }
+
+  /** @internal For how long a member has not kept up; 0 unless this node leads. */
+  lagMsOf(node: NodeId, nowMs: number): number {
+    return this.leadership?.lagMsOf(node, nowMs) ?? 0;
   }
 
   /** @internal Has the commit index saved, so that the next start applies these entries without a leader. */
@@ -303,6 +319,12 @@ export class RaftCore {
     return isChanged ? { term, vote, commit } : null;
   }
 
+  /** A heartbeat commits only what its receiver has acknowledged in that term, and so has saved together with the term. */
+  private noteForgotten({ commit, term }: Heartbeat): void {
+    const isLost = term > this.currentTerm || (term === this.currentTerm && commit > this.log.lastIndex);
+    if (isLost) this.forgottenUpTo = Math.max(this.forgottenUpTo, commit);
+  }
+
   /** A later term ends the current one, unless the message requests or grants a pre-vote. False: ignore the message. */
   private meetHigherTerm(message: Message): boolean {
     switch (message.type) {
@@ -366,7 +388,7 @@ export class RaftCore {
     const isFree = this.currentVote === from || (this.currentVote === NOBODY && this.currentLeader === NOBODY);
     const mayVote = isFree || (type === 'pre-vote' && term > this.currentTerm) || isFailpointOn('vote-twice');
     const isCovered = this.log.isCoveredBy(lastIndex, lastTerm) || isFailpointOn('vote-ignores-log');
-    const isGranted = mayVote && isCovered;
+    const isGranted = mayVote && isCovered && !(this.hasForgotten && lastIndex < this.forgottenUpTo);
     this.outbox.send(voteReply(request, this.currentTerm, isGranted));
     if (type === 'vote' && isGranted) {
       this.currentVote = from;
@@ -387,7 +409,9 @@ export class RaftCore {
   }
 
   private onHeartbeat(heartbeat: Heartbeat): void {
-    if (this.hearLeader(heartbeat.from)) this.following.heartbeat(heartbeat);
+    // A leader that needs this node then steps down, and the next one knows nothing of the lost acknowledgements.
+    const isRefused = this.hasForgotten && heartbeat.commit > this.log.commit;
+    if (this.hearLeader(heartbeat.from) && !isRefused) this.following.heartbeat(heartbeat);
   }
 
   private onSnapshotChunk(chunk: SnapshotChunk): void {
@@ -416,7 +440,8 @@ export class RaftCore {
   }
 
   beginElection(): void {
-    if (this.log.hasMembershipToApply()) this.timer.restart(this.nowMs);
+    if (this.hasForgotten) this.follow(this.currentTerm, NOBODY);
+    else if (this.log.hasMembershipToApply()) this.timer.restart(this.nowMs);
     else this.campaign(isFailpointOn('no-pre-vote') ? 'vote' : 'pre-vote', false);
   }
 

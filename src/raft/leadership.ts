@@ -137,6 +137,10 @@ export class Leadership {
     return this.matchOf(node) >= this.membershipIndex;
   }
 
+  lagMsOf(node: NodeId, nowMs: number): number {
+    return nowMs - (this.followers.get(node)?.keptUpAtMs ?? nowMs);
+  }
+
   /** Leaves an applied joint configuration if it has `autoLeave`. */
   leaveJointIfDue(): void {
     if (!this.membership.autoLeave || this.log.applied < this.membershipIndex) return;
@@ -193,6 +197,10 @@ export class Leadership {
     const follower = this.noteHeard(reply.from, nowMs);
     if (follower === null || reply.round > this.rounds.last) return;
     follower.noteAlive(this.limits.appendsInFlightMax);
+    if (follower.match >= follower.goal) {
+      follower.keptUpAtMs = nowMs;
+      follower.goal = this.log.commit;
+    }
     if (follower.match < this.log.lastIndex) follower.isAppendWanted = true;
     if (nowMs - follower.chunkSentAtMs >= this.limits.electionTimeoutMs) follower.isChunkWanted = true;
     if (reply.round === this.rounds.last) follower.commitAcknowledged = follower.commitSentInHeartbeat;

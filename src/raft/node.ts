@@ -214,6 +214,16 @@ export class RaftNode {
     return this.core.hasCaughtUp(node);
   }
 
+  /** @internal See RaftCore. */
+  get hasForgotten(): boolean {
+    return this.core.hasForgotten;
+  }
+
+  /** @internal For how long a member has not kept up; 0 unless this node leads. */
+  lagMsOf(node: NodeId): number {
+    return this.core.lagMsOf(node, this.world.clock.monotonicMs());
+  }
+
   /** @internal Saves the commit index soon, so that the next start applies these entries without a leader. */
   saveCommit(): void {
     this.core.saveCommit();

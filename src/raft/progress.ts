@@ -19,6 +19,9 @@ export class Progress {
   /** The next entry to send. */
   next: number;
   heardAtMs: number;
+  /** When it last had what was committed at the time before, and what it must have next. */
+  keptUpAtMs: number;
+  goal = 0;
   /** The last round of heartbeats that it has answered. */
   round = 0;
   /** The commit index in the last heartbeat, and the last one that the follower has confirmed. */
@@ -40,7 +43,7 @@ export class Progress {
 
   constructor(next: number, nowMs: number) {
     this.next = next;
-    this.heardAtMs = nowMs;
+    this.heardAtMs = this.keptUpAtMs = nowMs;
   }
 
   /** Whether no append may be sent now. */

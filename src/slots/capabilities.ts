@@ -33,6 +33,8 @@ export const CAPABILITY_LEVELS = {
   restores: 3,
   /** The schedule and the retention of backups are settings of the cluster. */
   'backup-settings': 4,
+  /** Machines can reserve a stop, and get new names. */
+  'machine-changes': 4,
 } as const;
 
 /** Those of every cache-server that has a node id, as since version 0.2.0. */

@@ -36,13 +36,13 @@ export async function withMachines<Result>(
 }
 
 export class Machine {
-  readonly dir: string;
+  dir: string;
   child!: Child;
 
   constructor(
     private readonly parent: string,
-    readonly host: string,
-    private readonly flags: readonly string[],
+    public host: string,
+    public flags: readonly string[],
     private readonly enter: readonly string[],
   ) {
     this.dir = join(parent, host);

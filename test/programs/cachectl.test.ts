@@ -265,6 +265,13 @@ describe('if a config server', () => {
     expect([names.size, second.asked.length]).toEqual([1, 2]);
   });
 
+  test('knows no leader, and the other is down, status says so of each and names the ways on', async () => {
+    await serve(0, () => new Error('NOQUORUM no leader is known; nothing was done'));
+    const { code, stderr } = await run('--timeout', '1', 'status');
+    expect(code).toBe(3);
+    expect(stderr).toMatch(/no leader is known.*ECONNREFUSED.*Start them.*empty directories/s);
+  });
+
   test('is lost, a command without a request id is not sent again', async () => {
     await serve(0, () => DROP);
     const second = await serve(1, () => 'fine');

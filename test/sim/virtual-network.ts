@@ -4,8 +4,10 @@
  * Order, cuts, refusals and half-open connections are those of SimulatedTcp. This file adds what its models do not need:
  * addresses, bytes that arrive in pieces, and flow control.
  */
-import { KIB, type Random } from '../../src/base';
-import { addressText, type Connection, type ConnectionHandler, type Network } from '../../src/net';
+import type { LookupAddress } from 'node:dns';
+import { KIB, sleep, type Random } from '../../src/base';
+import { addressText, type Address, type Connection, type ConnectionHandler, type Network } from '../../src/net';
+import { NameCache } from '../../src/net/name-cache';
 import { SimulatedMachine } from '../../src/sim/simulated-machine';
 import { SimulatedNetwork } from '../../src/sim/simulated-network';
 import { SimulatedTcp, type SimulatedSocket, type SocketEvents, type SocketHost } from '../../src/sim/simulated-tcp';
@@ -14,6 +16,7 @@ import type { SimulatedTime } from '../../src/sim/simulated-time';
 /** Bytes that the receiver has not read count as unsent only if they are more than the kernels would take. */
 const WINDOW_BYTES = 64 * KIB;
 const DELAY_MS_MIN = 0.05;
+const LOOKUP_MS_MAX = 10_000;
 
 export class VirtualNetwork extends SimulatedNetwork {
   readonly tcp = new SimulatedTcp(this);
@@ -23,6 +26,8 @@ export class VirtualNetwork extends SimulatedNetwork {
   /** A time that is added to the latency, by the index of the receiving machine. */
   readonly extraDelaysMs = new Map<number, number>();
   isLocal = true;
+  /** How long DNS takes for the address of another computer, as if that were a name. With Infinity it fails, after a while. */
+  lookupMs = 0;
   /** Gives each end of a connection its port. */
   nextPort = (): number => 1;
   /** Chooses how many of the remaining bytes of a write arrive together. */
@@ -62,12 +67,15 @@ export class VirtualNetwork extends SimulatedNetwork {
 /** One run of a process, and the network as it sees it. */
 export class Host implements Network {
   isPowered = true;
+  private readonly names: NameCache;
 
   constructor(
     readonly network: VirtualNetwork,
     readonly machine: SimulatedMachine,
     readonly name: string,
-  ) {}
+  ) {
+    this.names = new NameCache(machine.timers, () => this.resolve());
+  }
 
   get connections(): VirtualConnection[] {
     return [...this.network.open].filter(({ host }) => host === this);
@@ -86,7 +94,8 @@ export class Host implements Network {
 
   readonly connect: Network['connect'] = (address, handler, opened) => {
     // The listener is looked up later, so that processes that start at the same moment find each other.
-    this.machine.timers.after(0, () => {
+    this.lookUp(address, (error) => {
+      if (error !== null) return handler.closed(error);
       const { listeners, tcp } = this.network;
       const connection = new VirtualConnection(this);
       const socket = tcp.dial(this, listeners.get(addressText(address)) ?? new Port(this, null), connection);
@@ -98,6 +107,32 @@ export class Host implements Network {
       };
     });
   };
+
+  /** Like a daemon, each process has its own cache of names. */
+  readonly rememberName = (host: string): void => {
+    const isNew = this.names.lookupOf(`name-of-${host}`) === undefined;
+    if (isNew || this.network.lookupMs > 0) this.names.remember(`name-of-${host}`);
+  };
+
+  private lookUp(address: Address, done: (error: Error | null) => void): void {
+    const { machine, name, names, network } = this;
+    const host = 'host' in address ? address.host : name;
+    if (network.lookupMs === 0 || host === name || machine.index === 0)
+      return void machine.timers.after(0, () => done(null));
+    const lookup = names.lookupOf(`name-of-${host}`);
+    if (lookup !== undefined) return lookup(host, {}, (error) => machine.run(() => done(error)));
+    this.resolve().then(
+      () => machine.run(() => done(null)),
+      (error: Error) => machine.run(() => done(error)),
+    );
+  }
+
+  private async resolve(): Promise<LookupAddress[]> {
+    const { lookupMs } = this.network;
+    if (lookupMs > 0) await sleep(this.machine.timers, Math.min(lookupMs, LOOKUP_MS_MAX));
+    if (lookupMs === Infinity) throw Object.assign(new Error('getaddrinfo EAI_AGAIN'), { code: 'EAI_AGAIN' });
+    return [{ address: '', family: 4 }];
+  }
 
   /** After a power loss, the peers are not told that their connections have ended. */
   kill(kind: 'process' | 'power'): void {

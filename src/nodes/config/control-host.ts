@@ -11,6 +11,7 @@ import type { NodeId } from '../../raft';
 import type { ClusterView, CommonEntry } from '../../slots';
 import type { GroupProblem } from './api/reply-types';
 import type { ModeDriver } from './databases/driver';
+import type { Clocks } from './health/clocks';
 import type { DualWriteDriver } from './dual-write/driver';
 import type { NodeInfo } from './failover/info-reader';
 import type { MoveDriver } from './moves/driver';
@@ -110,6 +111,7 @@ export interface Observation {
 
 /** Watches the data nodes. It works on every config server. */
 export interface MonitorPart extends ControlPart {
+  /** @internal */ readonly clocks?: Clocks;
   opinionsCame(from: NodeId, opinions: Opinions): void;
   /** An agent reports that the process with this run id has ended. Run ids that are not in the state are ignored. */
   attested?(runId: string): void;

@@ -494,7 +494,9 @@ export class ControlPlane implements ControlHost {
     this.forwarder.leaderChanged();
     // Not now: Raft calls this in the middle of its own work.
     this.world.timers.endOfTurn(() => {
-      if (this.isRunning) this.peerDirectory.follow();
+      if (!this.isRunning) return;
+      this.peerDirectory.follow();
+      this.reports.leaderKnown();
     });
   }
 

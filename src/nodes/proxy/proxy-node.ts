@@ -16,6 +16,8 @@ import {
   Listeners,
   protocolLimitsOf,
   rejectConnection,
+  Reserve,
+  TOO_MANY_CLIENTS,
   Turn,
   type Address,
   type Connection,
@@ -159,6 +161,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   private hasView = false;
   private turnStartMs = 0;
   private readonly admission = new Admission(this);
+  private reserve: Reserve | null = null;
   private readonly cancelBackground: (() => void)[] = [];
   private isStopping = false;
   private readonly endOfTurn = new EndOfTurn(this);
@@ -181,7 +184,11 @@ export class ProxyNode extends DeprecatedProxyNode {
       (this.external.isAt(address) ? this.external.route!.dial : inside)(address, ...rest);
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
-    this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
+    this.serverSockets = new Listeners(
+      world,
+      (connection) => this.accept(connection),
+      () => this.reserve?.admitted ?? 0,
+    );
     this.sentinelSockets = new Listeners(world, (connection) => this.accept(connection, 'sentinel'));
     this.turn = new Turn(world.timers);
     this.limits = protocolLimitsOf(settings);
@@ -403,8 +410,18 @@ export class ProxyNode extends DeprecatedProxyNode {
   // ── clients ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   private accept(connection: Connection, mode: Session['mode'] = null): ConnectionHandler {
+    const { maxclients, 'config-servers': configServers } = this.settings.values;
     this.statistics.connectionsReceived++;
-    const refusal = this.admission.admit(connection);
+    if (this.sessions.size < maxclients || configServers.length === 0) return this.admit(connection, mode, false);
+    this.reserve ??= new Reserve(this.world.timers, {
+      count: () => this.sessions.size,
+      rejected: () => this.statistics.countRejection(TOO_MANY_CLIENTS),
+    });
+    return this.reserve.take(connection, () => this.admit(connection, mode, true));
+  }
+
+  private admit(connection: Connection, mode: Session['mode'], isInsider: boolean): ConnectionHandler {
+    const refusal = this.admission.admit(connection, isInsider);
     if (refusal !== null) {
       this.statistics.countRejection(refusal);
       return rejectConnection(connection, refusal);

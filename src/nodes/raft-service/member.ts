@@ -156,7 +156,7 @@ export class Member {
     this.stopRun = () => storage.close();
     node.onLeader = () => world.timers.endOfTurn(() => this.attempt(() => this.leaderChanged()));
     node.onFailed = (error) => this.fail(error);
-    node.mayCompact = () => this.agreement.allowsSnapshot();
+    node.mayCompact = () => node.applied >= machine.appliedIndex && this.agreement.allowsSnapshot();
     node.onSnapshotFailed = (cause) =>
       this.report(
         new CacheError('BAD_LOG', `a snapshot has failed, so the log grows until one succeeds: ${String(cause)}`, {

@@ -60,6 +60,8 @@ export class OnceMachine implements StateMachine {
   refusals: Refusals = { after: 0, through: 0, indexes: [], count: -1 };
   /** What `apply` has thrown last. */
   lastError: unknown;
+  /** The last entry since the last `restore`. A member that has discarded its log gets these entries again. */
+  appliedIndex = 0;
   private runs: Run[] = [];
   /** By the id of a command, oldest first. */
   private answers = new Map<string, string>();
@@ -71,6 +73,8 @@ export class OnceMachine implements StateMachine {
   }
 
   apply({ data, index }: Entry): void {
+    if (index <= this.appliedIndex) return;
+    this.appliedIndex = index;
     const [member, run, number, oldest, command, extras = {}] = parse(data) as [...Run, number, unknown, Extras?];
     // A snapshot of version 0.3.0 does not say what was refused.
     if (this.refusals.after < 0) this.refusals.after = index - 1;
@@ -97,6 +101,7 @@ export class OnceMachine implements StateMachine {
       answers?: [string, string][];
       refusals?: Refusals;
     };
+    this.appliedIndex = 0;
     this.runs = saved.runs;
     this.roster = saved.roster ?? null;
     this.answers = new Map(saved.answers);

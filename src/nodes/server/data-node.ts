@@ -8,7 +8,7 @@
  * replicas, and then the replies that ReplyGate permits leave.
  */
 import { AccessControl, Users } from '../../parts/acl';
-import { CacheError, Output, ProcessGauge, type World } from '../../base';
+import { CacheError, Output, ProcessGauge, type Clock, type World } from '../../base';
 import { Blocking, KeyEvents } from '../../parts/call';
 import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../../commands';
 import {
@@ -16,6 +16,7 @@ import {
   protocolLimitsOf,
   refusalOf,
   rejectConnection,
+  Reserve,
   Turn,
   type Address,
   type Connection,
@@ -27,6 +28,7 @@ import { Journal, LOOKAHEAD_MAX, Strings, type Keyspace } from '../../storage';
 import { StandardKeyspace } from '../../values';
 import { BackgroundTasks } from './background-tasks';
 import { Broker } from './broker';
+import { ClusterClock } from './control/cluster-clock';
 import { ControlPlaneClient } from './control/control-plane-client';
 import { ProxySessions } from './control/proxy-sessions';
 import { DeprecatedDataNode } from './deprecated';
@@ -114,6 +116,8 @@ export class DataNode extends DeprecatedDataNode {
   downgrader: Downgrader | null = null;
   /** @internal The connection to the config servers; null if the node has none. */
   readonly controlPlane: ControlPlaneClient | null;
+  /** @internal Null unless config servers tell it the time. */
+  readonly clusterClock: ClusterClock | null;
   /** @internal Null without config servers. */
   readonly moves: SlotMoves | null;
   /** @internal Prepares the end of the node. */
@@ -157,6 +161,7 @@ export class DataNode extends DeprecatedDataNode {
   turnStartMs = 0;
   /** @internal */ nextSessionId = 1;
 
+  private readonly reserve: Reserve;
   private isStopping = false;
   /** Sessions that continue at the end of the turn. */
   private resuming: Session[] = [];
@@ -171,11 +176,21 @@ export class DataNode extends DeprecatedDataNode {
   ) {
     super();
     const { values } = settings;
+    const asksCluster = values['config-servers'].length > 0 && world.trustsClock !== true;
+    this.clusterClock = asksCluster ? new ClusterClock(world.clock, world.log) : null;
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
-    this.serverSockets = new Listeners(world, (connection) => this.accept(connection));
+    this.serverSockets = new Listeners(
+      world,
+      (connection) => this.accept(connection),
+      () => this.reserve.admitted,
+    );
+    this.reserve = new Reserve(world.timers, {
+      count: () => this.sessions.size,
+      rejected: () => this.statistics.connectionsRejected++,
+    });
     this.keyspace = new StandardKeyspace({ databases: values['databases'], random: world.random });
-    this.keyspace.setTime(world.clock.wallMs());
+    this.keyspace.setTime(this.clock.wallMs());
     bindPacking(settings, this.keyspace);
     this.strings = new Strings(this.keyspace);
     this.watches = new Watches(this.keyspace);
@@ -242,6 +257,11 @@ export class DataNode extends DeprecatedDataNode {
     }
     this.periodicWork.start();
     this.emit('ready', this.addresses);
+  }
+
+  /** @internal The clock by which keys expire. */
+  get clock(): Clock {
+    return this.clusterClock ?? this.world.clock;
   }
 
   get isReplica(): boolean {
@@ -331,13 +351,15 @@ export class DataNode extends DeprecatedDataNode {
 
   private accept(connection: Connection): ConnectionHandler {
     this.statistics.connectionsReceived++;
-    const refusal = refusalOf(
-      connection,
-      this.settings.values,
-      'cache-server',
-      this.proxySessions.clientCount,
-      this.requiresPassword(),
-    );
+    const { clientCount } = this.proxySessions;
+    const isFull = this.controlPlane !== null && clientCount >= this.settings.values.maxclients;
+    return isFull
+      ? this.reserve.take(connection, () => this.admit(connection, 0))
+      : this.admit(connection, clientCount);
+  }
+
+  private admit(connection: Connection, clientCount: number): ConnectionHandler {
+    const refusal = refusalOf(connection, this.settings.values, 'cache-server', clientCount, this.requiresPassword());
     if (refusal !== null) {
       this.statistics.connectionsRejected++;
       return rejectConnection(connection, refusal);
@@ -437,7 +459,7 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal Called before the commands of one read run. Returns the monotonic time. */
   beginBatch(): number {
     const nowMs = this.world.clock.monotonicMs();
-    this.keyspace.setTime(this.world.clock.wallMs());
+    this.keyspace.setTime(this.clock.wallMs());
     this.statistics.beginBatch(nowMs);
     this.memory.account.check(nowMs);
     if (this.controlPlane !== null) this.controlPlane.guard.checkLease(nowMs);

@@ -224,9 +224,9 @@ export class Dispatch {
   }
 
   private serveBlocked(): void {
-    const { blocking, keyspace, world } = this.node;
+    const { blocking, clock, keyspace } = this.node;
     // A key may have expired during the command that created it.
-    keyspace.setTime(world.clock.wallMs());
+    keyspace.setTime(clock.wallMs());
     blocking.serve();
   }
 

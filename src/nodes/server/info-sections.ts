@@ -59,6 +59,7 @@ export const SECTIONS: Sections<DataNode> = {
 export const MEMBER_SECTION = sectionInParts('Member', (node: DataNode) => [
   {
     run_id: node.runId,
+    server_time_usec: Math.floor(node.clock.wallMs() * 1000),
     used_memory_dataset: node.memory.usedBytes(),
     maxmemory: node.settings.values['maxmemory'],
     maxmemory_policy: node.settings.values['maxmemory-policy'],

@@ -66,7 +66,7 @@ export class PeriodicWork {
     const { clock } = node.world;
     const startMs = clock.monotonicMs();
     this.sliceEndMs = startMs + SLICE_MS;
-    node.keyspace.setTime(clock.wallMs());
+    node.keyspace.setTime(node.clock.wallMs());
     if (node.keyspace.needsReclaim) node.keyspace.reclaim(this.isTimeUp);
     node.memory.account.check(startMs);
     if (node.memory.account.isTight) this.sliceEndMs += SLICE_MS;

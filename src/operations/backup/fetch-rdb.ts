@@ -4,7 +4,7 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { CacheError, within, type World } from '../../base';
-import { addressText, peerCheckOf } from '../../net';
+import { addressText, INSIDER_MARK, peerCheckOf } from '../../net';
 import { LinkLine, OBSERVER, SAME_VERSION, TAKES_STALE, Transfer } from '../../parts/replication';
 import { encodeCommand } from '../../resp';
 import type { NodeLogin } from '../login';
@@ -52,6 +52,7 @@ class SyncConnection {
     this.name = addressText({ host, port });
     const options = { host, port, signal };
     this.socket = tls ? connectTls({ ...options, ...peerCheckOf(tls, options) }) : connect(options);
+    this.socket.write(INSIDER_MARK);
     this.chunks = this.socket[Symbol.asyncIterator]();
   }
 

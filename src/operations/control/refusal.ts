@@ -25,8 +25,8 @@ const SIGNS = {
   'server-inaccessible': /^ABANDONED (?:cannot connect to )?(\S+): [^;]*$/,
 } as const;
 
-/** With `unreachable`, no config server could decide, and nothing was changed. */
-export type RefusalCode = keyof typeof SIGNS | 'unreachable';
+/** With `unreachable`, no config server could decide, and nothing was changed. It is also `leaderless` if one has said why. */
+export type RefusalCode = keyof typeof SIGNS | 'unreachable' | 'leaderless';
 
 export class Refusal extends CacheError {
   readonly codes: readonly RefusalCode[];
@@ -36,6 +36,7 @@ export class Refusal extends CacheError {
     super(silence === undefined ? 'REPLY' : 'CONNECT_FAILED', text);
     const all = Object.keys(SIGNS) as (keyof typeof SIGNS)[];
     this.codes = silence === undefined ? all.filter((code) => SIGNS[code].test(text)) : [silence];
+    if (silence === 'unreachable' && text.includes('NOQUORUM no leader is known')) this.codes = [silence, 'leaderless'];
   }
 
   /** The sentence for people, without the error code. */

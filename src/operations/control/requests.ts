@@ -57,6 +57,8 @@ export interface Changes {
   'GROUP FAILOVER': [group: number, ...options: Word[]];
   'GROUP REMOVE': [group: number, member: string];
   'GROUP SWITCH': [group: number, ...options: Word[]];
+  'MACHINE RENAME': [token: string, ...pairs: string[]];
+  'MACHINE RESERVE': [host: string];
   'MACHINE SET': [host: string, ...options: Word[]];
   'MOVE CANCEL': [move: number | 'ALL'];
   'NODE ADMIT': [member: string];

@@ -4,7 +4,7 @@
 import { addressOf } from '../../net';
 import type { MachineListRow, NodeListRow } from '../../nodes/config';
 import { memberProblem } from '../../parts/views';
-import { clusterCan, type ClusterView } from '../../slots';
+import { clusterCan, type ClusterView, type Group } from '../../slots';
 import type { ConfigClient } from '../control/client';
 import type { GroupSize, Layout, PlacedMember } from './layout';
 
@@ -66,6 +66,7 @@ export async function readFacts(
     isMoving:
       shape['needs-rebalance'] === 'yes' || view.leftovers.length > 0 || view.groups.some(({ id }) => id > groups),
     mayEvict: view.settings['move-may-evict'] === 1,
+    restoresPlacement: view.settings['restore-placement'] === 1,
     members,
     sizes: new Map(masters.flatMap(({ id }) => sizeIn(rows.get(id)!))),
     configs,
@@ -79,12 +80,17 @@ export async function readFacts(
 }
 
 function membersIn(view: ClusterView, rows: ReadonlyMap<string, NodeListRow>): PlacedMember[] {
+  const bestPriorityOf = ({ members }: Group): number =>
+    Math.min(...members.map(({ id, role }) => (role === 'replica' && rows.get(id)?.priority) || Infinity));
   return view.groups.flatMap((group) =>
     group.members.map(({ host, id, role }): PlacedMember => {
       const row = rows.get(id);
       const isFit = row !== undefined && group.state === 'serving' && memberProblem(row) === null;
       const state = isFit ? 'fit' : row?.health === 'down' ? 'down' : 'unfit';
-      return { id, host, group: group.id, isMaster: role === 'master', state };
+      const master = rows.get(group.master!.id);
+      const mayLead =
+        isFit && row.priority > 0 && row.priority <= bestPriorityOf(group) && !row.clock && !master?.clock;
+      return { id, host, group: group.id, isMaster: role === 'master', state, mayLead };
     }),
   );
 }

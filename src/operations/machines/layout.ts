@@ -20,6 +20,8 @@ export interface PlacedMember extends Seat {
   readonly id: string;
   readonly isMaster: boolean;
   readonly state: 'fit' | 'unfit' | 'down';
+  /** Whether nothing speaks against making it the master. */
+  readonly mayLead?: boolean;
 }
 
 export interface ConfigSeat {
@@ -42,6 +44,8 @@ export interface Layout {
   readonly isMoving: boolean;
   /** Whether the operator accepts evictions to make room (`move-may-evict`). */
   readonly mayEvict: boolean;
+  /** The setting `restore-placement`. */
+  readonly restoresPlacement?: boolean;
   /** The machines that answer, without those that are gone. */
   readonly hosts: readonly Host[];
   /** The machines that have been silent for `replace-after`, those that are being drained, and those that were given up. */

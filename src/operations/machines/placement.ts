@@ -8,8 +8,8 @@
  *   1. A group that lacks members gets them from the machines with the least load, where the data fit.
  *   2. The members of a lost machine are removed, as far as rule 1 can replace them.
  *   3. A group with a member too many gives one up.
- *   4. A member leaves a machine that is drained, or moves to one with less load. The new one is added, and rule 3 does
- *      the rest, so no copy is missing in between.
+ *   4. A member leaves a machine that is drained, returns to a zone of its own, or moves to a machine with less load. The
+ *      new one is added, and rule 3 does the rest, so no copy is missing in between.
  *
  * A machine never has two members of one group. Rule 3 waits until those that stay are in sync, and rule 4 until all are.
  */
@@ -225,6 +225,8 @@ function arrivalOf(layout: Layout, members: readonly Seat[]): Seat | null {
     const best = bestFor(layout, members, group);
     if (best !== undefined) return { host: best.host, group };
   }
+  const ofZones = layout.restoresPlacement === true ? zoneArrivalOf(layout, members) : null;
+  if (ofZones !== null) return ofZones;
   for (const group of groupsOf(layout)) {
     const gains = candidatesFor(layout, members, group).filter((each) => {
       const seats = [...members, { host: each.host, group }];
@@ -232,6 +234,39 @@ function arrivalOf(layout: Layout, members: readonly Seat[]): Seat | null {
     });
     const best = leastBy(gains, (each) => [loadOf(each, members, 1)]);
     if (best !== undefined) return { host: best.host, group };
+  }
+  return null;
+}
+
+/** A seat in another zone for a group that has two members in one. Rule 3 then removes one of those. */
+export function zoneArrivalOf(layout: Layout, members: readonly Seat[]): Seat | null {
+  for (const group of groupsOf(layout)) {
+    const zones = membersOf(members, group).map(({ host }) => hostNamed(layout, host)?.zone);
+    if (zones.includes(undefined) || new Set(zones).size === zones.length) continue;
+    const elsewhere = candidatesFor(layout, members, group).filter(({ zone }) => !zones.includes(zone));
+    const best = leastBy(elsewhere, (each) => [loadOf(each, members, 1)]);
+    if (best !== undefined) return { host: best.host, group };
+  }
+  return null;
+}
+
+/**
+ * The replica that should become a master next, so that the machines get equal numbers of them. The machine with too many may
+ * share no group with the one that has too few. Then the switches form a chain, of which this is the last link.
+ */
+export function nextMasterOf({ draining, hosts, members }: Layout): PlacedMember | null {
+  const countOf = (host: string): number => on(members, host).filter(({ isMaster }) => isMaster).length;
+  for (const first of hosts.map(({ host }) => host).sort((a, b) => countOf(b) - countOf(a) || (a < b ? -1 : 1))) {
+    const reached = new Set([first]);
+    for (const host of reached)
+      for (const { group } of on(members, host).filter(({ isMaster }) => isMaster)) {
+        const heirs = membersOf(members, group).filter(
+          (each) => each.mayLead === true && !draining.includes(each.host),
+        );
+        const heir = heirs.sort((a, b) => countOf(a.host) - countOf(b.host)).at(0);
+        if (heir !== undefined && countOf(heir.host) < countOf(first) - 1) return heir;
+        for (const each of heirs) reached.add(each.host);
+      }
   }
   return null;
 }

@@ -18,12 +18,14 @@ export interface NodeFacts {
   readonly mode?: 'standalone' | 'cluster';
   /** Start of the node, in ms of the monotonic clock. */
   readonly startedMs: number;
+  /** @internal */ readonly clock?: Clock;
 }
 
 /** The first fields of the section "server". */
 export function serverFields({
   mode = 'standalone',
   world,
+  clock = world.clock,
   settings,
   processGauge,
   runId,
@@ -46,7 +48,7 @@ export function serverFields({
     process_supervised: 'no',
     run_id: runId,
     tcp_port: settings.values.port,
-    server_time_usec: Math.floor(world.clock.wallMs() * 1000),
+    server_time_usec: Math.floor(clock.wallMs() * 1000),
     uptime_in_seconds: uptimeSeconds,
     uptime_in_days: Math.floor((uptimeSeconds * 1000) / DAY_MS),
   };

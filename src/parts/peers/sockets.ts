@@ -10,6 +10,7 @@ import {
   listenForTls,
   networkOf,
   reloadingClientTls,
+  rememberNames,
   reloadServerTls,
   serverTls,
   TlsGate,
@@ -17,6 +18,7 @@ import {
   type Connection,
   type ConnectionHandler,
   type Listener,
+  type Network,
   type TlsSettings,
 } from '../../net';
 
@@ -38,7 +40,13 @@ const TLS_SOCKETS_MAX = 512;
  * @throws CacheError BAD_SETTING if a file is invalid
  */
 export function peerSockets(world: World, tls: TlsSettings | null): PeerSockets {
-  const { connect, listen } = networkOf(world);
+  const network = networkOf(world);
+  const { listen } = network;
+  // A peer proves who it is, so an old address can do no harm.
+  const connect: Network['connect'] = (address, ...rest) => {
+    rememberNames(network, [address]);
+    network.connect(address, ...rest);
+  };
   if (tls === null) {
     return { requireCertificates: false, connect, listen: (address, accept) => listen(address, {}, accept) };
   }

@@ -37,6 +37,7 @@ export const FINDING_KINDS = {
     'group',
     'All its members have the same host address. Containers with different addresses on one machine are not noticed.',
   ],
+  'one-zone': ['group', 'It has several members in one zone, and a copy is on its way to another.'],
   'no-slots': ['cluster', 'Some slots belong to no group.'],
   'few-members': ['cluster', 'A group has fewer members than the shape asks for.'],
   'few-configs': ['cluster', 'Fewer config servers vote than it should have.'],
@@ -61,6 +62,7 @@ export const FINDING_KINDS = {
   ],
   'clients-fail': ['proxy', 'Its clients keep getting errors.'],
   'config-down': ['config server', 'The leader has no connection to it.'],
+  'config-behind': ['config server', 'It is connected, but lacks entries of the log, so its vote does not help.'],
   'machine-down': ['machine', 'None of its daemons answers.'],
   unsupervised: ['machine', 'Its daemons run, but `slotcache node` does not.'],
   'daemon-fails': ['machine', 'One of its daemons does not start, or keeps ending.'],
@@ -68,8 +70,9 @@ export const FINDING_KINDS = {
   'machine-memory-low': ['machine', 'Little of its memory is free.'],
   'machine-unreachable': ['machine', 'Another machine cannot talk to it.'],
   'machine-stuck': ['machine', 'It cannot make its next change.'],
+  renaming: ['machine', 'It has a new name, and waits for the other machines of its list.'],
   draining: ['machine', 'Its daemons move to other machines.'],
-  'clock-differs': ['machine', 'Its clock differs from most others.'],
+  'clock-differs': ['machine', 'Its clock differs from most others by about a second or more.'],
   split: ['machine', 'It serves the other side of a cluster that a recovery has split.'],
   'secret-file': ['machine', 'It cannot use its file with the secret.'],
   'secret-waits': ['machine', 'A change of the secret waits for other machines.'],
@@ -79,3 +82,6 @@ export const FINDING_KINDS = {
 } as const satisfies Record<string, readonly [about: Subject, means: string]>;
 
 export type FindingKind = keyof typeof FINDING_KINDS;
+
+/** Both the config servers and the machines compare clocks. */
+export const CLOCK_REMEDY = 'Set the wrong clock, and let NTP keep it right.';

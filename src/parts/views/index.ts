@@ -53,7 +53,7 @@ export {
   serverAccessSettings,
   type ServerCredentials,
 } from './settings';
-export { FINDING_KINDS, type FindingKind } from './finding-kinds';
+export { CLOCK_REMEDY, FINDING_KINDS, type FindingKind } from './finding-kinds';
 export { riskOf } from './risky-settings';
 export { bytesOf, fittingBytesOf, processBytesOf, readRoom, ROOM_SETTINGS, roomText, type RoomValues } from './room';
 export { StoredView } from './stored-view';

@@ -4,7 +4,7 @@
  * It is an array, and a value means what its position says:
  *
  *     to a proxy       lease-ms  view-version  [refusal  [cluster  busy-members]]
- *     to a data node   lease-ms  view-version  duty  group  epoch  master-host  master-port  fork-stream  fork-offset  [cluster]
+ *     to a data node   lease-ms  view-version  duty  group  epoch  master-host  master-port  fork-stream  fork-offset  [cluster  [is-behind  [time]]]
  *
  * Values that a duty does not need are '', 0 or −1. Writer and reader stand side by side here, because config servers, proxies and
  * data nodes of different versions must understand each other. A reader accepts an answer as a whole or not at all: a data node must
@@ -37,6 +37,8 @@ export interface ServerLeaseAnswer {
   readonly cluster?: string;
   /** The replica is recorded as out of sync. It cannot tell that by itself while its stream arrives. */
   readonly isBehind?: boolean;
+  /** The time of day that most machines have, in Unix milliseconds. @internal */
+  readonly clusterMs?: number | undefined;
 }
 
 export interface ProxyLeaseAnswer {
@@ -66,6 +68,7 @@ export function dutyWord(duty: Duty): string {
 
 export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string | number)[] {
   const { leaseMs, viewVersion, duty, group, epoch, host, port, forkStream, forkOffset, cluster } = answer;
+  const { clusterMs, isBehind = false } = answer;
   return [
     leaseMs,
     viewVersion,
@@ -77,7 +80,8 @@ export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string |
     forkStream,
     forkOffset,
     ...(cluster ? [cluster] : []),
-    ...(cluster && answer.isBehind === true ? [1] : []),
+    ...(cluster && (isBehind || clusterMs !== undefined) ? [Number(isBehind)] : []),
+    ...(cluster && clusterMs !== undefined ? [clusterMs] : []),
   ];
 }
 
@@ -97,6 +101,7 @@ export function readServerAnswer(values: readonly Reply[]): ServerLeaseAnswer | 
     forkOffset: wholeOf(values[8]),
     ...(values.length > 9 && { cluster: textOf(values[9]) }),
     ...(values.length > 10 && { isBehind: wholeOf(values[10]) === 1 }),
+    ...(wholeOf(values[11]) > 0 && { clusterMs: wholeOf(values[11]) }),
   };
   if (answer.leaseMs < 0 || answer.viewVersion < 0) return null;
   if (duty === 'follow' && (answer.host === '' || answer.port < 1 || answer.port > PORT_MAX)) return null;

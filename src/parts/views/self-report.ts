@@ -31,6 +31,8 @@ export interface SelfReport {
   /** The settings of the cluster for which its flags or its file have other values. */
   readonly overridden?: readonly string[];
   readonly machine?: MachineReport;
+  /** The time of day of a config server or machine. */
+  readonly wallMs?: number;
 }
 
 /** A setting or library of the cluster that a daemon has refused. */
@@ -82,6 +84,7 @@ export function readSelfReport(text: string): SelfReport | null {
         settingFault: textsOf(report.fields('settingFault'), 'kind', 'name', 'reason'),
       }),
       ...(report.has('settingsVersion') && { settingsVersion: report.number('settingsVersion') }),
+      ...(report.has('wallMs') && { wallMs: report.number('wallMs') }),
       ...(report.has('overridden') && { overridden: report.texts('overridden').slice(0, ITEMS_MAX) }),
       ...(report.has('machine') && { machine: readMachineReport(report.fields('machine')) }),
     };

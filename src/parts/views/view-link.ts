@@ -7,7 +7,7 @@
  * the commands in flight to a master that is being replaced. The follower reports a view in force by `viewInForce`.
  * The link then acknowledges it and tells the leader at once, because a change of master may be waiting for it.
  *
- * Any config server will do, because it passes renewals on to the leader. If a server is lost, silent, or knows no
+ * Any config server will do, because it passes renewals on to the leader. If a server is lost, silent, behind, or knows no
  * leader, the link switches to the next one. The pause before that is so short that a lease of 800 ms does not end
  * meanwhile, and random, so that a hundred followers do not reconnect in the same millisecond. If no server answers,
  * pauses grow to a quarter of a second. Silence is counted in ticks, not in time: a process that was paused finds its
@@ -30,7 +30,7 @@
  * compared with those of the follower, so it gets none of their views and answers, and reports no version to them.
  */
 import { backOffMs, everyUnlessCalm, isFailpointOn, jitterMs, type World } from '../../base';
-import { addressText, rememberNames, type Address, type ReplyHandler } from '../../net';
+import { addressText, networkOf, rememberNames, type Address, type ReplyHandler } from '../../net';
 import type { PushReply, Reply } from '../../resp';
 import { clusterCan, ClusterView, FOLLOWER_CAPABILITIES } from '../../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
@@ -59,6 +59,9 @@ const FADING = 0.99;
 const PAUSE_MIN_MS = 10;
 const PAUSE_ROTATING_MS = 50;
 const PAUSE_MAX_MS = 250;
+
+const VIEW_LATE_MS_MAX = 2000;
+const NO_VIEW_AWAITED = { version: -Infinity, sinceMs: 0 };
 
 /** Stands for the id of a cluster whose config servers are too old to tell it. */
 const UNNAMED = 'unnamed';
@@ -125,6 +128,8 @@ export class ViewLink {
   /** The connection on which a config server did not understand the capabilities of a renewal. */
   private oldConnection: ConfigConnection | null = null;
   private inForce = -1;
+  /** A version that the leader has named, and when that renewal was sent. */
+  private awaited = NO_VIEW_AWAITED;
   private leaseMs = 0;
   /** The numbers of the last renewal that was sent, and of the last that was answered without an error. */
   private sentRenewal = 0;
@@ -189,7 +194,7 @@ export class ViewLink {
 
   start(): void {
     const { timers } = this.world;
-    rememberNames(this.servers);
+    rememberNames(networkOf(this.world), this.servers);
     this.cancelTick = everyUnlessCalm(
       timers,
       TICK_MS,
@@ -273,6 +278,7 @@ export class ViewLink {
     this.connection = connection;
     this.silentTicks = 0;
     this.hasAnswered = false;
+    this.awaited = NO_VIEW_AWAITED;
     try {
       connection.begin(this.connect);
     } catch (error) {
@@ -446,8 +452,19 @@ export class ViewLink {
       if (!Array.isArray(answer)) return;
       const mustBeNamed = ownCluster !== '' && follower.kind !== 'MIRROR';
       this.compareClusters(clusterIn(answer, follower.kind) ?? (mustBeNamed ? UNNAMED : ''));
-      if (this.foreignCluster === '') follower.renewed(sentMs, clock.monotonicMs(), answer);
+      if (this.foreignCluster !== '') return;
+      follower.renewed(sentMs, clock.monotonicMs(), answer);
+      this.compareVersions(connection, Number(answer[1]), sentMs);
     });
+  }
+
+  /** A config server that lacks entries of the log still passes renewals on, but has no new views. */
+  private compareVersions(connection: ConfigConnection, leaderVersion: number, sentMs: number): void {
+    const known = this.follower.knownVersion();
+    if (connection !== this.connection || known < 0) return;
+    if (known >= this.awaited.version) this.awaited = { version: leaderVersion, sinceMs: sentMs };
+    else if (sentMs - this.awaited.sinceMs > VIEW_LATE_MS_MAX && this.servers.length > 1)
+      this.switchServer(connection, `it has not sent the view ${this.awaited.version}, which the leader has`);
   }
 
   /** Says what this follower can do, in words that the config servers understand. */
@@ -495,7 +512,7 @@ export class ViewLink {
     try {
       const view = ClusterView.parse(values[2]);
       const identified = view.groups.flatMap(({ members }) => members.filter(({ node }) => node !== undefined));
-      rememberNames([...this.servers, ...identified]);
+      rememberNames(networkOf(this.world), [...this.servers, ...identified]);
       const own = this.follower.knownCluster?.() ?? '';
       this.viewLevel = view.level;
       this.leaseMs = view.settings['lease-ms'] ?? 0;

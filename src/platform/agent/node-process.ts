@@ -130,7 +130,8 @@ export class NodeProcess {
       record.signalledAtMs = world.clock.wallMs();
       this.owner.changed();
     }
-    if (await this.endsWithin(record.signalledAtMs + stopMsMax(spec) - world.clock.wallMs())) return;
+    // An agent that has restarted waits anew, because its clock may have been set since the signal.
+    if (await this.endsWithin(stopMsMax(spec))) return;
     if (spec.kind === 'server' && (await this.endsWhileSaving())) return;
     world.log('warning', `Node ${spec.id} has not ended in time, and is killed`);
     await this.kill();

@@ -3,7 +3,7 @@
  */
 import { connect, createServer } from 'node:net';
 import { CacheError, type Timers } from '../../base';
-import { addressOf, Client, type Address, type ClientEvents } from '../../net';
+import { addressOf, asInsider, Client, systemNetwork, type Address, type ClientEvents } from '../../net';
 import { settingOf } from './node-settings';
 import { tlsContextOf } from './node-tls';
 import type { NodeSpec } from './protocol';
@@ -69,7 +69,7 @@ export function connectTo(
   { tls, ...address }: NodeAddress,
   events: ClientEvents = {},
 ): Promise<Client> {
-  return Client.connect(address, timers, events, {}, tlsContextOf(tls));
+  return Client.connect(address, timers, events, {}, tlsContextOf(tls), asInsider(systemNetwork));
 }
 
 async function ask(

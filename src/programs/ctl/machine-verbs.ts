@@ -7,13 +7,14 @@ import { join } from 'node:path';
 import { realTimers, shownWord, sleep } from '../../base';
 import type { MachineListRow } from '../../nodes/config';
 import type { ConfigClient } from '../../operations';
-import { isRefusal } from '../../operations/control/refusal';
+import { isRefusal, Refusal } from '../../operations/control/refusal';
 import { lackOf, orLighten } from '../../operations/machines/capacity';
 import { readFacts, wantedLayoutOf } from '../../operations/machines/facts';
 import { on } from '../../operations/machines/layout';
 import { holds } from '../../operations/machines/memory';
 import { without } from '../../operations/machines/placement';
 import { bytesText } from '../../parts/documents';
+import { clusterCan } from '../../slots';
 import { EXIT, Failure } from './failure';
 import { findMachineLogin, KEEP_REQUEST, RECOVERY_REQUEST } from './machine-login';
 import { textOf } from './present';
@@ -28,20 +29,29 @@ export const MACHINE_VERBS: readonly Verb[] = [
   read('machines list', '', 'what each machine runs, its memory, and whether it may stop', {
     async steps({ control, show }) {
       const rows = await listOf(control);
-      const shown = rows.map(({ 'data-bytes': bytes, 'planned-bytes': _planned, obstacle, ...row }) => ({
-        ...row,
-        memory: bytes && bytesText(bytes),
-        obstacle,
-      }));
+      const shown = rows.map(
+        ({ 'data-bytes': bytes, 'planned-bytes': _planned, reserved: _reserved, obstacle, ...row }) => ({
+          ...row,
+          memory: bytes && bytesText(bytes),
+          obstacle,
+        }),
+      );
       show(rows, textOf(shown));
     },
   }),
   read('machines ok-to-stop', '[host]', 'whether the cluster serves without that machine, or this one: code 0 or 1', {
-    async steps({ args, control, login, show }) {
-      const name = args.at(0) ?? (login?.directory && findMachineLogin(login.directory)!.application.host);
+    options: [
+      ['--reserve', 'after a yes, the other machines get a no until this one has restarted (default: on that machine)'],
+      ['--no-reserve', 'only look'],
+    ],
+    async steps({ args, control, login, say, show }, _words, { reserve }) {
+      const own = login?.directory && findMachineLogin(login.directory)!.application.host;
+      const name = args.at(0) ?? own;
       if (!name) throw new Failure(EXIT.usage, "name a host of 'cachectl machines'");
-      const row = rowOf(await listOf(control), name);
-      if (row['may-stop'] === 'no') throw new Failure(EXIT.refused, `${row.host} must not stop now: ${row.obstacle}`);
+      const isWanted = reserve === undefined ? name.toLowerCase() === own : reserve === true;
+      const reserves = isWanted && clusterCan(await control.view(), 'machine-changes');
+      const row = await requireMayStop(control, name, reserves);
+      if (isWanted && !reserves) say('warning: until all config servers are upgraded, ask on one machine at a time');
       show(row, `${row.host} may stop`);
     },
   }),
@@ -90,6 +100,18 @@ function listOf(control: ConfigClient): Promise<readonly MachineListRow[]> {
 function rowOf(rows: readonly MachineListRow[], name: string): MachineListRow {
   const row = rows.find(({ host }) => host.toLowerCase() === name.toLowerCase());
   return row ?? refuse(`there is no machine ${shownWord(name)}, only ${rows.map(({ host }) => host).join(', ')}`);
+}
+
+export async function requireMayStop(control: ConfigClient, name: string, reserves: boolean): Promise<MachineListRow> {
+  const row = rowOf(await listOf(control), name);
+  const deny = (obstacle: string): never => refuse(`${row.host} must not stop now: ${obstacle}`);
+  if (row['may-stop'] === 'no') deny(row.obstacle);
+  if (!reserves) return row;
+  await control.change('MACHINE RESERVE', row.host).catch((error: unknown) => {
+    if (!(error instanceof Refusal) || !error.message.startsWith('REFUSED ')) throw error;
+    deny(error.message.slice('REFUSED '.length));
+  });
+  return { ...row, reserved: 'yes' };
 }
 
 async function factsAbout(control: ConfigClient, name: string) {

@@ -138,8 +138,9 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     .action(async (_, command: Command) => {
       const options = command.optsWithGlobals<CommonOptions & Wishes>();
       const limitMs = (options.timeout ?? LONG_TIMEOUT_SECONDS) * 1000;
-      const { text, value } = await (await import('./url')).awaitUrl(options.nodeDir, limitMs, options);
-      outputOf(terminal, options).show(value, text);
+      const { say, show } = outputOf(terminal, options);
+      const { text, value } = await (await import('./url')).awaitUrl(options.nodeDir, limitMs, options, say);
+      show(value, text);
     });
   program
     .command('completion')
@@ -224,8 +225,14 @@ function withMachineLogin(common: CommonOptions): CommonOptions {
   return hasOwn && !nodeDir ? common : { ...common, ...findMachineLogin(nodeDir || undefined) };
 }
 
+const NO_LEADER_REMEDY =
+  'Most config servers are down, or cannot reach each other, so no master can be replaced. Start them, and check their peer ports.\n' +
+  'If most have lost their disks, start all with empty directories. They then rebuild the cluster from the data nodes.';
+
 /** A machine of `slotcache node` knows more than that nobody answers. */
 function explainOutage(error: unknown, { directory }: CommonOptions): never {
+  if (directory === undefined && isRefusal(error, 'leaderless'))
+    throw new Failure(EXIT.unreachable, `${error.message}\n${NO_LEADER_REMEDY}`);
   if (directory === undefined || !isRefusal(error, 'unreachable')) throw error;
   const { outage = "Check that 'slotcache node' runs on this machine and on the others." } =
     findMachineLogin(directory)!;

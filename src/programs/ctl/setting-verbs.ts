@@ -142,9 +142,7 @@ async function harmOf(
   // Each config server watches a node, and its replicas follow it. The leader and a proxy must be able to connect too.
   const least =
     (await control.read('CONFIG LIST')).length + Math.max(1, ...groups.map(({ members }) => members.length)) + 1;
-  return value < least
-    ? `the daemons of the cluster need ${least} connections to a data node, also to undo this`
-    : null;
+  return value < least ? `the daemons of the cluster need ${least} connections to a data node themselves` : null;
 }
 
 /** @throws Failure (rejects) if a node lacks the memory for these values, or for its data with them */

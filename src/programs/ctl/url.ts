@@ -18,6 +18,7 @@ import { callerOptions } from './login';
 import { findMachineLogin, type MachineLogin } from './machine-login';
 
 const POLL_MS = 250;
+const QUIET_MS = 3000;
 const CALL_MS_MAX = 5000;
 
 /** The options of the verb. With `only`, all other passwords of the applications end. */
@@ -25,9 +26,17 @@ export type Wishes = Readonly<Partial<Record<'only' | 'tls' | 'sentinel' | 'hapr
 type Shown = { readonly value: object; readonly text: string };
 
 /** Waits until the cluster has formed, and the proxy of this machine serves. */
-export async function awaitUrl(directory: string | undefined, limitMs: number, wishes: Wishes): Promise<Shown> {
+export async function awaitUrl(
+  directory: string | undefined,
+  limitMs: number,
+  wishes: Wishes,
+  say: (line: string) => void,
+): Promise<Shown> {
   const endMs = performance.now() + limitMs;
-  let reason = "no 'slotcache node' runs on this machine, or it waits for its peers; its log says for which";
+  const quietUntilMs = performance.now() + QUIET_MS;
+  let reason =
+    "no 'slotcache node' runs on this machine, or it waits for its peers; its log says for which. A plain 'slotcache' prints its URL itself";
+  let said = '';
   while (performance.now() < endMs) {
     try {
       const login = findMachineLogin(directory);
@@ -39,6 +48,10 @@ export async function awaitUrl(directory: string | undefined, limitMs: number, w
       const isEarly = error instanceof Failure && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
       if (!isEarly && !isRefusal(error, 'unreachable')) throw error;
       reason = (error as Error).message;
+    }
+    if (performance.now() > quietUntilMs && reason !== said) {
+      said = reason;
+      say(`waiting: ${reason}`);
     }
     await sleep(realTimers, POLL_MS);
   }

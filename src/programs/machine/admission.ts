@@ -23,7 +23,19 @@ export function firstKeysOf({ key, record }: Site): Keys {
 
 /** Returns the record, or what the machine waits for. @throws CacheError BAD_SETTING if it does not fit */
 export function admit(site: Site, cards: readonly Card[], missing: readonly NoCard[]): MachineRecord | string {
+  const twin = whyClone(site, cards);
+  if (twin !== null) refuse(twin);
   return site.record === null ? admitNew(site, cards, missing) : admitKnown(site, site.record, cards);
+}
+
+/** Returns why this machine must not run, or null. The one that the others reach under a name is the true one. */
+export function whyClone({ host, options }: Site, cards: readonly Card[]): string | null {
+  const witness = cards.find(({ seesTwin }) => seesTwin === true);
+  if (witness === undefined) return null;
+  return (
+    `${witness.host} reaches another machine under the name ${host}, so '${options.dir}' seems to be a copy of its disk. ` +
+    'To add this machine to the cluster, give it an empty --dir and a --host of its own'
+  );
 }
 
 function admitNew(site: Site, cards: readonly Card[], missing: readonly NoCard[]): MachineRecord | string {

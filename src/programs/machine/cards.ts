@@ -5,16 +5,17 @@
  * where the config servers are if it reaches none. Machines of different versions read each other's cards, so fields
  * may only be added.
  */
-import { timingSafeEqual } from 'node:crypto';
+import { randomUUID, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, createServer, type Server } from 'node:https';
 import { JsonFields, KIB } from '../../base';
-import { httpRequest } from '../../net';
+import { httpRequest, lookUpAny, rememberName } from '../../net';
 import type { ConfigSeat, Host } from '../../operations/machines/layout';
 import type { NodeTls } from '../../platform/agent';
 import { RELAY_HEADER } from '../ctl/machine-login';
 import type { BackupState } from './backups';
 import { acceptedOf, cardTokenOf, tlsOf, type Keys } from './credentials';
+import type { Renaming } from './renaming';
 
 export interface Card extends Host {
   readonly peers: readonly string[];
@@ -35,6 +36,11 @@ export interface Card extends Host {
   readonly accepts: readonly string[];
   /** The time by its clock. Version 0.4.0 does not tell. */
   readonly wallMs?: number;
+  readonly renaming?: Pick<Renaming, 'isDone' | 'pairs'>;
+  /** Identifies this run of `slotcache node`. Version 0.4.0 has none. */
+  readonly run?: string;
+  /** It has reached another process under the name of the machine that asks, which must therefore be a copy. */
+  readonly seesTwin?: boolean;
   /** It is missing if the machine takes no backups. */
   readonly backup?: BackupState;
 }
@@ -46,7 +52,10 @@ export interface NoCard {
   readonly reason: string;
 }
 
+const RUN_HEADER = 'slotcache-run';
 const ANSWER_MS_MAX = 3000;
+/** The machine that is called back waits for its answer meanwhile. */
+const CHECK_MS_MAX = 1500;
 /** A connection outlasts the pause between two rounds, because a handshake costs more than a round. */
 const KEPT_MS = 15_000;
 const CARD_BYTES_MAX = 64 * KIB;
@@ -59,7 +68,10 @@ export class Cards {
   tls: NodeTls;
   /** The machines that have asked for this card. A machine that has lost its disk finds its cluster through them. */
   readonly callers = new Set<string>();
-  private readonly agent = new Agent({ keepAlive: true });
+  private readonly run = randomUUID();
+  /** The run that has last answered under each name. */
+  private readonly runs = new Map<string, string>();
+  private readonly agent = new Agent({ keepAlive: true, lookup: lookUpAny });
   private server: Server | null = null;
 
   /** @param names those of its certificate */
@@ -83,11 +95,12 @@ export class Cards {
     const { certificate: cert, key } = this.tls;
     const options = { cert, key, handshakeTimeout: ANSWER_MS_MAX, keepAliveTimeout: KEPT_MS };
     this.server = createServer(options, (request, response) => {
-      const { authorization = '', from, [RELAY_HEADER]: command } = request.headers;
+      const { authorization = '', from, [RUN_HEADER]: run, [RELAY_HEADER]: command } = request.headers;
       if (!this.admits(authorization)) return void response.writeHead(403, { connection: 'close' }).end();
       if (from !== undefined && this.callers.size < CALLERS_MAX) this.callers.add(from);
       const answer = (value: object): void => void response.end(JSON.stringify(value));
-      if (typeof command !== 'string') return answer(own());
+      if (typeof command !== 'string')
+        return void this.seesTwin(from, run).then((seesTwin) => answer({ ...own(), run: this.run, seesTwin }));
       askProxy(command.split(' ')).then(
         (reply) => answer({ reply }),
         ({ message }: Error) => answer({ error: message }),
@@ -112,19 +125,34 @@ export class Cards {
     };
   }
 
-  private async ask(host: string): Promise<Card | NoCard> {
+  /** A caller with an unknown run has restarted, or is a clone. The machine at its name decides that. */
+  private async seesTwin(host: string | undefined, run: unknown): Promise<boolean> {
+    if (host === undefined || typeof run !== 'string' || this.runs.get(host) === run) return false;
+    const found = await this.ask(host, true);
+    return !('reason' in found) && (found.run ?? run) !== run;
+  }
+
+  /** @param isCheck whether this is a call back, which must cause none itself */
+  private async ask(host: string, isCheck = false): Promise<Card | NoCard> {
+    rememberName(host);
     try {
       const { body, status } = await httpRequest(new URL(`https://${host}:${this.port}`), {
         agent: this.agent,
         ca: this.tls.authorities,
-        headers: { authorization: acceptedOf(this.keys).map(cardTokenOf).join(' '), from: this.host },
-        signal: AbortSignal.timeout(ANSWER_MS_MAX),
+        headers: {
+          authorization: acceptedOf(this.keys).map(cardTokenOf).join(' '),
+          from: this.host,
+          ...(!isCheck && { [RUN_HEADER]: this.run }),
+        },
+        signal: AbortSignal.timeout(isCheck ? CHECK_MS_MAX : ANSWER_MS_MAX),
         bytesMax: CARD_BYTES_MAX,
       });
       if (status === 403) return { host, isForeign: true, reason: OTHER_SECRET };
       // The certificate does not tell which machine answers, because it has the names of the peers too.
       const card = parseCard(body);
-      return card.host === host ? card : { host, isForeign: true, reason: OTHER_NAME };
+      if (card.host !== host) return { host, isForeign: true, reason: OTHER_NAME };
+      if (card.run !== undefined) this.runs.set(host, card.run);
+      return card;
     } catch (error) {
       const { code = '', message } = error as NodeJS.ErrnoException;
       if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return { host, isForeign: true, reason: OTHER_NAME };
@@ -144,6 +172,7 @@ export class Cards {
 function parseCard(text: string): Card {
   const fields = JsonFields.parse(text, 'its answer');
   const backup = fields.has('backup') && fields.fields('backup');
+  const renaming = fields.has('renaming') && fields.fields('renaming');
   return {
     host: fields.text('host'),
     zone: fields.text('zone'),
@@ -160,6 +189,8 @@ function parseCard(text: string): Card {
     groups: fields.numbers('groups'),
     uses: fields.texts('uses'),
     accepts: fields.texts('accepts'),
+    ...(fields.has('run') && { run: fields.text('run'), seesTwin: fields.any('seesTwin') === true }),
+    ...(renaming && { renaming: { pairs: renaming.texts('pairs'), isDone: renaming.any('isDone') === true } }),
     ...(fields.has('wallMs') && { wallMs: fields.number('wallMs') }),
     ...(backup && {
       backup: {

@@ -134,7 +134,12 @@ export class Daemons {
     this.common = common;
     // A sole founder that lost its log would found a second cluster beside the config servers that have joined it.
     if (common.peers.length === 1 && common.configs.length > 1 && this.hasConfig && !this.isJoiner) this.wantConfig(1);
+    // Only a joiner is told the present numbers and addresses of the others. A founder keeps the number of its directory.
+    const isRenaming = common.renaming?.isDone === false;
+    if (isRenaming && common.configs.length > 1 && this.hasConfig && !this.isJoiner)
+      this.wantConfig(common.peers.indexOf(this.site.host) + 1);
     for (const [id, own] of this.wanted) {
+      if (isRenaming && id !== CONFIG) continue;
       const spec = this.specOf(id, own, common);
       const last = this.attempts.get(id);
       if (last !== undefined && JSON.stringify(last.spec) === JSON.stringify(spec)) {

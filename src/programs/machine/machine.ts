@@ -22,7 +22,7 @@ import { TLS_RELOAD_SECONDS, type NodeTls } from '../../platform/agent';
 import { clusterCan } from '../../slots';
 import { KEEP_REQUEST, RECOVERY_REQUEST, writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
 import { applicationUserOf, passwordRule, urlOf } from '../ctl/url';
-import { admit, firstKeysOf, foundingOf, keysAfterAbsence } from './admission';
+import { admit, firstKeysOf, foundingOf, keysAfterAbsence, whyClone } from './admission';
 import type { BackupJob, BackupOutcome } from './backup-job';
 import { Backups } from './backups';
 import type { Card, Cards } from './cards';
@@ -31,9 +31,11 @@ import { Daemons } from './daemons';
 import { FailoverLog } from './failover-log';
 import { startLinesOf } from './lines';
 import { askProxy, loginOf } from './login';
+import { MasterSpread } from './master-spread';
 import type { Supervision } from './processes';
 import { writeRecord, type MachineRecord } from './record';
 import { newGeneration, recoverySteps } from './recovery';
+import { clusterNameOf, newNamesOf, renamingStep, renamingTrouble } from './renaming';
 import { Review } from './review';
 import { nextKeys } from './rotation';
 import { daemonTrouble, outageText } from './self-check';
@@ -81,6 +83,7 @@ export class Machine {
   private readonly review: Review;
   private readonly failovers: FailoverLog;
   private readonly split: Split;
+  private readonly masters: MasterSpread;
   private readonly ended = new AbortController();
   private record: MachineRecord | null = null;
   /** The keys that all daemons of this machine have had for a while. */
@@ -101,6 +104,8 @@ export class Machine {
   private facts: Facts | null = null;
   private outage = '';
   private splitText = '';
+  /** Why this machine has stopped by itself. */
+  private refusal: string | null = null;
   /** The cards of machines that the cluster has given up. */
   private readonly outsiders = { cards: [] as readonly Card[], isAsking: false };
   /** The lines take long to compute, so that is done only when their basis changes. */
@@ -118,6 +123,7 @@ export class Machine {
     this.review = new Review(site, this.troubles);
     this.failovers = new FailoverLog(world);
     this.split = new Split(world.clock);
+    this.masters = new MasterSpread(world.clock);
     const hasDestination = site.options['backup-destination'] !== '';
     this.backups = hasDestination ? new Backups(world, site, surroundings.runBackupJob) : null;
   }
@@ -143,6 +149,7 @@ export class Machine {
     await daemons.stop();
     cards.close();
     unlock();
+    if (this.refusal !== null) refuse(this.refusal);
   }
 
   stop(): void {
@@ -196,6 +203,7 @@ export class Machine {
       dataBytes: site.dataBytes,
       groups: this.daemons.groups,
       wallMs: Math.floor(this.world.clock.wallMs()),
+      ...(record?.renaming && { renaming: record.renaming }),
       ...(this.backups?.state && { backup: this.backups.state }),
       uses: [keys.used, settledKeys.used].map(fingerprintOf),
       accepts: acceptedOf(keys)
@@ -214,7 +222,7 @@ export class Machine {
       this.isBusy = false;
       await this.round().catch(({ message }: Error) => {
         const problem = `${site.host} cannot do its part: ${message.replace(/\s*\n\s*/g, ' ').replace(/\.?$/, '.')}`;
-        if (this.record!.isRecovering === true) this.outage = problem;
+        if (this.record!.isRecovering === true || this.record!.renaming?.isDone === false) this.outage = problem;
         troubles.note(
           { kind: 'machine-stuck', id: site.host, problem, remedy: 'Mend the other problems first.' },
           true,
@@ -241,11 +249,12 @@ export class Machine {
       const { setAsideNotes } = this.surroundings.processes;
       const report: SelfReport = {
         ...NOTHING_TO_REPORT,
+        wallMs: Math.floor(this.world.clock.wallMs()),
         machine: { ...own, troubles, notes: [...(notes ?? []), ...setAsideNotes] },
       };
       if (notes !== null || troubles.length > 0)
         await this.connected.reports.control
-          .read('NODE REPORT', 'MACHINE', host, JSON.stringify(report))
+          .read('NODE REPORT', 'MACHINE', clusterNameOf(this.record!), JSON.stringify(report))
           .catch(() => 0);
       await pause(this.world.timers, REPORT_EVERY_MS);
     }
@@ -256,6 +265,7 @@ export class Machine {
     await daemons.dropErased();
     await this.takeRequests();
     this.applyRecord();
+    if (this.record!.renaming?.isDone === false) return this.rename();
     const facts = await this.readFacts().catch(async (error: unknown) => {
       await this.searchCluster();
       throw error;
@@ -287,6 +297,22 @@ export class Machine {
     this.review.ofBackups(all, facts.view.settings['backup-every'] ?? 0);
     this.review.ofClocks(all);
     await this.changeCluster(facts, layout, plan);
+  }
+
+  private async rename(): Promise<void> {
+    const renaming = this.record!.renaming!;
+    const { cards } = await this.cards.read(newNamesOf(renaming));
+    const step = renamingStep(this.record!, cards);
+    this.isBusy = true;
+    if (step !== 'done' && 'waitsFor' in step) {
+      if (step.waitsFor.length === 0) return;
+      const trouble = renamingTrouble(this.record!, step.waitsFor, cards);
+      this.outage = `${trouble.problem} ${trouble.remedy}`;
+      return this.troubles.note(trouble);
+    }
+    if (step !== 'done') await this.change(step);
+    this.store({ renaming: { ...renaming, isDone: true } });
+    this.applyRecord();
   }
 
   private async readFacts(): Promise<Facts> {
@@ -330,10 +356,11 @@ export class Machine {
       ? `${foreign.host} ${foreign.reason}.`
       : outageText(
           site,
-          daemons.groups,
+          [...cards.filter((card) => card.cluster === cluster), this.card],
           absent.map(({ host }) => host),
         );
-    this.outage = [cause, ...faults].join('\n');
+    const advice = this.record!.isRecovering === true ? 'the config servers do not answer yet' : cause;
+    this.outage = [advice, ...faults].join('\n');
     if (await this.meetRivals(cards, null)) return;
     if (this.splitText !== '') this.outage = this.splitText;
     const isAlike = (card: Card): boolean => card.cluster === cluster && card.generation === this.card.generation;
@@ -389,6 +416,9 @@ export class Machine {
   /** Reports a split, or joins the other side. Returns whether the round must end, because its facts may be of another side. */
   private async meetRivals(cards: readonly Card[], facts: Facts | null): Promise<boolean> {
     const { split } = this;
+    this.refusal ??= whyClone(this.site, cards);
+    if (this.refusal !== null) this.stop();
+    if (this.ended.signal.aborted) return true;
     const asked = split.trustedConfigs(this.record!);
     const isDoubtful = rivalsAmong(this.record!, cards).some(({ host }) => on(asked, host).length > 0);
     this.store(split.see(this.record!, cards, isDoubtful ? null : facts));
@@ -536,8 +566,11 @@ export class Machine {
         'ZONE',
         zone,
       ]);
-    if (firstHostOf(layout) === host && plan.changes.length > 0 && this.isConfirmed([facts.view.version, plan.changes]))
+    if (firstHostOf(layout) !== host) return;
+    if (plan.changes.length > 0 && this.isConfirmed([facts.view.version, plan.changes]))
       for (const request of plan.changes) await this.change(request);
+    const due = await this.masters.step(this.control, facts, layout, plan);
+    if (due !== null) await this.change(due);
   }
 
   /** A machine that returns may have old data, which the leader will not overwrite. They are put aside while the group serves. */

@@ -16,6 +16,7 @@ import {
   withoutCredentials,
   type World,
 } from '../../base';
+import { useNameCache } from '../../net';
 import { Caller } from '../../operations/control/caller';
 import { readMemory, stopNodes, tlsContextOf } from '../../platform/agent';
 import { settingsHelp } from '../daemon/help';
@@ -29,6 +30,7 @@ import { readKey } from './credentials';
 import { Machine, type Surroundings } from './machine';
 import { serveMetrics } from './metrics';
 import { Processes } from './processes';
+import { renameMachine } from './renaming';
 import { machineSettings, readOptions, refuse, type MachineOptions } from './settings';
 import { checkPorts, examineSite, type Site } from './site';
 import { installService } from './systemd';
@@ -41,6 +43,7 @@ const CALL_MS_MAX = 10_000;
 const USAGE = `Usage: slotcache node --peers a,b,c --secret-file FILE [--dir DIRECTORY] [--name value ...]
        slotcache node install --peers a,b,c ...      the same as a service of systemd
        slotcache node /path/to/node.conf
+       slotcache node rename DIRECTORY FORMER=NEW ...   on each stopped machine that has got a new address
        slotcache node stop-daemons DIRECTORY         stops the daemons that have outlived it, or cache-agent
 
 ${DESCRIPTION}
@@ -53,17 +56,24 @@ Settings of the daemons, each of which may be repeated:
 Settings with their defaults, in the file as "name value", here as "--name value":
 `;
 
+const ON_DIRECTORY: Readonly<Record<string, (words: readonly string[]) => Promise<void>>> = {
+  'stop-daemons': stopDaemons,
+  rename,
+};
+
 /** Runs the program to its end. */
 export async function runMachine(args: readonly string[]): Promise<void> {
   const isInstall = args[0] === 'install';
-  const isStop = args[0] === 'stop-daemons';
-  const commandLine = parseCommandLine(args.slice(isInstall || isStop ? 1 : 0));
+  const work = Object.hasOwn(ON_DIRECTORY, args[0] ?? '') ? ON_DIRECTORY[args[0]] : null;
+  const commandLine = parseCommandLine(
+    work === null ? args.slice(isInstall ? 1 : 0) : args.filter((word) => word.startsWith('-')),
+  );
   if (commandLine.wantsVersion) return console.log(`slotcache v=${VERSION}`);
   if (commandLine.wantsHelp)
     return void process.stdout.write(USAGE + settingsHelp(Object.entries(machineSettings().table)));
   try {
     // The process then ends by itself, when the config servers have been told of the ends.
-    if (isStop) return await stopDaemons(args.slice(1));
+    if (work !== null) return await work(args.slice(1));
     const options = readOptions(commandLine);
     await (isInstall ? installService(commandLine, options) : serve(options));
   } catch (error) {
@@ -77,7 +87,19 @@ export async function runMachine(args: readonly string[]): Promise<void> {
 
 async function stopDaemons(words: readonly string[]): Promise<void> {
   if (words.length !== 1) refuse('stop-daemons takes one word: the directory of slotcache node or of cache-agent');
-  const [directory] = words;
+  await endDaemons(ownersWorldOf(words[0]), words[0]);
+}
+
+async function rename([directory, ...pairs]: readonly string[]): Promise<void> {
+  if (pairs.length === 0) refuse('rename takes the directory, and FORMER=NEW for each machine that has a new address');
+  const world = ownersWorldOf(directory);
+  const host = renameMachine(world, directory, pairs);
+  // Daemons that have outlived their machine would keep its former name.
+  await endDaemons(world, directory);
+  console.log(`This machine is ${host} now. Start it, with the new names in --peers and --host`);
+}
+
+function ownersWorldOf(directory: string): World {
   const { gid, uid } = statSync(directory);
   // The next supervisor could not read the records if they belonged to root.
   if (process.getuid?.() === 0) {
@@ -85,7 +107,10 @@ async function stopDaemons(words: readonly string[]): Promise<void> {
     process.setuid!(uid);
   }
   process.umask(0o077);
-  const world = realWorld({ log: (_, message) => console.log(message) });
+  return realWorld({ log: (_, message) => console.log(message) });
+}
+
+async function endDaemons(world: World, directory: string): Promise<void> {
   // The waits for the daemons do not keep the process alive.
   const alive = setInterval(() => undefined, CALL_MS_MAX);
   if (!(await stopNodes(world, directory))) process.exitCode = 1;
@@ -103,6 +128,7 @@ async function serve(options: MachineOptions): Promise<void> {
   const log = makeLog(null, { values: options, roleMark: () => 'M', usesOutput: () => true });
   const world = realWorld({ log, timers: alignedTimers(realTimers, realClock) });
   tuneV8();
+  useNameCache(realTimers);
   trimWhenIdle(world.timers);
   const processes = new Processes(world, site);
   const machine = new Machine(world, site, surroundingsOf(world, site, processes));

@@ -7,6 +7,7 @@ import type { ConfigSeat } from '../../operations/machines/layout';
 import { readState, writeState } from '../../platform/agent';
 import type { Keys } from './credentials';
 import type { StartLines } from './lines';
+import type { Renaming } from './renaming';
 
 export interface MachineRecord {
   readonly host: string;
@@ -34,6 +35,8 @@ export interface MachineRecord {
   /** The machines without which this one has last had a majority, and the generations that were given up. See split.ts. */
   readonly outlived?: readonly string[];
   readonly overruled?: readonly number[];
+  /** The last change of its name. */
+  readonly renaming?: Renaming;
 }
 
 const FILE = 'machine.json';

@@ -7,9 +7,9 @@ import { lackOf, orLighten } from '../../operations/machines/capacity';
 import type { Facts } from '../../operations/machines/facts';
 import { hostNamed, on, type Layout } from '../../operations/machines/layout';
 import { holds, SAME_SIZE } from '../../operations/machines/memory';
-import { without, type Plan } from '../../operations/machines/placement';
+import { nextMasterOf, without, zoneArrivalOf, type Plan } from '../../operations/machines/placement';
 import { bytesText, durationText } from '../../parts/documents';
-import type { Trouble } from '../../parts/views';
+import { CLOCK_REMEDY, type Trouble } from '../../parts/views';
 import type { Card } from './cards';
 import type { DaemonFault } from './daemons';
 import type { MachineRecord } from './record';
@@ -24,6 +24,11 @@ const CLOCKS_APART_MS_MAX = 5 * MINUTE_MS;
 export function* placementTroubles(layout: Layout, plan: Plan): Iterable<Trouble> {
   const { configs, draining, members } = layout;
   if (plan.short.length > 0) yield { kind: 'few-members', id: '', ...lackOf(layout, plan.short[0]) };
+  const arrival = layout.restoresPlacement === true ? zoneArrivalOf(layout, members) : null;
+  if (arrival !== null && !layout.isMoving) {
+    const remedy = `Wait until ${arrival.host} has a copy, and mend the other problems.`;
+    yield { kind: 'one-zone', id: '', problem: sharedZoneText(arrival.group), remedy };
+  }
   for (const id of draining.filter(
     (host) => hostNamed(layout, host) && on([...members, ...configs], host).length > 0,
   )) {
@@ -67,8 +72,26 @@ export function placementNotes(layout: Layout): string[] {
   });
   return [
     ...kept,
+    ...driftNotes(layout),
     ...empty.map((host) => `${host} runs only its proxy. 'cachectl machines remove ${host}' ends that too.`),
   ];
+}
+
+/** A cluster that an older version has formed changes its placement only when its operator asks. */
+function driftNotes(layout: Layout): string[] {
+  if (layout.restoresPlacement === true || layout.isMoving) return [];
+  const arrival = zoneArrivalOf(layout, layout.members);
+  const heir = nextMasterOf(layout);
+  return [
+    arrival && sharedZoneText(arrival.group),
+    heir && `${heir.host} has fewer masters than it could have.`,
+  ].flatMap((drift) =>
+    drift === null ? [] : `${drift} 'cachectl settings set restore-placement 1' mends that, now and later.`,
+  );
+}
+
+function sharedZoneText(group: number): string {
+  return `Group ${group} has several members in one zone, and none in another that has room.`;
 }
 
 /** @param promisedBytes the limits of all data nodes of this machine */
@@ -101,8 +124,9 @@ export function clockTrouble(id: string, cards: readonly Dial[]): Trouble | null
   const { apart, count } = compareClocks(id, cards);
   if (2 * apart.length < count) return null;
   const [{ aheadMs, host }] = apart;
-  const problem = `The clock of ${id} is ${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${host}. Keys expire by the clock of their master, and backups are dated by it.`;
-  return { kind: 'clock-differs', id, problem, remedy: 'Set the wrong clock, and let NTP keep it right.' };
+  const doubt = count === 2 ? ' No third machine answers, so either may be the wrong one.' : '';
+  const problem = `The clock of ${id} is ${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${host}.${doubt} It takes no backups meanwhile.`;
+  return { kind: 'clock-differs', id, problem, remedy: CLOCK_REMEDY };
 }
 
 function compareClocks(own: string, cards: readonly Dial[]) {
@@ -132,15 +156,27 @@ export function daemonTrouble({ host, options }: Site, facts: Facts | null, faul
 }
 
 /** What cachectl shows on this machine while the config servers do not answer. */
-export function outageText({ host, ports }: Site, groups: readonly number[], silent: readonly string[]): string {
-  const data = groups.length === 0 ? 'no data node' : `data nodes of group ${groups.join(', ')}`;
-  if (silent.length === 0) return `All machines answer. ${host} has ${data}.`;
-  return (
-    `These machines do not answer: ${silent.join(', ')}. ${host} has ${data}.\nStart them. If they are lost for good, ` +
-    "'cachectl machines recover --force' continues with the data of the others. That is wrong if they only cannot be " +
-    'reached from here: they may still serve, and the cluster would be split.' +
-    (groups.length === 0
-      ? ''
-      : `\n'cachectl dump FILE --survivor ${host}:${ports.ofGroup(groups[0])}' saves those first.`)
-  );
+export function outageText({ host, ports }: Site, cards: readonly Card[], silent: readonly string[]): string {
+  const [{ groups }] = on(cards, host);
+  const data = cards.map(holdingsText).join('; ');
+  if (silent.length > 0)
+    return [
+      `These machines do not answer: ${silent.join(', ')}. ${data}.`,
+      "Start them. If they have new addresses, see 'slotcache node --help' for 'rename'.",
+      "If they are lost for good, 'cachectl machines recover --force' continues with the data of the others. That is wrong if they only cannot be reached from here: they may still serve, and the cluster would be split.",
+      ...groups
+        .slice(0, 1)
+        .map((id) => `'cachectl dump FILE --survivor ${host}:${ports.ofGroup(id)}' saves those first.`),
+    ].join('\n');
+  const empty = cards.filter((card) => card.groups.length === 0).map((card) => card.host);
+  const [holder] = [...cards].sort((a, b) => b.groups.length - a.groups.length);
+  const remedy =
+    empty.length > 0 && holder.groups.length > 0
+      ? `If ${empty.join(' and ')} have started without their disks, stop them, mount those, and start them. If the disks are lost, run 'cachectl machines recover --force' on ${holder.host}. Do not empty its directory.`
+      : `If that lasts, open port ${ports.peer} between them, and read nodes/config/node.log on each.`;
+  return `All machines answer. ${data}.\n${remedy}`;
+}
+
+function holdingsText({ groups, host }: Card): string {
+  return `${host} has ${groups.length === 0 ? 'no data node' : `data nodes of group ${groups.join(', ')}`}`;
 }

@@ -34,7 +34,7 @@ const METRICS_PORT_DISTANCE = 12_000;
 const PEERS_MAX = 7;
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,252}$/;
 
-const nameFault = (name: string): string | null =>
+export const nameFault = (name: string): string | null =>
   NAME.test(name) ? null : `${shownWord(name)} is neither a host name nor an IPv4 address; give it without a port`;
 
 function peersFault(peers: readonly string[]): string | null {

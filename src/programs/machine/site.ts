@@ -16,6 +16,7 @@ import { freePort, portOwner } from '../local/ports';
 import { readKey, weaknessOf } from './credentials';
 import { checkedFile, checkLines, type Entrance } from './lines';
 import { readRecord, type MachineRecord } from './record';
+import { listFor } from './renaming';
 import { portsOf, refuse, type MachineOptions, type Ports } from './settings';
 
 export interface Site extends Entrance {
@@ -44,6 +45,7 @@ export interface Site extends Entrance {
   readonly record: MachineRecord | null;
 }
 
+const LOOKUPS = new Map<string, Promise<string[]>>();
 const LOOPBACK = '127.0.0.1';
 const ANNOUNCED_HOSTS = /^cluster-announce-(ip|hostname|client-ipv4)$/i;
 const ZONE_CHARS_MAX = 64;
@@ -149,7 +151,12 @@ function checkRecord({ dir, peers, port }: MachineOptions, host: string, record:
   const remedy = 'For another cluster or machine, give an empty --dir';
   if (record.cluster === '' && String(record.peers) !== String(peers))
     refuse(`'${dir}' belongs to a cluster with --peers ${String(record.peers)}, which has not formed yet. ${remedy}`);
-  if (record.host !== host) refuse(`'${dir}' belongs to the machine ${record.host}, and this is ${host}. ${remedy}`);
+  if (record.host !== host)
+    refuse(
+      `'${dir}' belongs to the machine ${record.host}, and this is ${host}. If it has only got a new address, run ` +
+        `'slotcache node rename ${dir} ${listFor(record, host)}', which keeps its data. If other machines have new addresses too, ` +
+        `add their pairs, and run the same list on each. ${remedy}`,
+    );
   if (record.port !== port) refuse(`'${dir}' belongs to a cluster with --port ${record.port}. ${remedy}`);
 }
 
@@ -176,11 +183,16 @@ async function ownName(
   return (await addressesOf(name)).includes(address) ? name : address;
 }
 
+/** Each name is looked up once, because a slow resolver would delay the start each time. */
 function addressesOf(name: string): Promise<string[]> {
-  return lookup(name, { all: true, family: 4 }).then(
-    (all) => all.map(({ address }) => address),
-    () => [],
-  );
+  const found =
+    LOOKUPS.get(name) ??
+    lookup(name, { all: true, family: 4 }).then(
+      (all) => all.map(({ address }) => address),
+      () => [],
+    );
+  LOOKUPS.set(name, found);
+  return found;
 }
 
 async function localAddressOf(name: string): Promise<string | null> {

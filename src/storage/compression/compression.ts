@@ -85,6 +85,7 @@ export class Compression implements HotValueOwner {
   private sweep: Generator<void, void> | null = null;
   private sweepWantedAtMs = Infinity;
   private sweepAllowedAtMs = 0;
+  private tickedAtMs = 0;
   private fruitlessSteps = 0;
   private renewedAtMs = 0;
   private isRenewing = false;
@@ -233,6 +234,12 @@ export class Compression implements HotValueOwner {
   tick(): void {
     if (!this.isActive) return;
     const { eviction, nowMs } = this.keyspace;
+    // The keyspace has only the time of day. If that is set back, the waits must not grow.
+    const backMs = Math.max(0, this.tickedAtMs - nowMs);
+    this.sweepWantedAtMs -= backMs;
+    this.sweepAllowedAtMs -= backMs;
+    this.renewedAtMs -= backMs;
+    this.tickedAtMs = nowMs;
     if (this.state === 'off' && !this.isBusy) return this.deactivate();
     this.measure();
     this.rested = this.resting;

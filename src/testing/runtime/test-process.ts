@@ -64,6 +64,7 @@ export class TestProcess {
     this.world = {
       ...realWorld({ clock: { ...realClock, wallMs: clock.wallMs }, timers, files: disk ?? realFiles, log }),
       network: network.of(this),
+      trustsClock: true,
     };
   }
 

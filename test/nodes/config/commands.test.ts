@@ -273,6 +273,8 @@ describe('the commands', () => {
         "GROUP JOIN id host port run-id [ZONE zone]",
         "NODE ADMIT host:port",
         "MACHINE LIST",
+        "MACHINE RESERVE host",
+        "MACHINE RENAME token former=new [former=new|id@new ...]",
         "MACHINE SET host [STATE active|draining|replaced|removed] [MEMORY bytes]",
         "RESTORE BEGIN",
         "RESTORE END",

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import type { ClusterStatus } from '../../../src/nodes/config/api/cluster-status';
 import { readInfo } from '../../../src/nodes/config/failover/info-reader';
 import { findingsOf } from '../../../src/nodes/config/health/findings';
+import { withMachines } from '../../../src/nodes/config/health/machine-findings';
 import { setAsideNotes } from '../../../src/nodes/config/health/member-findings';
 import { FakeHost } from './fake-host';
 
@@ -42,4 +43,15 @@ test('a node that waits for memory is a problem, and data that it has set aside 
   expect(setAsideNotes(state, status)).toEqual([
     expect.stringMatching(/2 files of 4 KiB.*restore --replace \/my data\/lost-1\.rdb' loads the newest/),
   ]);
+});
+
+test.each([
+  ['0.3.0', /has version 0\.3\.0.*Install version/],
+  ['99.0.0', /^Start it/],
+])('the remedy for an absent config server on a machine of version %s is %s', (version, remedy) => {
+  const state = { machines: [{ host: 'a', state: 'active' }], proxies: new Map() };
+  const status = { reports: { ofMachine: () => ({ version, proxy: 'a:6380', troubles: [] }) } };
+  const down = { health: 'config-down', id: 'a:6390', group: null, remedy: 'Start it.' };
+  const [finding] = withMachines(...([state, status, [down]] as unknown as Parameters<typeof withMachines>));
+  expect(finding.remedy).toMatch(remedy);
 });

@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
@@ -98,6 +98,28 @@ test('a member without its disk waits for the one that has the commands, and the
   await until(() => [empty, stale].every(({ raft }) => raft.members.every(({ votes }) => votes)));
   await whole.raft.stop();
   expect(await empty.raft.propose(100)).toBe(3);
+});
+
+test('a member whose disk returns to an earlier state joins again, and applies each command once', async () => {
+  const start = group();
+  const members = await Promise.all([1, 2, 3].map((id) => start(id)));
+  await members[0].raft.propose(1);
+  await until(() => members[0].raft.leader !== null);
+  const leader = members[members[0].raft.leader! - 1];
+  const [reset, other] = members.filter((each) => each !== leader);
+  await reset.items();
+  await reset.raft.stop();
+  cpSync(reset.dir, `${reset.dir}.old`, { recursive: true });
+  const later = await start(reset.id);
+  await later.raft.propose(2);
+  await later.raft.stop();
+  rmSync(reset.dir, { recursive: true });
+  cpSync(`${reset.dir}.old`, reset.dir, { recursive: true });
+  const returned = await start(reset.id);
+  expect(await returned.items()).toEqual([1, 2]);
+  await until(() => returned.raft.members.length === 3 && returned.raft.members.every(({ votes }) => votes));
+  await other.raft.stop();
+  expect(await returned.raft.propose(3)).toBe(3);
 });
 
 test('a member is replaced, the program follows the leader, and a command with an id applies once', async () => {

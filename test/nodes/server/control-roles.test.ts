@@ -51,7 +51,8 @@ test('INFO MEMBER has every field of INFO that a config server reads', async () 
   await node.ask('SET k v EX 100');
   const compare = async (): Promise<void> => {
     const [short, whole] = (await Promise.all([node.ask('INFO member'), node.ask('INFO')])).map(String);
-    expect({ ...readInfo(short), renewedMsAgo: 0 }).toEqual({ ...readInfo(whole), renewedMsAgo: 0 });
+    const varying = { renewedMsAgo: expect.any(Number), clock: { wallMs: expect.any(Number), correctionMs: 0 } };
+    expect(readInfo(short)).toEqual({ ...readInfo(whole), ...varying });
     const lookups = vi.spyOn(Map.prototype, 'get');
     readInfo(whole);
     const [found] = lookups.mock.contexts as Map<string, string>[];

@@ -318,3 +318,13 @@ test('it sends a last command when it stops, and does not wait long for the answ
   other.time.pass(5);
   expect([ends, server.heard.at(-1)]).toEqual([2, 'PROXY DEREGISTER here']);
 });
+
+test('it leaves a config server whose views stay behind those of the leader', () => {
+  const setup = new TestSetup().start().calmDown();
+  const first = setup.linked;
+  setup.time.pass(5000);
+  expect(setup.linked).toBe(first);
+  first.renewal = '*2\r\n:800\r\n:2\r\n';
+  expect(setup.gapMs(3000)).toBe(0);
+  expect(setup.linked).not.toBe(first);
+});

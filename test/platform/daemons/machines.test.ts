@@ -3,13 +3,13 @@
  * the configuration of Prometheus are those that the guides print. Times are printed, not judged.
  */
 import { spawnSync } from 'node:child_process';
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Child, killChildren } from '../../harness/child';
 import { build } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
-import { withMachines, type Machine } from '../../harness/machines';
+import { Machine, withMachines } from '../../harness/machines';
 import { freePort } from '../../harness/ports';
 import { insist, sleep, until } from '../../harness/until';
 import { Zones } from '../../harness/zones';
@@ -216,3 +216,79 @@ test.for(['a directory', 'a bucket'])('new machines restore the last backup from
   };
   await withMachines(makeFolder(), restore, [...flags, '--groups', '2']);
 });
+
+async function fill(machine: Machine): Promise<() => Promise<unknown>> {
+  const keys = Array.from({ length: 1000 }, (_, i) => `key:${i}`);
+  const client = await machine.connect();
+  await client.pipeline([...keys.map((key) => ['SET', key, 1]), ['WAIT', 2, 10_000]]);
+  await client.close();
+  return async () => {
+    const reader = await machine.connect();
+    return reader.command('EXISTS', ...keys).finally(() => reader.close());
+  };
+}
+
+const configsOf = async (machine: Machine): Promise<{ id: number; role: string; address: string }[]> =>
+  JSON.parse(await machine.cachectl('configs', 'list', '--json'));
+
+test('all machines get new addresses, two of them by a swap, and keep their data', LONG, () =>
+  withMachines(makeFolder(), async (machines) => {
+    const count = await fill(machines[0]);
+    const hosts = [machines[1].host, machines[0].host, '127.0.72.9'];
+    const pairs = machines.map(({ host }, i) => `${host}=${hosts[i]}`);
+    await Promise.all(machines.map((machine) => machine.stop(0)));
+    const syncs = machines.map(({ fullSyncs }) => fullSyncs);
+    const rename = async ({ dir }: Machine, list: string[]) => {
+      const child = new Child([process.execPath, 'dist/bin/slotcache.js', 'node', 'rename', dir, ...list]);
+      expect((await child.ended).code, child.log).toBe(0);
+    };
+    for (const [i, machine] of machines.entries()) {
+      Object.assign(machine, { host: hosts[i], flags: ['--peers', hosts.join()] });
+      machine.start();
+      expect((await machine.child.ended).code).toBe(1);
+      expect(machine.child.log).toContain(`slotcache node rename ${machine.dir} ${pairs[i]}`);
+      await rename(machine, i === 1 ? pairs.map((pair) => pair.replace(hosts[2], '127.0.72.99')) : pairs);
+    }
+    for (const machine of machines) machine.start();
+    const status = () => machines[0].cachectl('status').catch(String);
+    await expect.poll(status, { timeout: 60_000 }).toMatch(/has\s+the\s+list.*127\.0\.72\.99/s);
+    expect(await status()).not.toContain('--force');
+    await machines[1].stop(0);
+    await rename(machines[1], pairs);
+    machines[1].start();
+    await machines[0].untilHealthy();
+    expect([await count(), machines.map(({ fullSyncs }) => fullSyncs)]).toEqual([1000, syncs]);
+    for (const machine of machines) await machine.stop(0);
+    for (const machine of machines) machine.start();
+    await machines[2].untilHealthy();
+    expect(await count()).toBe(1000);
+  }),
+);
+
+test('a clone is refused, a machine outlasts its reset to a snapshot, and only one may stop', LONG, () =>
+  withMachines(makeFolder(), async (machines) => {
+    const leader = (await configsOf(machines[0])).find(({ role }) => role === 'leader')!;
+    const [reset, other] = machines.filter(({ host }) => !leader.address.startsWith(`${host}:`));
+    const clone = new Machine(dirname(reset.dir), reset.host, [...reset.flags, '--bind', '127.0.72.8'], []);
+    clone.dir = `${reset.dir}-copy`;
+    cpSync(reset.dir, clone.dir, { recursive: true, filter: (path) => !path.includes('slotcache.lock') });
+    clone.start();
+    expect((await clone.child.ended).code).toBe(1);
+    expect(clone.child.log).toContain('seems to be a copy');
+
+    const count = await fill(reset);
+    await reset.cachectl('settings', 'set', 'hz', '11');
+    reset.crash();
+    await sleep(1000);
+    renameSync(reset.dir, `${reset.dir}-lost`);
+    renameSync(clone.dir, reset.dir);
+    reset.start();
+    await until(async () => (await configsOf(other)).some(({ id, role }) => id >= 100_000 && role === 'voter'));
+    await other.untilHealthy();
+
+    const answers = await Promise.allSettled(machines.map((machine) => machine.cachectl('machines', 'ok-to-stop')));
+    expect(answers.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);
+    other.crash();
+    expect(await insist('the others serve', count)).toBe(1000);
+  }),
+);

@@ -4,7 +4,7 @@ import { GIB, MIB } from '../../../src/base';
 import { capacityAdvice, capacityOf, orLighten, whyShapeFails } from '../../../src/operations/machines/capacity';
 import type { Host, Layout, PlacedMember } from '../../../src/operations/machines/layout';
 import { limitOf, roomIn } from '../../../src/operations/machines/memory';
-import { planOf } from '../../../src/operations/machines/placement';
+import { nextMasterOf, planOf } from '../../../src/operations/machines/placement';
 
 /** Groups that have so many GiB each, and are full. */
 const sizesOf = (...gibs: number[]): Layout['sizes'] =>
@@ -223,4 +223,34 @@ test('a machine that is too small even for empty nodes is to be drained', () => 
   const layout = layoutOf('abc', ['abc', 'bca'], { sizes: sizesOf(2, 2) });
   expect(orLighten(layout, hostOf('a', { dataBytes: GIB }))).toContain('move-may-evict');
   expect(orLighten(layout, hostOf('a', { dataBytes: 300 * MIB }))).toContain('machines drain a');
+});
+
+test('a copy returns to a zone of its own, if the cluster restores its placement', () => {
+  const hosts = [hostOf('a', { zone: 'east' }), hostOf('b', { zone: 'east' }), hostOf('c', { zone: 'west' })];
+  const settled = (restoresPlacement: boolean) =>
+    settle(layoutOf('abc', ['ab'], { hosts, replicas: 1, restoresPlacement })).members.map(({ host }) => host);
+  expect([settled(false), settled(true)]).toEqual([
+    ['a', 'b'],
+    ['a', 'c'],
+  ]);
+});
+
+test.each([
+  [['abc', 'abc', 'abc'], 'abc'],
+  [['ab', 'ab', 'bc'], 'abc'],
+  [['ab', 'ab', 'ab'], 'aab'],
+])('switches spread the masters of %j to %s', (places, masters) => {
+  const layout = layoutOf('abc', places);
+  let { members } = layout;
+  const next = () => nextMasterOf({ ...layout, members: members.map((each) => ({ ...each, mayLead: true })) });
+  for (let heir = next(); heir !== null; heir = next()) {
+    const { group, id } = heir;
+    members = members.map((each) => (each.group === group ? { ...each, isMaster: each.id === id } : each));
+  }
+  expect(
+    members
+      .flatMap(({ host, isMaster }) => (isMaster ? host : []))
+      .sort()
+      .join(''),
+  ).toBe(masters);
 });

@@ -224,7 +224,9 @@ test('a card is given only to a machine with the secret, and only under its own 
     () => card,
     async () => null,
   );
-  expect((await open('b', OTHER_KEY, KEY).read(['127.0.0.1'])).cards).toEqual([card]);
+  expect((await open('b', OTHER_KEY, KEY).read(['127.0.0.1'])).cards).toEqual([
+    { ...card, run: expect.any(String), seesTwin: false },
+  ]);
   const reasonFor = async (cards: Cards, host: string): Promise<string> => (await cards.read([host])).missing[0].reason;
   expect(await reasonFor(open('b', OTHER_KEY), '127.0.0.1')).toContain('another secret');
   expect(await reasonFor(open('b', KEY), 'localhost')).toContain('another name');
@@ -237,7 +239,7 @@ test('a card is given only to a machine with the secret, and only under its own 
   served.useKeys({ used: last, other: null }, crossSigned(crossSigned([], KEY, OTHER_KEY), OTHER_KEY, last));
   for (const used of [KEY, OTHER_KEY, last]) {
     const client = Object.assign(open('b', last), { tls: tlsOf({ used, other: null }, ['b']) });
-    expect((await client.read(['127.0.0.1'])).cards).toEqual([card]);
+    expect((await client.read(['127.0.0.1'])).cards).toEqual([{ ...card, run: expect.any(String), seesTwin: false }]);
   }
   expect(await reasonFor(open('b', 'ef'.repeat(32)), '127.0.0.1')).toContain('another secret');
 });

@@ -24,6 +24,24 @@ interface RealNode {
 /** How a run ends: by itself after SIGTERM, by `kill -9`, by a loss of power, or together with its disk. */
 export type Ending = 'exit' | 'process' | 'power' | 'disk';
 
+/** The time of day of a computer. It is right until it is set, as if NTP kept it. */
+export class WallClock {
+  private error = { aheadMs: 0, drift: 0, sinceMs: 0 };
+
+  constructor(private readonly time: { readonly nowMs: number }) {}
+
+  get nowMs(): number {
+    const { aheadMs, drift, sinceMs } = this.error;
+    const { nowMs } = this.time;
+    return Math.floor(1_700_000_000_000 + nowMs + aheadMs + drift * (nowMs - sinceMs));
+  }
+
+  /** @param drift the fraction by which it runs fast from now on */
+  set(aheadMs: number, drift = 0): void {
+    this.error = { aheadMs, drift, sinceMs: this.time.nowMs };
+  }
+}
+
 export class Process<Node extends RealNode = RealNode> {
   node!: Node;
   host!: Host;
@@ -35,8 +53,8 @@ export class Process<Node extends RealNode = RealNode> {
   /** Called when a run has loaded its files, and when it has ended. */
   onReady: () => void = () => undefined;
   onEnd: (ending: Ending) => void = () => undefined;
-  /** How far the wall clock is ahead. */
-  aheadMs = 0;
+  /** The processes of one computer share it. */
+  wallClock: WallClock;
   /** The runs that have ended, with the memory that they had then. */
   readonly ended: { readonly node: Node; readonly ending: Ending; readonly atMs: number }[] = [];
   private readonly pauses: { readonly fromMs: number; readonly toMs: number }[] = [];
@@ -48,6 +66,7 @@ export class Process<Node extends RealNode = RealNode> {
     public port: number,
     private readonly make: (world: World, port: number) => Node,
   ) {
+    this.wallClock = new WallClock(cluster.time);
     this.clockRate = 1 + (cluster.layout.clockSpread * (cluster.random.below(3) - 1)) / 2;
   }
 
@@ -61,13 +80,13 @@ export class Process<Node extends RealNode = RealNode> {
 
   start(): void {
     const { cluster, disk, name } = this;
-    const { network, random, time } = cluster;
+    const { network, random } = cluster;
     // The machine has power again, so it resets the connections of the former run.
     if (this.ended.length > 0) this.host.isPowered = true;
     this.host = network.newHost(this.hostIndex ?? this.port, this.hostName, this.clockRate);
     const { machine } = this;
-    const { clock, timers } = machine;
-    machine.jumpWall(this.aheadMs + 1_700_000_000_000 + Math.floor(time.nowMs) - clock.wallMs());
+    const { timers } = machine;
+    const clock = { ...machine.clock, wallMs: () => this.wallClock.nowMs };
     disk.onPending = () => void timers.after(0.1 + random.fraction(), () => disk.runPending(1));
     const log: World['log'] = (_level, message) => {
       cluster.trace(`${name}: ${message}`);
@@ -199,7 +218,7 @@ export class Server extends Process<DataNode> {
       return node;
     });
     this.priority = layout.priorities[number - 1] ?? 100;
-    this.aheadMs = layout.aheadMs ?? 0;
+    this.wallClock.set(layout.aheadMs ?? 0);
     this.settings = {
       ...FILES[layout.files],
       bind: [HOST],

@@ -64,7 +64,13 @@ export type GroupListRow = Numbers<'id' | 'epoch' | 'slots' | 'weight'> &
 export type NodeListRow = MemberRow &
   Texts<'zone' | 'run-id' | 'reported-role' | 'stream'> &
   Numbers<'offset' | 'priority'> &
-  Readonly<{ 'used-bytes'?: number | null; 'max-bytes'?: number | null; evicts?: 'yes'; duty?: string }>;
+  Readonly<{
+    'used-bytes'?: number | null;
+    'max-bytes'?: number | null;
+    evicts?: 'yes';
+    clock?: 'wrong';
+    duty?: string;
+  }>;
 
 /** A row of MACHINE LIST. `state` is '' for a host that is not listed as a machine of `slotcache node`. */
 export type MachineListRow = Texts<'host' | 'zone' | 'release' | 'obstacle'> &
@@ -75,6 +81,8 @@ export type MachineListRow = Texts<'host' | 'zone' | 'release' | 'obstacle'> &
     masters: readonly number[];
     config: number | null;
     'may-stop': 'yes' | 'no';
+    /** It has reserved a stop. */
+    reserved?: 'yes';
     /** The memory for data nodes that it has now, and that on which the cluster counts. */
     'data-bytes': number | null;
     'planned-bytes': number | null;

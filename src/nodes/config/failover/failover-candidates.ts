@@ -33,6 +33,7 @@ function whyLost(own: Copy, winner: Copy, lacksMovedKeys: boolean): CandidateVer
   if (own.isImpaired && !winner.isImpaired) return 'cannot-write';
   if (own.isRestarted && own.offset < winner.offset) return 'offset';
   if (!own.isInSync && winner.isInSync) return 'out-of-sync';
+  if (own.hasWrongClock && !winner.hasWrongClock) return 'wrong-clock';
   if (own.priority !== winner.priority) return own.priority > winner.priority ? 'priority' : 'passed-over';
   if (own.offset !== winner.offset) return own.offset < winner.offset ? 'offset' : 'passed-over';
   return 'tie';

@@ -165,7 +165,9 @@ export class FailoverDriver implements FailoverDriverPart {
     for (const change of failovers.values()) {
       this.proposed.delete(change.group);
       const running = this.running.get(change.group);
-      if (running === undefined) this.running.set(change.group, this.resume(change, view.version));
+      // Machines may have got new names meanwhile.
+      if (running?.change.formerMaster !== change.formerMaster || running.change.target !== change.target)
+        this.running.set(change.group, this.resume(change, view.version));
       else if (String(running.machine.plan.others) !== String(this.planOf(change).others)) this.replan(running);
     }
     if (this.running.size === 0) {

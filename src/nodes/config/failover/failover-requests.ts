@@ -54,7 +54,10 @@ export class FailoverRequests {
     const lackOf = (member: string) => whyTooSmall(this.monitor.info(member), this.monitor.info(master.id));
     const large = choices.filter((replica) => lackOf(replica.id) === null);
     if (large.length === 0) return { refusal: `${choices[0].id} ${lackOf(choices[0].id)}; raise its maxmemory first` };
-    const chosen = switchTarget(evidence, large, target !== '');
+    const hasteOf = (member: string) => this.monitor.clocks.whyEarlier(member, master.id);
+    const punctual = large.filter((replica) => hasteOf(replica.id) === null);
+    if (punctual.length === 0) return { refusal: hasteOf(large[0].id)! };
+    const chosen = switchTarget(evidence, punctual, target !== '');
     if (chosen === null) {
       const refusal =
         target === ''

@@ -115,6 +115,7 @@ export class GroupWatch implements ControlPart {
       report,
       askedMs,
       isImpaired: status.isImpaired === true,
+      hasWrongClock: status.hasWrongClock === true,
       isOutOfSync:
         isOutOfSync(status, track, gap ?? (isAccepted || runId === '' ? null : {})) ||
         wasUnlinkedLong(status, monitor.silentMs(group.master!.id), host.state.settings['down-after-ms']),

@@ -12,7 +12,8 @@ const PRINTABLE = /^[ -~]{0,255}$/;
 const ANNOUNCEMENT = /^[!-~]{1,4096}$/;
 /** The name of each field that is read here must begin with one of these patterns. */
 const NEEDED_NAMES = `slotcache_ master_ slave_ role run_id second_repl_ repl_backlog_[fh] connected_slaves loading async_loading
-  aof_enabled aof_last_[bw] rdb_last_bgsave_status current_save_ maxmemory used_memory(?:_dataset)?\\b number_of_libraries`;
+  aof_enabled aof_last_[bw] rdb_last_bgsave_status current_save_ maxmemory used_memory(?:_dataset)?\\b number_of_libraries
+  server_time_usec`;
 const NEEDED = new RegExp(`\n((?:${NEEDED_NAMES.split(/\s+/).join('|')})\\w*):([^\r]*)`, 'g');
 const SAVES = {
   aof_last_write_status: 'write to the append-only file',
@@ -65,6 +66,8 @@ export interface NodeInfo {
   readonly compression?: { readonly setting: string; readonly savedBytes: number };
   /** The settings of the cluster for which its flags or its file have other values. @internal */
   readonly overridden?: readonly string[];
+  /** The time by which its keys expire, and what it has added to that of its machine for this. @internal */
+  readonly clock?: { readonly wallMs: number; readonly correctionMs: number };
   /** See views/room.ts. @internal */
   readonly room?: string;
   /** The free bytes of its disk, if they are few. @internal */
@@ -201,7 +204,9 @@ function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
   };
   const lowDiskBytes = wholeNumber(word('slotcache_low_disk_bytes'), -1);
   const [, count, bytes, path] = /^(\d+) (\d+) (.+)$/.exec(word('slotcache_set_aside')) ?? [];
+  const wallMs = Number(word('server_time_usec')) / 1000;
   return {
+    ...(wallMs > 0 && { clock: { wallMs, correctionMs: Number(word('slotcache_clock_correction_ms')) || 0 } }),
     ...(path !== undefined && { setAside: { count: Number(count), bytes: Number(bytes), path } }),
     ...Object.fromEntries(Object.entries(faults).filter(([, text]) => text !== '')),
     ...(lowDiskBytes >= 0 && { lowDiskBytes }),

@@ -30,11 +30,13 @@ import {
   type MemberStatus,
   type Trouble,
 } from '../../../failover';
+import { networkOf, rememberNames } from '../../../net';
 import type { Opinions } from '../../../parts/peers';
 import type { NodeId } from '../../../raft';
 import { clusterCan } from '../../../slots';
 import { isDeathConfirmed } from './attestation';
 import { INFO_INTERVAL_MS, MemberConnection } from './member-connection';
+import { Clocks } from '../health/clocks';
 import { MemberIndex, type IndexedMember } from '../leases/member-index';
 import type { ControlHost, Figures, LinkReply, MonitorPart, Observation } from '../control-host';
 import type { NodeInfo } from './info-reader';
@@ -87,6 +89,7 @@ export class Monitor implements MonitorPart {
   /** Called in order when a member's report or health has changed. */
   readonly listeners: ((memberId: string) => void)[] = [];
   /** @internal */ readonly memberIndex = new MemberIndex();
+  /** @internal */ readonly clocks: Clocks;
   isCalm = false;
   private readonly connections = new Map<string, MemberConnection>();
   private readonly detector: Detector;
@@ -104,6 +107,7 @@ export class Monitor implements MonitorPart {
   private cancelTick: (() => void) | null = null;
 
   constructor(private readonly host: ControlHost) {
+    this.clocks = new Clocks(host);
     const nowMs = host.world.clock.monotonicMs();
     this.tickedMs = nowMs;
     this.detector = new Detector(host.id, this.rules, nowMs);
@@ -265,7 +269,8 @@ export class Monitor implements MonitorPart {
     const { info, askedMs, isOpen, wrongNode } = connection;
     const isDown = wrongNode !== null || this.detector.opinion(memberId, this.observe()) !== null;
     const isImpaired = ![null, NO_QUORUM].includes(this.impairment(memberId));
-    return { isReachable: isOpen && !isDown, isDown, isImpaired, report: info?.report ?? null, askedMs };
+    const status = { isReachable: isOpen && !isDown, isDown, isImpaired, report: info?.report ?? null, askedMs };
+    return this.host.isLeader && this.clocks.isWrong(memberId) ? { ...status, hasWrongClock: true } : status;
   }
 
   /**
@@ -376,6 +381,7 @@ export class Monitor implements MonitorPart {
       priority: report?.priority ?? -1,
       duty: info?.duty ?? '',
       'replication-error': info?.replicationError ?? '',
+      ...(this.clocks.isWrong(memberId) && { clock: 'wrong' }),
       ...(info?.replicasNeeded ? { 'replicas-needed': info.replicasNeeded } : {}),
       ...(progress && {
         progress,
@@ -434,14 +440,16 @@ export class Monitor implements MonitorPart {
     if (opinion !== null) this.opinionMayHaveChanged();
   }
 
-  private informed({ info, memberId, progress }: MemberConnection): void {
+  private informed({ askedMs, info, memberId, progress }: MemberConnection): void {
     const { state } = this.host;
+    this.clocks.noteMember(memberId, info!, askedMs);
     const master = this.info(this.memberIndex.at(state, memberId)?.group.master?.id ?? '');
     progress.update(info!, master, state.members.get(memberId)?.gap !== undefined, this.nowMs);
     this.notifyListeners(memberId);
   }
 
   private connect(memberId: string, address: { readonly host: string; readonly port: number }): void {
+    rememberNames(networkOf(this.host.world), [address]);
     const connection: MemberConnection = new MemberConnection(this.host, memberId, address, {
       alive: () => this.alive(connection),
       whyWrong: (info) => this.whyWrong(connection, info),

@@ -5,7 +5,7 @@
  * password still counts as connected: its error replies are signs of life, and the log has the reason.
  */
 import { CacheError, type World } from '../../../base';
-import { addressText, Client, networkOf, type Address, type TlsContext } from '../../../net';
+import { addressText, asInsider, Client, networkOf, type Address, type TlsContext } from '../../../net';
 import { PushReply, type Reply } from '../../../resp';
 import { MONITOR_CLIENT_NAME } from '../../../parts/views';
 import type { LinkReply, ServerDialer, ServerLink, ServerLinkEvents } from '../control-host';
@@ -37,7 +37,14 @@ class TcpServerLink implements ServerLink {
     private readonly isBinary: boolean,
   ) {
     const closed = (error: Error | null): void => this.lost(error);
-    Client.connect(address, world.timers, { closed }, { binary: isBinary }, access.tls, networkOf(world)).then(
+    Client.connect(
+      address,
+      world.timers,
+      { closed },
+      { binary: isBinary },
+      access.tls,
+      asInsider(networkOf(world)),
+    ).then(
       (client) => this.connected(client, address),
       (error: Error) => this.lost(error),
     );

@@ -5,9 +5,10 @@
  * A finding is `critical` if clients fail now, and a `warning` if they would after one more fault, or soon. What always
  * holds: a node of which there is no fresh observation has a finding, so silence never counts as health.
  */
-import { isFailpointOn } from '../../../base';
-import { diagnoseAny, isLoopback } from '../../../net';
-import type { FindingKind } from '../../../parts/views';
+import { groupBy, isFailpointOn } from '../../../base';
+import { diagnoseAny, isLoopback, TOO_MANY_CLIENTS } from '../../../net';
+import { durationText } from '../../../parts/documents';
+import { CLOCK_REMEDY, type FindingKind } from '../../../parts/views';
 import { SLOT_COUNT, type Group } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding, Verdict } from '../api/reply-types';
@@ -33,6 +34,7 @@ export function findingsOf(state: ConfigState, status: ClusterStatus): Finding[]
     ...clusterFindings(state, status),
     ...proxyFindings(state, status),
     ...configFindings(state, status),
+    ...clockFindings(state, status),
     ...wantedFindings(state, status),
   ];
   const rankOf = ({ command, severity }: Finding): number =>
@@ -168,7 +170,9 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
     yield critical(
       'clients-fail',
       `Clients of ${failing.length === 1 ? 'this proxy' : `${failing.length} proxies`} keep getting errors: ${clientError}`,
-      'Mend the other problems first. The guide to troubleshooting explains each error.',
+      clientError.includes(TOO_MANY_CLIENTS)
+        ? "Find the application that holds so many connections with CLIENT LIST, or run 'cachectl settings set --proxy maxclients N'."
+        : 'Mend the other problems first. The guide to troubleshooting explains each error.',
     );
   if (working === 0)
     yield critical('no-proxy', 'No proxy is at work.', 'Start one, or check its config-servers and config-password.');
@@ -177,7 +181,7 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
 function* configFindings(state: ConfigState, status: ClusterStatus): Iterable<Finding> {
   const { reports, voters } = status;
   if (reports === undefined) return;
-  const reached = voters.filter((id) => reports.isConnected(id)).length;
+  const reached = voters.filter((id) => reports.keepsUp(id)).length;
   const risk = 2 * (reached - 1) > voters.length ? '' : ' If one more fails, no master can be replaced.';
   for (const { address, id, peerAddress } of state.configs) {
     const subject = { group: null, id: address || peerAddress, role: 'config' };
@@ -186,6 +190,9 @@ function* configFindings(state: ConfigState, status: ClusterStatus): Iterable<Fi
     if (!reports.isConnected(id)) {
       const remedy = `Start it, or check its peers, cluster-secret and tls-peers. If it will not return, run 'cachectl configs remove ${id}'.`;
       yield warning('config-down', `The leader has no connection to config server ${id}.${risk}`, remedy);
+    } else if (!reports.keepsUp(id)) {
+      const remedy = 'If that lasts, read its log, and check its disk. With an empty directory it joins again.';
+      yield warning('config-behind', `Config server ${id} does not keep up with the log.${risk}`, remedy);
     } else if (report === null) {
       yield unobserved(subject, status);
     } else {
@@ -203,6 +210,17 @@ function* configFindings(state: ConfigState, status: ClusterStatus): Iterable<Fi
         );
       if (report.certificateEnd !== '') yield certificateFinding(subject, report.certificateEnd);
     }
+  }
+}
+
+/** One for each machine, however many daemons it has. */
+function* clockFindings({ machines, view }: ConfigState, { reports }: ClusterStatus): Iterable<Finding> {
+  for (const [host, [{ aheadMs, id, isConfig }]] of groupBy(reports?.clocks?.wrong ?? [], (dial) => dial.host)) {
+    const group = view.groups.find(({ members }) => members.some((member) => member.id === id));
+    const role = isConfig ? 'config' : group!.master?.id === id ? 'master' : 'replica';
+    const subject = machines ? { group: null, id: host, role: 'machine' } : { group: group?.id ?? null, id, role };
+    const error = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
+    yield about(subject).warning('clock-differs', `Its clock is ${error} those of the others.`, CLOCK_REMEDY);
   }
 }
 

@@ -4,6 +4,7 @@
  * A cause is named once. A dead machine stands for its daemons, and what a machine says about a daemon replaces what the
  * leader can only guess from outside.
  */
+import { VERSION } from '../../../base';
 import type { FindingKind } from '../../../parts/views';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding, MachineListRow } from '../api/reply-types';
@@ -56,15 +57,31 @@ export function withMachines(state: ConfigState, status: ClusterStatus, found: r
           ),
         );
     }
+    if (report !== null) all = all.map((each) => (hostOf(each.id) === host ? withVersion(each, report.version) : each));
   }
   // The remedies for a silent machine are wrong for one that serves the other side of a split.
   const rivals = all.filter(({ health }) => health === 'split').map(({ id }) => id);
   all = all.filter(
     ({ health, id, severity }) => health === 'split' || severity === 'critical' || !rivals.includes(hostOf(id) || id),
   );
+  // The members of such a machine return when the list is right, so nobody must be advised to give them up.
+  for (const renaming of all.filter(({ health }) => health === 'renaming')) {
+    const caused = all.filter(
+      ({ command, health, id }) => command !== undefined || (ABSENCES.includes(health) && hostOf(id) === renaming.id),
+    );
+    const severity = all.some((each) => each.severity === 'critical') ? 'critical' : 'warning';
+    all = [{ ...renaming, severity }, ...all.filter((each) => each !== renaming && !caused.includes(each))];
+  }
   // Several machines see the same trouble, and two equal series would be invalid metrics.
   const subjects = new Map(all.map((each) => [[each.health, each.id, each.group].join(), each]));
   return [...subjects.values()];
+}
+
+/** A config server that does not know the level of its cluster ends at once, and an older machine cannot say why. */
+function withVersion(finding: Finding, version: string): Finding {
+  if (finding.health !== 'config-down' || version.localeCompare(VERSION, 'en', { numeric: true }) >= 0) return finding;
+  const remedy = `Its machine has version ${version}, and a cluster cannot go back after an upgrade. Install version ${VERSION} there.`;
+  return { ...finding, remedy };
 }
 
 /** What does not change the verdict, but is worth knowing. */

@@ -10,10 +10,12 @@ import {
   type MachineReport,
   type SelfReport,
 } from '../../../parts/views';
-import type { NodeId } from '../../../raft';
+import { NOBODY, type NodeId } from '../../../raft';
 import { clusterCan } from '../../../slots';
 import type { ControlPart } from '../control-host';
 import type { ControlPlane } from '../control-plane';
+import { StopWatch, type ReservedStop } from '../machines/stops';
+import type { Clocks } from './clocks';
 
 /** A node that is silent for longer is not known to work. */
 export const SILENT_MS_MAX = 3000;
@@ -26,6 +28,7 @@ export type Reporter = (typeof REPORTERS)[number];
 
 export class Reports implements ControlPart {
   private readonly reports = new Map<string, { readonly report: SelfReport; readonly atMs: number }>();
+  private readonly stops: StopWatch;
   private hotKeysWantedMs = -Infinity;
   private cancelTick: (() => void) | null = null;
 
@@ -33,7 +36,9 @@ export class Reports implements ControlPart {
   constructor(
     private readonly plane: ControlPlane,
     private readonly ownFacts: () => Partial<SelfReport> = () => ({}),
-  ) {}
+  ) {
+    this.stops = new StopWatch(plane.world.clock);
+  }
 
   start(): void {
     this.cancelTick = this.plane.world.timers.every(REPORT_EVERY_MS, () => this.tick());
@@ -41,6 +46,19 @@ export class Reports implements ControlPart {
 
   stop(): void {
     this.cancelTick?.();
+  }
+
+  /** Reports at once, because a new leader needs the clocks before it lets a restarted master serve. */
+  leaderKnown(): void {
+    if (this.plane.leader !== NOBODY) this.tick();
+  }
+
+  get reservedStop(): ReservedStop | null {
+    return this.stops.holding(this.plane.state);
+  }
+
+  get clocks(): Clocks | undefined {
+    return this.plane.parts.monitor.clocks;
   }
 
   /** Returns the bits of REPORT_ANSWER. */
@@ -51,7 +69,10 @@ export class Reports implements ControlPart {
       CONFIG: () => plane.state.configs.some((config) => String(config.id) === id),
       MACHINE: () => plane.state.machines?.some(({ host }) => host === id),
     };
-    if (isKnown[reporter]()) this.reports.set(`${reporter} ${id}`, { report, atMs: nowMs });
+    if (isKnown[reporter]()) {
+      this.reports.set(`${reporter} ${id}`, { report, atMs: nowMs });
+      if (report.wallMs !== undefined) this.clocks?.noteReport(reporter === 'CONFIG' ? Number(id) : id, report.wallMs);
+    }
     const wantsHotKeys = nowMs - this.hotKeysWantedMs < HOT_KEYS_WANTED_MS;
     return (this.isOutdone(report) ? REPORT_ANSWER.isOutdone : 0) | (wantsHotKeys ? REPORT_ANSWER.wantsHotKeys : 0);
   }
@@ -77,6 +98,11 @@ export class Reports implements ControlPart {
 
   isConnected(id: NodeId): boolean {
     return id === this.plane.id || (this.plane.peers.connected?.includes(id) ?? true);
+  }
+
+  /** Whether a majority can count on this config server. */
+  keepsUp(id: NodeId): boolean {
+    return this.isConnected(id) && this.plane.raft.lagMsOf(id) <= SILENT_MS_MAX;
   }
 
   get isNewLeader(): boolean {
@@ -111,17 +137,18 @@ export class Reports implements ControlPart {
   }
 
   private own(): SelfReport {
-    const { state, status } = this.plane;
+    const { state, status, world } = this.plane;
     const unreachable = [...state.members.keys()].flatMap((id) => {
       const seen = status.observation?.(id);
       return seen?.info === null && seen.health !== 'busy' ? { id, reason: seen.failure } : [];
     });
-    return { ...NOTHING_TO_REPORT, unreachable, ...this.ownFacts() };
+    return { ...NOTHING_TO_REPORT, unreachable, wallMs: Math.floor(world.clock.wallMs()), ...this.ownFacts() };
   }
 
   private tick(): void {
     const { plane } = this;
     for (const key of this.reports.keys()) if (this.fresh(key) === null) this.reports.delete(key);
+    this.stops.holding(plane.state);
     if (plane.isLeader || !clusterCan(plane.state, 'lists')) return;
     const words = ['NODE', 'REPORT', 'CONFIG', String(plane.id), JSON.stringify(this.own())];
     plane.request(words, `config server ${plane.id}`, () => undefined);

@@ -76,7 +76,7 @@ export class LeaseManager implements LeaseManagerPart {
 
   constructor(
     private readonly host: ControlHost,
-    private readonly monitor: Pick<Monitor, 'renewed' | 'busyMembers' | 'info'>,
+    private readonly monitor: Pick<Monitor, 'renewed' | 'busyMembers' | 'info'> & Partial<Pick<Monitor, 'clocks'>>,
   ) {}
 
   start(): void {
@@ -279,6 +279,7 @@ export class LeaseManager implements LeaseManagerPart {
         forkStream: '',
         forkOffset: -1,
         cluster: this.host.state.view.cluster,
+        clusterMs: this.monitor.clocks?.clusterMs,
         ...details,
       }),
     };

@@ -6,13 +6,14 @@ import { ENDLESS_MINUTES, MINUTE_MS, periodMs, periodRule } from '../../../base'
 import type { Group } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Declaration } from '../api/commands';
-import { error, propose, value, withInteger, type ConfigReply } from '../api/config-reply';
+import { error, printable, propose, value, withInteger, type ConfigReply } from '../api/config-reply';
 import type { MachineListRow } from '../api/reply-types';
 import { livenessOf, proxyHostsOf } from '../health/machine-findings';
 import { couldTakeOver } from '../health/member-findings';
 import type { ClusterSettingName } from '../state/cluster-settings';
 import type { ConfigState } from '../state/state';
 import { allHosts, hostOf, MACHINE_STATES } from './records';
+import { RESERVED_MINUTES, whyWait } from './stops';
 
 export const MACHINE_COMMANDS: Readonly<Record<string, Declaration>> = {
   'MACHINE LIST': {
@@ -20,6 +21,27 @@ export const MACHINE_COMMANDS: Readonly<Record<string, Declaration>> = {
     does: 'The machines: what is wanted of each, what it runs, and whether it may stop now.',
     isRead: true,
     run: ({ state, status }) => value(allHosts(state).map((host) => describeMachine(state, status, host))),
+  },
+  'MACHINE RESERVE': {
+    usage: 'host',
+    does: `If that machine may stop now, no other may until it has restarted, or for ${RESERVED_MINUTES} minutes.`,
+    run({ args: [host], state, status }) {
+      if (!allHosts(state).includes(host)) return error(`REFUSED there is no machine ${printable(host)}`);
+      const { obstacle } = describeMachine(state, status, host);
+      if (obstacle !== '') return error(`REFUSED ${obstacle}`);
+      return propose({ does: 'reserve-stop', host, after: state.stop?.version ?? 0 });
+    },
+  },
+  'MACHINE RENAME': {
+    usage: 'token former=new [former=new|id@new ...]',
+    does: 'Gives machines, and config servers by their numbers, other names. `slotcache node rename` causes it.',
+    run({ args: [token, ...words] }) {
+      const pairsOf = (form: RegExp) => words.filter((word) => form.test(word)).map((word) => word.split(/[=@]/));
+      const hosts = pairsOf(/^[\w.-]+=[\w.-]+$/).map(([from, to]) => [from, to] as const);
+      const configs = pairsOf(/^\d{1,10}@[\w.-]+$/).map(([id, to]) => [Number(id), to] as const);
+      if (hosts.length + configs.length !== words.length) return error('ERR syntax error');
+      return propose({ does: 'rename-hosts', token, hosts, configs });
+    },
   },
   'MACHINE SET': {
     usage: `host [STATE ${MACHINE_STATES.join('|')}] [MEMORY bytes]`,
@@ -53,11 +75,13 @@ function describeMachine(state: ConfigState, status: ClusterStatus, host: string
   const entry = state.machines?.find((each) => each.host === host);
   const report = status.reports?.ofMachine(host);
   const groups = state.view.groups.filter(({ members }) => members.some((member) => member.host === host));
+  const stop = status.reports?.reservedStop ?? null;
   const obstacle = [
     ...groups.map((group) => whyGroupNeeds(state, status, group, host)),
     whyConfigsNeed(state, status, host),
     whyProxiesNeed(state, proxyHostsOf(state, status), host),
     report?.troubles.find(({ kind }) => kind === 'secret-file')?.problem ?? null,
+    stop === null || stop.host === host ? null : whyWait(stop),
   ].find((each) => each !== null);
   return {
     host,
@@ -68,6 +92,7 @@ function describeMachine(state: ConfigState, status: ClusterStatus, host: string
     config: state.configs.find(({ address }) => hostOf(address) === host)?.id ?? null,
     'may-stop': obstacle === undefined ? 'yes' : 'no',
     obstacle: obstacle ?? '',
+    ...(stop?.host === host && { reserved: 'yes' }),
     release: report?.version ?? '',
     zone: report?.zone ?? '',
     'data-bytes': report?.dataBytes ?? null,
@@ -93,7 +118,7 @@ function whyGroupNeeds(state: ConfigState, status: ClusterStatus, group: Group, 
 
 function whyConfigsNeed({ configs }: ConfigState, { reports, voters }: ClusterStatus, host: string): string | null {
   const left = configs.filter(({ address, id }) => hostOf(address) !== host && voters.includes(id));
-  const hasMajority = 2 * left.filter(({ id }) => reports?.isConnected(id)).length > voters.length;
+  const hasMajority = 2 * left.filter(({ id }) => reports?.keepsUp(id)).length > voters.length;
   return hasMajority ? null : 'the other config servers would have no majority';
 }
 

@@ -7,6 +7,8 @@
 import { formatMemory, type JsonFields } from '../../../base';
 import { addressOf } from '../../../net';
 import { refuse, type StateParts } from '../state/state-parts';
+import type { RenameHosts } from './renaming';
+import type { ReserveStop } from './stops';
 
 /** A `replaced` machine joins again when it returns. A `removed` one does so only with an empty directory. */
 export const MACHINE_STATES = ['active', 'draining', 'replaced', 'removed'] as const;
@@ -35,7 +37,7 @@ export const SAFE_CONFIG_COUNT = 3;
 export function setMachine(state: StateParts, command: SetMachine): Partial<StateParts> {
   const { does: _, ...given } = command;
   const { machines: before = [] } = state;
-  if (!/^[a-z\d_][a-z\d._-]{0,252}$/.test(given.host)) refuse('a machine is named by its host name or IPv4 address');
+  requireHostName(given.host);
   const known = before.find(({ host }) => host === given.host);
   const entry: MachineEntry = { state: 'active', dataBytes: 0, ...known, ...given };
   const machines = [...before.filter((each) => each !== known), entry];
@@ -47,6 +49,11 @@ export function setMachine(state: StateParts, command: SetMachine): Partial<Stat
   const count = state.configCount ?? state.configs.length;
   const isGrown = count > 1 || stayingHosts({ ...state, machines }).length >= SAFE_CONFIG_COUNT;
   return { machines, configCount: isGrown ? Math.max(count, SAFE_CONFIG_COUNT) : count };
+}
+
+/** @throws CacheError BAD_VIEW */
+export function requireHostName(host: string): void {
+  if (!/^[a-z\d_][a-z\d._-]{0,252}$/.test(host)) refuse('a machine is named by its host name or IPv4 address');
 }
 
 export function isGone({ state }: MachineEntry): boolean {
@@ -81,7 +88,10 @@ export function hostOf(address: string): string {
   return address.includes(':') ? addressOf(address.split('/')[0]).host : address;
 }
 
-export function machineCommandText({ dataBytes, host, state }: SetMachine): string {
+export function machineCommandText(command: SetMachine | ReserveStop | RenameHosts): string {
+  if (command.does === 'reserve-stop') return `MACHINE RESERVE ${command.host}`;
+  if (command.does === 'rename-hosts') return `MACHINE RENAME ${command.hosts.map((pair) => pair.join('=')).join(' ')}`;
+  const { dataBytes, host, state } = command;
   const memory = dataBytes === undefined ? '' : ` MEMORY ${formatMemory(dataBytes)}`;
   return `MACHINE SET ${host}${state === undefined ? '' : ` STATE ${state}`}${memory}`;
 }

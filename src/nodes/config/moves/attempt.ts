@@ -134,7 +134,7 @@ export class Attempt {
     if (lagMs > share * this.holdLimitMs) return `group ${move.target} lags by ${lagMs} ms`;
     if (view.heldMove !== null) return 'another move is being handed over';
     const proxies = isFailpointOn('old-proxy-admitted') ? '' : context.proxyBlocker(view.version);
-    return context.groupBlocker(move.source) || context.groupBlocker(move.target) || proxies;
+    return context.pairBlocker(move.source, move.target) || proxies;
   }
 
   private advanceHold(): void {

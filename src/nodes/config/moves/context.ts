@@ -75,6 +75,13 @@ export class MoveContext {
     return isRecent ? `group ${id} has just changed its master` : '';
   }
 
+  /** Why keys may not pass between these groups now; else ''. */
+  pairBlocker(source: number, target: number): string {
+    const masterOf = (id: number): string => this.host.state.view.group(id)!.master!.id;
+    const blocker = this.groupBlocker(source) || this.groupBlocker(target);
+    return blocker || (this.monitor.clocks.whyEarlier(masterOf(target), masterOf(source)) ?? '');
+  }
+
   /** Why not all proxies act by this version of the view; else ''. */
   proxyBlocker(version: number): string {
     const { capableProxies, host, leases } = this;

@@ -218,8 +218,7 @@ function startBlocker(context: MoveContext, move: QueuedMove): string {
   const unknown = [source, target].find((id) => runIdOf(state, view.group(id)!) === '');
   if (unknown !== undefined) return `the master of group ${unknown} has not been identified yet`;
   return (
-    context.groupBlocker(source) ||
-    context.groupBlocker(target) ||
+    context.pairBlocker(source, target) ||
     oldRulesBlocker(view, source, target) ||
     relayBlocker(context, via) ||
     sizeBlocker(context, move)

@@ -90,6 +90,11 @@ export class PeerDirectory {
     if (configs !== this.followed?.configs) raft.saveCommit();
     this.followed = { configs, membership: raft.membership };
     for (const { id, peerAddress } of configs) if (peerAddress !== '') this.addresses.set(id, peerAddress);
+    // If this server has moved, the others may have too, and its settings are newer than its state.
+    const hasMoved = configs.some(
+      ({ id, peerAddress }) => id === this.self.id && ![this.self.peerAddress, ''].includes(peerAddress),
+    );
+    for (const { id, peerAddress } of hasMoved ? this.self.initialConfigs : []) this.addresses.set(id, peerAddress);
     const known = new Set([...configs.map(({ id }) => id), ...membersOf(raft.membership), raft.leader]);
     const peers = Array.from(known, (id) => ({
       id,

@@ -158,6 +158,14 @@ export const CLUSTER_SETTINGS = {
     most: 65_536,
     does: 'Megabytes of changes that may wait at the source of a move. Above that, the batch is halved.',
   },
+  'restore-placement': {
+    level: 4,
+    initial: 0,
+    ofNew: 1,
+    least: 0,
+    most: 1,
+    does: '1: after an absence, the machines of `slotcache node` move copies back to separate zones, and spread the masters by planned switches.',
+  },
   'backup-every': {
     level: 4,
     initial: 0,

@@ -17,6 +17,7 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
   if (isMoveCommand(command)) return moveCommandText(command, before);
   if (isDatabaseCommand(command)) return databaseCommandText(command);
   if (isFormingCommand(command)) return formingCommandText(command);
+  if (command.does === 'mark-restore') return command.isRunning ? 'RESTORE BEGIN' : 'RESTORE END';
   switch (command.does) {
     case 'create-group':
       return `GROUP CREATE ${command.group}`;
@@ -49,9 +50,9 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
     case 'set-dual-write':
       return `DUALWRITE ${command.text}`;
     case 'set-machine':
+    case 'reserve-stop':
+    case 'rename-hosts':
       return machineCommandText(command);
-    case 'mark-restore':
-      return command.isRunning ? 'RESTORE BEGIN' : 'RESTORE END';
     case 'set-proxy-setting':
     case 'set-common':
       return commonCommandText(command);

@@ -64,6 +64,8 @@ export const COMMAND_LEVELS: Readonly<Record<ConfigCommand['does'], number>> = {
   'set-proxy-setting': 3,
   'set-machine': 3,
   'mark-restore': 3,
+  'reserve-stop': 4,
+  'rename-hosts': 4,
   ...MOVE_COMMAND_LEVELS,
   ...DATABASE_COMMAND_LEVELS,
   ...FORMING_COMMAND_LEVELS,

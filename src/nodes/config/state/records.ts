@@ -11,6 +11,8 @@ import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
 import type { DatabaseCommand } from '../databases/records';
 import type { FormingCommand } from '../forming/records';
 import type { SetMachine } from '../machines/records';
+import type { RenameHosts } from '../machines/renaming';
+import type { ReserveStop } from '../machines/stops';
 import type { MarkRestore } from './restores';
 import type { MoveCommand } from '../moves/records';
 
@@ -126,6 +128,7 @@ export type CandidateVerdict =
   | 'out-of-sync'
   | 'cannot-write'
   | 'other-stream'
+  | 'wrong-clock'
   | 'priority'
   | 'offset'
   | 'tie'
@@ -307,6 +310,8 @@ export type ConfigCommand =
   /** Keeps a setting for all proxies, or forgets it. Level 3. */
   | { readonly does: 'set-proxy-setting'; readonly name: string; readonly content: string | null }
   | SetMachine
+  | ReserveStop
+  | RenameHosts
   | MarkRestore
   /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
   | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }

@@ -18,6 +18,8 @@ import { setCommon, setProxySetting } from '../common/changes';
 import { formingChangedBy, withFormerMembers } from '../forming/changes';
 import { isFormingCommand, type FormingCommand } from '../forming/records';
 import { setMachine } from '../machines/records';
+import { renameHosts } from '../machines/renaming';
+import { reserveStop } from '../machines/stops';
 import { checkAgainstMoves, movesChangedBy, withoutDivisions, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
@@ -37,7 +39,9 @@ import { noteMember, withForkOf, withGaps } from './sync-changes';
 
 type Changes = Partial<StateParts>;
 type Command<Does extends ConfigCommand['does']> = Extract<ConfigCommand, { does: Does }>;
-type WantedCommand = Command<'set-common' | 'set-proxy-setting' | 'set-machine' | 'mark-restore'>;
+type WantedCommand = Command<
+  'set-common' | 'set-proxy-setting' | 'set-machine' | 'mark-restore' | 'reserve-stop' | 'rename-hosts'
+>;
 
 const PROXIES_MAX = 10_000;
 const CONFIGS_MAX = 64;
@@ -52,6 +56,8 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
   if (command.does === 'set-common') return setCommon(state, command);
   if (command.does === 'set-proxy-setting') return setProxySetting(state, command);
   if (command.does === 'set-machine') return setMachine(state, command);
+  if (command.does === 'reserve-stop') return reserveStop(state, command);
+  if (command.does === 'rename-hosts') return renameHosts(state, command);
   if (command.does === 'mark-restore') return markRestore(state, command);
   if (isFormingCommand(command)) return formingChangedBy(state, command, (each, step) => changedBy(each, step, atMs));
   if (isDatabaseCommand(command)) {

@@ -13,6 +13,7 @@ import { CLUSTER_SETTING_NAMES, type ClusterSettings } from './cluster-settings'
 import { knownLevel } from './levels';
 import { readFormerMember, readShape } from '../forming/records';
 import { readMachine } from '../machines/records';
+import { readStop } from '../machines/stops';
 import { readMoveState } from '../moves/json';
 import type { CandidateRecord, FailoverKind, FailoverReport, MemberRecord, RunningFailover } from './records';
 import { readRestores } from './restores';
@@ -51,6 +52,8 @@ export function stateJson(state: StateParts): object {
     machines: state.machines,
     configCount: state.configCount,
     restores: state.restores,
+    stop: state.stop,
+    renaming: state.renaming,
   };
 }
 
@@ -105,6 +108,8 @@ export function readState(text: string, initial: StateParts): StateParts {
     machines: fields.has('machines') ? fields.items('machines').map(readMachine) : undefined,
     configCount: fields.has('configCount') ? fields.number('configCount') : undefined,
     restores: fields.has('restores') ? readRestores(fields.fields('restores')) : undefined,
+    stop: fields.has('stop') ? readStop(fields.fields('stop')) : undefined,
+    renaming: fields.has('renaming') ? fields.text('renaming') : undefined,
     moves: fields.has('moves') ? readMoveState(fields.fields('moves')) : undefined,
   };
 }

@@ -10,6 +10,7 @@ import type { ReplicationHistory } from '../../../failover';
 import { clusterCan, ClusterView, type Group } from '../../../slots';
 import type { FormerMember, Shape } from '../forming/records';
 import type { MachineEntry } from '../machines/records';
+import type { ReservedStop } from '../machines/stops';
 import type { MoveState } from '../moves/records';
 import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
 import type { ConfigMember, FailoverReport, ForkPoint, MemberRecord, ProxyRecord, RunningFailover } from './records';
@@ -73,6 +74,9 @@ export interface StateParts {
   /** @internal */ readonly configCount?: number | undefined;
   /** It is missing until the first restore. Level 3. @internal */
   readonly restores?: Restores | undefined;
+  /** The last reservation of a stop, and the token of the last renaming. Level 4. @internal */
+  readonly stop?: ReservedStop | undefined;
+  /** @internal */ readonly renaming?: string | undefined;
 }
 
 /** Limits for remembered events, reports, and requests. */

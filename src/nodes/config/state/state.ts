@@ -71,6 +71,8 @@ export class ConfigState implements StateParts {
   /** @internal */ readonly machines: StateParts['machines'];
   /** @internal */ readonly configCount: StateParts['configCount'];
   /** @internal */ readonly restores: StateParts['restores'];
+  /** @internal */ readonly stop: StateParts['stop'];
+  /** @internal */ readonly renaming: StateParts['renaming'];
 
   constructor(parts: StateParts) {
     this.view = parts.view;
@@ -94,6 +96,8 @@ export class ConfigState implements StateParts {
     this.machines = parts.machines;
     this.configCount = parts.configCount;
     this.restores = parts.restores;
+    this.stop = parts.stop;
+    this.renaming = parts.renaming;
   }
 
   /**

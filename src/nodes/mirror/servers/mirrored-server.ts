@@ -2,6 +2,7 @@
  * MirroredServer: one master of a side, with a connection for commands and a feed of its changes.
  */
 import { sum } from '../../../base';
+import { asInsider, networkOf } from '../../../net';
 import { CLUSTER_SLOT_COUNT, OWN_CLIENT_PREFIX } from '../../../parts/external';
 import { hasOurJson } from '../../../parts/replication';
 import type { ChangeFeed, FeedSite, StreamChange } from '../feeds/change-feed';
@@ -37,7 +38,7 @@ export class MirroredServer implements FeedSite {
   ) {
     const { dualWrite, node } = mirror;
     const host = {
-      world: node.world,
+      world: side === mirror.own ? { ...node.world, network: asInsider(networkOf(node.world)) } : node.world,
       access: side.access,
       timeoutMs: node.settings.values['server-timeout'],
       hasPredecessor: dualWrite.epoch > 1 && dualWrite.phase !== 'starting',

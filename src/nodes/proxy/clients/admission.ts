@@ -17,11 +17,12 @@ export class Admission {
 
   constructor(private readonly node: ProxyNode) {}
 
-  /** Returns the error for a connection that is refused; else null. */
-  admit(connection: Connection): string | null {
+  /** Returns the error for a connection that is refused; else null. An insider (net/reserve.ts) is neither counted nor delayed. */
+  admit(connection: Connection, isInsider = false): string | null {
     const { sessions, settings, world } = this.node;
-    const refusal = refusalOf(connection, settings.values, 'cache-proxy', sessions.size, this.node.requiresPassword());
-    const rate = settings.values['accept-rate-max'];
+    const count = isInsider ? 0 : sessions.size;
+    const refusal = refusalOf(connection, settings.values, 'cache-proxy', count, this.node.requiresPassword());
+    const rate = isInsider ? 0 : settings.values['accept-rate-max'];
     if (refusal !== null || rate === 0) return refusal;
     const nowMs = world.clock.monotonicMs();
     const waitMs = Math.max(-BURST_MS, this.nextMs - nowMs);

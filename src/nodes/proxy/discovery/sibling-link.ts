@@ -5,7 +5,7 @@
  * lost, because a worker that retires closes its connections too. An address does not tell whether its port is for
  * TLS. So a proxy that has a TLS port tries both ways in turn.
  */
-import { addressOf, clientTls, networkOf, type TlsContext } from '../../../net';
+import { addressOf, asInsider, clientTls, networkOf, type TlsContext } from '../../../net';
 import { ConfigConnection } from '../../../parts/views';
 import type { ProxyNode } from '../proxy-node';
 import { GONE, ownPorts, parseCard, siblingProof, type Card, type Ports } from './card';
@@ -97,7 +97,7 @@ export class SiblingLink {
   }
 
   private connect(): void {
-    const { connect } = networkOf(this.node.world);
+    const { connect } = asInsider(networkOf(this.node.world));
     this.connection = new ConfigConnection(addressOf(this.address), {
       opened: () => this.ask(),
       pushed: () => undefined,

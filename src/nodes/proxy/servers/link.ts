@@ -9,6 +9,7 @@
  */
 import { asBuffer, type World } from '../../../base';
 import {
+  asInsider,
   externalTls,
   latestClientTls,
   namingOf,
@@ -195,7 +196,8 @@ export function errorOf({ buffer, start, end }: ReplyParser): string {
 /** Opens connections to the servers of the cluster, under TLS if the settings say so. */
 export function dialAsSet({ settings: { values }, world }: ProxyNode): Dial {
   const context = recent(world, () => latestClientTls(values));
-  return dialUnder(world, () => (credentialsOf(values, false).usesTls ? context() : null));
+  const network = values['config-servers'].length > 0 ? asInsider(networkOf(world)) : networkOf(world);
+  return dialUnder(world, () => (credentialsOf(values, false).usesTls ? context() : null), network);
 }
 
 /** For `rediss://`: the certificate must have the name of the host, and Node's authorities are trusted too. */
@@ -216,8 +218,7 @@ function recent(world: World, make: () => TlsContext): () => TlsContext {
 }
 
 /** @param tlsNow returns null for a plain connection. If it throws, the attempt fails with that error */
-export function dialUnder(world: World, tlsNow: () => TlsContext | null): Dial {
-  const { connect } = networkOf(world);
+export function dialUnder(world: World, tlsNow: () => TlsContext | null, { connect } = networkOf(world)): Dial {
   return (address, handler, opened) => {
     try {
       connect(address, handler, opened, tlsNow());

@@ -375,6 +375,7 @@ export class ControlPlaneClient implements ViewFollower {
       return;
     }
     this.answeredMs = arrivedMs;
+    if (answer.clusterMs !== undefined) this.node.clusterClock?.agree(answer.clusterMs, sentMs, arrivedMs);
     this.behindUntilMs = answer.isBehind === true ? arrivedMs + BEHIND_MS : -Infinity;
     this.guard.answered(sentMs);
     this.consider(answer, sentMs, arrivedMs);

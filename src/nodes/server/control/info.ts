@@ -50,6 +50,7 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_announcement: node.direct === null ? '' : announcementOf(node),
     slotcache_low_disk_bytes: node.diskSpace.lowBytes() ?? '',
     slotcache_memory_short: Number(node.memory.isShort),
+    slotcache_clock_correction_ms: node.clusterClock?.correctionMs ?? 0,
     slotcache_view: viewVersion,
     slotcache_config_server: configServer ?? '',
     last_demotion_discarded_bytes: lastDemotion?.discardedBytes ?? 0,

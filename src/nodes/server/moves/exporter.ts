@@ -274,7 +274,7 @@ export class Exporter implements PacedJob {
     copy.isConfirming = true;
     copy.askedMs = nowMs;
     copy.target.confirm(hold, (isSafe, isSaving) => {
-      if (this.node.world.clock.wallMs() + CLOCK_DIFFERENCE_MS_MAX > deadlineMs)
+      if (this.node.clock.wallMs() + CLOCK_DIFFERENCE_MS_MAX > deadlineMs)
         return this.lose('a key may have expired at the target before its change arrived', false);
       copy.isConfirming &&= copy.askedMs !== nowMs;
       const { target } = this.move;

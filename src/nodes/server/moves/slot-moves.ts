@@ -63,7 +63,7 @@ export class SlotMoves implements StockTargetHost {
   private readonly runFastTick = (): void => this.fastTick();
 
   constructor(private readonly node: DataNode) {
-    this.clock = node.world.clock;
+    this.clock = node.clock;
     this.meter = new LoadMeter(node.keyspace);
     this.pacer = new Pacer(node, this.meter, () => this.jobs);
     this.keeper = new GateKeeper(node, this);

@@ -23,7 +23,7 @@ export class BackgroundSave {
   hasFailed = false;
   consecutiveFailures = 0;
   /** Unix seconds. */
-  lastSavedAt: number;
+  lastSavedAt = 0;
   /** Duration of the last background save; −1 if there was none. */
   lastSeconds = -1;
   lastPreImageBytes = 0;
@@ -33,7 +33,9 @@ export class BackgroundSave {
   /** The node's count of changes at the last successful save, and at the beginning of the running one. */
   private savedChanges = 0;
   private runningChanges = 0;
-  private lastTriedAt = 0;
+  /** These two are monotonic, because the time of day may be set back. */
+  private savedAtMs = 0;
+  private triedAtMs = -Infinity;
   private filesMade = 0;
   /** The file that another thread is renaming. */
   private pathBeingRenamed: string | null = null;
@@ -44,7 +46,7 @@ export class BackgroundSave {
     private readonly lockDirectory: () => void,
     private readonly ended: () => void,
   ) {
-    this.lastSavedAt = this.unixSeconds();
+    this.noteSaved();
   }
 
   get unsavedChanges(): number {
@@ -54,7 +56,7 @@ export class BackgroundSave {
   /** The keyspace counts as saved, because its data were just loaded. */
   noteLoaded(): void {
     this.savedChanges = this.node.changes;
-    this.lastSavedAt = this.unixSeconds();
+    this.noteSaved();
   }
 
   /** Saves at once and blocks the event loop. Returns null, or the reason of a failure in the system's words. */
@@ -114,7 +116,7 @@ export class BackgroundSave {
     let beganMs: number;
     this.isScheduled = false;
     this.count++;
-    this.lastTriedAt = this.unixSeconds();
+    this.triedAtMs = this.node.world.clock.monotonicMs();
     try {
       this.lockDirectory();
       node.persistence.choice.protectSave();
@@ -221,8 +223,8 @@ export class BackgroundSave {
   /** Begins a save if a save point is reached, or if the last save would no longer fit into memory. */
   tick(): void {
     const { node } = this;
-    const nowSeconds = this.unixSeconds();
-    if (this.hasFailed && nowSeconds - this.lastTriedAt <= RETRY_AFTER_SECONDS) return;
+    const nowMs = node.world.clock.monotonicMs();
+    if (this.hasFailed && nowMs - this.triedAtMs <= 1000 * RETRY_AFTER_SECONDS) return;
     const { appendonly, save } = node.settings.values;
     if (!appendonly && save.length > 0 && node.persistence.loadPeak.isUnfit) {
       node.world.log('notice', 'The data have shrunk. Saving...');
@@ -230,7 +232,7 @@ export class BackgroundSave {
       return;
     }
     for (const { seconds, changes } of save) {
-      if (this.unsavedChanges < changes || nowSeconds - this.lastSavedAt <= seconds) continue;
+      if (this.unsavedChanges < changes || nowMs - this.savedAtMs <= 1000 * seconds) continue;
       node.world.log('notice', `${changes} changes in ${seconds} seconds. Saving...`);
       this.begin();
       return;
@@ -274,7 +276,7 @@ export class BackgroundSave {
 
   private succeeded(changes: number): void {
     this.savedChanges = changes;
-    this.lastSavedAt = this.unixSeconds();
+    this.noteSaved();
     this.setFailed(false);
   }
 
@@ -289,8 +291,10 @@ export class BackgroundSave {
     this.node.persistence.updateGate();
   }
 
-  private unixSeconds(): number {
-    return Math.floor(this.node.world.clock.wallMs() / 1000);
+  private noteSaved(): void {
+    const { clock } = this.node.world;
+    this.lastSavedAt = Math.floor(clock.wallMs() / 1000);
+    this.savedAtMs = clock.monotonicMs();
   }
 }
 

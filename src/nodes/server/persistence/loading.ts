@@ -8,7 +8,7 @@
  * a complete one. Any other damage ends the start, because a server with a part of its data is worse than none. Log
  * lines are Redis'.
  */
-import { CacheError, type ReadableFile } from '../../../base';
+import { CacheError, type Clock, type ReadableFile } from '../../../base';
 import { isStreamId, STREAM_LIMITS } from '../../../parts/replication';
 import { AofLoader, RdbLoader, type AofPart, type Keyspace, type StreamPosition } from '../../../storage';
 import type { ReceivedCommand } from '../../../resp';
@@ -41,6 +41,7 @@ export interface LoadingProgress {
 
 /** What loading uses of the node. */
 export interface LoadingHost extends ReplayHost {
+  readonly clock?: Clock;
   readonly settings: ServerSettings;
   readonly persistence: { functions: Libraries; sweepMark?: string | null; changesMark?: string };
 }
@@ -125,7 +126,7 @@ export class Loading implements LoadingProgress {
 
   /** Loads until `isTimeUp`. Returns whether everything is loaded. @throws CacheError BAD_RDB, BAD_AOF, FILE_FAILED */
   step(isTimeUp: () => boolean): boolean {
-    this.node.keyspace.setTime(this.node.world.clock.wallMs());
+    this.node.keyspace.setTime((this.node.clock ?? this.node.world.clock).wallMs());
     this.keepExpiredKeys();
     this.notePace();
     try {
@@ -208,7 +209,9 @@ export class Loading implements LoadingProgress {
     this.file = this.node.world.files.open(part.path);
     if (!part.isRdb) return this.commandsOf(part, 0);
     if (this.isAppendOnly) this.log('Reading RDB base file on AOF loading...');
-    const keepsExpired = this.isAppendOnly || this.tailIds.length > 0;
+    // A member does not know yet whether its clock is right.
+    const isMember = this.node.settings.values['config-servers'].length > 0;
+    const keepsExpired = this.isAppendOnly || this.tailIds.length > 0 || isMember;
     return new RdbLoader(this.node.keyspace, this.file, {
       keepsExpired,
       dividesValues: true,

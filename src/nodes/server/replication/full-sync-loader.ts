@@ -242,7 +242,7 @@ export class FullSyncLoader implements LoadingProgress {
     const { feed, loader, node } = this;
     const { clock } = node.world;
     this.sliceEndMs = clock.monotonicMs() + (node.states.isAsyncLoading ? ASYNC_SLICE_MS : SLICE_MS);
-    node.keyspace.setTime(clock.wallMs());
+    node.keyspace.setTime(node.clock.wallMs());
     const isDone = this.step(loader!);
     if (feed !== null && !feed.isEnded && (loader!.isStarved || feed.bufferedBytes <= BUFFERED_BYTES_MAX)) {
       this.listener.resume();

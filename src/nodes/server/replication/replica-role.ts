@@ -16,7 +16,7 @@
  * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
 import { CacheError } from '../../../base';
-import { addressText, latestClientTls, networkOf, NO_CONNECTION, type Flushable } from '../../../net';
+import { addressText, asInsider, latestClientTls, networkOf, NO_CONNECTION, type Flushable } from '../../../net';
 import {
   ANNOUNCED_VERSION,
   STREAM_LEVEL,
@@ -92,8 +92,9 @@ export class ReplicaRole implements Flushable {
     private readonly replication: Replication,
   ) {
     const { settings, world } = node;
+    const network = settings.values['config-servers'].length > 0 ? asInsider(networkOf(world)) : networkOf(world);
     this.connect = (address, handler, opened) =>
-      networkOf(world).connect(
+      network.connect(
         address,
         handler,
         opened,

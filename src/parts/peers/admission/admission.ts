@@ -6,11 +6,13 @@
  * members that are not connected. If a server without a number answers, the leader removes the former member at that
  * address, and adds the new disk under a number that was never used. The rest is the work of membership-reconciler.ts.
  *
+ * A server whose disk has returned to an earlier state discards its log, and joins in the same way.
+ *
  * A server acts only on answers to its own calls, because those are fresh and come from the address in question. A call
  * that it receives only makes it call back. Each step depends only on the state, so any leader can continue.
  */
 import type { World } from '../../../base';
-import type { NodeId, RaftNode } from '../../../raft';
+import { votersOf, type NodeId, type RaftNode } from '../../../raft';
 import type { PeerMesh } from '../peer-mesh';
 import { decide, isFounder, type NumberChange } from './decide';
 import type { OwnLog } from './own-log';
@@ -40,6 +42,7 @@ export interface AdmissionHost {
   admit(found: ListedServer, former: NodeId | null, done: (refusal: string | null) => void): void;
 }
 
+const FORGOTTEN = 'its disk has lost entries that it had acknowledged, so it may have lost votes too';
 const ROUND_INTERVAL_MS = 200;
 /** A usual start or election is over before the first warning. */
 const FIRST_WARNING_MS = 3000;
@@ -79,7 +82,8 @@ export class Admission {
     };
     this.warnAtMs = clock.monotonicMs() + FIRST_WARNING_MS;
     this.cancelTick = timers.every(ROUND_INTERVAL_MS, () => {
-      if (this.openRounds === 0) this.beginRound();
+      if (this.mustJoinAgain) this.change({ kind: 'give-up', reason: FORGOTTEN });
+      else if (this.openRounds === 0) this.beginRound();
     });
     this.beginRound();
   }
@@ -153,9 +157,21 @@ export class Admission {
     } else if (decision.kind === 'wait') {
       this.warn(`This ${this.host.wording.name} has no log and waits: ${decision.reason}`);
     } else {
-      this.stop();
-      this.onChange(decision);
+      this.change(decision);
     }
+  }
+
+  private change(change: NumberChange): void {
+    this.stop();
+    this.onChange(change);
+  }
+
+  /** The others must be a majority, because they admit it again. Without one, Raft catches it up under a new leader. */
+  private get mustJoinAgain(): boolean {
+    const raft = this.host.raft();
+    if (!raft.hasForgotten) return false;
+    const voters = votersOf(raft.membership);
+    return 2 * voters.filter((id) => this.mesh.connected.includes(id)).length > voters.length;
   }
 
   /** The leader has found this server at an address that it has called. */

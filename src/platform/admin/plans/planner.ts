@@ -90,7 +90,7 @@ export interface ChangeOptions {
 export class Planner {
   /** Fields that the record of the cluster gets when a plan runs, and that the plan must not show. */
   readonly secrets = new WeakMap<Plan, Pick<ClusterRecord, 'importAccess'>>();
-  private readonly kept = new Map<string, Plan>();
+  private readonly kept = new Map<string, { readonly plan: Plan; readonly madeMs: number }>();
 
   constructor(private readonly platform: Platform) {}
 
@@ -296,14 +296,14 @@ export class Planner {
       ],
     };
     const plan = { id: hashOf(JSON.stringify(contents)).slice(0, 12), ...contents };
-    this.kept.set(plan.id, plan);
+    this.kept.set(plan.id, { plan, madeMs: this.platform.world.clock.monotonicMs() });
     return plan;
   }
 
   private fresh(): Plan[] {
-    for (const { id, plannedAtMs } of this.kept.values())
-      if (this.kept.size > KEPT_MAX || this.platform.world.clock.wallMs() - plannedAtMs > KEEP_MS) this.kept.delete(id);
-    return [...this.kept.values()];
+    for (const [id, { madeMs }] of this.kept)
+      if (this.kept.size > KEPT_MAX || this.platform.world.clock.monotonicMs() - madeMs > KEEP_MS) this.kept.delete(id);
+    return Array.from(this.kept.values(), ({ plan }) => plan);
   }
 
   private downOf(cluster: ClusterRecord): string[] {

@@ -36,6 +36,7 @@ const VERDICTS: Readonly<Record<Exclude<CandidateVerdict, 'chosen'>, string>> = 
   unhealthy: 'It was loading data, or could not be reached.',
   'priority-zero': 'Its replica-priority is 0.',
   'other-stream': 'Its data is not from the last stream of the old master.',
+  'wrong-clock': 'Its clock differed from those of the others.',
   priority: 'Its replica-priority is a higher number.',
   offset: 'It had less data.',
   tie: 'It had the same priority and data, and lost the tie.',

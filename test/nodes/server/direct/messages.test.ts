@@ -118,11 +118,11 @@ test('a broken link closes the subscribers behind it before they get a later mes
   await using cluster = await start();
   const [behind, beside] = [await subscribe(cluster.node('2 replica')), await subscribe(cluster.node(2))];
   const [{ client }, { ask }] = [await connect(cluster.node(1)), await connect(cluster.node('2 replica'))];
-  await ask('CONFIG SET maxclients 1');
+  await ask('CONFIG SET requirepass other');
   await ask('CLIENT KILL TYPE normal');
   await client.pipeline([publish(0)]);
   await until(async () => String(await client.command('INFO', 'everything')).includes('slotcache_message_gaps:1'));
-  await ask('CONFIG SET maxclients 100');
+  await ask('ACL SETUSER default nopass');
   await client.pipeline([publish(1)]);
   await expectAll([beside], 2);
   await expect.poll(() => behind).toEqual({ isClosed: true, numbers: [] });

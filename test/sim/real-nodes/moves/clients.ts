@@ -216,7 +216,7 @@ export class Clients {
       const arriving = cluster.view.moves.find(({ target }) => target === EARLY_GROUP);
       const tag = TAGS.find((each) => arriving?.slots.split(',').includes(String(slotOf(each)))) ?? TAGS[0];
       const key = `{${tag}}expiring${this.next++}`;
-      yield ['SET', key, 'v', 'PX', 3000];
+      yield ['SET', key, 'v', 'PX', 270];
       yield 120;
       const reply = yield ['PERSIST', key];
       if (reply === 1) this.known.set(`0 ${key}`, 'v');

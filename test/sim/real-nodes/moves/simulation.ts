@@ -15,7 +15,8 @@ const FAILOVERS = 3;
 const HOLD_MARGIN_MS = 100;
 /** This includes an election. */
 const DISTURBED_HOLD_MS_MAX = 5000;
-const AHEAD_MS = 5000;
+/** No slot moves to a clock that is further ahead. */
+const AHEAD_MS = 280;
 const END_MS_MAX = 40_000;
 
 export const MOVES_PROBES = [...FAULT_PROBES, ...MASTER_FAULTS, 'moves done', 'failovers done', 'writes'];
