@@ -4,7 +4,15 @@
  * Only the supervision of processes and the exchange of cards are imitated. There is no TLS, but all passwords are real.
  * Memory is scaled: a data node holds a thousandth of what its limit allows, and programs see its sizes multiplied again.
  */
-import { parseCommandLine, pause, Random, settingsFromDisk, type Settings, type World } from '../../../../src/base';
+import {
+  parseCommandLine,
+  pause,
+  Random,
+  settingsFromDisk,
+  type CacheError,
+  type Settings,
+  type World,
+} from '../../../../src/base';
 import { loadSettingsText } from '../../../../src/base/settings/file';
 import { ConfigNode, configSettings } from '../../../../src/nodes/config';
 import { ProxyNode, proxySettings } from '../../../../src/nodes/proxy';
@@ -15,17 +23,18 @@ import { readEnd, type NodeSpec } from '../../../../src/platform/agent';
 import { changedSettings, configurationText } from '../../../../src/platform/agent/node-settings';
 import type { MachineLogin } from '../../../../src/programs/ctl/machine-login';
 import { firstKeysOf } from '../../../../src/programs/machine/admission';
-import type { Card } from '../../../../src/programs/machine/cards';
+import type { Card, NoCard } from '../../../../src/programs/machine/cards';
 import { acceptedOf, type Keys } from '../../../../src/programs/machine/credentials';
 import { Machine, type Surroundings } from '../../../../src/programs/machine/machine';
 import type { Supervision } from '../../../../src/programs/machine/processes';
 import { readRecord } from '../../../../src/programs/machine/record';
+import { renameMachine } from '../../../../src/programs/machine/renaming';
 import { portsOf, readOptions } from '../../../../src/programs/machine/settings';
 import type { Site } from '../../../../src/programs/machine/site';
 import { SimulatedDisk } from '../../../../src/sim/disk';
 import type { Host } from '../../virtual-network';
 import type { Cluster } from '../cluster';
-import { FIXED_GAUGE, Process } from '../process';
+import { FIXED_GAUGE, Process, WallClock } from '../process';
 
 export const SCALE = 1024;
 export const DIRECTORY = '/data';
@@ -50,6 +59,9 @@ export class Computer {
   isCardBlocked = false;
   hasGreedyProgram = false;
   isPowered = true;
+  /** Why `slotcache node` has last ended by itself. */
+  refusal = '';
+  readonly clock: WallClock;
   disk = new SimulatedDisk(new Random(1), { directories: [DIRECTORY] });
   readonly folders = new Map<string, Folder>();
   /** The keys of each data node that was set aside. */
@@ -61,15 +73,25 @@ export class Computer {
   constructor(
     private readonly cluster: Cluster,
     private readonly all: ReadonlyMap<string, Computer>,
-    readonly name: string,
+    public name: string,
     public peers: readonly string[],
     public key: string | null,
     public dataBytes: number,
-  ) {}
+    /** Only a clone has another address than its name. */
+    public address = name,
+  ) {
+    this.clock = new WallClock(cluster.time);
+  }
 
   get index(): number {
-    return Number(this.name.split('.')[3]);
+    return Number(this.address.split('.')[3]);
   }
+
+  get groups(): number[] {
+    return [...this.folders.keys()].flatMap((id) => (id.startsWith('group') ? Number(id.split('-')[1]) : []));
+  }
+
+  readonly portOf = (group: number): number => this.site.ports.ofGroup(group);
 
   get isSupervised(): boolean {
     return this.run !== null;
@@ -83,8 +105,9 @@ export class Computer {
     if (this.run !== null) return;
     const { cluster, name } = this;
     this.powerOn();
-    const host = cluster.network.newHost(this.index, name);
-    const { clock, timers } = host.machine;
+    const host = cluster.network.newHost(this.index, this.address);
+    const { timers } = host.machine;
+    const clock = { ...host.machine.clock, wallMs: () => this.clock.nowMs };
     const log: World['log'] = (_level, text) => cluster.trace(`${name}: ${text}`);
     const world = { clock, timers, files: this.disk, log, random: new Random(cluster.random.uint32()) };
     const site = this.site;
@@ -100,14 +123,22 @@ export class Computer {
     });
     const ended = machine.run().then(
       () => this.killSupervisor(),
-      (error: Error) => void (cluster.failure ??= error),
+      (error: CacheError) => {
+        if (error.code !== 'BAD_SETTING' || this.address === name) cluster.failure ??= error;
+        this.refusal = error.message;
+        this.killSupervisor();
+      },
     );
     this.run = { host, machine, ended };
   }
 
-  async restart(): Promise<void> {
+  async stop(): Promise<void> {
     this.run?.machine.stop();
     await this.run?.ended;
+  }
+
+  async restart(): Promise<void> {
+    await this.stop();
     this.start();
   }
 
@@ -120,13 +151,41 @@ export class Computer {
   powerOff(): void {
     this.isPowered = false;
     this.killSupervisor('power');
-    for (const { process } of this.folders.values()) process.kill('power');
+    for (const { process } of this.folders.values()) if (process.host) process.kill('power');
   }
 
   /** The kernel then resets the connections of the former processes. */
   powerOn(): void {
     this.isPowered = true;
-    for (const { process } of this.folders.values()) process.host.isPowered = true;
+    for (const { process } of this.folders.values()) if (process.host) process.host.isPowered = true;
+  }
+
+  /** Copies the disk as it is now. The result puts that copy in place of the disk of a computer that is off. */
+  snapshot(): (computer?: Computer) => void {
+    const copy = (disk: SimulatedDisk): SimulatedDisk => disk.crash(this.cluster.random, 'process');
+    const disk = copy(this.disk);
+    const folders = Array.from(this.folders.values(), (each) => ({ ...each, disk: copy(each.process.disk) }));
+    return (computer = this) => {
+      computer.powerOn();
+      computer.disk = disk;
+      computer.folders.clear();
+      for (const folder of folders) computer.newFolder(folder.spec).process.disk = folder.disk;
+    };
+  }
+
+  /** Runs `slotcache node rename` on a computer that is off, and has got the address that the pairs give it. */
+  rename(pairs: readonly string[], peers: readonly string[]): void {
+    const world = { files: this.disk, random: this.cluster.random } as unknown as World;
+    this.name = this.address = renameMachine(world, DIRECTORY, pairs);
+    this.peers = peers;
+    this.snapshot()();
+  }
+
+  cloneAt(address: string): Computer {
+    const clone = new Computer(this.cluster, this.all, this.name, this.peers, this.key, this.dataBytes, address);
+    clone.flags = this.flags;
+    this.snapshot()(clone);
+    return clone;
   }
 
   damage(id: string): void {
@@ -139,10 +198,10 @@ export class Computer {
   }
 
   private get site(): Site {
-    const { dataBytes, disk, flags, key, name, peers } = this;
+    const { address, dataBytes, disk, flags, key, name, peers } = this;
     const line = ['--peers', String(peers), '--secret-file', '/secret', '--dir', DIRECTORY, '--replace-after', '10'];
     const options = readOptions(parseCommandLine([...line, ...flags]));
-    const addresses = { host: name, zone: name, bind: name, localAddress: name, metricsAddress: name };
+    const addresses = { host: name, zone: name, bind: address, localAddress: address, metricsAddress: address };
     const proxy = {
       plainPort: options.port,
       tlsPort: 0,
@@ -158,7 +217,7 @@ export class Computer {
 
   private cardsOf({ timers }: World, keys: Keys): Surroundings['cards'] {
     const callers = new Set<string>();
-    const ask = async (host: string) => {
+    const ask = async (host: string): Promise<Card | NoCard> => {
       const other = this.all.get(host);
       const isReached =
         other?.isPowered && !other.isCardBlocked && !this.cluster.network.isCut(this.index, other.index);
@@ -167,7 +226,8 @@ export class Computer {
       if (!acceptedOf(keys).includes(other.served.keys().used))
         return { host, isForeign: true, reason: 'has another secret' };
       other.served.callers.add(this.name);
-      return other.served.card();
+      const named = this.all.get(this.name);
+      return { ...other.served.card(), seesTwin: named !== this && named?.served != null };
     };
     return {
       callers,
@@ -211,14 +271,14 @@ export class Computer {
       },
       async stop(id) {
         const process = folders.get(id)?.process;
-        if (process === undefined) return;
+        if (process?.host === undefined) return;
         await settle(() => process.isReady || !process.machine.isUp);
         process.terminate();
         await settle(() => !process.machine.isUp);
       },
       async retire(id) {
         if (id.startsWith('group'))
-          formerKeys.push(folders.get(id)?.process.node.keyspace.database(0).visibleSize ?? 0);
+          formerKeys.push(folders.get(id)?.process.node?.keyspace.database(0).visibleSize ?? 0);
         await processes.stop(id);
         folders.delete(id);
         erased.delete(id);
@@ -229,11 +289,11 @@ export class Computer {
   }
 
   private newFolder(spec: NodeSpec): Folder {
-    const process = new Process(this.cluster, `${this.name} ${spec.id}`, spec.port, (world) => {
+    const process = new Process(this.cluster, `${this.address} ${spec.id}`, spec.port, (world) => {
       const [Node, makeSettings] = NODES[spec.kind as 'server'];
       const settings = makeSettings();
       const { tls: _, ...plain } = folder.spec;
-      const text = configurationText(plain, this.name, '.') + folder.lines;
+      const text = configurationText(plain, this.address, '.') + folder.lines;
       loadSettingsText(settings, text.replace(/^(tls-|metrics-|memory-limit).*/gm, ''), settingsFromDisk);
       if (spec.kind === 'server')
         settings.assign({ maxmemory: scaledRoom(plain.chargeBytes), 'repl-backlog-size': '64kb' });
@@ -241,7 +301,8 @@ export class Computer {
       if (spec.kind === 'server') Object.assign(node.processGauge, FIXED_GAUGE);
       return node;
     });
-    process.hostName = this.name;
+    process.wallClock = this.clock;
+    process.hostName = this.address;
     process.hostIndex = this.index;
     const folder: Folder = { spec, lines: '', isDamaged: false, process };
     this.folders.set(spec.id, folder);

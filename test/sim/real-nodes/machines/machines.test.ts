@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { simulateMachines, type Story } from './machines';
+import { simulateMachines, type MachineEvent, type Story } from './machines';
+import { SURROUNDINGS } from './surroundings';
 
 test.each<[string, Story]>([
   ['machine-small', { founders: 3, groups: 1, fill: 0.7, events: ['less memory', 'a restart', 'a new secret'] }],
@@ -13,6 +14,11 @@ test.each<[string, Story]>([
   const { fault, probes } = await simulateMachines(1, story);
   expect(fault).toBeNull();
   expect(probes.get(probe)).toBeGreaterThan(0);
+});
+
+test.each(Object.keys(SURROUNDINGS) as MachineEvent[])('a cluster outlasts %s', async (event) => {
+  const groups = event.includes('upgrade') ? 3 : 1;
+  expect((await simulateMachines(1, { founders: 3, groups, fill: 0.1, events: [event] })).fault).toBeNull();
 });
 
 test('keys that are evicted are noticed', async () => {

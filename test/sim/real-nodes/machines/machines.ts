@@ -6,9 +6,15 @@
  *   keys       no key is missing then, unless all its copies were destroyed or the operator has accepted that
  *   survival   a healthy cluster of three or more machines takes writes without any one of them
  *   split      each side of a split serves its own keys and reports it; the side that is given up sets its keys aside
+ *   voters     each config server of a healthy cluster has the log
+ *   findings   a wrong clock is reported
+ *   identity   a clone is refused, and its original is not
+ *   stops      only one machine at a time may stop
+ *   placement  the masters are spread again after an upgrade
  *   settings   each data node of a healthy cluster has what `settings set` has acknowledged
  */
-import { Random, sum, within } from '../../../../src/base';
+import { DAY_MS, Random, sum, within } from '../../../../src/base';
+import type { ConfigNode } from '../../../../src/nodes/config';
 import { proxySettings } from '../../../../src/nodes/proxy';
 import { serverSettings } from '../../../../src/nodes/server';
 import { logIn } from '../../../../src/operations';
@@ -19,13 +25,12 @@ import { demand } from '../../../../src/sim/violation';
 import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';
 import type { Words } from '../script';
 import { SCALE, type Computer } from './computer';
-import { Operator, USUAL_BYTES } from './operator';
+import { NOTICE_MS, Operator, USUAL_BYTES } from './operator';
+import { SURROUNDINGS } from './surroundings';
 
 const EVENTS_PER_SEED = 4;
 const VALUE = 'v'.repeat(4000);
 const SETTING = 'set-max-intset-entries';
-/** So long a fault may go unnoticed. */
-const NOTICE_MS = 4000;
 
 /** Each gets a machine at random. */
 const EVENTS = {
@@ -57,10 +62,7 @@ const EVENTS = {
       if (restarts) await computer.restart();
     }
   },
-  async 'a setting'(years) {
-    const value = years.pick([100, 200, 300]);
-    years.setting = (await years.operator.cachectl(`settings set ${SETTING} ${value}`)) ? value : null;
-  },
+  'a setting': (years) => years.changeSetting(),
   'a shape': ({ operator, pick }) =>
     operator.cachectl(`shape --groups ${pick([1, 2, 3])} --replicas ${pick([1, 2, 2, 3])}`, pick([2000, 60_000])),
   async 'the advised shape'({ operator }) {
@@ -127,6 +129,7 @@ const EVENTS = {
   },
   'a split that the majority wins': (years, computer) => years.split(computer, false),
   'a split that the recovered machine wins': (years, computer) => years.split(computer, true),
+  ...SURROUNDINGS,
 } satisfies Record<string, (years: Years, computer: Computer) => unknown>;
 
 export type MachineEvent = keyof typeof EVENTS;
@@ -180,7 +183,7 @@ export function simulateMachines(
   });
 }
 
-class Years extends Cluster {
+export class Years extends Cluster {
   readonly operator = new Operator(this);
   setting: number | null = null;
   /** The applications never learn of a new secret. */
@@ -200,7 +203,7 @@ class Years extends Cluster {
     await operator.mend();
     const count = Math.floor((fill * groups * roomIn(USUAL_BYTES / groups)) / SCALE / VALUE.length);
     this.keys = Array.from({ length: count }, (_, i) => `key:${i}`);
-    await this.send(this.keys.map((key) => ['SET', key, VALUE]));
+    await this.send(this.keys.map((key, i) => ['SET', key, VALUE, ...(i % 2 === 0 ? [] : ['PX', DAY_MS])]));
     while (operator.computers.size < 3 && this.pick([true, true, true, false])) await operator.buy();
     await this.judge();
     for (const event of events) {
@@ -210,6 +213,28 @@ class Years extends Cluster {
       await EVENTS[event](this, computer);
       await this.judge();
     }
+  }
+
+  async changeSetting(): Promise<void> {
+    const value = this.pick([100, 200, 300].filter((each) => each !== this.setting));
+    this.setting = (await this.operator.cachectl(`settings set ${SETTING} ${value}`)) ? value : null;
+  }
+
+  /** Returns when the disks and the replicas have the new keys. */
+  async writeMore(): Promise<void> {
+    const keys = Array.from({ length: 20 }, (_, i) => `more:${this.keys.length + i}`);
+    await this.send(keys.map((key) => ['SET', key, '']));
+    this.keys.push(...keys);
+    await this.operator.sleep(NOTICE_MS);
+  }
+
+  /** Once the cluster is healthy, a machine with a master loses its power. */
+  async expectSurvival(): Promise<void> {
+    await this.judge();
+    const { computer } = this.pick(this.operator.masters);
+    computer.powerOff();
+    await this.expectWrites();
+    computer.start();
   }
 
   async expectWrites(): Promise<void> {
@@ -278,10 +303,19 @@ class Years extends Cluster {
     keys.push(...kept.own);
   }
 
-  private async judge(): Promise<void> {
+  async judge(): Promise<void> {
     const { keys, operator, setting } = this;
     await operator.sleep(NOTICE_MS);
     await operator.mend();
+    const { version } = await operator.control.view();
+    const hasLog = ({ folders }: Computer): boolean =>
+      ((folders.get('config')?.process.node as unknown as ConfigNode)?.plane.state.view.version ?? version) >= version;
+    await operator.until(
+      'each config server has the log',
+      () => operator.running.every(hasLog),
+      'voters',
+      4 * NOTICE_MS,
+    );
     const [count] = await this.send([['EXISTS', ...keys]]);
     demand(operator.acceptsLoss || count === keys.length, 'keys', () => `${String(count)} of ${keys.length} are left`);
     const nodes = operator.running.flatMap(({ folders }) =>

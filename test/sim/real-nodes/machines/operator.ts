@@ -7,7 +7,7 @@ import type { StatusReply } from '../../../../src/nodes/config';
 import { ConfigClient, Refusal } from '../../../../src/operations';
 import { Failure } from '../../../../src/programs/ctl/failure';
 import { KEEP_REQUEST, RECOVERY_REQUEST } from '../../../../src/programs/ctl/machine-login';
-import { addMachine, drainMachine, removeMachine } from '../../../../src/programs/ctl/machine-verbs';
+import { addMachine, drainMachine, removeMachine, requireMayStop } from '../../../../src/programs/ctl/machine-verbs';
 import { daemonSettingOf, keepSetting } from '../../../../src/programs/ctl/setting-verbs';
 import { Reshaping } from '../../../../src/programs/ctl/shape/reshaping';
 import { Violation } from '../../../../src/public/sim';
@@ -15,6 +15,8 @@ import { anyOf, type Cluster } from '../cluster';
 import { Computer, connect, DIRECTORY } from './computer';
 
 export const USUAL_BYTES = 3 * GIB;
+/** So long a fault may go unnoticed. */
+export const NOTICE_MS = 4000;
 /** An operator acts on a problem that has been shown for so long. */
 const PATIENCE_MS = 6000;
 const MENDING_MS_MAX = 240_000;
@@ -44,6 +46,21 @@ export class Operator {
 
   get running(): Computer[] {
     return [...this.computers.values()].filter(({ isSupervised }) => isSupervised);
+  }
+
+  /** The data nodes that serve. */
+  get masters() {
+    return this.running.flatMap((computer) =>
+      computer.groups
+        .map((group) => ({ computer, group, process: computer.folders.get(`group-${group}`)!.process }))
+        .filter(({ process }) => process.isReady && process.node.controlPlane!.duty === 'serve'),
+    );
+  }
+
+  /** Whether each machine could stop, if it were the only one. */
+  async haveAllCopies(): Promise<boolean> {
+    const rows = await this.control.read('MACHINE LIST');
+    return this.running.every(({ name }) => rows.find(({ host }) => host === name)?.['may-stop'] === 'yes');
   }
 
   newKey(): string {
@@ -99,11 +116,15 @@ export class Operator {
         return drainMachine(control, name, false);
       case 'machines remove':
         return removeMachine(control, name);
+      case 'machines ok-to-stop':
+        return requireMayStop(control, name, true);
+      case 'groups switch':
+        return control.change('GROUP SWITCH', Number(name), 'TO', words[4]);
       case 'groups failover':
         this.acceptsLoss = true;
         return control.change('GROUP FAILOVER', Number(name), 'TO', words[4], 'FORCE');
       case 'settings set': {
-        const setting = await daemonSettingOf(name, value, ['server', 'proxy']);
+        const setting = await daemonSettingOf(name, value, name === 'maxclients' ? ['server'] : ['server', 'proxy']);
         this.acceptsLoss ||= name === 'move-may-evict';
         return setting === null ? control.change('SET', name, Number(value)) : keepSetting(control, setting);
       }
@@ -140,8 +161,10 @@ export class Operator {
       const texts = status?.problems!.map(({ id, problem, remedy }) => `${id} ${problem} ${remedy}`) ?? outages;
       if (time.nowMs > endMs) throw new Violation('remedies', texts.join('\n'));
       for (const { health } of status?.problems ?? []) probes.saw(health);
-      shownSinceMs = new Map(texts.map((text) => [text, shownSinceMs.get(text) ?? time.nowMs]));
-      const lasting = texts.filter((text) => time.nowMs - shownSinceMs.get(text)! >= PATIENCE_MS);
+      // The error of a drifting clock changes all the time.
+      const keyOf = (text: string): string => text.replace(/clock is .*/, '');
+      shownSinceMs = new Map(texts.map(keyOf).map((key) => [key, shownSinceMs.get(key) ?? time.nowMs]));
+      const lasting = texts.filter((text) => time.nowMs - shownSinceMs.get(keyOf(text))! >= PATIENCE_MS);
       const helpful = lasting.filter((each) => this.stepsIn(each).length > 0);
       if (helpful.length > 0) {
         const text = anyOf(this.cluster.random, helpful);
@@ -160,7 +183,8 @@ export class Operator {
     const stopped = all.filter(({ isSupervised }) => !isSupervised);
     if (/systemctl start|Start the(m| missing)/.test(text) && stopped.length > 0)
       return [() => stopped.forEach((each) => each.start())];
-    if (text.includes('machines recover')) return [() => this.recover()];
+    const [, holder] = /machines recover --force' on ([\d.]+\d)/.exec(text) ?? [];
+    if (text.includes('machines recover')) return [() => this.recover(this.computers.get(holder))];
     const sides = Array.from(text.matchAll(/machines keep --force' on ([\d.]+\d)/g), ([, name]) => name);
     if (sides.length > 0) return sides.map((name) => () => this.keep(this.computers.get(name)!));
     if (/ Wait\b/.test(text)) return [];
@@ -168,6 +192,7 @@ export class Operator {
       [/Add a machine/, () => this.buy()],
       [/Give it more memory/, () => Object.assign(subject!, { dataBytes: subject!.dataBytes + USUAL_BYTES }).restart()],
       [/same (--)?secret.file|Copy the secret/, () => all.forEach((each) => (each.key = this.key))],
+      [/Set the wrong clock/, () => all.forEach((each) => each.clock.set(0))],
       [/Stop other programs/, () => (subject!.hasGreedyProgram = false)],
       [/Open port/, () => all.forEach((each) => (each.isCardBlocked = false))],
       [/'rm -r \S+\/([\w-]+)'/, ([, id]) => subject!.erase(id)],
@@ -202,8 +227,13 @@ export class Operator {
     await this.sleep(PATIENCE_MS);
   }
 
-  async until(what: string, isSo: () => boolean | Promise<boolean>, rule = 'liveness'): Promise<void> {
-    const endMs = this.cluster.time.nowMs + 90_000;
+  async until(
+    what: string,
+    isSo: () => boolean | Promise<boolean>,
+    rule = 'liveness',
+    limitMs = 90_000,
+  ): Promise<void> {
+    const endMs = this.cluster.time.nowMs + limitMs;
     while (!(await isSo())) {
       if (this.cluster.time.nowMs > endMs)
         throw new Violation(rule, `not true: ${what}: ${JSON.stringify((await this.status())?.problems)}`);
