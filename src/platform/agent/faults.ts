@@ -130,9 +130,10 @@ export class Faults {
     const { clock, log, timers } = this.world;
     this.cancelTimer();
     if (this.record.active.length === 0) return;
-    const delayMs = Math.min(...this.record.active.map(({ untilMs }) => untilMs)) - clock.wallMs();
-    this.cancelTimer = timers.after(Math.max(0, delayMs), () => {
-      for (const { drill } of this.record.active.filter(({ untilMs }) => untilMs <= clock.wallMs())) {
+    const firstMs = Math.min(...this.record.active.map(({ untilMs }) => untilMs));
+    // The timer decides, so that a clock that is set back meanwhile does not prolong a fault.
+    this.cancelTimer = timers.after(Math.max(0, firstMs - clock.wallMs()), () => {
+      for (const { drill } of this.record.active.filter(({ untilMs }) => untilMs <= firstMs)) {
         try {
           this.end(drill);
         } catch (error) {

@@ -111,7 +111,9 @@ export class Evacuator {
     if (this.parts.drillOf(name) !== null) return 'a drill is running';
     const moves = store.all(TASKS).filter(({ id }) => store.get(PLANS, id)!.kind === 'move');
     const last = moves.filter(({ cluster }) => cluster === name).at(-1);
-    if (last !== undefined && last.state !== 'succeeded' && world.clock.wallMs() - last.endedAtMs < AFTER_ROLLBACK_MS)
+    // The end of a task is stored as a time of day, which lies in the future after the clock was set back.
+    const ageMs = Math.abs(world.clock.wallMs() - (last?.endedAtMs ?? 0));
+    if (last !== undefined && last.state !== 'succeeded' && ageMs < AFTER_ROLLBACK_MS)
       return `task ${last.id} was ${last.state}, so the next try is ${AFTER_ROLLBACK_MS / MINUTE_MS} minutes later`;
     return moves.filter(({ state }) => state === 'running').length < MOVES_MAX
       ? null
