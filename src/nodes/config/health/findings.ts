@@ -217,7 +217,7 @@ function* configFindings(state: ConfigState, status: ClusterStatus): Iterable<Fi
 function* clockFindings({ machines, view }: ConfigState, { reports }: ClusterStatus): Iterable<Finding> {
   for (const [host, [{ aheadMs, id, isConfig }]] of groupBy(reports?.clocks?.wrong ?? [], (dial) => dial.host)) {
     const group = view.groups.find(({ members }) => members.some((member) => member.id === id));
-    const role = isConfig ? 'config' : group!.master?.id === id ? 'master' : 'replica';
+    const role = isConfig ? 'config' : group?.master?.id === id ? 'master' : 'replica';
     const subject = machines ? { group: null, id: host, role: 'machine' } : { group: group?.id ?? null, id, role };
     const error = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
     yield about(subject).warning('clock-differs', `Its clock is ${error} those of the others.`, CLOCK_REMEDY);

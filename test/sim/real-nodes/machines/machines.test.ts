@@ -21,6 +21,10 @@ test.each(Object.keys(SURROUNDINGS) as MachineEvent[])('a cluster outlasts %s', 
   expect((await simulateMachines(1, { founders: 3, groups, fill: 0.1, events: [event] })).fault).toBeNull();
 });
 
+test('status names a wrong clock of which only its machine has told', async () => {
+  expect((await simulateMachines(25)).fault).toBeNull();
+});
+
 test('keys that are evicted are noticed', async () => {
   const { fault } = await simulateMachines(1, { founders: 3, fill: 1.5, events: [] });
   expect(fault?.rule).toBe('keys');
