@@ -142,8 +142,8 @@ export function daemonTrouble({ host, options }: Site, facts: Facts | null, faul
   const hasCopy =
     id === 'config'
       ? on(facts?.configs ?? [], host).some(({ isUp }) => !isUp)
-      : on(facts?.members ?? [], host).some(
-          (each) => each.group === group && !each.isMaster && facts!.sizes.has(group),
+      : facts?.members.some(
+          (each) => each.group === group && each.isMaster && each.host !== host && facts.sizes.has(group),
         );
   const isDiskFull = /ENOSPC|no space left/i.test(error);
   const afresh = ` If its files are damaged, run 'rm -r ${/^[\w./-]+$/.test(folder) ? folder : JSON.stringify(folder)}' there: the other machines have its data.`;
