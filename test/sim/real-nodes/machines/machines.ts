@@ -21,10 +21,11 @@ import { logIn } from '../../../../src/operations';
 import { roomIn } from '../../../../src/operations/machines/memory';
 import { TABLES } from '../../../../src/programs/ctl/daemon-settings';
 import { applicationPasswordOf } from '../../../../src/programs/machine/credentials';
+import { readRecord } from '../../../../src/programs/machine/record';
 import { demand } from '../../../../src/sim/violation';
 import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';
 import type { Words } from '../script';
-import { SCALE, type Computer } from './computer';
+import { DIRECTORY, SCALE, type Computer } from './computer';
 import { NOTICE_MS, Operator, USUAL_BYTES } from './operator';
 import { SURROUNDINGS } from './surroundings';
 
@@ -122,7 +123,10 @@ const EVENTS = {
     await operator.sleep(NOTICE_MS);
     await operator.recover(survivor);
     operator.computers.set(lost[0].name, lost[0]);
+    const { outlived = [] } = readRecord(lost[0].disk, DIRECTORY)!;
     lost[0].start();
+    // If it has last seen a majority without the survivor, it rightly reports a split, which the operator must end.
+    if (outlived.includes(survivor.name)) return operator.sleep(4 * NOTICE_MS);
     const hasJoined = async () =>
       (await operator.control.read('NODE LIST')).some(({ id }) => id.startsWith(`${lost[0].name}:`));
     await operator.until('it joins by itself', () => hasJoined().catch(() => false));
