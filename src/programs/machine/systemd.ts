@@ -160,7 +160,9 @@ async function checkPeers(site: Site): Promise<void> {
   const cards = new Cards(site.host, site.ports.card, firstKeysOf(site));
   const found = await cards.read(site.options.peers);
   cards.close();
-  admit(site, found.cards, found.missing);
+  // The service may be running, and then the others take this process for its twin. A clone is refused when it starts.
+  const others = found.cards.map((card) => ({ ...card, seesTwin: false }));
+  admit(site, others, found.missing);
 }
 
 function quoted(word: string): string {
