@@ -160,6 +160,8 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
   await follow(section('If most machines'));
   await expectAllKeys();
   await setUpAgain('b');
+  // The recovered cluster knows the idle machine only after that one has found it.
+  await a.run("until cachectl machines | grep -q '^c '; do sleep 1; done");
   await follow([takeBack]);
   await a.run(`${UNTIL_HEALTHY}\ncachectl restore --flush /root/rescue.dump`);
   await expectAllKeys();
