@@ -339,7 +339,8 @@ export class ControlPlane implements ControlHost {
       const message = `all config servers must know this change, but ${reason}`;
       return done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });
     }
-    const data = encodeCommand({ command, by, requestId, atMs: this.world.clock.wallMs() });
+    const atMs = this.parts.monitor.clocks?.datingMs ?? this.world.clock.wallMs();
+    const data = encodeCommand({ command, by, requestId, atMs });
     if (data.length > CONTENT_BYTES_MAX) {
       const message = `a change may have ${CONTENT_BYTES_MAX} bytes as JSON`;
       return done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });

@@ -49,6 +49,17 @@ test('a switch to such a member is refused, and a failover passes it over despit
     expect(await stage.viaProxy('GET a')).toEqual(['1']);
   }));
 
+test('a leader with a wrong clock dates a failover by that of the others', () =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    const [master, replica] = ofGroup(stage, 1);
+    stage.leader!.wallClock.set(10 * MINUTE_MS);
+    await stage.runFor(12_000);
+    master.kill();
+    await stage.runUntil(() => stage.state.reports.length > 0, 20_000);
+    const { beganAtMs, endedAtMs } = stage.state.reports[0];
+    for (const atMs of [beganAtMs, endedAtMs]) expect(Math.abs(atMs - replica.node.clock.wallMs())).toBeLessThan(5000);
+  }));
+
 test('a master does not follow a step of its clock alone, but follows that of all', () =>
   play({}, async (stage) => {
     await stage.viaProxy('SET a 1 EX 300');

@@ -318,7 +318,7 @@ export class FailoverDriver implements FailoverDriverPart {
     this.leases.suspend(id);
     const votes = this.monitor.votes(master!.id).map(({ voter, why }) => `${voter}:${why}`);
     const detectedAfterMs = kind === 'planned' ? 0 : Math.round(this.monitor.silentMs(master!.id));
-    const beganAtMs = this.host.world.clock.wallMs();
+    const beganAtMs = this.monitor.clocks.datingMs;
     this.host.propose(
       {
         does: 'begin-failover',
@@ -361,7 +361,7 @@ export class FailoverDriver implements FailoverDriverPart {
     const { world } = this.host;
     const { beganAtMs, group, kind, refusesLoss = false, target } = change;
     // The request may have been made to a former leader.
-    const leftMs = this.requestMsMax - Math.abs(world.clock.wallMs() - beganAtMs);
+    const leftMs = this.requestMsMax - Math.abs(this.monitor.clocks.datingMs - beganAtMs);
     if (kind === 'forced' && leftMs > 0 && !this.orders.has(group))
       this.orders.set(group, { kind, target, refusesLoss, by: 'failover', untilMs: this.nowMs + leftMs });
     world.log(

@@ -57,6 +57,13 @@ export class Clocks {
     return hasMajority ? Math.floor(baseMs + this.nowMs) : undefined;
   }
 
+  /** The time with which decisions are dated: that of this machine, unless most others have another. */
+  get datingMs(): number {
+    const ownMs = this.host.world.clock.wallMs();
+    const usualMs = this.verdict.baseMs + this.nowMs;
+    return this.verdict.wrong.length > 0 && Math.abs(ownMs - usualMs) > APART_MS_MAX ? Math.floor(usualMs) : ownMs;
+  }
+
   /** The clocks that differ from most others, each with its lead. */
   get wrong(): (Dial & { readonly aheadMs: number })[] {
     const { baseMs, wrong } = this.verdict;

@@ -66,13 +66,14 @@ export class MoveContext {
 
   /** Why nothing may begin or be held in this group, because failovers come first; else ''. */
   groupBlocker(id: number): string {
-    const { state, world } = this.host;
+    const { state } = this.host;
     const group = state.view.group(id)!;
     const endedAtMs = state.reports.filter((report) => report.group === id).at(-1)?.endedAtMs ?? 0;
     if (group.state !== 'serving') return `group ${id} is ${group.state}`;
     if (!this.monitor.status(group.master!.id).isReachable) return `the master of group ${id} does not answer`;
-    const isRecent = Math.abs(world.clock.wallMs() - endedAtMs) < CALM_FACTOR * state.settings['down-after-ms'];
-    return isRecent ? `group ${id} has just changed its master` : '';
+    // Another leader may have ended the change, so only the stored time tells its age.
+    const ageMs = Math.abs(this.monitor.clocks.datingMs - endedAtMs);
+    return ageMs < CALM_FACTOR * state.settings['down-after-ms'] ? `group ${id} has just changed its master` : '';
   }
 
   /** Why keys may not pass between these groups now; else ''. */
