@@ -55,7 +55,7 @@ export const SECTIONS: Sections<DataNode> = {
   slotcache: sectionInParts('Slotcache', slotcacheFields),
 };
 
-/** All that a config server reads. Each asks four times a second, and most of the cost of an INFO is in the other fields. */
+/** All that a config server reads. Each asks up to four times a second, and most of the cost of an INFO is in the other fields. */
 export const MEMBER_SECTION = sectionInParts('Member', (node: DataNode) => [
   {
     run_id: node.runId,

@@ -178,7 +178,7 @@ async function keepAndConfirm(context: VerbContext, setting: DaemonSetting): Pro
   const running = outcomes.filter(({ isRunning }) => isRunning);
   const failed = running.filter(({ lack }) => lack !== null && !needsRestart(lack));
   const lines = failed.map(({ id, lack }) => `\n  ${id}: ${lack}`).join('');
-  if (failed.length > 0 && running.every((each) => failed.includes(each) && isRefusal(each.lack))) {
+  if (failed.length > 0 && running.every((each) => failed.includes(each) && isRefusedByNode(each.lack))) {
     if (former === undefined) await control.change('COMMON UNSET', KINDS[daemon], name);
     else await control.change('COMMON SET', KINDS[daemon], name, former.value);
     throw new Failure(EXIT.refused, `no daemon takes this ${name}, so it stays as it was:${lines}`);
@@ -209,12 +209,12 @@ async function outcomesOf({ control, timeoutMs }: VerbContext, { daemon, name }:
         lack: lacks.find((each) => each.name === name)?.reason ?? null,
       }));
   const areSettled = (rows: readonly DaemonRow[]): boolean =>
-    outcomesIn(rows).every(({ isRunning, lack }) => !isRunning || lack === null || isRefusal(lack));
+    outcomesIn(rows).every(({ isRunning, lack }) => !isRunning || lack === null || isRefusedByNode(lack));
   // An older proxy does not say which version its report is about.
   if (daemon === 'proxy') await sleep(realTimers, 1.5 * REPORT_EVERY_MS);
   return outcomesIn(await awaitDaemons(control, realTimers, areSettled, timeoutMs));
 }
 
-function isRefusal(lack: string | null): boolean {
+function isRefusedByNode(lack: string | null): boolean {
   return lack?.startsWith('ERR ') === true;
 }

@@ -47,8 +47,13 @@ function tooShort(path: string, charsMin: number): string {
   return `the secret in '${path}' has fewer than ${charsMin} characters: make one with 'openssl rand -hex 32'`;
 }
 
+/** Each round of a machine needs these values many times. A process meets only the few keys of its own secret files. */
+const derived = new Map<string, Buffer>();
+
 function derive(key: string, label: string): Buffer {
-  return createHmac('sha256', Buffer.from(key, 'hex')).update(label).digest();
+  const name = `${label} ${key}`;
+  if (!derived.has(name)) derived.set(name, createHmac('sha256', Buffer.from(key, 'hex')).update(label).digest());
+  return derived.get(name)!;
 }
 
 /** A name for a key that reveals nothing of it. */
@@ -91,7 +96,7 @@ export function tlsOf(keys: Keys, names: readonly string[], crossCertificates: r
 }
 
 function authorityOf(key: string): Party {
-  const scalar = derive(key, 'authority');
+  const scalar = Buffer.from(derive(key, 'authority'));
   // This keeps the number below the order of the curve.
   scalar[0] &= 0x7f;
   const curve = createECDH('prime256v1');

@@ -86,6 +86,22 @@ test.each([true, false])('a calm group gets only INFO, and pings again after any
 });
 
 test.each([
+  [true, 3000, 8],
+  [false, 1000, 8],
+  [false, 3000, 4],
+])('questions to a calm replica in two seconds (leader: %s, down-after-ms: %d)', (isLeader, value, count) => {
+  const { host, replica } = calm(isLeader);
+  host.decide({ does: 'set', name: 'down-after-ms', value });
+  host.time.run(1000);
+  const answer = vi.spyOn(replica, 'answer');
+  host.time.run(2000);
+  expect(answer).toHaveBeenCalledTimes(count);
+  replica.health = 'frozen';
+  host.time.run(value + 550);
+  expect(host.monitor.status(replica.id).isDown).toBe(true);
+});
+
+test.each([
   ['the leader', true, false, 1050],
   ['a follower that hears the same from another', false, true, 1050],
   ['a follower by itself', false, false, 1250],

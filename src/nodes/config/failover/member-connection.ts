@@ -149,6 +149,13 @@ export class MemberConnection {
     return true;
   }
 
+  /** The same for the request of INFO. */
+  skipInfo(nowMs: number): boolean {
+    const isSkipped = this.skipPing(nowMs);
+    if (isSkipped) this.infoAskedMs = nowMs;
+    return isSkipped;
+  }
+
   /** The silence so far has a known cause, and is no reason to close the connection. */
   excuseSilence(nowMs: number): void {
     if (this.waitingSinceMs !== null) this.waitingSinceMs = nowMs;

@@ -10,7 +10,7 @@
  * The monitor is *calm* while all members answer and work, no config server misses one, and its own timers are punctual.
  * It then asks only for INFO. The leader still knows within 100 ms when a master fell silent, because a renewal of the
  * lease stands for a ping. The others agree with its opinion at once (failover/detector.ts). By themselves they need up to
- * 200 ms longer, which matters only if the leader falls silent together with the master.
+ * 200 ms longer, which matters only if the leader falls silent together with the master. They ask replicas half as often.
  *
  * In a *large* cluster, only the groups whose master is in doubt get that much attention. The members of the others are
  * asked up to three times less often, and changed opinions leave with the next tick instead of one by one.
@@ -498,7 +498,8 @@ export class Monitor implements MonitorPart {
     for (const connection of this.connections.values()) {
       // Without pings, the longer rounds of a large cluster could look like a long silence.
       const isOverdue = this.stretch > 1 && this.silentMs(connection.memberId) > this.longSilenceMs / 2;
-      if (round !== this.infoRound || isOverdue) connection.ask();
+      const isSkipped = round % 2 === 1 && this.isWatchedLoosely(connection) && connection.skipInfo(nowMs);
+      if (!isSkipped && (round !== this.infoRound || isOverdue)) connection.ask();
       if (this.isWatchedClosely(connection.memberId)) {
         if (nowMs - connection.calledMs <= this.pingIntervalMs * RENEWAL_AGE_FACTOR) connection.skipPing(nowMs);
       } else if (connection.skipPing(nowMs)) {
@@ -506,6 +507,12 @@ export class Monitor implements MonitorPart {
       }
     }
     this.infoRound = round;
+  }
+
+  /** Whether two rounds without an answer harm nothing. Only the leader chooses among replicas, and it asks them anew for that. */
+  private isWatchedLoosely({ info }: MemberConnection): boolean {
+    const isFarFromSilence = 4 * INFO_INTERVAL_MS * this.stretch <= this.longSilenceMs;
+    return !this.host.isLeader && info?.report.role === 'replica' && isFarFromSilence;
   }
 
   /** Whether a failover may wait for the opinion on this member: a master, or one of several replicas. */

@@ -15,7 +15,7 @@ import { mayBeCommon, roomText, StoredView } from '../../../parts/views';
 import type { ClusterView, CommonEntry } from '../../../slots';
 import { VIEW_FILE } from '../control/identity';
 import type { DataNode } from '../data-node';
-import { pathIn } from '../persistence/paths';
+import { failureOf, pathIn } from '../persistence/paths';
 import { oneLine } from '../replication/info';
 
 const FILE = 'slotcache-settings.json';
@@ -37,6 +37,8 @@ export class StoredSettings {
   private hasView = false;
   private written = '';
   private retryAtMs = -Infinity;
+  /** Config servers ask for this text a dozen times a second. It is made again after each change and each review. */
+  private room: string | null = null;
 
   constructor(private readonly node: Pick<DataNode, 'persistence' | 'settings' | 'world'>) {
     for (const name of Object.keys(node.settings.table)) if (isStorable(name)) this.own.set(name, this.textOf(name));
@@ -57,11 +59,11 @@ export class StoredSettings {
   get roomText(): string {
     const { memory } = this.node.world;
     const sizes = [memory === undefined ? 0 : MACHINE_BYTES, memory?.limitBytes ?? 0] as const;
-    return roomText(
+    return (this.room ??= roomText(
       ...sizes,
       (name) => this.textOf(name),
       (name) => this.own.get(name)!,
-    );
+    ));
   }
 
   /** Applies the stored values. The node must count as loading, so that no change begins to write a file. */
@@ -110,6 +112,7 @@ export class StoredSettings {
   /** Writes the file if it differs, and waits for the disk. A failure undoes no change, which may be the remedy for a full disk. */
   store(): void {
     const { persistence, world } = this.node;
+    this.room = null;
     if (!persistence.directoryLock.isHeld || this.kept.size + this.version + this.written.length === 0) return;
     const settings = Array.from(this.kept, ([name, startText]) => ({ name, value: startText ?? this.textOf(name) }));
     const text = `${JSON.stringify({ v: FORMAT, version: this.version, settings })}\n`;
@@ -146,13 +149,7 @@ export class StoredSettings {
 
   /** The files may be those of another process, whose settings are not those of this one. */
   private ownsDirectory(): boolean {
-    try {
-      this.node.persistence.lockDirectory();
-      return true;
-    } catch (error) {
-      if (!(error instanceof CacheError)) throw error;
-      return false;
-    }
+    return failureOf(() => this.node.persistence.lockDirectory()) === null;
   }
 
   /** Returns false for a name that must not be stored, or that this version does not know. */
