@@ -90,11 +90,11 @@ export class Dispatch {
       !session.isPlain ||
       !isSimplyAllowed(session.user, route.spec, command)
     ) {
-      session.command = command;
+      session.turnTo(command);
       this.performInFull(session, decision);
       return;
     }
-    if (session.lastSpec !== route.spec) session.lastSpec = route.spec;
+    session.recognise(route.spec);
     this.forward(session, backends.of(route.slot, session.lane), command);
     if (session.parkedCommand !== null) return;
     statistics.ran(route.spec.id);
@@ -120,15 +120,14 @@ export class Dispatch {
   runDeferred(session: Session): void {
     const { route } = this.node;
     const decision = route.plan(session.command, session.database);
-    session.lastSpec = route.spec;
+    session.recognise(route.spec);
     this.run(session, route.spec, decision);
   }
 
   private performInFull(session: Session, decision: number): void {
     const { clientPause, route, statistics, tracing } = this.node;
     if (session.transaction?.rest != null) return session.transaction.rest.proceed();
-    if (session.needsBarrier && !session.passesBarrier()) return;
-    session.needsBarrier = false;
+    if (!session.passesRaisedBarrier()) return;
     const hookError =
       decision < WRONG_ARITY && session.authenticated ? this.hooks?.before(session, route.spec) : undefined;
     if (hookError === null) decision = route.plan(session.command, session.database);
@@ -142,12 +141,12 @@ export class Dispatch {
       decision >= WRONG_ARITY
         ? reasonFor(decision, route, command)
         : (hookError ?? this.refusalOf(session, spec, decision));
-    if (decision <= WRONG_ARITY) session.lastSpec = spec;
+    if (decision <= WRONG_ARITY) session.recognise(spec);
     if (refusal !== null) reject(session, refusal, decision <= WRONG_ARITY && spec.name === 'EXEC');
     else if (!clientPause.parks(session, spec)) this.run(session, spec, decision);
     if (session.parkedCommand !== null) return;
     if (hookError !== undefined) this.hooks!.dispatched(session);
-    if (replyMode === 'skip' && session.replyMode === 'skip') session.replyMode = 'skipped';
+    if (replyMode === 'skip') session.noteSkipped();
     if (refusal !== null && decision <= WRONG_ARITY) statistics.rejectedCalls[spec.id]++;
     if (refusal !== null) return;
     statistics.ran(spec.id);

@@ -65,7 +65,7 @@ function reviewCommands(node: ProxyNode, before: ClusterView, dualWrite: DualWri
       before.slotsOf(group.id).every((slot) => router.groupOf(slot)?.id === group.id);
     if (keepsKeys && !isLost && !mayHaveSwitched) continue;
     // A command that the former owner refuses can be repeated only if no later one has run at the new owner.
-    if (node.isFollower) for (const client of backend.clients) client.needsBarrier = true;
+    if (node.isFollower) for (const client of backend.clients) client.raiseBarrier();
     if (!backend.isWithheld) continue;
     fence.discard(backend);
     for (const link of pinned.all) if (link.member.id === id) link.close();

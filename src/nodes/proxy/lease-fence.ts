@@ -46,6 +46,11 @@ export class LeaseFence {
     return this.isLapsed && this.needsLease(server);
   }
 
+  /** Whether the output of this session waits for a lease. */
+  holds(session: Session): boolean {
+    return this.sessions.size > 0 && this.sessions.has(session);
+  }
+
   /** Must be called before the connections follow the view. */
   follow({ dualWrite, groups, moves }: ClusterView): void {
     const members = dualWrite === null ? groups.flatMap((group) => group.members) : [];
@@ -60,7 +65,6 @@ export class LeaseFence {
     const masters = [...backends.all].filter(({ isWithheld }) => isWithheld);
     for (const session of sessions.values()) {
       if (!session.hasReplies || !masters.some(({ group }) => session.writtenGroups.has(group.id))) continue;
-      session.isWithheld = true;
       this.sessions.add(session);
     }
     // The same fault of the network may have stopped an attempt to connect. The next lease begins another.
@@ -85,10 +89,7 @@ export class LeaseFence {
     this.isLapsed = !mayServe;
     for (const each of [...backends.all, ...pinned.all]) each.release();
     if (backends.masters.some(({ id }) => this.withholds(id))) return;
-    for (const session of this.sessions) {
-      session.isWithheld = false;
-      turn.join(session);
-    }
+    for (const session of this.sessions) turn.join(session);
     this.sessions.clear();
   }
 

@@ -44,7 +44,7 @@ import { Dispatch } from './dispatch';
 import { ExternalServer, routingViewOf } from './dual-write';
 import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
 import { followView } from './follow-view';
-import { GatewaySession } from './gateway/gateway-session';
+import { GatewayClient } from './gateway/gateway-client';
 import type { Login } from './gateway/login';
 import type { Middleware } from './gateway/middleware';
 import { HeldSlots } from './held-slots';
@@ -428,7 +428,8 @@ export class ProxyNode extends DeprecatedProxyNode {
     }
     const id = this.workers.firstClientId + this.nextSessionId++;
     const isPlain = mode !== null || (!this.middleware?.length && this.login === null);
-    const session = isPlain ? new Session(id, this, connection, mode) : new GatewaySession(id, this, connection);
+    const session = new Session(id, this, connection, mode);
+    if (!isPlain) GatewayClient.serve(this, session);
     this.sessions.set(session.id, session);
     return session;
   }

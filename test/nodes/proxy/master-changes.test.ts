@@ -105,7 +105,7 @@ test.each([
   const { node, say, text } = await startProxy([server]);
   text().send(pop);
   await expect.poll(() => infoOf(server, 'blocked_clients')).toBe('1');
-  [...node.sessions.values()].at(-1)!.isClosed = true;
+  [...node.sessions.values()].at(-1)!.phase = 'killed';
   await say(add);
   await expect.poll(() => say('SORT k BY nosort')).toEqual(['a', 'b', 'c']);
 });

@@ -18,7 +18,7 @@ test('a long pop for a client that has left is put back in its order', async () 
   cluster.raw().send('BLMPOP 0 1 k LEFT COUNT 4199\r\n');
   await until(() => [...cluster.proxy.sessions.values()].at(-1)!.blocked?.isSent === true);
   const session = [...cluster.proxy.sessions.values()].at(-1)!;
-  session.isClosed = true;
+  session.phase = 'killed';
   await client.command('RPUSH', 'k', ...WORDS);
   await until(() => !session.blocked!.isSent);
   expect(await client.command('LRANGE', 'k', 0, -1)).toEqual(WORDS);

@@ -3,10 +3,10 @@
  */
 import type { User } from '../../../parts/acl';
 import { clientLine } from '../../../commands';
-import type { Subscriptions, Tracker } from '../../../parts/sessions';
+import { Subscriptions, type TopicKind, type Tracker } from '../../../parts/sessions';
 import type { Transaction, Watch } from '../commands/transaction';
-import type { CacheReader } from '../reads/local-cache';
-import type { ReplicaReader } from '../reads/replica-reader';
+import { CacheReader } from '../reads/local-cache';
+import { ReplicaReader } from '../reads/replica-reader';
 import { SHARED_PAIR, type Lane } from '../servers/lanes';
 import { GroupSet } from './group-set';
 import { ReplyQueue } from './reply-queue';
@@ -18,6 +18,8 @@ export type ReplyMode = 'on' | 'off' | 'skip' | 'skipped';
 export abstract class ClientState extends ReplyQueue {
   user: User = this.node.users.defaultUser;
   authenticated = false;
+  /** The user that the login of a gateway has just admitted, or null. It is undefined if no gateway has the session. */
+  admittedUser?: User | null = undefined;
   database = 0;
   name = '';
   libraryName = '';
@@ -28,7 +30,6 @@ export abstract class ClientState extends ReplyQueue {
   /** Its subscriptions; null if there are none. */
   subscriptions: Subscriptions | null = null;
   tracker: Tracker | null = null;
-  isMonitor = false;
   /** It is null unless the client may read from replicas, or has chosen not to. */
   reader: ReplicaReader | null = null;
   /** It is null unless the local cache is on. */
@@ -51,6 +52,10 @@ export abstract class ClientState extends ReplyQueue {
     return this.subscriptions !== null;
   }
 
+  get isMonitor(): boolean {
+    return this.node.tracing.monitors.has(this);
+  }
+
   /** Whether no mode changes what happens to a command with a key. */
   get isPlain(): boolean {
     return (
@@ -67,7 +72,60 @@ export abstract class ClientState extends ReplyQueue {
   /** No reply may be outstanding. */
   setReplyMode(mode: ReplyMode): void {
     this.replyMode = mode;
-    this.reply.out = this.out = mode === 'on' ? this.wire : this.node.discardedReplies;
+    this.replyInto(mode === 'on' ? this.wire : this.node.discardedReplies);
+  }
+
+  /** The command whose reply is skipped has begun. Its reply may still come, so the output stays. */
+  noteSkipped(): void {
+    if (this.replyMode === 'skip') this.replyMode = 'skipped';
+  }
+
+  admit(user: User | null): void {
+    this.admittedUser = user;
+  }
+
+  select(database: number, user = this.user): void {
+    this.database = database;
+    this.user = user;
+  }
+
+  /** No command may be in flight, or later ones could overtake it. */
+  moveTo(pair: number): void {
+    this.pair = pair;
+  }
+
+  raiseBarrier(): void {
+    this.needsBarrier = true;
+  }
+
+  /** The master of this group may have lost its last writes. */
+  noteLoss(group: number): void {
+    this.mayHaveLostWrites ||= this.writtenGroups.has(group);
+  }
+
+  ensureReader(this: Session): ReplicaReader {
+    return (this.reader ??= new ReplicaReader(this));
+  }
+
+  ensureCacheReader(): CacheReader {
+    return (this.cacheReader ??= new CacheReader());
+  }
+
+  subscribe(kind: TopicKind, name: string): void {
+    (this.subscriptions ??= new Subscriptions())[kind].add(name);
+  }
+
+  unsubscribe(kind: TopicKind, name: string): void {
+    this.subscriptions?.[kind].delete(name);
+    if (this.subscriptions?.isEmpty === true) this.subscriptions = null;
+  }
+
+  beginTransaction(transaction: Transaction): void {
+    this.transaction = transaction;
+  }
+
+  beginWatch(watch: Watch): void {
+    this.watch = watch;
   }
 
   endTransaction(): void {

@@ -41,13 +41,13 @@ export class Flow {
 
   constructor(
     private readonly node: ProxyNode,
-    protected readonly session: Session,
+    private readonly session: Session,
   ) {}
 
   /** The size of commands is known at once, so long ones fill the window early. */
   get isFull(): boolean {
-    const { owed } = this.session;
-    return owed >= this.window || (owed > 0 && this.bytes > OWN.bytes);
+    const { gateway, owed } = this.session;
+    return owed >= this.window || (owed > 0 && this.bytes > OWN.bytes) || gateway?.isCrowded === true;
   }
 
   get isBackedUp(): boolean {
@@ -147,12 +147,12 @@ export class Flow {
   chooseLane(spec: CommandSpec, command: ReceivedCommand): boolean {
     const { session } = this;
     if (isPlainRead(spec)) {
-      if (session.head === null && this.mayJoinReaders) session.pair = READERS_PAIR;
+      if (session.head === null && this.mayJoinReaders) session.moveTo(READERS_PAIR);
     } else if (session.pair === READERS_PAIR) {
       if (session.head !== null) this.mixedMs = session.lastActiveMs;
-      session.command = command;
+      session.turnTo(command);
       if (!session.passesBarrier()) return false;
-      session.pair = SHARED_PAIR;
+      session.moveTo(SHARED_PAIR);
     }
     return true;
   }

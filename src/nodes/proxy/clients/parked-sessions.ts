@@ -43,7 +43,7 @@ export class ParkedSessions implements Flushable {
     const mayWait =
       !server.isAway || this.bytesKept + commandEnd - commandStart <= this.node.settings.values['hold-bytes'];
     if (!mayWait) return session.refuse(HELD_TOO_MUCH);
-    session.park();
+    session.park('server');
     this.sessions.set(session, { server, version: this.node.knownVersion, bytes: 0 });
     server.commandWaits();
   }

@@ -17,7 +17,7 @@ export class PartialReplies {
   private sessions: Session[] = [];
   private readonly expire = (): void => this.sendAll();
 
-  constructor(private readonly node: Pick<ProxyNode, 'beginTurn' | 'turn' | 'world'>) {}
+  constructor(private readonly node: Pick<ProxyNode, 'world'>) {}
 
   /** Whether these bytes of a session, which has outstanding replies, should wait. If so, it is flushed again later. */
   holds(session: Session, bytes: number): boolean {
@@ -28,13 +28,8 @@ export class PartialReplies {
   }
 
   private sendAll(): void {
-    const { node, sessions } = this;
+    const { sessions } = this;
     this.sessions = [];
-    for (const session of sessions) {
-      if (session.out.length === 0) continue;
-      session.mayGather = false;
-      node.beginTurn();
-      node.turn.join(session);
-    }
+    for (const session of sessions) if (session.out.length > 0) session.stopGathering();
   }
 }

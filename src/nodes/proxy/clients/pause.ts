@@ -38,7 +38,7 @@ export class Pause {
   /** Parks the command if the pause applies to it. */
   parks(session: Session, spec: CommandSpec): boolean {
     if (this.mode === 'none' || (this.mode === 'writes' && (spec.flags & MAY_WRITE) === 0)) return false;
-    session.park();
+    session.park('pause');
     this.sessions.push(session);
     return true;
   }

@@ -25,7 +25,6 @@ const ERROR_BYTES_MAX = 512;
 
 export abstract class ReplyQueue implements Flushable {
   abstract database: number;
-  abstract closing: boolean;
   abstract libraryName: string;
   inTurn = false;
   /** What is sent at the end of the turn. */
@@ -49,6 +48,7 @@ export abstract class ReplyQueue implements Flushable {
   protected abstract get isPipelining(): boolean;
   abstract flush(): void;
   abstract checkOutput(): void;
+  abstract close(): void;
 
   protected enqueue(ticket: Ticket): Ticket {
     ticket.database = this.database;
@@ -58,6 +58,11 @@ export abstract class ReplyQueue implements Flushable {
   }
 
   // ── what the proxy writes itself ─────────────────────────────────────────────────────────────────────────────
+
+  /** Sends all further replies there. None may be outstanding. */
+  replyInto(out: Output): void {
+    this.reply.out = this.out = out;
+  }
 
   /** Must be called before `reply` is used, and `endReply` after it. */
   beginReply(): void {
@@ -123,6 +128,11 @@ export abstract class ReplyQueue implements Flushable {
   }
 
   // ── replies of servers ───────────────────────────────────────────────────────────────────────────────────────
+
+  /** A reply has come that its pipeline copies to `out` itself. */
+  countReply(): void {
+    this.owed--;
+  }
 
   /** Takes a reply for one of the tickets. */
   take(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
@@ -200,8 +210,7 @@ export abstract class ReplyQueue implements Flushable {
   private closesFor(error: string, database = this.database): boolean {
     if (!this.closesOnLoss(database) || !SERVER_LOST.test(error) || isUnconfirmed(error)) return false;
     this.node.world.log('verbose', `A client is closed in place of the error ${JSON.stringify(error)}`);
-    this.closing = true;
-    this.node.turn.join(this);
+    this.close();
     return true;
   }
 

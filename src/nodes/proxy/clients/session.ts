@@ -2,18 +2,41 @@
  * Session: one client of the proxy, from its first byte to its last.
  *
  * Commands are parsed in the buffer in which they arrive, and are sent to servers as they are. Consecutive commands for
- * one backend, a *run*, are copied as one piece and share one ticket. Replies leave in one write at the end of the
- * turn.
+ * one backend, a *run*, are copied as one piece and share one ticket (ticket.ts). Replies leave in one write at the end
+ * of the *turn*, which is one pass of the event loop.
  *
- * A session can wait in two ways, and all later commands of the client wait with it:
+ * The state is `phase`, which says how far the connection is from its end, and `wait`, which says why the next command
+ * does not begin. Only the methods of this class change them.
  *
- *   parked   Its next command cannot begin, and is dispatched again after `wake`. It waits for a server
- *            (parked-sessions.ts), for a pause, for the local cache, or at a *barrier* for all earlier replies.
- *   task     A command has begun after a barrier, and writes its reply later. It needs several steps or a pinned connection.
+ *   phase      what the session does                             how it gets there
+ *   open       It takes commands.                                It begins here.
+ *   draining   It finishes the commands that are in the          `closeWhenAnswered` when open, if a gateway has
+ *              middleware of a gateway, and begins no other.     such commands.
+ *   gone       The client has left. The commands that it has     `closed` when open or draining, if there are such
+ *              sent are still forwarded, without replies.        commands.
+ *   closing    It begins no command. When the last reply has     `close` when open or draining: QUIT, a protocol error,
+ *              left, it ends the connection.                     or a proxy that stops.
+ *   killed     It has dropped its replies, and waits for the     `kill` in any phase above, and `close` when gone.
+ *              connection to report its end.
+ *   closed     It is forgotten. Late replies are dropped.        `closed` in any phase, when no command is left.
  *
- * Its commands are also *deferred* while its window is full or it does not read (flow.ts). A client that waits is not read
- * from, so it cannot fill the queues that it shares with others. The exception is one that does not read: it may be writing a
- * whole pipeline first. A client whose replies pile up all the same is closed at a limit; see also large-replies.ts.
+ *   wait       what it waits for                                 how the wait ends
+ *   flow       Too many commands are in flight, or the client    `drained` or `received`, when flow.ts allows it.
+ *              does not read its replies.
+ *   barrier    The command needs the replies to all earlier      `flush`, when the last of them has come.
+ *              ones, so that it cannot overtake them.
+ *   server     The server of the command takes none now.         `resume`, from parked-sessions.ts.
+ *   pause      CLIENT PAUSE applies to the command.              `wake`, from pause.ts.
+ *   callback   Another part needs a moment, such as the local    `wake`, from that part.
+ *              cache.
+ *   task       The command has begun, and needs several steps    `endTask`, which writes the reply and wakes the
+ *              or a connection of its own, as BLPOP does.        session.
+ *   woken      Nothing any more.                                 `flush`, at the end of this turn.
+ *
+ * With `barrier`, `server`, `pause` and `callback`, the command is *parked*: it has not begun, and its copy is dispatched
+ * again from the start. Later commands stay in the parser, so the order is kept. A client that waits is not read from, so
+ * it cannot fill the queues that it shares with others. There are two exceptions. A client that does not read may be
+ * writing a whole pipeline first, and of a blocked one the proxy must notice that it leaves. Limits apply to both.
  */
 import { EMPTY_BUFFER } from '../../../base';
 import type { CommandSpec } from '../../../commands';
@@ -34,6 +57,7 @@ import { SHARED_PAIR } from '../servers/lanes';
 import { RETRIES_MAX } from '../servers/retries';
 import { clientInfoLine, ClientState } from './client-state';
 import { Flow } from './flow';
+import type { Gateway, ReplyTaker } from './intermediaries';
 import { LARGE_BYTES_MIN, LARGE_FRACTION, LargeReplies } from './large-replies';
 import { takeTicket, type Ticket } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
@@ -59,40 +83,37 @@ export interface BlockingTask {
   abandon(): void;
 }
 
+type Phase = 'open' | 'draining' | 'gone' | 'closing' | 'killed' | 'closed';
+type ParkingReason = 'barrier' | 'server' | 'pause' | 'callback';
+type Wait = 'flow' | ParkingReason | 'task' | 'woken';
+
 export class Session extends ClientState implements ConnectionHandler {
   readonly parser: CommandParser;
-  /** No more commands are read: after QUIT, a protocol error or CLIENT KILL. */
-  closing = false;
-  isClosed = false;
-  /** Its output waits for a lease (lease-fence.ts). */
-  isWithheld = false;
+  phase: Phase = 'open';
+  wait: Wait | null = null;
   lastSpec: CommandSpec | null = null;
   readonly createdMs: number;
   /** When the last bytes arrived, monotonic ms. If it began as undefined, V8 would allocate each later value. */
   lastActiveMs = 0;
   /** The command that is being dispatched, unless it only extends a run. */
   command: ReceivedCommand;
-  /** Later commands are in `parser`. */
+  /** It stays while the session is woken. During a task, it stands for the rest of a transaction (transaction-rest.ts). */
   parkedCommand: ReceivedCommand | null = null;
-  hasTask = false;
+  /** The task, if it may wait without a limit. */
   blocked: BlockingTask | null = null;
   /** The server that owes all outstanding replies; null if there are several. */
   soleBackend: Backend | null = null;
   /** @internal Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
   mayGather = false;
   readonly flow: Flow = new Flow(this.node, this);
-  isDeferred = false;
+  gateway: Gateway | null = null;
 
+  private relay: ReplyTaker | null = null;
   private readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   private largeReplies: LargeReplies | null = null;
-  /** The client has disconnected, but commands that it sent before are still to be forwarded. */
-  isGone = false;
   /** The commands that were parsed since the client last had all its replies; counted up to 2. */
   private commandsAtOnce = 0;
-  private isAtBarrier = false;
-  private isWoken = false;
-  /** The client is not read from. */
-  private isPaused = false;
+  private isReadingPaused = false;
   /** The buffer that is being read. A run is a range of it. */
   private chunk: Uint8Array = EMPTY_BUFFER;
   /** The backend of the run [runStart, runEnd) of `chunk`; null if there is no run. */
@@ -114,6 +135,13 @@ export class Session extends ClientState implements ConnectionHandler {
     this.lastActiveMs = this.createdMs = node.world.clock.monotonicMs();
   }
 
+  /** Lets the replies go to `relay` instead of the connection, and the commands to `gateway` instead of Dispatch. */
+  handTo(relay: ReplyTaker, gateway: Gateway | null = null): void {
+    this.relay = relay;
+    this.gateway = gateway;
+    if (gateway !== null) this.admit(null);
+  }
+
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   received(buffer: Uint8Array, start: number, end: number): void {
@@ -126,7 +154,7 @@ export class Session extends ClientState implements ConnectionHandler {
     this.mayGather = this.head === null;
     if (this.mayGather && !this.isWaiting && this.parser.unreadBytes === 0) this.commandsAtOnce = 0;
     this.flow.received(end - start);
-    this.isDeferred &&= !this.flow.mayProceed;
+    if (this.wait === 'flow' && this.flow.mayProceed) this.wait = null;
     this.parser.feed(buffer, start, end);
     this.chunk = buffer;
     this.performAll();
@@ -139,9 +167,11 @@ export class Session extends ClientState implements ConnectionHandler {
 
   private performAll(): void {
     const { flow, parser, node } = this;
-    while (!this.closing && !this.isWaiting) {
-      this.isDeferred ||= (flow.isFull || flow.isBackedUp) && parser.unreadBytes > 0;
-      if (this.isDeferred) break;
+    while (!this.closing && this.wait === null) {
+      if ((flow.isFull || flow.isBackedUp) && parser.unreadBytes > 0) {
+        this.wait = 'flow';
+        break;
+      }
       const bytesBefore = this.out.length;
       const count = parser.nextBatch(node.batch);
       this.commandsAtOnce = Math.min(2, this.commandsAtOnce + count);
@@ -152,10 +182,10 @@ export class Session extends ClientState implements ConnectionHandler {
       this.checkOutput();
     }
     this.endRun();
-    if (this.isWaiting || this.isDeferred) parser.retain();
+    if (this.wait !== null) parser.retain();
     if (this.isDeferred && parser.bufferedBytes > node.limits.queryBytesMax) this.closeForInput();
-    if (this.parkedCommand !== null) node.parkedSessions.countBytes(this);
-    if (this.out.length + this.wire.length > 0 || this.closing || this.isGone) node.turn.join(this);
+    if (this.wait === 'server') node.parkedSessions.countBytes(this);
+    if (this.out.length + this.wire.length > 0 || this.phase !== 'open') node.turn.join(this);
     this.regulateReading();
   }
 
@@ -202,21 +232,40 @@ export class Session extends ClientState implements ConnectionHandler {
     else this.refuseUnread("OOM the 'memory-limit' of the proxy leaves no room for this command");
   }
 
-  protected refuseUnread(error: string): void {
+  /** Refuses a command that is not dispatched at all. */
+  refuseUnread(error: string): void {
     this.inOrder(() => {
       if (this.transaction !== null) this.transaction.isFailed = true;
       this.refuse(error);
     });
   }
 
-  /** Takes a command that was just parsed. A gateway overrides this and `inOrder`, to put its middleware in between. */
-  protected accept(command: ReceivedCommand): void {
-    this.dispatch.perform(this, command);
+  private accept(command: ReceivedCommand): void {
+    if (this.gateway === null) this.dispatch.perform(this, command);
+    else this.gateway.accept(command);
   }
 
   /** Runs a step that replies, after the commands before it. */
-  protected inOrder(step: () => void): void {
-    step();
+  private inOrder(step: () => void): void {
+    if (this.gateway === null) step();
+    else this.gateway.inOrder(step);
+  }
+
+  /** A command that has passed the middleware is going to be dispatched. */
+  beginRelayed(scriptLimits: string, nowMs: number): void {
+    this.scriptLimits = scriptLimits;
+    this.lastActiveMs = nowMs;
+    this.flow.commands++;
+  }
+
+  /** Makes this the command that `park` and the handlers mean. */
+  turnTo(command: ReceivedCommand): void {
+    this.command = command;
+  }
+
+  /** Notes the kind of the command, for CLIENT LIST and the statistics. A store costs more than a comparison. */
+  recognise(spec: CommandSpec): void {
+    if (this.lastSpec !== spec) this.lastSpec = spec;
   }
 
   /** Whether this server takes the command now. If not, the command has been parked or refused. */
@@ -324,50 +373,73 @@ export class Session extends ClientState implements ConnectionHandler {
     if (errorText === '') return this.closeForInput();
     this.refuse(`ERR ${errorText}`);
     node.world.log('verbose', `Protocol error (${errorText}) from client: ${this.describe()}`);
-    this.closing = true;
+    this.close();
   }
 
   closeForInput(): void {
     this.node.statistics.queryLimitDisconnects++;
     this.node.world.log('warning', `Closing client that reached max query buffer length: ${this.describe()}`);
-    this.closing = true;
+    this.close();
   }
 
   // ── waiting ──────────────────────────────────────────────────────────────────────────────────────────────────
 
+  /** Whether no command may be dispatched. `flow` does not count, because it only keeps commands in the parser. */
   get isWaiting(): boolean {
-    return this.parkedCommand !== null || this.hasTask || this.isWoken;
+    return this.wait !== null && this.wait !== 'flow';
   }
 
-  park(command = this.command): void {
+  get isDeferred(): boolean {
+    return this.wait === 'flow';
+  }
+
+  get hasTask(): boolean {
+    return this.wait === 'task';
+  }
+
+  /** If a step of a transaction has begun a task, that stays the reason, and the command is dispatched after it. */
+  park(reason: ParkingReason = 'callback', command = this.command): void {
     this.parkedCommand = BatchedCommand.copyOf(command);
+    if (!this.isWaiting) this.wait = reason;
+  }
+
+  /** Takes back the only command in flight. It is dispatched again when the session is woken. */
+  takeBack(command: ReceivedCommand): void {
+    this.countReply();
+    this.advance();
+    this.park('callback', command);
   }
 
   /** Whether all earlier commands are answered. If not, the command is parked until they are. */
   passesBarrier(): boolean {
     if (this.head === null) return true;
-    this.isAtBarrier = true;
-    this.park();
+    this.park('barrier');
     return false;
   }
 
-  /** Continues at the end of the turn. */
+  /** The same, but only after `raiseBarrier`. */
+  passesRaisedBarrier(): boolean {
+    this.needsBarrier &&= !this.passesBarrier();
+    return !this.needsBarrier;
+  }
+
+  /** Dispatches a parked command again at the end of the turn. A call that comes late does no harm. */
   wake(): void {
-    this.isWoken = true;
+    if (this.isWaiting && !this.hasTask) this.wait = 'woken';
     this.node.beginTurn();
     this.node.turn.join(this);
   }
 
   /** A task may begin only after a barrier. */
   beginTask(blocked: BlockingTask | null = null): void {
-    this.hasTask = true;
+    this.wait = 'task';
     this.blocked = blocked;
   }
 
   /** @param reply its bytes, or a function that writes it */
   endTask(reply: Uint8Array | ((writer: ReplyWriter) => void)): void {
     if (this.isClosed) return;
-    this.hasTask = false;
+    this.wait = 'woken';
     this.blocked = null;
     const bytesBefore = this.out.length;
     this.writeResult(reply);
@@ -387,7 +459,7 @@ export class Session extends ClientState implements ConnectionHandler {
     const { parkedCommand, node } = this;
     node.beginTurn();
     this.parkedCommand = null;
-    this.isAtBarrier = this.isWoken = false;
+    this.wait = null;
     node.parkedSessions.remove(this);
     if (parkedCommand !== null && !this.closing) this.dispatch.perform(this, parkedCommand);
     this.performAll();
@@ -396,26 +468,29 @@ export class Session extends ClientState implements ConnectionHandler {
   /** Pauses or resumes reading from the client, and from its own lane. */
   regulateReading(): void {
     const { flow, node } = this;
-    const mustWait =
-      this.parkedCommand !== null ||
-      (this.isDeferred && !flow.isBackedUp) ||
-      (this.hasTask && this.parser.bufferedBytes > (this.blocked === null ? 0 : BLOCKED_INPUT_BYTES_MAX));
+    const mustWait = this.wait !== null && this.holdsInput;
     const mustPause = mustWait || !node.memory.clients.mayRead(this);
     // If both were paused, a client that writes before it reads could never go on.
     if (flow.hasOwnLane) node.lanes.setPaused(this.pair, !mustWait && flow.isOverflowing);
-    if (mustPause === this.isPaused) return;
-    this.isPaused = mustPause;
+    if (mustPause === this.isReadingPaused) return;
+    this.isReadingPaused = mustPause;
     if (mustPause) this.connection.pauseReading();
     else this.connection.resumeReading();
   }
 
-  // ── output, and the end ──────────────────────────────────────────────────────────────────────────────────────
+  private get holdsInput(): boolean {
+    if (this.parkedCommand !== null) return true;
+    if (this.hasTask) return this.parser.bufferedBytes > (this.blocked === null ? 0 : BLOCKED_INPUT_BYTES_MAX);
+    return this.isDeferred && !this.flow.isBackedUp;
+  }
+
+  // ── output ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   flush(): void {
     const { connection, node, wire } = this;
     if (this.isClosed) return wire.clear();
-    if (this.isWithheld) return this.checkOutput();
-    if (this.isWoken || (this.isAtBarrier && this.head === null)) this.resume();
+    if (node.fence.holds(this)) return this.checkOutput();
+    if (this.wait !== null && this.isWaitOver) this.resume();
     if (this.head !== null && this.out === wire && node.partialReplies.holds(this, wire.length)) return;
     node.statistics.outputBytes += wire.length;
     node.statistics.writes++;
@@ -429,27 +504,46 @@ export class Session extends ClientState implements ConnectionHandler {
     this.drained();
   }
 
-  protected sendReplies(): void {
-    if (this.isGone) this.wire.clear();
-    else this.wire.flush(this.connection);
+  private get isWaitOver(): boolean {
+    return this.wait === 'woken' || (this.wait === 'barrier' && this.head === null);
   }
 
-  protected get isAnswered(): boolean {
-    return this.head === null && !this.hasTask;
+  /** Ends the wait of the first replies for later ones; see partial-replies.ts. */
+  stopGathering(): void {
+    this.mayGather = false;
+    this.node.beginTurn();
+    this.node.turn.join(this);
+  }
+
+  private sendReplies(): void {
+    if (this.relay !== null) this.relay.takeReplies();
+    else if (this.phase === 'open' || this.phase === 'closing') this.wire.flush(this.connection);
+    else this.wire.clear();
+    this.gateway?.sendResults();
+  }
+
+  private get isAnswered(): boolean {
+    return this.head === null && !this.hasTask && this.gateway?.owesResults !== true;
+  }
+
+  override beginPush(): ReplyWriter {
+    const writer = super.beginPush();
+    this.gateway?.directPush(writer);
+    return writer;
   }
 
   drained(): void {
     if (!this.isDeferred || !this.flow.mayProceed) return this.regulateReading();
-    this.isDeferred = false;
+    this.wait = null;
     this.node.beginTurn();
     this.performAll();
   }
 
   /** Whether commands that have arrived would be at a server by now, but for the window or the change to another lane. */
-  protected get hasCommandsLeft(): boolean {
-    return (
-      !this.closing && !this.hasTask && (this.isDeferred || (this.parkedCommand !== null && this.pair !== SHARED_PAIR))
-    );
+  private get hasCommandsLeft(): boolean {
+    if (this.closing || this.blocked !== null) return false;
+    if (this.gateway !== null) return this.isDeferred || this.gateway.hasCommands;
+    return this.isDeferred || (this.parkedCommand !== null && !this.hasTask && this.pair !== SHARED_PAIR);
   }
 
   /** Whether replies were read that have not been sent. */
@@ -459,7 +553,12 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** Bytes of replies that the client has not taken. */
   get unsentBytes(): number {
-    return this.wire.length + this.keptBytes + this.connection.unsentBytes;
+    return this.wire.length + this.keptBytes + this.connection.unsentBytes + (this.gateway?.unsentBytes ?? 0);
+  }
+
+  /** What its commands take that are in the middleware. */
+  get heldBytes(): number {
+    return this.gateway?.heldBytes ?? 0;
   }
 
   private get outputBytesMax(): number {
@@ -496,6 +595,7 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.largeReplies !== null && (this.unsentBytes === 0 || this.largeReplies.checkStalled(this.connection)))
       this.largeReplies = null;
     this.checkOutput();
+    this.gateway?.checkTimeouts();
   }
 
   /** Closes the client if too many bytes of replies wait for it. */
@@ -506,32 +606,66 @@ export class Session extends ClientState implements ConnectionHandler {
     this.kill();
   }
 
-  /** A blocked client still gets an element that is on its way. @internal */
+  // ── the end ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Whether no further command is dispatched. */
+  get closing(): boolean {
+    return this.phase !== 'open' && this.phase !== 'gone' && this.phase !== 'draining';
+  }
+
+  /** The handlers that all kinds of node share end a connection in this way; see CallSession. */
+  set closing(mustClose: boolean) {
+    if (mustClose) this.close();
+  }
+
+  get isGone(): boolean {
+    return this.phase === 'gone';
+  }
+
+  get isClosed(): boolean {
+    return this.phase === 'killed' || this.phase === 'closed';
+  }
+
+  /** Ends the connection after the replies to the commands that have begun. */
+  close(): void {
+    if (this.isGone) return this.kill();
+    if (this.closing) return;
+    this.phase = 'closing';
+    this.node.turn.join(this);
+  }
+
+  /** The same, but it also ends a blocking command. That still gets an element that is on its way. @internal */
   closeWhenAnswered(): void {
-    this.closing = true;
+    if (this.gateway?.isRunning !== true) this.close();
+    else if (this.phase === 'open') this.phase = 'draining';
     if (!this.unblock(null)) this.wake();
   }
 
   /** Closes at once, without sending waiting replies. */
   kill(): void {
-    this.closing = this.isClosed = true;
+    if (this.isClosed) return;
+    const { isGone } = this;
+    this.phase = 'killed';
     this.wire.clear();
-    if (this.isGone) this.node.world.timers.endOfTurn(() => this.closed());
+    if (isGone) this.node.world.timers.endOfTurn(() => this.closed());
     else this.connection.destroy();
   }
 
+  /** The connection has ended. */
   closed(): void {
-    this.isGone = this.hasCommandsLeft;
+    if (this.phase === 'closed') return;
+    this.phase = this.hasCommandsLeft ? 'gone' : 'closed';
     if (this.isGone) return this.drained();
-    this.closing = this.isClosed = true;
     this.parser.stop();
     this.wire.clear();
-    this.parkedCommand = null;
+    this.wait = this.parkedCommand = null;
     this.node.parkedSessions.remove(this);
     this.blocked?.abandon();
     this.endModes();
     this.dropTickets();
     this.node.sessionClosed(this);
+    this.relay?.closed();
+    this.gateway?.closed();
   }
 
   /** Returns the line of CLIENT LIST. */

@@ -186,7 +186,7 @@ class BlockedCommand implements BlockingTask {
   private noteWrite({ group }: PinnedLink): void {
     const { node, session } = this;
     session.writtenGroups.add(group.id);
-    if (mayHaveFailedOver(group, node.router.view.group(group.id))) session.mayHaveLostWrites = true;
+    if (mayHaveFailedOver(group, node.router.view.group(group.id))) session.noteLoss(group.id);
   }
 
   private endWithoutData(): void {

@@ -7,7 +7,7 @@
 import { commonClientHandlers, commonConnectionHandlers, DB_OUT_OF_RANGE, replyBulks } from '../../../commands';
 import { trackingHandlers, waitHandlers } from '../../../parts/sessions';
 import { clientInfoLine } from '../clients/client-state';
-import { ReplicaReader, type ReadPolicy } from '../reads/replica-reader';
+import { type ReadPolicy } from '../reads/replica-reader';
 import { afterBarrier, type LocalCall, type LocalCommand, type LocalCommands } from './local-call';
 
 export const connectionCommands: LocalCommands = {
@@ -56,7 +56,7 @@ export const connectionCommands: LocalCommands = {
   'PROXY READ-YOUR-WRITES'(call) {
     const isOn = call.onOrOff(2);
     if (isOn === null) return;
-    (call.session.reader ??= new ReplicaReader(call.session)).readsOwnWrites = isOn;
+    call.session.ensureReader().readsOwnWrites = isOn;
     call.reply.ok();
   },
 
@@ -64,7 +64,7 @@ export const connectionCommands: LocalCommands = {
     const index = call.int32(1);
     if (Number.isNaN(index)) return;
     if (index < 0 || index >= call.node.settings.values['databases']) return call.reply.error(DB_OUT_OF_RANGE);
-    call.session.database = index;
+    call.session.select(index);
     call.reply.ok();
   },
 };
@@ -81,7 +81,7 @@ function withTracking(handler: LocalCommand): LocalCommand {
 }
 
 function setReadPolicy({ reply, session }: LocalCall, policy: ReadPolicy): void {
-  (session.reader ??= new ReplicaReader(session)).policy = policy;
+  session.ensureReader().policy = policy;
   reply.ok();
 }
 

@@ -72,7 +72,7 @@ function change(call: LocalCall, expected: readonly CommonValue[], outcome: Outc
   const message = reencode(args);
   new LibraryChange(node, session.openParent(), masters, outcome).expectFrom(masters);
   for (const { out } of masters) out.constant(message);
-  session.needsBarrier = true;
+  session.raiseBarrier();
 }
 
 class LibraryChange extends Split {

@@ -27,15 +27,15 @@ export class TransactionRest {
     private readonly elements: readonly Uint8Array[],
   ) {
     new ReplyWriter(this.collected).array(steps.length);
-    session.park(steps[0].args);
+    session.park('callback', steps[0].args);
   }
 
   proceed(): void {
     const { collected, node, session, steps } = this;
-    session.reply.out = session.out = collected;
+    session.replyInto(collected);
     while (this.next < steps.length) {
       const step = steps[this.next];
-      session.command = step.args;
+      session.turnTo(step.args);
       if (step === this.sent[this.nextSent]) this.write(this.elements[this.nextSent++] ?? errorLine(BAD_PART));
       else node.dispatch.runDeferred(session);
       if (session.parkedCommand !== null) return;

@@ -166,8 +166,7 @@ export class Transaction {
     split.transaction = part;
     part.send(servers, session.database, split);
     // If it is refused for one slot, it can be repeated only as long as no later write to its other slots has run.
-    if (this.checker.hasSeveralSlots && (node.router.view.moves.length > 0 || !node.mayServe))
-      session.needsBarrier = true;
+    if (this.checker.hasSeveralSlots && (node.router.view.moves.length > 0 || !node.mayServe)) session.raiseBarrier();
   }
 
   /** If the watch was lost, the client tries again, as after a change of a key. */
@@ -198,7 +197,7 @@ export class Transaction {
     const { node, queued, session } = this;
     const result = answer === null ? null : part.resultOf(answer);
     const hasRun = result !== null && !isError(result) && !isNull(result);
-    if (hasRun) session.database = this.database ?? session.database;
+    if (hasRun) session.select(this.database ?? session.database);
     session.endTask((reply) => {
       if (hasRun && part.steps.length < queued.length) {
         this.rest = new TransactionRest(node, session, queued, part.steps, elementsOf(Buffer.from(result)));
@@ -214,7 +213,7 @@ export class Transaction {
 export const transactionCommands: LocalCommands = {
   MULTI({ node, reply, session }) {
     if (session.transaction !== null) return reply.error(NESTED_MULTI);
-    session.transaction = new Transaction(node, session);
+    session.beginTransaction(new Transaction(node, session));
     reply.ok();
   },
 
@@ -313,7 +312,7 @@ export function watchKeys({ args, node, reply, session, spec }: LocalCall): void
   const message = reencode(args);
   session.beginTask();
   if (session.watch !== null) return watch.add(message);
-  session.watch = watch;
+  session.beginWatch(watch);
   node.pinned.acquire(session, watch.locate, (link) =>
     typeof link === 'string' ? session.endTask(errorLine(link)) : watch.add(message, link),
   );

@@ -26,7 +26,7 @@ const NO_REPLICAS = Buffer.from(':0\r\n');
 const marks = new WeakMap<PinnedLink, Mark>();
 
 export function noteLostWrites({ sessions }: ProxyNode, { group }: Backend): void {
-  for (const session of sessions.values()) session.mayHaveLostWrites ||= session.writtenGroups.has(group.id);
+  for (const session of sessions.values()) session.noteLoss(group.id);
 }
 
 function mustEnd({ mayHaveLostWrites }: Session): boolean {
@@ -73,7 +73,7 @@ class Wait implements BlockingTask {
   }
 
   private endConnection(): void {
-    this.session.closing = true;
+    this.session.close();
     this.session.endTask(errorLine(WRITES_MAY_BE_LOST));
   }
 

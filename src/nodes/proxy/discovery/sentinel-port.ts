@@ -7,7 +7,7 @@
  */
 import { commands, resolve } from '../../../commands';
 import type { ReceivedCommand } from '../../../resp';
-import { channelsFrom, HEAP_BYTES_PER_SUBSCRIPTION, Subscriptions, writeConfirmation } from '../../../parts/sessions';
+import { channelsFrom, HEAP_BYTES_PER_SUBSCRIPTION, writeConfirmation } from '../../../parts/sessions';
 import type { Session } from '../clients/session';
 import { LocalCall } from '../commands/local-call';
 import type { ProxyNode } from '../proxy-node';
@@ -27,9 +27,9 @@ export class SentinelPort {
     if (!spec || !session.authenticated || OFFERED.test(spec.name)) return this.node.dispatch.perform(session, command);
     if (!SUBSCRIBING.test(spec.name))
       return session.refuse(`ERR unknown command '${spec.lowerCaseName}' at the Sentinel port of a proxy`);
-    session.command = command;
+    session.turnTo(command);
     if (!session.passesBarrier()) return;
-    session.lastSpec = spec;
+    session.recognise(spec);
     this.call.begin(session, spec, command);
     changeSubscriptions(this.call);
   }
@@ -40,14 +40,13 @@ function changeSubscriptions(call: LocalCall): void {
   const kind = spec.name.startsWith('P') ? 'pattern' : 'channel';
   const isAdding = !spec.name.includes('UN');
   if (isAdding && call.argc === 1) return call.wrongArity();
-  const subscriptions = session.subscriptions ?? new Subscriptions();
-  const names =
-    call.argc > 1 ? channelsFrom(call, 1, isAdding ? HEAP_BYTES_PER_SUBSCRIPTION : 0) : [...subscriptions[kind]];
-  if (names?.length === 0) writeConfirmation(reply, spec, null, subscriptions.countFor(kind));
+  const count = (): number => session.subscriptions?.countFor(kind) ?? 0;
+  const heapBytes = isAdding ? HEAP_BYTES_PER_SUBSCRIPTION : 0;
+  const names = call.argc > 1 ? channelsFrom(call, 1, heapBytes) : [...(session.subscriptions?.[kind] ?? [])];
+  if (names?.length === 0) writeConfirmation(reply, spec, null, count());
   for (const name of names ?? []) {
-    if (isAdding) subscriptions[kind].add(name);
-    else subscriptions[kind].delete(name);
-    writeConfirmation(reply, spec, name, subscriptions.countFor(kind));
+    if (isAdding) session.subscribe(kind, name);
+    else session.unsubscribe(kind, name);
+    writeConfirmation(reply, spec, name, count());
   }
-  session.subscriptions = subscriptions.isEmpty ? null : subscriptions;
 }

@@ -22,10 +22,10 @@ import { slotOfBytes } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { isError } from '../servers/replies';
 import { Chain, type ChainEnd } from './chain';
-import type { GatewaySession } from './gateway-session';
+import type { GatewayClient } from './gateway-client';
 import { credentialsIn, userFor } from './login';
 import { Message, type Caller } from './message';
-import { NO_REPLY, type Request } from './relay-session';
+import { NO_REPLY, type Request } from './relay';
 import { Sweep } from './sweeps';
 
 /** What a word of a command, or an element of a reply, takes on the heap. */
@@ -67,7 +67,7 @@ export class Exchange implements ChainEnd, Request {
   /** @param step replaces the command, for input that the session refuses itself */
   constructor(
     private readonly node: ProxyNode,
-    private readonly session: GatewaySession,
+    private readonly gateway: GatewayClient,
     readonly message: Message,
     private step: (() => void) | null = null,
   ) {
@@ -102,30 +102,26 @@ export class Exchange implements ChainEnd, Request {
     this.state = 'passed';
     this.passed = message;
     const credentials = this.node.login === null ? null : credentialsIn(message);
-    if (credentials === null) this.session.request(this);
+    if (credentials === null) this.gateway.relay.request(this);
     else inCleanContext(() => void this.logIn(credentials));
   }
 
   private async logIn(credentials: Credentials): Promise<void> {
-    const { node, session } = this;
+    const { gateway, node } = this;
+    const { client, session } = gateway;
     const limitMs = node.settings.values['middleware-timeout'];
     try {
       if (session.transaction !== null) throw new ReplyError('ERR a login is not allowed in a transaction');
-      session.admittedUser = await within(
-        node.world.timers,
-        limitMs,
-        'login()',
-        userFor(node, session.client, credentials),
-      );
+      session.admit(await within(node.world.timers, limitMs, 'login()', userFor(node, client, credentials)));
     } catch (error) {
-      if (!isReplyError(error)) session.logFailure(error);
+      if (!isReplyError(error)) gateway.logFailure(error);
       // The client is a stranger, so it does not see what a directory has said.
       const text = isReplyError(error)
         ? errorReplyText(error)
         : 'ERR the login could not be checked; see the log of the gateway';
       this.step = () => session.refuse(text);
     }
-    session.request(this);
+    gateway.relay.request(this);
   }
 
   /** Whether its middleware is still at work after the reply. */
@@ -138,12 +134,13 @@ export class Exchange implements ChainEnd, Request {
     this.isEarly = false;
     this.sinceMs = this.node.beginTurn();
     if (this.passed !== null) this.bypass(this.passed);
-    else this.node.turn.join(this.session);
+    else this.node.turn.join(this.gateway.session);
   }
 
   enter(isEarly = false): void {
-    const { message, node, session } = this;
-    const { client, reply, transaction, user } = session;
+    const { message, node } = this;
+    const { client, session, skipsMiddleware } = this.gateway;
+    const { reply, transaction, user } = session;
     const inTransaction = transaction !== null && (message.spec === null || transaction.queues(message.spec));
     const database = transaction?.database ?? session.database;
     this.isExclusive ||= inTransaction;
@@ -151,7 +148,7 @@ export class Exchange implements ChainEnd, Request {
     this.user = user;
     this.caller = { client, database, inTransaction, protocol: reply.protocol, user: decodeUtf8(user.name) };
     this.sinceMs = node.beginTurn();
-    const chain = new Chain(session.skipsMiddleware ? [] : (node.middleware ?? []), this.caller, this);
+    const chain = new Chain(skipsMiddleware ? [] : (node.middleware ?? []), this.caller, this);
     inCleanContext(() => chain.run(0, message)).then(
       (value) => this.finish(value),
       (error: unknown) => this.fail(error),
@@ -173,7 +170,7 @@ export class Exchange implements ChainEnd, Request {
       this.scriptLimits = message.scriptLimits;
       if (this.isEarly) this.passed = message;
       else this.bypass(message);
-      this.session.proceed();
+      this.gateway.proceed();
     });
   }
 
@@ -182,14 +179,14 @@ export class Exchange implements ChainEnd, Request {
     if (message.usesConnection) throw new Error(`send() cannot run ${message.spec!.name}, which needs a connection`);
     if (isSweep(message, false)) return this.sweep(message, false);
     const reply = this.sendAs(this.user, this.caller!.database, message);
-    if (this.isLingering) this.session.lookAhead();
+    if (this.isLingering) this.gateway.lookAhead();
     return reply;
   }
 
   /** The client needs the right to the command itself, and not to those that do its work. */
   private async sweep({ bytes, limits, spec }: Message, isQueued: boolean): Promise<Reply> {
-    const { node, session } = this;
-    const denial = node.access.reasonAgainst(session, spec!, bytes, false, this.user);
+    const { gateway, node } = this;
+    const denial = node.access.reasonAgainst(gateway.session, spec!, bytes, false, this.user);
     const refusal = denial === null ? node.dispatch.hooks?.denialOf(spec!) : `NOPERM ${denial}`;
     if (refusal != null) throw new ReplyError(refusal);
     const sweep = new Sweep(node, limits.tenant!, spec!.name, this.caller!.database);
@@ -204,12 +201,11 @@ export class Exchange implements ChainEnd, Request {
   }
 
   private async sendAs(user: User, database: number, message: Message): Promise<Reply> {
-    const { side } = this.session;
+    const { side } = this.gateway;
     const perform = (): void => {
-      side.user = user;
-      side.database = database;
-      side.reply.protocol = this.caller!.protocol;
-      this.node.dispatch.perform(side, message.bytes);
+      side.session.select(database, user);
+      side.session.reply.protocol = this.caller!.protocol;
+      this.node.dispatch.perform(side.session, message.bytes);
     };
     const { scriptLimits } = message;
     const value = this.valueOf(await new Promise((take) => side.request({ perform, scriptLimits, take })));
@@ -219,7 +215,7 @@ export class Exchange implements ChainEnd, Request {
 
   perform(): void {
     if (this.step !== null) this.step();
-    else this.node.dispatch.perform(this.session, this.passed!.bytes);
+    else this.node.dispatch.perform(this.gateway.session, this.passed!.bytes);
   }
 
   take(reply: Buffer | null): void {
@@ -239,7 +235,7 @@ export class Exchange implements ChainEnd, Request {
     if (this.result !== null || this.state === 'passed' || this.state === 'queued') return;
     if (nowMs - this.sinceMs <= limitMs) return;
     this.hasTimedOut = true;
-    this.session.unblockSide();
+    this.gateway.unblockSide();
     const outcome = this.state === 'kept' ? 'the command has not run' : 'the command was passed on';
     this.fail(new Error(`middleware has not answered within ${limitMs} ms; ${outcome}`));
   }
@@ -271,18 +267,18 @@ export class Exchange implements ChainEnd, Request {
       value === this.value &&
       (value === null || typeof value !== 'object' || (this.reply[0] === replyTypes.BULK && Buffer.isBuffer(value)));
     try {
-      this.result = isUnchanged ? this.reply : encodeReplyLike(this.reply, value, this.session.reply.protocol);
+      this.result = isUnchanged ? this.reply : encodeReplyLike(this.reply, value, this.gateway.session.reply.protocol);
     } catch (error) {
       return this.fail(error);
     }
     // The client has got pushes in place of a reply, and would take this for the reply to its next command.
     if (this.state === 'answered' && this.reply === NO_REPLY) this.result = NO_REPLY;
-    this.session.proceed();
+    this.gateway.proceed();
   }
 
   private fail(error: unknown): void {
     if (this.result !== null) return;
-    if (!isReplyError(error)) this.session.logFailure(error);
+    if (!isReplyError(error)) this.gateway.logFailure(error);
     const text = errorReplyText(error);
     if (this.state === 'kept') this.node.statistics.errors.count(text);
     this.finish(new ReplyError(text));

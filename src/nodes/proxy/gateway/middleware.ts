@@ -1,5 +1,5 @@
 /**
- * What the middleware of a gateway sees. chain.ts calls it, and gateway-session.ts decides when.
+ * What the middleware of a gateway sees. chain.ts calls it, and gateway-client.ts decides when.
  */
 import { CacheError } from '../../../base';
 import type { CommandArgument, Reply } from '../../../resp';

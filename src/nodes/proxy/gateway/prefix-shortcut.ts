@@ -9,10 +9,10 @@ import { commands, endLine, findKeys, FLAG_BLOCKING, KeyPositions, type CommandS
 import { hasOnlyKeys, type Tenant } from '../../../parts/tenants';
 import { BatchedCommand, HEAD_BYTES_MAX, replyTypes, writeHead, type ReceivedCommand } from '../../../resp';
 import type { ProxyNode } from '../proxy-node';
-import type { GatewaySession } from './gateway-session';
+import type { GatewayClient } from './gateway-client';
 import { Message } from './message';
 import { TENANT, type Command } from './middleware';
-import type { Request } from './relay-session';
+import type { Request } from './relay';
 
 type TenantOf = (command: Command) => Tenant | null;
 
@@ -33,15 +33,15 @@ export class PrefixShortcut implements Request {
 
   private constructor(
     private readonly node: ProxyNode,
-    private readonly session: GatewaySession,
+    private readonly gateway: GatewayClient,
     private readonly outgoing: Output,
     private readonly tenantOf: TenantOf,
   ) {}
 
-  static of(node: ProxyNode, session: GatewaySession, outgoing: Output): PrefixShortcut | null {
+  static of(node: ProxyNode, gateway: GatewayClient, outgoing: Output): PrefixShortcut | null {
     const tenantOf =
       node.middleware?.length === 1 ? (node.middleware[0] as { [TENANT]?: TenantOf })[TENANT] : undefined;
-    return tenantOf === undefined ? null : new PrefixShortcut(node, session, outgoing, tenantOf);
+    return tenantOf === undefined ? null : new PrefixShortcut(node, gateway, outgoing, tenantOf);
   }
 
   /** Returns false if the command must pass the middleware. Otherwise `perform` must follow at once. */
@@ -60,7 +60,7 @@ export class PrefixShortcut implements Request {
   }
 
   perform(): void {
-    this.node.dispatch.perform(this.session, prefixed);
+    this.node.dispatch.perform(this.gateway.session, prefixed);
   }
 
   takeBytes(buffer: Uint8Array, start: number, end: number): void {
@@ -74,7 +74,8 @@ export class PrefixShortcut implements Request {
   }
 
   private tenantFor(spec: CommandSpec, command: ReceivedCommand): Tenant | null {
-    const { client, database, reply, user } = this.session;
+    const { client, session } = this.gateway;
+    const { database, reply, user } = session;
     if (user.name !== this.user.bytes) this.user = { bytes: user.name, text: decodeUtf8(user.name) };
     try {
       return this.tenantOf(

@@ -16,7 +16,6 @@ import {
   HEAP_BYTES_PER_SUBSCRIPTION,
   KEY_EVENT_PREFIX,
   NAME_BYTES_MAX,
-  Subscriptions,
   TOPIC_KINDS,
   type TopicKind,
 } from '../../../parts/sessions';
@@ -105,13 +104,13 @@ export class Broker extends FanOut<Session> implements PushUser {
   subscribe(session: Session, kind: TopicKind, name: string): void {
     this.flush();
     this.topics[kind].get(name)!.subscribers.add(session);
-    (session.subscriptions ??= new Subscriptions())[kind].add(name);
+    session.subscribe(kind, name);
   }
 
   unsubscribe(session: Session, kind: TopicKind, name: string): void {
-    if (session.subscriptions?.[kind].delete(name) !== true) return;
+    if (session.subscriptions?.[kind].has(name) !== true) return;
     this.flush();
-    if (session.subscriptions.isEmpty) session.subscriptions = null;
+    session.unsubscribe(kind, name);
     this.topics[kind].get(name)!.subscribers.delete(session);
     this.release(kind, name);
   }

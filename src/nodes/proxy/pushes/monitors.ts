@@ -14,9 +14,12 @@ export class Monitors {
 
   constructor(private readonly node: ProxyNode) {}
 
+  has(client: object): boolean {
+    return this.isAny && this.sessions.has(client as Session);
+  }
+
   set(session: Session, isOn: boolean, done?: () => void): void {
     const { workers } = this.node;
-    session.isMonitor = isOn;
     this.update(this.sessions, session, isOn);
     workers.ask('monitors', { worker: workers.number, isOn: this.sessions.size > 0 }, done, true);
   }

@@ -128,7 +128,7 @@ export class LocalCache {
 
   /** Must be called for each command. Returns true if it was answered or parked. */
   intercepts(session: Session, spec: CommandSpec, decision: number): boolean {
-    const reader = (session.cacheReader ??= new CacheReader());
+    const reader = session.ensureCacheReader();
     const hasOneKey = decision === FORWARD && spec.firstKey === spec.lastKey && !spec.movableKeys;
     const entry = hasOneKey ? this.find(session, spec.firstKey) : null;
     if (entry !== null && spec === GET && session.tracker === null && session.watch === null) {

@@ -43,7 +43,7 @@ export class Replicas {
   /** Must be called for each command before `serverFor`. Returns false if the command was parked. */
   keepsOrder(session: Session, spec: CommandSpec, decision: number): boolean {
     if (session.reader === null && !this.isForAllClients) return true;
-    const reader = (session.reader ??= new ReplicaReader(session));
+    const reader = session.ensureReader();
     const hasKeys = decision === FORWARD || decision === SPLIT;
     reader.mayUseReplica =
       hasKeys &&

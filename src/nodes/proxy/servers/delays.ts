@@ -10,7 +10,7 @@ import type { ProxyNode } from '../proxy-node';
 import { isPlainRead } from '../routing/command-facts';
 import type { Backend } from './backend';
 import { errorTextOf } from './replies';
-import { dispatchAgain, hasOnlyOneCommand } from './retries';
+import { hasOnlyOneCommand } from './retries';
 
 const DELAY_MS = 10;
 const ASK_AGAIN_MS = 250;
@@ -81,7 +81,7 @@ function recallReads(backend: Backend): void {
       isPlainRead(session.lastSpec!) &&
       (backend.busyReply !== null || session.flow.mayJoinReaders),
     ({ session }, command) => {
-      dispatchAgain(session!, command);
+      session!.takeBack(command);
       session!.wake();
       return NOBODY;
     },

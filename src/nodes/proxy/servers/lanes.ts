@@ -55,13 +55,13 @@ export class Lanes {
     }
     vacant.delete(pair);
     tenants.set(pair, session);
-    session.pair = pair;
+    session.moveTo(pair);
   }
 
   /** Moves a client back into the shared pair. */
   share(session: Session): void {
     const { pair } = session;
-    session.pair = SHARED_PAIR;
+    session.moveTo(SHARED_PAIR);
     if (pair < FIRST_OWN_PAIR) return;
     this.setPaused(pair, false);
     this.tenants.delete(pair);

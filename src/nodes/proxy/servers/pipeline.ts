@@ -276,7 +276,7 @@ export abstract class Pipeline implements Flushable {
     this.runEnd = parser.end;
     this.owed--;
     this.answered++;
-    runSession.owed--;
+    runSession.countReply();
     ticket.owed--;
     return true;
   }
@@ -291,7 +291,7 @@ export abstract class Pipeline implements Flushable {
       this.runStart = start;
     }
     this.runEnd = end;
-    session.owed--;
+    session.countReply();
     if (--ticket.owed > 0) return;
     this.inFlight.shift();
     session.advance();

@@ -43,7 +43,7 @@ export function repeatIfRefused(node: ProxyNode, server: Backend, ticket: Ticket
   if (!isRefusal(node, server, ticket, command, reply.buffer.subarray(reply.start, reply.end))) return false;
   if (node.external.isAt(server.member)) node.external.route!.refresh();
   const repetition = new Repetition(node, client, server);
-  client.needsBarrier = true;
+  client.raiseBarrier();
   server.divert(
     (each) => each.client === client && each.receiver?.isBeforeExec !== true,
     (each, sent) => repetition.add(each, BatchedCommand.copyOf(sent)),

@@ -165,7 +165,7 @@ export class Retries {
     const own = all.filter(({ ticket }) => ticket.client === null);
     if (connection !== null && orphans.some(({ command }) => !isPlainRead(resolve(commands, command)!))) {
       const { number } = orphans[0];
-      for (const { ticket } of orphans) ticket.client!.needsBarrier = true;
+      for (const { ticket } of orphans) ticket.client!.raiseBarrier();
       this.awaitMaster(from, { connection, number }, (master, answer) => {
         const outcomes = outcomesOf(answer, number, orphans.at(-1)!.number + 1 - number);
         const retries = this.decide(orphans, errors, mayRetry, outcomes);
@@ -383,17 +383,10 @@ export function retryAfterError(node: ProxyNode, server: Pipeline, ticket: Ticke
   }
   scriptRetryMs.set(session, receivedMs);
   node.statistics.retries.noscript++;
-  dispatchAgain(session, command);
+  session.takeBack(command);
   node.turn.join(session);
   node.world.timers.after(0, () => session.wake());
   return true;
-}
-
-/** Takes back the only command that a client has in flight. It is dispatched when the session is woken. */
-export function dispatchAgain(session: Session, command: ReceivedCommand): void {
-  session.owed--;
-  session.advance();
-  session.park(command);
 }
 
 export function hasOnlyOneCommand({ closing, isWaiting, owed, replyMode, tickets, tracker }: Session): boolean {

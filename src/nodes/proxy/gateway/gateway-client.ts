@@ -1,5 +1,6 @@
 /**
- * GatewaySession: a client of a proxy that has middleware. Without middleware none of this runs.
+ * GatewayClient: a client of a proxy that has middleware. Without middleware none of this runs. It holds the client's
+ * session, which parses the commands and talks to the servers.
  *
  *   socket → waiting → middleware → Dispatch → servers → middleware → `outgoing` → socket
  *
@@ -17,7 +18,6 @@
  */
 import Denque from 'denque';
 import { asBuffer, HEAP, MIB, noHeapRoomFor, Output, sum } from '../../../base';
-import type { User } from '../../../parts/acl';
 import {
   decodeReply,
   encodeReplyLike,
@@ -27,14 +27,15 @@ import {
   type Reply,
   type ReplyWriter,
 } from '../../../resp';
-import { Flow } from '../clients/flow';
+import type { Gateway } from '../clients/intermediaries';
+import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { arrayOf, elementsOf, errorLine, isError, isNull } from '../servers/replies';
 import { AS_VALUES, Exchange, EXCHANGE_HEAP_BYTES, WORD_HEAP_BYTES } from './exchange';
 import { Message } from './message';
 import { CLIENT_BY_ID, type Command, type LinkedClient } from './middleware';
 import { PrefixShortcut } from './prefix-shortcut';
-import { RelaySession, SideSession } from './relay-session';
+import { Relay } from './relay';
 
 const RUNNING_MAX = 64;
 const RUNNING_BYTES_MAX = 2 * MIB;
@@ -44,110 +45,133 @@ const NOT_EXECUTED = errorLine('EXECABORT the transaction has not run');
 
 const loggedMs = new WeakMap<ProxyNode, number>();
 
-export class GatewaySession extends RelaySession {
-  override readonly flow: Flow = new GatewayFlow(this.node, this);
-  readonly client: LinkedClient = {
-    [CLIENT_BY_ID]: (id) => (this.node.sessions.get(id) as Partial<GatewaySession> | undefined)?.client,
-    id: this.id,
-    address: this.connection.remoteAddress,
-    onPush: (change) => void (this.pushChanges.includes(change) || this.pushChanges.unshift(change)),
-  };
-
-  admittedUser: User | null = null;
+export class GatewayClient implements Gateway {
+  /** What middleware sees of this client. */
+  readonly client: LinkedClient;
+  readonly relay: Relay;
 
   private readonly waiting = new Denque<Exchange>();
   private readonly running: Exchange[] = [];
   /** The commands of the open transaction. */
   private queued: Exchange[] = [];
   private queuedBytes = 0;
-  /** The results of so many of them are known, after EXEC; null before it. */
+  /** The number of these commands whose results are known. It is null before EXEC. */
   private executed: number | null = null;
   private readonly outgoing = new Output();
-  private readonly shortcut: PrefixShortcut | null = PrefixShortcut.of(this.node, this, this.outgoing);
+  private readonly shortcut: PrefixShortcut | null;
   private readonly pushChanges: Parameters<Command['client']['onPush']>[0][] = [];
   private waitingPushBytes = 0;
   /** CLIENT REPLY applies here and not in the proxy, because middleware needs the replies. */
   private mutedCommands = 0;
-  private sideSession: SideSession | null = null;
+  private sideRelay: Relay | null = null;
   private isProceeding = false;
-  /** No further command begins, and the connection ends after those that have. */
-  private isEnding = false;
   /** Whether middleware has sent a command after its reply, as for a load, and is still at work. */
   private looksAhead = false;
 
-  get side(): SideSession {
-    if (this.sideSession?.closing !== false) this.sideSession = new SideSession(this.node);
-    return this.sideSession;
+  constructor(
+    private readonly node: ProxyNode,
+    readonly session: Session,
+  ) {
+    this.client = {
+      [CLIENT_BY_ID]: (id) => (node.sessions.get(id)?.gateway as GatewayClient | null | undefined)?.client,
+      id: session.id,
+      address: session.connection.remoteAddress,
+      onPush: (change) => void (this.pushChanges.includes(change) || this.pushChanges.unshift(change)),
+    };
+    this.relay = new Relay(node, session, (push) => this.pushed(push));
+    this.shortcut = PrefixShortcut.of(node, this, this.outgoing);
+  }
+
+  static serve(node: ProxyNode, session: Session): void {
+    const gateway = new GatewayClient(node, session);
+    session.handTo(gateway.relay, gateway);
+  }
+
+  /** Takes the commands that middleware adds. */
+  get side(): Relay {
+    if (this.sideRelay?.session.closing !== false) this.sideRelay = Relay.aside(this.node);
+    return this.sideRelay;
   }
 
   /** The admin user is the cluster's own tool. It restores and inspects keys as they are stored, so nothing may change them. */
   get skipsMiddleware(): boolean {
-    return this.user === this.node.users.adminUser;
+    return this.session.user === this.node.users.adminUser;
   }
 
-  /** Whether further commands must stay in the parser. Its limits change with a login. */
+  /** The limits of the parser change with a login, so no command is parsed while one may be running. */
   get isCrowded(): boolean {
     const hasRoom = this.looksAhead && this.waiting.length < 2 * RUNNING_MAX && this.heldBytes < RUNNING_BYTES_MAX;
-    return (!this.waiting.isEmpty() && !hasRoom) || (!this.authenticated && this.running.length > 0);
+    return (!this.waiting.isEmpty() && !hasRoom) || (!this.session.authenticated && this.running.length > 0);
+  }
+
+  get isRunning(): boolean {
+    return this.running.length > 0;
+  }
+
+  get hasCommands(): boolean {
+    return this.running.length + this.waiting.length > 0;
+  }
+
+  get owesResults(): boolean {
+    return this.running.length > 0 && this.running[0].state !== 'lost';
   }
 
   get heldBytes(): number {
     return this.queuedBytes + sum([...this.waiting.toArray(), ...this.running], ({ requestBytes }) => requestBytes);
   }
 
-  override get unsentBytes(): number {
+  get unsentBytes(): number {
     const heldBytes = this.waitingPushBytes + sum(this.running, ({ replyBytes }) => replyBytes);
-    return super.unsentBytes + this.outgoing.length + heldBytes;
+    return this.outgoing.length + heldBytes;
   }
 
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  protected override accept(command: ReceivedCommand): void {
+  accept(command: ReceivedCommand): void {
     if (this.shortcut !== null && this.isIdle && !this.skipsMiddleware && this.shortcut.prepare(command))
-      return this.performAtOnce(this.shortcut);
+      return this.relay.performAtOnce(this.shortcut);
     // The command counts when it is passed on.
-    this.flow.commands--;
+    this.session.flow.commands--;
     const heapBytes = EXCHANGE_HEAP_BYTES + command.argc * WORD_HEAP_BYTES;
     if (heapBytes + this.queuedBytes > MIB && !HEAP.admits(heapBytes) && command.argc > 1)
-      return this.refuseUnread(noHeapRoomFor('the commands in the middleware of this gateway'));
+      return this.session.refuseUnread(noHeapRoomFor('the commands in the middleware of this gateway'));
     this.waiting.push(new Exchange(this.node, this, new Message(command)));
     this.proceed();
   }
 
   /** Whether no command is in the middleware or waits for it, and the connection is in its usual state. */
   private get isIdle(): boolean {
-    const isUsual = this.authenticated && this.transaction === null && this.mutedCommands === 0;
+    const isUsual = this.session.authenticated && this.session.transaction === null && this.mutedCommands === 0;
     return isUsual && this.running.length === 0 && this.waiting.isEmpty();
   }
 
-  protected override inOrder(step: () => void): void {
+  inOrder(step: () => void): void {
     this.waiting.push(new Exchange(this.node, this, Message.of(['']), step));
     this.proceed();
   }
 
   /** Writes the results whose turn has come, and begins the commands that may begin. */
   proceed(): void {
-    if (this.isProceeding || this.isClosed) return;
+    const { session, waiting } = this;
+    if (this.isProceeding || session.isClosed) return;
     this.isProceeding = true;
     const hasRetired = this.writeResults();
-    while (!this.waiting.isEmpty() && !this.closing && !this.isEnding && this.mayBegin(this.waiting.peekFront()!))
-      this.begin(this.waiting.shift()!);
-    this.closing ||= this.isEnding && this.running.length === 0;
-    this.looksAhead &&= !this.isEnding && this.running.some(({ isLingering }) => isLingering);
+    while (!waiting.isEmpty() && this.mayBegin(waiting.peekFront()!)) this.begin(waiting.shift()!);
+    if (session.phase === 'draining' && this.running.length === 0) session.close();
+    this.looksAhead &&= session.phase !== 'draining' && this.running.some(({ isLingering }) => isLingering);
     if (this.looksAhead) this.enterEarly();
     this.isProceeding = false;
-    if (hasRetired || this.outgoing.length > 0) this.node.turn.join(this);
-    if (this.blocked === null) return;
+    if (hasRetired || this.outgoing.length > 0) this.node.turn.join(session);
+    if (session.blocked === null) return;
     // A blocked client must be read from, or it would be served after it has left.
-    this.isDeferred = false;
-    if (this.isGone) this.closed();
-    else this.regulateReading();
+    if (session.isGone) session.closed();
+    else session.regulateReading();
   }
 
   lookAhead(): void {
     if (this.looksAhead) return;
     this.looksAhead = true;
-    this.node.turn.join(this);
+    this.node.turn.join(this.session);
   }
 
   /** Lets the reads into the middleware that wait only for commands with other keys, so that their loads overlap. */
@@ -155,7 +179,7 @@ export class GatewaySession extends RelaySession {
     const before = [...this.running];
     for (const exchange of this.waiting.toArray()) {
       const { caller, isExclusive, message } = exchange;
-      if (isExclusive || this.transaction !== null) return;
+      if (isExclusive || this.session.transaction !== null) return;
       const isRead = message.keyPositions.length > 0 && !message.isWrite;
       if (caller === null && isRead && before.every((each) => each.isIndependentOf(exchange))) exchange.enter(true);
       before.push(exchange);
@@ -163,9 +187,10 @@ export class GatewaySession extends RelaySession {
   }
 
   private mayBegin(next: Exchange): boolean {
-    const { running } = this;
+    const { running, session } = this;
+    if (session.closing || session.phase === 'draining') return false;
     if (running.length === 0) return (this.shortcut?.owed ?? 0) === 0;
-    if (running.length >= Math.min(RUNNING_MAX, this.flow.window)) return false;
+    if (running.length >= Math.min(RUNNING_MAX, session.flow.window)) return false;
     return running.every((each) => each.admits(next)) && sum(running, (each) => each.requestBytes) < RUNNING_BYTES_MAX;
   }
 
@@ -173,7 +198,7 @@ export class GatewaySession extends RelaySession {
     const { message } = exchange;
     this.running.push(exchange);
     if (exchange.caller !== null) return exchange.catchUp();
-    if (this.authenticated && message.name !== null && !message.isReserved) return exchange.enter();
+    if (this.session.authenticated && message.name !== null && !message.isReserved) return exchange.enter();
     exchange.isExclusive = true;
     if (message.name === 'EXEC')
       exchange.scriptLimits = [...new Set(this.queued.map((each) => each.scriptLimits))].join('');
@@ -199,21 +224,21 @@ export class GatewaySession extends RelaySession {
   /** Returns null if it is not known yet. */
   private resultOf(exchange: Exchange): Buffer | null {
     const { caller, result, state } = exchange;
-    if (state === 'passed' && exchange.isExclusive && this.blocked === null) return null;
+    if (state === 'passed' && exchange.isExclusive && this.session.blocked === null) return null;
     if (caller?.inTransaction === true) return result === null && state !== 'queued' ? null : this.queue(exchange);
-    if (result === null || this.queued.length === 0 || this.transaction !== null) return result;
+    if (result === null || this.queued.length === 0 || this.session.transaction !== null) return result;
     return this.endQueued(result);
   }
 
   private queue(exchange: Exchange): Buffer {
     const { result } = exchange;
     if (result !== null && isError(result)) {
-      this.transaction!.isFailed = true;
+      this.session.transaction!.isFailed = true;
       return result;
     }
     this.queued.push(exchange);
     this.queuedBytes += exchange.requestBytes + exchange.replyBytes;
-    if (this.queuedBytes > this.node.limits.queryBytesMax) this.closeForInput();
+    if (this.queuedBytes > this.node.limits.queryBytesMax) this.session.closeForInput();
     return QUEUED;
   }
 
@@ -250,16 +275,13 @@ export class GatewaySession extends RelaySession {
   }
 
   /** A push that nothing precedes or changes goes straight out, so that its receivers can share it. */
-  override beginPush(): ReplyWriter {
-    if (this.pushChanges.length + this.running.length + this.wire.length > 0 || this.head !== null)
-      return super.beginPush();
-    const { pushWriter } = this.node;
-    pushWriter.protocol = this.reply.protocol;
-    pushWriter.out = this.outgoing;
-    return pushWriter;
+  directPush(writer: ReplyWriter): void {
+    const { head, wire } = this.session;
+    if (this.pushChanges.length + this.running.length + wire.length > 0 || head !== null) this.relay.markPush(writer);
+    else writer.out = this.outgoing;
   }
 
-  protected pushed(original: Buffer): void {
+  private pushed(original: Buffer): void {
     const push = this.pushChanges.length === 0 ? original : this.changed(original);
     if (push === null) return;
     const before = this.running.filter(({ isWritten, state }) => !isWritten && state === 'answered').at(-1);
@@ -279,25 +301,19 @@ export class GatewaySession extends RelaySession {
       return values === null ? null : encodeReplyLike(push, new PushReply(values), Array.isArray(decoded) ? 2 : 3);
     } catch (error) {
       this.logFailure(error);
-      this.kill();
+      this.session.kill();
       return null;
     }
   }
 
-  protected override sendReplies(): void {
-    super.sendReplies();
+  sendResults(): void {
+    const { outgoing, session } = this;
     this.proceed();
-    if (this.isGone || this.isClosed) this.outgoing.clear();
-    else this.outgoing.flush(this.connection);
+    if (session.isGone || session.isClosed) outgoing.clear();
+    else outgoing.flush(session.connection);
   }
 
   // ── failures, and the end ────────────────────────────────────────────────────────────────────────────────────
-
-  override closeWhenAnswered(): void {
-    if (this.running.length === 0) return super.closeWhenAnswered();
-    this.isEnding = true;
-    this.unblock(null);
-  }
 
   logFailure(error: unknown): void {
     const { node } = this;
@@ -312,40 +328,22 @@ export class GatewaySession extends RelaySession {
 
   /** Ends a blocking command of `send`, behind which all further ones would wait. */
   unblockSide(): void {
-    this.sideSession?.unblock(null);
+    this.sideRelay?.session.unblock(null);
   }
 
-  override checkReading(): void {
-    super.checkReading();
+  checkTimeouts(): void {
     if (this.running.length === 0) return;
     const nowMs = this.node.world.clock.monotonicMs();
     for (const exchange of [...this.running, ...this.queued]) exchange.checkTimeout(nowMs);
   }
 
-  protected override get isAnswered(): boolean {
-    return super.isAnswered && (this.running.length === 0 || this.running[0].state === 'lost');
-  }
-
-  protected override get hasCommandsLeft(): boolean {
-    if (this.closing || this.blocked !== null) return false;
-    return this.isDeferred || this.running.length + this.waiting.length > 0;
-  }
-
-  override closed(): void {
-    super.closed();
-    if (!this.isClosed) return;
+  closed(): void {
     this.unblockSide();
     this.outgoing.clear();
     for (const exchange of this.waiting.toArray()) exchange.take(null);
     this.waiting.clear();
     this.running.length = 0;
     for (const exchange of this.queued.splice(0)) if (exchange.state === 'queued') exchange.take(null);
-  }
-}
-
-class GatewayFlow extends Flow {
-  override get isFull(): boolean {
-    return super.isFull || (this.session as GatewaySession).isCrowded;
   }
 }
 

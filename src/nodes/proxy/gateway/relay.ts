@@ -1,16 +1,16 @@
 /**
- * RelaySession: a session whose commands come from code, and whose replies return to it.
+ * Relay: gives a session commands that come from code, and returns their replies to that code.
  *
- * The rest of the proxy treats it as any client. What would leave for the socket is parsed instead, and each reply is given
+ * The rest of the proxy treats the session as any client. What would leave for the socket is parsed instead, and each reply is given
  * to the oldest request. In RESP2 a push looks like a reply, so a marker is written before each push.
  */
 import Denque from 'denque';
 import { ascii, copyBytes, type ByteSink } from '../../../base';
 import { NO_CONNECTION } from '../../../net';
 import { REPLY, ReplyParser, replyTypes, type ReplyWriter } from '../../../resp';
+import type { ReplyTaker } from '../clients/intermediaries';
 import { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
-import { ReplicaReader } from '../reads/replica-reader';
 
 /** The reply to a command such as SUBSCRIBE, which is answered by pushes alone. */
 export const NO_REPLY = Buffer.alloc(0);
@@ -26,7 +26,7 @@ export interface Request {
   takeBytes?(buffer: Uint8Array, start: number, end: number): void;
 }
 
-export abstract class RelaySession extends Session {
+export class Relay implements ReplyTaker {
   private readonly unsent = new Denque<Request>();
   private readonly sent = new Denque<Request>();
   private readonly replies = new ReplyParser();
@@ -36,56 +36,69 @@ export abstract class RelaySession extends Session {
   };
   private expectsPush = false;
 
-  protected abstract pushed(push: Buffer): void;
+  constructor(
+    private readonly node: ProxyNode,
+    readonly session: Session,
+    private readonly pushed: (push: Buffer) => void,
+  ) {}
+
+  /**
+   * Makes a session for the commands that middleware adds for one client. They cannot take the client's own session, which may
+   * be in a transaction, subscribed, blocked or closed.
+   */
+  static aside(node: ProxyNode): Relay {
+    const destroy = (): void => node.world.timers.endOfTurn(() => session.closed());
+    const session = new Session(0, node, { ...NO_CONNECTION, destroy });
+    const relay = new Relay(node, session, () => undefined);
+    session.handTo(relay);
+    session.setAuthenticated(true);
+    session.ensureReader().policy = 'master';
+    return relay;
+  }
 
   request(request: Request): void {
-    if (this.isClosed) return request.take(null);
+    if (this.session.isClosed) return request.take(null);
     this.unsent.push(request);
     this.performUnsent();
   }
 
   /** For a command that was just parsed, while no other request waits. */
-  protected performAtOnce(request: Request): void {
+  performAtOnce(request: Request): void {
     this.sent.push(request);
     request.perform();
   }
 
-  override beginPush(): ReplyWriter {
-    const writer = super.beginPush();
+  markPush(writer: ReplyWriter): void {
     writer.raw(PUSH_MARKER);
-    return writer;
   }
 
-  override closed(): void {
-    super.closed();
-    if (!this.isClosed) return;
+  closed(): void {
     this.replies.stop();
     this.loseAll();
   }
 
-  protected override sendReplies(): void {
-    this.wire.flush(this.sink);
-    if (this.head === null && !this.hasTask) {
-      if (this.closing) this.loseAll();
-      else if (!this.isWaiting) this.sent.shift()?.take(NO_REPLY);
+  takeReplies(): void {
+    const { session } = this;
+    session.wire.flush(this.sink);
+    if (session.head === null && !session.hasTask) {
+      if (session.closing) this.loseAll();
+      else if (!session.isWaiting) this.sent.shift()?.take(NO_REPLY);
     }
     if (!this.unsent.isEmpty()) this.performUnsent();
   }
 
   private performUnsent(): void {
-    const { node, sent, unsent } = this;
+    const { node, sent, session, unsent } = this;
     const nowMs = node.beginTurn();
-    while (!unsent.isEmpty() && !this.isWaiting && !this.closing && this.owed < this.flow.window) {
+    while (!unsent.isEmpty() && !session.isWaiting && !session.closing && session.owed < session.flow.window) {
       const request = unsent.peekFront()!;
       // A script in flight needs its limits again if it is repeated.
-      if (request.scriptLimits !== this.scriptLimits && !sent.isEmpty()) break;
-      this.scriptLimits = request.scriptLimits;
-      this.lastActiveMs = nowMs;
-      this.flow.commands++;
+      if (request.scriptLimits !== session.scriptLimits && !sent.isEmpty()) break;
+      session.beginRelayed(request.scriptLimits, nowMs);
       sent.push(unsent.shift()!);
       request.perform();
     }
-    if (this.wire.length > 0 || (this.head === null && !this.isWaiting)) node.turn.join(this);
+    if (session.wire.length > 0 || (session.head === null && !session.isWaiting)) node.turn.join(session);
   }
 
   private parse(bytes: Uint8Array, length: number): boolean {
@@ -113,19 +126,4 @@ export abstract class RelaySession extends Session {
   private loseAll(): void {
     for (const queue of [this.sent, this.unsent]) while (!queue.isEmpty()) queue.shift()!.take(null);
   }
-}
-
-/**
- * Runs the commands that middleware adds for one client. They cannot take the client's own session, which may be in a
- * transaction, subscribed, blocked or closed.
- */
-export class SideSession extends RelaySession {
-  constructor(node: ProxyNode) {
-    super(0, node, { ...NO_CONNECTION, destroy: () => node.world.timers.endOfTurn(() => this.closed()) });
-    this.setAuthenticated(true);
-    this.reader = new ReplicaReader(this);
-    this.reader.policy = 'master';
-  }
-
-  protected pushed(): void {}
 }
