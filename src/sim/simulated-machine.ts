@@ -27,6 +27,8 @@ export class SimulatedMachine {
   life = 0;
   /** Freezes the process in its next turn, before the end of the turn, for this many ms. 0 means no freeze. */
   freezeNextTurnMs = 0;
+  /** @internal Is called when the process has finished an event. */
+  afterTurn: (() => void) | null = null;
   private wallOffsetMs: number;
   private readonly bootedAtMs: number;
   private pausedUntilMs = -1;
@@ -165,6 +167,7 @@ export class SimulatedMachine {
     for (let i = 0; i < this.endOfTurnTasks.length && this.isUp; i++) this.endOfTurnTasks[i]();
     this.endOfTurnTasks.length = 0;
     this.isInTurn = false;
+    if (this.isUp) this.afterTurn?.();
   }
 
   private planWaking(): void {

@@ -11,6 +11,7 @@
  *   full        Whatever would take more waits, or is refused.
  *   exhausted   Clients are closed. The last margin is for what is allocated between two measurements.
  */
+import { assert } from '../errors';
 import { BufferPool, buffers, lastingBuffers } from '../buffers';
 import { discardCollected } from '../discard';
 import { HEAP } from '../heap';
@@ -214,5 +215,13 @@ export class MemoryAccount {
     this.read();
     this.collectAtMs = nowMs + COLLECT_AGAIN_MS;
     this.collectAtBytes = this.usedBytes + this.marginBytes;
+  }
+
+  /** @internal */
+  checkInvariants(): void {
+    const { usedBytes } = this;
+    assert(this.isTight === usedBytes > tightBytesOf(this.limitBytes), '`isTight` follows the last measurement');
+    assert(this.isFull === usedBytes > this.fullBytes, '`isFull` follows the last measurement');
+    assert(this.isExhausted === usedBytes > this.exhaustedBytes, '`isExhausted` follows the last measurement');
   }
 }

@@ -7,6 +7,7 @@
  * A command may be parked at several points, and then takes this path again from the start. So nothing before that
  * point may have an effect that must not be repeated.
  */
+import { assert } from '../../base';
 import type { User } from '../../parts/acl';
 import {
   FLAG_NO_AUTH,
@@ -60,8 +61,16 @@ export class Dispatch {
 
   /** Must be called when such a feature is turned on or off. */
   review(): void {
+    this.isPlain = this.needsNoChecks;
+  }
+
+  checkInvariants(): void {
+    assert(this.isPlain === this.needsNoChecks, 'a feature that looks at every command calls `review`');
+  }
+
+  private get needsNoChecks(): boolean {
     const { clientPause, drain, fixedModes, heldSlots, localCache, replicas, tracing } = this.node;
-    this.isPlain =
+    return (
       this.hooks === null &&
       clientPause.mode === 'none' &&
       !drain.isLeaving &&
@@ -69,7 +78,8 @@ export class Dispatch {
       fixedModes.faults.size === 0 &&
       localCache.mode === 'off' &&
       !replicas.isForAllClients &&
-      !tracing.monitors.isAny;
+      !tracing.monitors.isAny
+    );
   }
 
   handlingOf(spec: CommandSpec): Handling {

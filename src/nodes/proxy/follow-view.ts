@@ -1,7 +1,7 @@
 /**
  * What a new view means for the parts of a proxy, and for the commands and writes of its clients.
  */
-import { Settings } from '../../base';
+import { isFailpointOn, Settings } from '../../base';
 import { mayHaveFailedOver, SLOT_COUNT, type ClusterView, type DualWrite, type SlotId } from '../../slots';
 import { copyFunctions } from './commands/functions';
 import { noteLostWrites } from './commands/wait';
@@ -35,7 +35,7 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   node.broker.follow();
   node.tracing.tracking.broadcastLinks.follow();
   node.localCache.clear();
-  node.dispatch.review();
+  if (!isFailpointOn('dispatch-ignores-view')) node.dispatch.review();
   node.fence.release();
   if (String(view.users) !== String(before.users)) node.users.adopt(view.users, isFirst);
   if (layout === backends.layout) return;

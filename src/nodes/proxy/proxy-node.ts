@@ -9,7 +9,7 @@
  * commands/ has the handlers for all that is not simply forwarded.
  */
 import { AccessControl, Users } from '../../parts/acl';
-import { CacheError, Output, ProcessGauge, Settings, warnAuthor, type World } from '../../base';
+import { assert, CacheError, Output, ProcessGauge, Settings, warnAuthor, type World } from '../../base';
 import { commands, type CommandSpec } from '../../commands';
 import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import {
@@ -70,7 +70,7 @@ import { Delays } from './servers/delays';
 import { Lanes } from './servers/lanes';
 import { dialAsSet, type Dial } from './servers/link';
 import { CHECK_EVERY_MS } from './servers/patience';
-import { PinnedPool } from './servers/pinned-pool';
+import { PinnedLink, PinnedPool } from './servers/pinned-pool';
 import { Retries } from './servers/retries';
 import { SideLinks } from './servers/side-link';
 import { staticView, type ProxySettings } from './settings';
@@ -500,6 +500,16 @@ export class ProxyNode extends DeprecatedProxyNode {
     this.lanes.closeUnused(nowMs);
     this.memory.account.check(nowMs);
     this.backends.checkTimeouts(nowMs);
+  }
+
+  /** Throws unless all parts are in a legal state. Only tests call this, between two events. @internal */
+  checkInvariants(): void {
+    assert(this.scratch.length === 0, 'no reply stays in the scratch');
+    assert(this.outputBytesMax === this.settings.values['client-output-limit'], 'the output limit is up to date');
+    for (const part of [this.dispatch, this.parkedSessions, ...this.sessions.values(), ...this.backends.all])
+      part.checkInvariants();
+    for (const each of this.sideLinks.all) each.link.checkInvariants(each instanceof PinnedLink && each.isWithheld);
+    this.memory.account.checkInvariants();
   }
 
   // ── turns ────────────────────────────────────────────────────────────────────────────────────────────────────

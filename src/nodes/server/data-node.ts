@@ -8,7 +8,7 @@
  * replicas, and then the replies that ReplyGate permits leave.
  */
 import { AccessControl, Users } from '../../parts/acl';
-import { CacheError, Output, ProcessGauge, type Clock, type World } from '../../base';
+import { assert, CacheError, isFailpointOn, Output, ProcessGauge, type Clock, type World } from '../../base';
 import { Blocking, KeyEvents } from '../../parts/call';
 import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../../commands';
 import {
@@ -371,7 +371,7 @@ export class DataNode extends DeprecatedDataNode {
 
   /** @internal */ sessionClosed(session: Session): void {
     this.sessions.delete(session.id);
-    if (session.isLink) this.proxySessions.linkCount--;
+    if (session.isLink && !isFailpointOn('closed-link-counted')) this.proxySessions.linkCount--;
     this.endPushes(session);
   }
 
@@ -396,6 +396,14 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal Must be called after a change of `states`. */
   statesChanged(): void {
     this.gate = this.states.isOpen ? null : this.states;
+  }
+
+  /** @internal Throws unless all parts are in a legal state. Only tests call this, between two events. */
+  checkInvariants(): void {
+    const sessions = [...this.sessions.values()];
+    assert((this.gate === null) === this.states.isOpen, 'each change of `states` calls `statesChanged`');
+    assert(this.proxySessions.linkCount === sessions.filter(({ isLink }) => isLink).length, 'links are counted');
+    for (const part of [this.replication, this.memory, ...sessions]) part.checkInvariants();
   }
 
   // ── pausing ──────────────────────────────────────────────────────────────────────────────────────────────────

@@ -14,7 +14,7 @@
  */
 import type { User } from '../../parts/acl';
 import type { Tenant } from '../../parts/tenants';
-import { Output, storeAsDoubles } from '../../base';
+import { assert, Output, storeAsDoubles } from '../../base';
 import { FETCHED_KEYS_MIN, type DataSession, type Parked } from '../../parts/call';
 import { commands, type CommandArguments, replyName, type CommandSpec } from '../../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../../net';
@@ -623,6 +623,22 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   /** The line of CLIENT LIST. */
   describe(): string {
     return clientListLine(this, this.node.world.clock.monotonicMs());
+  }
+
+  /** @internal What holds between two events. */
+  checkInvariants(): void {
+    const { deferral, postponed } = this;
+    const waits = Number(this.parked !== null) + Number(postponed !== null) + Number(this.isSuspended);
+    assert(waits <= 1, 'a command waits for one reason');
+    assert(deferral !== 'throttle' || postponed !== null, 'the throttle holds a command back');
+    assert(!this.isKilled || this.closing, 'a killed session runs no command');
+    assert(this.parser.authenticated === this.authenticated, 'the parser has the limits of the login');
+    assert(this.reply.out === this.out, 'replies are muted only during a command');
+    assert(!this.node.paused.has(this) || postponed !== null, 'a paused session has a command');
+    const isHeld = this.isSuspended || this.replyHold !== null;
+    assert(this.out.length === 0 || this.inTurn || isHeld, 'replies leave at the end of their turn');
+    const mayBePaused = this.closing || deferral !== null || this.node.memory.clients.holds(this);
+    assert(!this.isReadingPaused || mayBePaused, 'a client is read from');
   }
 }
 

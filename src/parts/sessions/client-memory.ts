@@ -81,6 +81,11 @@ export class ClientMemory {
     return false;
   }
 
+  /** @internal Whether `mayRead` has refused this client, which is going to be asked to try again. */
+  holds(client: BufferingClient): boolean {
+    return this.waiting.has(client);
+  }
+
   /** Must be called after each measurement. */
   measured(): void {
     const { isExhausted, isFull, isTight } = this.account;

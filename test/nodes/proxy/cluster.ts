@@ -9,6 +9,7 @@ import type { Reply } from '../../../src/resp';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
 import type { Planned } from '../../../src/public/sim';
 import { ClusterView, slotOf, spread } from '../../../src/slots';
+import { watchInvariants } from '../../invariants';
 import { memoryClient } from '../../harness/memory-client';
 import { VirtualNetwork, type VirtualConnection } from '../../sim/virtual-network';
 import { VirtualTime } from '../../sim/virtual-time';
@@ -101,6 +102,7 @@ export class TestCluster {
     const settings = proxySettings();
     settings.assign({ port: 0, ...options.settings });
     this.proxy = new ProxyNode(this.world, settings, dial);
+    watchInvariants(this.proxy);
     // On a busy machine the proxy would ask about delays over one more connection, and these tests count connections.
     this.proxy.delays.watch = () => undefined;
     if (options.view !== false) this.proxy.acceptView(viewOf([1, 2, 3]));

@@ -5,6 +5,7 @@ import { setFailpoint } from '../../../src/base/failpoints';
 import { addressText, type Address } from '../../../src/net';
 import { ProxyNode, proxySettings, type Dial } from '../../../src/public/proxy';
 import { ClusterView, slotOf, type Engine, type GroupState } from '../../../src/public/slots';
+import { watchInvariants } from '../../invariants';
 import { FakeServer, VirtualTime } from '../../parts/views/virtual';
 import { RawClient } from './cluster';
 
@@ -88,6 +89,7 @@ export class FakeCluster {
     this.proxy = new ProxyNode(this.time.world, values, dial, (_address, handler, opened) =>
       this.config.accept(handler, opened),
     );
+    watchInvariants(this.proxy);
     this.proxy.controlPlane!.start();
     this.pass(5);
   }

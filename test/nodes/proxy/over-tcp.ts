@@ -5,6 +5,7 @@ import { onTestFinished } from 'vitest';
 import { realWorld } from '../../../src/base';
 import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { ClusterView, spread, type GroupState } from '../../../src/public/slots';
+import { watchInvariants } from '../../invariants';
 import { connectTo } from '../../harness/daemon';
 import { freePort } from '../../harness/ports';
 import { TextClient } from '../../net/text-client';
@@ -46,6 +47,7 @@ export async function startProxy(masters: readonly Pick<Peer, 'port'>[] | Cluste
   settings.assign({ port, bind: '127.0.0.1', ...given });
   const node = new ProxyNode(realWorld({ log: () => undefined }), settings);
   node.acceptView(masters instanceof ClusterView ? masters : viewOver(masters.map((master) => [master])));
+  watchInvariants(node);
   await node.start();
   onTestFinished(() => node.stop());
   const client = await connectTo(port);

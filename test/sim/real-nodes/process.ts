@@ -18,6 +18,7 @@ const TIMER_MS_MIN = 0.001;
 interface RealNode {
   start(): Promise<void>;
   stop(): Promise<void>;
+  checkInvariants?(): void;
   prepareToStop?(signal: 'SIGTERM'): void;
 }
 
@@ -104,6 +105,7 @@ export class Process<Node extends RealNode = RealNode> {
       network: this.host,
     };
     this.node = this.make(world, this.port);
+    if (this.node.checkInvariants !== undefined) machine.afterTurn = () => this.checkInvariants();
     const events = this.node as { once?(event: string, listener: () => void): void };
     events.once?.('shutdown', () => this.stop());
     events.once?.('failed', () => timers.after(0, () => this.kill()));
@@ -150,6 +152,14 @@ export class Process<Node extends RealNode = RealNode> {
 
   cutFrom(others: readonly { readonly port: number }[]): void {
     for (const { port } of others) this.cluster.network.separate(this.port, port);
+  }
+
+  private checkInvariants(): void {
+    try {
+      this.node.checkInvariants!();
+    } catch (error) {
+      this.cluster.failure ??= new Violation('invariant', `${this.name}: ${(error as Error).message}`);
+    }
   }
 
   private stop(): void {

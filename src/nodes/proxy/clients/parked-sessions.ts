@@ -17,7 +17,7 @@
  * `hold-bytes` applies as soon as a server is away, also to commands that were parked while it was only full or being
  * connected. The timeout runs from the first command that is parked for a server (`Backend.commandWaits`).
  */
-import { assert } from '../../../base';
+import { assert, sum } from '../../../base';
 import type { Flushable } from '../../../net';
 import { HELD_TOO_MUCH } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
@@ -35,6 +35,10 @@ export class ParkedSessions implements Flushable {
 
   get sessionCount(): number {
     return this.sessions.size;
+  }
+
+  has(session: Session): boolean {
+    return this.sessions.has(session);
   }
 
   /** Parks the current command of the session, or refuses it. */
@@ -68,5 +72,11 @@ export class ParkedSessions implements Flushable {
       const isUncounted = server.isAway && bytes === 0;
       if (isUncounted || !server.isParking || version !== this.node.knownVersion) session.resume();
     }
+  }
+
+  checkInvariants(): void {
+    assert(this.bytesKept === sum([...this.sessions.values()], ({ bytes }) => bytes), 'parked bytes are counted');
+    for (const { server } of this.sessions.values())
+      assert(server.isParking || this.inTurn, 'sessions go on when their server stops parking');
   }
 }

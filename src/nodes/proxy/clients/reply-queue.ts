@@ -10,7 +10,7 @@
  * reports a lost server. All earlier replies leave first, and no later one does.
  */
 import Denque from 'denque';
-import { Output, stringOfBytes } from '../../../base';
+import { assert, Output, stringOfBytes, sum } from '../../../base';
 import type { Flushable } from '../../../net';
 import { replyTypes, ReplyWriter } from '../../../resp';
 import type { Split } from '../commands/split';
@@ -257,5 +257,16 @@ export abstract class ReplyQueue implements Flushable {
       if (ticket.owed === 0) releaseTicket(ticket);
     }
     this.head = null;
+  }
+
+  protected checkTickets(): void {
+    const { head } = this;
+    const tickets = this.tickets.toArray();
+    assert(head === (tickets[0] ?? null), 'the head is the first ticket');
+    assert(head === null || (head.owed > 0 && head.keptLength === 0), 'replies for the first ticket are not kept');
+    assert(this.owed === sum(tickets, ({ owed }) => owed), 'a session is owed what its tickets are');
+    // The parts of a divided command count too, although no ticket has them yet.
+    assert(this.keptBytes >= sum(tickets, ({ keptLength }) => keptLength), 'kept replies are counted');
+    assert(this.reply.out === this.out, 'each `beginReply` has its `endReply`');
   }
 }

@@ -38,7 +38,7 @@
  * it cannot fill the queues that it shares with others. There are two exceptions. A client that does not read may be
  * writing a whole pipeline first, and of a blocked one the proxy must notice that it leaves. Limits apply to both.
  */
-import { EMPTY_BUFFER } from '../../../base';
+import { assert, EMPTY_BUFFER, isFailpointOn } from '../../../base';
 import type { CommandSpec } from '../../../commands';
 import type { Connection, ConnectionHandler } from '../../../net';
 import {
@@ -460,7 +460,7 @@ export class Session extends ClientState implements ConnectionHandler {
     node.beginTurn();
     this.parkedCommand = null;
     this.wait = null;
-    node.parkedSessions.remove(this);
+    if (!isFailpointOn('resumed-session-stays-listed')) node.parkedSessions.remove(this);
     if (parkedCommand !== null && !this.closing) this.dispatch.perform(this, parkedCommand);
     this.performAll();
   }
@@ -671,5 +671,32 @@ export class Session extends ClientState implements ConnectionHandler {
   /** Returns the line of CLIENT LIST. */
   describe(): string {
     return `${clientInfoLine(this, this.node.world.clock.monotonicMs())} owed=${this.owed}`;
+  }
+
+  /** What holds between two events, until the session is closed. */
+  checkInvariants(): void {
+    const { flow, node, parkedCommand, wait } = this;
+    assert(this.phase !== 'closed', 'a closed session is forgotten');
+    assert(this.phase !== 'draining' || this.gateway?.isRunning === true, 'a session drains only its middleware');
+    assert(this.runBackend === null, 'a run is copied before its buffer is used again');
+    assert(this.parser.authenticated === this.authenticated, 'the parser has the limits of the login');
+    assert(!flow.hasOwnLane || node.lanes.tenants.get(this.pair) === this, 'an own lane has one client');
+    assert(this.blocked === null || wait === 'task', 'only a task blocks');
+    assert(
+      wait === 'task' || wait === 'woken' || this.isWaiting === (parkedCommand !== null),
+      'a parked command has a reason',
+    );
+    assert((wait === 'server') === node.parkedSessions.has(this), 'a session that waits for a server is listed');
+    assert(wait !== 'pause' || node.clientPause.sessions.includes(this), 'a paused session is listed');
+    this.checkTickets();
+    assert(this.keptBytes === 0 || !this.isAnswered || this.closing, 'replies are kept only behind others');
+    // Each of the following would make a client hang, unless the session is going to be flushed anyway.
+    if (this.inTurn || this.isClosed || node.fence.holds(this)) return;
+    assert(!this.isWaitOver, 'a session goes on when its wait is over');
+    if (this.wire.length > 0) return assert(this.mayGather, 'replies leave at the end of their turn');
+    assert(!this.isGone || this.hasCommandsLeft, 'a client that has left is closed after its last command');
+    if (this.closing || this.isGone) return;
+    assert(wait !== 'flow' || this.head !== null || !flow.mayProceed, 'deferred commands go on when they may');
+    assert(!this.isReadingPaused || wait !== null || node.memory.clients.holds(this), 'a client is read from');
   }
 }

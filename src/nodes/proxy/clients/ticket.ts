@@ -130,6 +130,7 @@ export interface TicketQueue {
   pop(): Ticket | undefined;
   peekFront(): Ticket | undefined;
   peekBack(): Ticket | undefined;
+  toArray(): Ticket[];
 }
 
 /**

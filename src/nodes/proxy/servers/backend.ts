@@ -390,20 +390,25 @@ export class Backend extends Pipeline implements LinkOwner {
     const load = Math.max(this.owed / this.owedMax, this.log.bytes / this.inFlightBytesMax);
     this.isFull = this.isFull ? load > 0.5 : load >= 1;
     this.isReady = isAllowed && state === 'open';
-    this.takesCommands = this.isReady && !this.isFull && !this.isStalled && !this.isInScript;
+    this.takesCommands = this.isReady && this.keepsUp;
     if (this.takesCommands) this.endWaitTimeout();
-    const mayRecover = state !== 'broken' || !isAllowed || (node.isFollower && values['hold-when-broken']);
-    this.isParking =
-      !this.takesCommands &&
-      !this.hasWaitTimedOut &&
-      mayRecover &&
-      state !== 'closed' &&
-      !(this.isReady && this.busyReply !== null);
+    this.isParking = this.isWorthWaiting;
     const hasLeft = this.isAway && !this.wasAway;
     this.wasAway = this.isAway;
     if (hasLeft || (wasParking && !this.isParking) || (!wasReady && this.isReady)) node.resumeParked();
     const isAwaited = this.cancelWaitTimeout !== null || this.hasWaitTimedOut;
     if (isAwaited && isAllowed && state === 'idle') this.open();
+  }
+
+  private get keepsUp(): boolean {
+    return !this.isFull && !this.isStalled && !this.isInScript;
+  }
+
+  private get isWorthWaiting(): boolean {
+    const { node, state } = this;
+    if (this.takesCommands || this.hasWaitTimedOut || state === 'closed') return false;
+    if (this.isReady && this.busyReply !== null) return false;
+    return state !== 'broken' || !this.isAllowed || (node.isFollower && node.settings.values['hold-when-broken']);
   }
 
   /** A command waits for this server. */
@@ -444,7 +449,7 @@ export class Backend extends Pipeline implements LinkOwner {
     if (group.state === 'serving') this.endDrain();
     else this.drain();
     this.announceEpoch();
-    this.updateReadiness();
+    if (!isFailpointOn('readiness-ignores-view')) this.updateReadiness();
   }
 
   /** Whether no command is in flight, or the view keeps this server as a serving master. */
@@ -516,5 +521,18 @@ export class Backend extends Pipeline implements LinkOwner {
     this.endTimer();
     this.drop({ unknown: outcomeUnknown(this.id), unsent: unreachable(this.id, this.failure) });
     this.node.backendClosed(this);
+  }
+
+  override checkInvariants(): void {
+    super.checkInvariants();
+    const isOpen = this.state === 'open';
+    assert(isOpen ? this.link !== null : this.owed === 0, 'commands are in flight only over an open link');
+    assert(this.isReady === (this.isAllowed && isOpen), '`isReady` is up to date');
+    assert(this.takesCommands === (this.isReady && this.keepsUp), '`takesCommands` is up to date');
+    assert(this.isParking === this.isWorthWaiting, '`isParking` is up to date');
+    assert(this.out.length === 0 || this.inTurn || this.isWithheld, 'commands leave at the end of their turn');
+    for (const { isClosed, lane } of this.member.role === 'master' ? this.clients : [])
+      assert(lane === this.lane || isClosed, 'a client with commands in flight keeps its lane');
+    this.link?.checkInvariants(this.isWithheld);
   }
 }

@@ -7,7 +7,7 @@
  *
  * The link keeps replies that wait for a lease, and the end of the connection behind them (lease-fence.ts).
  */
-import { asBuffer, type World } from '../../../base';
+import { asBuffer, assert, type World } from '../../../base';
 import {
   asInsider,
   externalTls,
@@ -133,6 +133,13 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
 
   private reportLoss(): void {
     if (this.lossReason !== null && !this.isClosed && this.withheld.length === 0) this.owner.giveUp(this.lossReason);
+  }
+
+  /** For a link that its owner still has. */
+  checkInvariants(lacksLease: boolean): void {
+    assert(!this.isClosed, 'the owner of a closed link forgets it');
+    assert(this.withheld.length === 0 || lacksLease, 'replies are kept only while the lease is missing');
+    assert(this.lossReason === null || this.withheld.length > 0, 'the owner learns of a loss after the last reply');
   }
 }
 

@@ -94,7 +94,7 @@ export class PinnedLink extends SideLink {
     return server === this.node.backends.held(server.protocol) || server.group.id !== this.group.id;
   }
 
-  private get isWithheld(): boolean {
+  get isWithheld(): boolean {
     return this.node.fence.withholds(this.member.id);
   }
 

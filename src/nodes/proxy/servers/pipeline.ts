@@ -7,7 +7,7 @@
  * `database` is the one that the next command in `out` will run in. If necessary, a SELECT is sent before it.
  */
 import Denque from 'denque';
-import { Output, type ByteSink } from '../../../base';
+import { assert, Output, sum, type ByteSink } from '../../../base';
 import type { Flushable } from '../../../net';
 import {
   BatchedCommand,
@@ -339,5 +339,17 @@ export abstract class Pipeline implements Flushable {
     if (this.isTracking) this.node.tracing.tracking.invalidateAll();
     this.isTracking = false;
     return orphans;
+  }
+
+  checkInvariants(): void {
+    const tickets = this.inFlight.toArray();
+    assert(this.owed === sum(tickets, (each) => (each === OWN ? 1 : each.owed)), 'a server owes what its tickets do');
+    assert(this.unwritten <= this.owed && this.unwritten > 0 === this.out.length > 0, 'unwritten commands are counted');
+    assert(this.runSession === null, 'replies are copied before their buffer is used again');
+    assert(this.nextSample === (this.samples.peekFront()?.number ?? NO_SAMPLE), 'the next sample is the first');
+    for (const { session } of tickets) {
+      const sole: Pipeline = session?.soleBackend ?? this;
+      assert(sole === this, 'a session that has one server has no command at another');
+    }
   }
 }

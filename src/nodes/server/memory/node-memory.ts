@@ -15,6 +15,7 @@
  * A command from a file or from the master is never refused, because the data would differ from then on.
  */
 import {
+  assert,
   DATA_FACTOR,
   MemoryAccount,
   MIB,
@@ -285,7 +286,11 @@ export class NodeMemory implements AccountOwner {
 
   private setFitting(bytes: number): void {
     this.fittingBytes = bytes;
-    this.bytesMax = Math.min(bytes, this.addressableBytes, this.node.settings.values['maxmemory'] || Infinity);
+    this.bytesMax = this.lowestLimitBytes;
+  }
+
+  private get lowestLimitBytes(): number {
+    return Math.min(this.fittingBytes, this.addressableBytes, this.node.settings.values['maxmemory'] || Infinity);
   }
 
   /** It is negative while more segments than the spare ones are left. */
@@ -323,6 +328,15 @@ export class NodeMemory implements AccountOwner {
     const graceBytes = bytes > SEGMENT_BYTES ? 0 : marginBytes / 2;
     this.account.announce(bytes);
     return !(mayFail || this.isSynchronising) || this.account.hasRoom(bytes - graceBytes);
+  }
+
+  /** @internal */
+  checkInvariants(): void {
+    const { arena, walks } = this.node.keyspace;
+    assert(this.bytesMax === this.lowestLimitBytes, 'the limit of writes is up to date');
+    assert(arena.usedBytes >= 0 && arena.usedBytes <= arena.committedBytes, 'the blocks fit into their segments');
+    assert(walks.isAny || walks.retainedBytes === 0, 'deleted data are kept only for a walk');
+    this.account.checkInvariants();
   }
 }
 

@@ -297,7 +297,7 @@ export class Persistence {
 
   private setLoading(isLoading: boolean): void {
     this.node.states.isLoading = isLoading;
-    this.node.statesChanged();
+    this.node.replication.updateStates();
   }
 
   private noteLoaded(loading: Loading): void {

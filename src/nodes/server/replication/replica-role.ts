@@ -15,7 +15,7 @@
  *
  * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
-import { CacheError } from '../../../base';
+import { assert, CacheError, isFailpointOn } from '../../../base';
 import { addressText, asInsider, latestClientTls, networkOf, NO_CONNECTION, type Flushable } from '../../../net';
 import {
   ANNOUNCED_VERSION,
@@ -295,7 +295,8 @@ export class ReplicaRole implements Flushable {
       acknowledgement: () => this.acknowledgement(),
       lost: () => this.lost(),
       changed: () => {
-        this.client = this.isConnected ? this.makeClient() : null;
+        if (this.isConnected) this.client = this.makeClient();
+        else if (!isFailpointOn('lost-master-stays-client')) this.client = null;
         // A member that loses its link must soon find out whether its master goes on without it.
         if (this.isConnected && this.node.controlPlane !== null) this.link.hurry();
         this.onChange();
@@ -503,5 +504,15 @@ export class ReplicaRole implements Flushable {
     node.world.log('notice', 'MASTER <-> REPLICA sync: Finished with success');
     link.synchronized();
     link.release();
+  }
+
+  /** @internal */
+  checkInvariants(): void {
+    const { isConnected, link } = this;
+    assert(this.replication.isReplica || link.state === 'connect', 'a master has no link');
+    assert(!isConnected || this.hasPosition, 'a stream is applied only to data that have a position in it');
+    assert(isConnected === (this.client !== null), 'the master is a client while its stream arrives');
+    assert(this.loader === null || link.state === 'sync', 'a snapshot is loaded only during its synchronisation');
+    assert(this.offset <= this.readOffset, 'nothing is applied that has not arrived');
   }
 }

@@ -15,7 +15,7 @@
  * the former master need only what they lack. Whenever the id changes, the node disconnects its own replicas; they
  * reconnect and learn the new id.
  */
-import { Output } from '../../../base';
+import { assert, Output } from '../../../base';
 import type { CommandArguments } from '../../../commands';
 import { Feeds, History } from '../../../parts/replication';
 import { ReplyWriter } from '../../../resp';
@@ -388,19 +388,42 @@ export class Replication {
   // ── what clients may do ──────────────────────────────────────────────────────────────────────────────────────
 
   updateStates(): void {
-    const { feeds, replicaRole, node } = this;
+    const { feeds, node } = this;
     const { keyspace, states } = node;
     const { values } = node.settings;
     const isReplica = this.master !== null;
     const replicasNeeded = isReplica ? 0 : values['min-replicas-to-write'];
-    states.isReadOnly = isReplica && values['replica-read-only'];
-    states.isStale = isReplica && !values['replica-serve-stale-data'] && !replicaRole.isSynchronised;
+    states.isReadOnly = this.isReadOnly;
+    states.isStale = this.isStale;
     this.quorum.require(isReplica ? 0 : values['write-quorum']);
     states.quorumRefusal = this.quorum.refusal;
     states.lacksReplicas = replicasNeeded > 0 && feeds.countGood(values['min-replicas-max-lag']) < replicasNeeded;
     this.older.update();
-    // A writable replica deletes the expired keys that its clients find.
-    keyspace.expiredKeyPolicy = states.isReadOnly || node.isKeyspaceFrozen ? 'hide' : 'delete';
+    keyspace.expiredKeyPolicy = this.expiredKeyPolicy;
     node.statesChanged();
+  }
+
+  private get isReadOnly(): boolean {
+    return this.isReplica && this.node.settings.values['replica-read-only'];
+  }
+
+  private get isStale(): boolean {
+    return this.isReplica && !this.node.settings.values['replica-serve-stale-data'] && !this.replicaRole.isSynchronised;
+  }
+
+  /** A later command of a file may remove an expiry. A writable replica deletes the expired keys that its clients find. */
+  private get expiredKeyPolicy(): 'keep' | 'hide' | 'delete' {
+    const { isKeyspaceFrozen, persistence, states } = this.node;
+    if (states.isLoading && !persistence.hasStarted) return 'keep';
+    return this.isReadOnly || isKeyspaceFrozen ? 'hide' : 'delete';
+  }
+
+  /** @internal */
+  checkInvariants(): void {
+    const { keyspace, states } = this.node;
+    assert(!this.isReplica || !this.feeds.isMasterStream, 'a replica passes on the stream of its master, not its own');
+    assert(states.isReadOnly === this.isReadOnly && states.isStale === this.isStale, 'the gate follows the role');
+    assert(keyspace.expiredKeyPolicy === this.expiredKeyPolicy, 'keys expire only where they may be deleted');
+    this.replicaRole.checkInvariants();
   }
 }

@@ -2,12 +2,14 @@ import { onTestFinished } from 'vitest';
 import { connect, startGateway, type Middleware } from 'slotcache';
 import type { GatewayOptions } from 'slotcache/proxy';
 import { startServer, type TestServer } from 'slotcache/testing';
+import { watchInvariants } from '../../../invariants';
 import { TextClient } from '../../../net/text-client';
 
 /** A gateway before a new server, or before the given one. */
 export async function gatewayWith(use: Middleware[], settings: GatewayOptions['settings'] = {}, shared?: TestServer) {
   const server = shared ?? (await startServer());
   const gateway = await startGateway({ servers: [server.url], use, settings });
+  watchInvariants(gateway.node);
   onTestFinished(() => gateway.stop().then(() => server.stop()));
   return { client: await connect(gateway.url), gateway, server, text: () => new TextClient(gateway.port) };
 }

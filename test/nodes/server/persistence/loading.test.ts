@@ -46,7 +46,7 @@ test.each(['dump.rdb', 'the append-only file'])(
   },
 );
 
-test('an expired key stays until the file deletes it, even if a client looks it up meanwhile', async () => {
+test('an expired key stays until the file deletes it, even if a client changes a setting and looks it up', async () => {
   const dir = makeFolder();
   const commands = [['SET', 'key', 'value'], ['PEXPIREAT', 'key', '1000'], ...Array<string[]>(300).fill(['INCR', 'n'])];
   writeFileSync(
@@ -57,7 +57,12 @@ test('an expired key stays until the file deletes it, even if a client looks it 
   const starting = node.node.start();
   let isLoading = true;
   void starting.then(() => (isLoading = false));
-  while (isLoading) await node.say('WATCH key');
+  for (let i = 0; isLoading; i++)
+    await Promise.all([
+      node.say(`CONFIG SET min-replicas-max-lag ${20 + i}`),
+      node.say('UNWATCH'),
+      node.say('WATCH key'),
+    ]);
   await starting;
   expect(await node.say('GET n')).toBe('300');
   expect(await node.say('GET key')).toBe('value');

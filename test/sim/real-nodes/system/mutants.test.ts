@@ -2,9 +2,15 @@
 import { test } from 'vitest';
 import { rounds } from '../../../rounds';
 import { expectFound } from '../expect-found';
-import { MUTANTS } from './mutants';
+import { INVARIANT_MUTANTS, MUTANTS } from './mutants';
 import { simulateSystem } from './system';
 
 test.each(Object.entries(MUTANTS).slice(0, rounds(1, Infinity)))('%s is found', (name, { breaks, plan }) =>
   expectFound(name, breaks, (seed) => simulateSystem(seed, plan)),
+);
+
+const FIFTY_SEEDS = Array.from({ length: 50 }, (_, i) => i + 1);
+
+test.each(INVARIANT_MUTANTS.slice(0, rounds(1, Infinity)))('%s breaks an invariant', (name) =>
+  expectFound(name, /^invariant$/, (seed) => simulateSystem(seed, {}), FIFTY_SEEDS),
 );

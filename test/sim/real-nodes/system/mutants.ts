@@ -206,3 +206,12 @@ export const SEAMS: Readonly<Record<string, Partial<Plan>>> = {
     ],
   },
 };
+
+/** These leave a wrong state in a node, which `checkInvariants` finds. They need no plan that is aimed at them. */
+export const INVARIANT_MUTANTS = [
+  'resumed-session-stays-listed',
+  'readiness-ignores-view',
+  'dispatch-ignores-view',
+  'closed-link-counted',
+  'lost-master-stays-client',
+] as const;
