@@ -8,10 +8,12 @@
  * Only tests can switch one on: `setFailpoint` is not exported from this module, so no setting,
  * environment variable or user of the package can reach it.
  */
-let failpoint: string | null = null;
+import type { Failpoint } from './failpoint-names';
+
+let failpoint: Failpoint | null = null;
 
 /** Whether this deliberate bug is switched on. Always false outside tests. */
-export function isFailpointOn(name: string): boolean {
+export function isFailpointOn(name: Failpoint): boolean {
   return failpoint !== null && failpoint === name;
 }
 
@@ -19,6 +21,6 @@ export function isFailpointOn(name: string): boolean {
  * Switches on this failpoint and switches off the previous one; null switches off all. Tests import
  * this file directly.
  */
-export function setFailpoint(name: string | null): void {
+export function setFailpoint(name: Failpoint | null): void {
   failpoint = name;
 }

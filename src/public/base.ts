@@ -1,4 +1,5 @@
-import { isFailpointOn } from '../base/failpoints';
+import type { Failpoint } from '../base/failpoint-names';
+import { isFailpointOn as isOn } from '../base/failpoints';
 
 export {
   byteAt,
@@ -37,7 +38,6 @@ export {
   type LongDouble,
 } from '../base/long-double';
 export { addDecimals, DECIMAL_SUM_BYTES_MAX, isShortDecimal, NO_SUM } from '../base/long-double-sum';
-export { isFailpointOn } from '../base/failpoints';
 export { Output, type ByteSink } from '../base/output';
 export { openFilesMax, ProcessGauge } from '../base/system/process-gauge';
 export { quote, splitArguments, UNBALANCED, unquoteArguments } from '../base/quoting';
@@ -115,6 +115,11 @@ export {
   writeSettingsBytes,
 } from '../base/settings/rewrite';
 export { disposable } from '../base/disposable';
+
+/** Whether this deliberate bug is switched on. Always false outside tests. */
+export function isFailpointOn(name: string): boolean {
+  return isOn(name as Failpoint);
+}
 
 /** @deprecated Use `isFailpointOn`. */
 export const isPlanted = isFailpointOn;

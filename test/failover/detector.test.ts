@@ -130,10 +130,13 @@ describe('the majority', () => {
     expect(detector.isObjectivelyDown(NODE, VOTERS, 1303)).toBe(false);
   });
 
-  test.each(['stale-opinions-count', 'minority-is-enough'])('the failpoint %s changes the result', (failpoint) => {
-    const detector = observer(1000);
-    detector.heard(2, down(), 600);
-    setFailpoint(failpoint);
-    expect(detector.isObjectivelyDown(NODE, VOTERS, 1000)).toBe(true);
-  });
+  test.each(['stale-opinions-count', 'minority-is-enough'] as const)(
+    'the failpoint %s changes the result',
+    (failpoint) => {
+      const detector = observer(1000);
+      detector.heard(2, down(), 600);
+      setFailpoint(failpoint);
+      expect(detector.isObjectivelyDown(NODE, VOTERS, 1000)).toBe(true);
+    },
+  );
 });

@@ -84,7 +84,7 @@ describe('a machine that stops', () => {
     }
   });
 
-  test.each([['ack-before-fsync'], ['snapshot-before-fsync'], ['hard-state-after-entries'], ['torn-tail-kept']])(
+  test.each(['ack-before-fsync', 'snapshot-before-fsync', 'hard-state-after-entries', 'torn-tail-kept'] as const)(
     'with the failpoint %s, leaves something else',
     (bug) => {
       setFailpoint(bug);

@@ -101,7 +101,7 @@ describe('chaos', () => {
     runAll(rounds(5, 25));
   });
 
-  test.each(['read-before-applied', 'ack-before-fsync'])('finds the failpoint %s', (bug) => {
+  test.each(['read-before-applied', 'ack-before-fsync'] as const)('finds the failpoint %s', (bug) => {
     setFailpoint(bug);
     expect(() => runAll(200)).toThrow();
   });

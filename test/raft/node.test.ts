@@ -251,7 +251,7 @@ test('a follower acknowledges only entries on its disk, even if they are sent tw
   expect(outcomeOnStuckDisk()).toBe(null);
 });
 
-test.each(['duplicate-append-acked', 'send-before-save'])(
+test.each(['duplicate-append-acked', 'send-before-save'] as const)(
   'with the failpoint %s, it acknowledges entries that are not',
   (bug) => {
     setFailpoint(bug);

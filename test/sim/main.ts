@@ -12,6 +12,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { appendTo } from '../../src/base';
+import { FAILPOINTS } from '../../src/base/failpoint-names';
 import { setFailpoint } from '../../src/base/failpoints';
 import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/public/sim';
 import { failUsage, readArguments } from '../program-arguments';
@@ -89,7 +90,9 @@ const failures = new Map<string, number[]>();
 let reportMs = startMs;
 let nextSeed = firstSeed;
 
-setFailpoint(values.bug ?? null);
+const bug = FAILPOINTS.find((name) => name === values.bug) ?? null;
+if (bug === null && values.bug !== undefined) throw new Error(`No failpoint has the name ${values.bug}`);
+setFailpoint(bug);
 if (process.send === undefined) await main();
 else process.on('message', (job: Parameters<Run>) => void runHere(...job).then((verdict) => process.send!(verdict)));
 

@@ -12,12 +12,13 @@
  * master that is down for a majority and yet heard, and stale-epoch-accepted, which a
  * change of master in progress already prevents. The tests of their modules find these.
  */
+import type { Failpoint } from '../../src/base/failpoint-names';
 import { setFailpoint } from '../../src/base/failpoints';
 import { simulate, type Stage, type Verdict } from '../../src/public/sim';
 
 export interface Mutant {
   /** The name in `isFailpointOn(name)`. */
-  readonly name: string;
+  readonly name: Failpoint;
   readonly stage: Stage;
   readonly expects: readonly string[];
   readonly seed: number;
@@ -59,11 +60,11 @@ export function findMutant(mutant: Mutant, first = 1): number | null {
   return null;
 }
 
-function raft(name: string, expects: string, seed: number, budget: number): Mutant {
+function raft(name: Failpoint, expects: string, seed: number, budget: number): Mutant {
   return { name, stage: 'raft', expects: expects.split(' '), seed, budget };
 }
 
-function cluster(name: string, expects: string, seed: number, budget: number): Mutant {
+function cluster(name: Failpoint, expects: string, seed: number, budget: number): Mutant {
   return { name, stage: 'cluster', expects: expects.split(' '), seed, budget };
 }
 

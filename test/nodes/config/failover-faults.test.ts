@@ -184,7 +184,7 @@ describe('a master is replaced', () => {
     expect(after(3500, 2)).toBe(servers[3].id);
   });
 
-  test.each([null, 'anti-flap-ignored'])(
+  test.each([null, 'anti-flap-ignored'] as const)(
     'if two are silent at once, and again within the interval unless it still renews (failpoint %s)',
     (failpoint) => {
       setFailpoint(failpoint);

@@ -1,6 +1,7 @@
 /**
  * A proxy on virtual time with a fake config server and fake masters. Everything happens only when a test says so.
  */
+import type { Failpoint } from '../../../src/base/failpoint-names';
 import { setFailpoint } from '../../../src/base/failpoints';
 import { addressText, type Address } from '../../../src/net';
 import { ProxyNode, proxySettings, type Dial } from '../../../src/public/proxy';
@@ -163,7 +164,7 @@ export const [LOWER, UPPER] = [(slot: number) => slot < 512, (slot: number) => s
 });
 
 /** Runs `task` with a failpoint switched on. */
-export function withFailpoint(name: string, task: () => void): void {
+export function withFailpoint(name: Failpoint, task: () => void): void {
   setFailpoint(name);
   try {
     task();

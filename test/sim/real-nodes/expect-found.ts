@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import type { Failpoint } from '../../../src/base/failpoint-names';
 import { setFailpoint } from '../../../src/base/failpoints';
 import type { RealVerdict } from './cluster';
 
@@ -7,7 +8,7 @@ export const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
 
 /** Expects that a seed breaks one of these rules with the failpoint, and none without it. */
 export async function expectFound(
-  failpoint: string,
+  failpoint: Failpoint,
   breaks: RegExp,
   simulate: (seed: number) => Promise<RealVerdict>,
   seeds = SEEDS,

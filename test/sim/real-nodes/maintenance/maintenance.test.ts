@@ -8,7 +8,7 @@ import type { Action, Plan, Step, Target } from './plan';
 interface Case extends Partial<Omit<Plan, 'steps'>> {
   /** Each step is `action target milliseconds`. Member 0 is the first master. */
   readonly steps: string;
-  readonly bug: string;
+  readonly bug: Failpoint;
   readonly breaks: RegExp;
 }
 

@@ -1,8 +1,9 @@
 /** The deliberate bugs that the stage `moves` must find, each with the fault that is aimed at it. */
+import type { Failpoint } from '../../../../src/base/failpoint-names';
 import type { MasterFault } from './failovers';
 import type { Aim } from './nemesis';
 
-export const MUTANTS: readonly { name: string; breaks: RegExp; aim?: Aim; seeds?: number[] }[] = [
+export const MUTANTS: readonly { name: Failpoint; breaks: RegExp; aim?: Aim; seeds?: number[] }[] = [
   { name: 'slots-not-held', breaks: /M[2348]/ },
   { name: 'moving-keys-counted', breaks: /M4/ },
   { name: 'queued-exec-not-judged', breaks: /M[12]/ },
@@ -27,10 +28,11 @@ export const MUTANTS: readonly { name: string; breaks: RegExp; aim?: Aim; seeds?
   { name: 'plan-without-basis', breaks: /M7/, aim: { fault: 'old plan', moment: 'copy' } },
 ];
 
-export const FAILOVER_MUTANTS: readonly { name: string; breaks: RegExp; fault: MasterFault; hasQuorum: boolean }[] = [
-  { name: 'promote-before-lease-expiry', breaks: /F1/, fault: 'force out master', hasQuorum: false },
-  { name: 'reply-flush-without-lease-check', breaks: /F2/, fault: 'pause master in a write', hasQuorum: false },
-  { name: 'minority-is-enough', breaks: /F3/, fault: 'hide master from leader', hasQuorum: true },
-  { name: 'restarted-master-goes-on', breaks: /F4/, fault: 'empty master', hasQuorum: false },
-  { name: 'restarted-master-goes-on', breaks: /F5/, fault: 'empty master', hasQuorum: true },
-];
+export const FAILOVER_MUTANTS: readonly { name: Failpoint; breaks: RegExp; fault: MasterFault; hasQuorum: boolean }[] =
+  [
+    { name: 'promote-before-lease-expiry', breaks: /F1/, fault: 'force out master', hasQuorum: false },
+    { name: 'reply-flush-without-lease-check', breaks: /F2/, fault: 'pause master in a write', hasQuorum: false },
+    { name: 'minority-is-enough', breaks: /F3/, fault: 'hide master from leader', hasQuorum: true },
+    { name: 'restarted-master-goes-on', breaks: /F4/, fault: 'empty master', hasQuorum: false },
+    { name: 'restarted-master-goes-on', breaks: /F5/, fault: 'empty master', hasQuorum: true },
+  ];

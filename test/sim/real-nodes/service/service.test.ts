@@ -9,11 +9,15 @@ test.each(seedsUpTo(10))('the history of startRaft is linearizable, seed %i', as
   expect(probes.get('commands')).toBeGreaterThan(0);
 });
 
-test.for(['disks-forgotten', 'late-founder-trusted'])('the stage finds the bug %s', async (bug, { onTestFinished }) => {
-  setFailpoint(bug);
-  onTestFinished(() => setFailpoint(null));
-  const unsafe = /order|stale|assert/;
-  let rule = '';
-  for (let seed = 1; seed <= 100 && !unsafe.test(rule); seed++) rule = (await simulateService(seed)).fault?.rule ?? '';
-  expect(rule).toMatch(unsafe);
-});
+test.for(['disks-forgotten', 'late-founder-trusted'] as const)(
+  'the stage finds the bug %s',
+  async (bug, { onTestFinished }) => {
+    setFailpoint(bug);
+    onTestFinished(() => setFailpoint(null));
+    const unsafe = /order|stale|assert/;
+    let rule = '';
+    for (let seed = 1; seed <= 100 && !unsafe.test(rule); seed++)
+      rule = (await simulateService(seed)).fault?.rule ?? '';
+    expect(rule).toMatch(unsafe);
+  },
+);

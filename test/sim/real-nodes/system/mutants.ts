@@ -4,6 +4,7 @@
  * Any change of the nodes changes what a seed does. So each bug has a plan that is aimed at it, and the seed decides only
  * the timing. Without the bug, the same plan must break no promise.
  */
+import type { Failpoint } from '../../../../src/base/failpoint-names';
 import type { GroupLayout } from '../process';
 import type { Plan, Step } from './plan';
 
@@ -33,7 +34,7 @@ export function aimed(steps: readonly Step[], group: Partial<GroupLayout> = {}):
 const OUTAGE = aimed([{ action: 'kill configs', forMs: 2500 }]);
 const SILENCE: Step = { action: 'power loss', forMs: SILENT_MS };
 
-export const MUTANTS: Readonly<Record<string, Mutant>> = {
+export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
   'direct-reads-without-lease': {
     breaks: /stale/,
     plan: { ...aimed([{ action: 'isolate', forMs: 2 * SILENT_MS }]), hasClusterClients: true },
@@ -208,10 +209,10 @@ export const SEAMS: Readonly<Record<string, Partial<Plan>>> = {
 };
 
 /** These leave a wrong state in a node, which `checkInvariants` finds. They need no plan that is aimed at them. */
-export const INVARIANT_MUTANTS = [
+export const INVARIANT_MUTANTS: readonly Failpoint[] = [
   'resumed-session-stays-listed',
   'readiness-ignores-view',
   'dispatch-ignores-view',
   'closed-link-counted',
   'lost-master-stays-client',
-] as const;
+];
