@@ -80,19 +80,26 @@ export const commonClientHandlers = {
   'CLIENT SETNAME'(call) {
     const name = call.text(2);
     if (!isPrintable(name)) return call.reply.error(BAD_CLIENT_NAME);
-    call.session.name = name;
+    nameClient(call.session, name);
     call.reply.ok();
   },
 } satisfies Readonly<Record<string, CommonHandler>>;
 
-/** Closes the clients that pass the test and returns their number. The calling client still gets its reply. */
+/** Closes the clients that pass the test and returns their number. */
 function kill(call: CommandCall, test: ClientTest): number {
   const chosen = clientsOf(call).filter(test);
-  for (const session of chosen) {
-    if (session === call.session) session.closing = true;
-    else session.kill();
-  }
+  for (const session of chosen) closeClient(session, call.session);
   return chosen.length;
+}
+
+/** The client whose command is running still gets its reply. Any other is closed at once. */
+export function closeClient(session: CallSession, caller: CallSession | null): void {
+  if (session === caller) session.closing = true;
+  else session.kill();
+}
+
+export function nameClient(session: CallSession, name: string): void {
+  session.name = name;
 }
 
 /** The clients whose ids are in the arguments from `first` on, without unknown ids. */

@@ -5,6 +5,7 @@
  */
 import { ascii } from '../base';
 import type { CommandCall, CommonHandler } from './call';
+import { closeClient, nameClient } from './common-client';
 import { WRONG_PASS } from './errors';
 import { moduleRefusals } from './families/module';
 import { areValidCredentials, HELLO_NEEDS_AUTH, parseAuth, parseHello, writeHello, type Credentials } from './hello';
@@ -31,7 +32,7 @@ export const commonConnectionHandlers = {
     if (typeof hello === 'string') return reply.error(hello);
     if (hello.credentials !== null && !authenticate(call, hello.credentials)) return;
     if (!session.authenticated) return reply.error(HELLO_NEEDS_AUTH);
-    if (hello.clientName !== null) session.name = hello.clientName;
+    if (hello.clientName !== null) nameClient(session, hello.clientName);
     if (hello.protocol !== null) reply.protocol = hello.protocol;
     const version = node.settings.values['redis-version'];
     const role = node.isReplica === true ? 'replica' : 'master';
@@ -54,7 +55,7 @@ export const commonConnectionHandlers = {
 
   QUIT(call) {
     call.reply.ok();
-    call.session.closing = true;
+    closeClient(call.session, call.session);
   },
 
   RESET(call) {

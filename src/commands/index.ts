@@ -12,7 +12,7 @@ export { CommandCall, type CallAccess, type CallNode, type CallSession } from '.
 export { commonClusterHandlers } from './families/cluster';
 export { commands } from './catalogue';
 export { clientLine } from './client-line';
-export { commonClientHandlers } from './common-client';
+export { closeClient, commonClientHandlers } from './common-client';
 export { commonConnectionHandlers, commonServerHandlers } from './common-connection';
 export { connection } from './families/connection';
 export { type Handlers, type Merge } from './declaration';

@@ -429,7 +429,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     const id = this.workers.firstClientId + this.nextSessionId++;
     const isPlain = mode !== null || (!this.middleware?.length && this.login === null);
     const session = new Session(id, this, connection, mode);
-    if (!isPlain) GatewayClient.serve(this, session);
+    if (!isPlain) session.handTo(new GatewayClient(this, session));
     this.sessions.set(session.id, session);
     return session;
   }

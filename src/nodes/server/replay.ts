@@ -8,7 +8,7 @@
  * no reply, and keys do not expire by the clock: the journal contains the deletions. Commands from a file are not
  * written to this node's own journal. Commands from a master are, for the append-only file.
  *
- * A caller that reads a whole journal also keeps keys from expiring between two commands, with `expiredKeyPolicy`.
+ * While a node loads its files, keys do not expire between two commands either; see `Replication.updateStates`.
  */
 import { User } from '../../parts/acl';
 import { NO_CONNECTION } from '../../net';

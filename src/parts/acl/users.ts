@@ -25,7 +25,7 @@ import {
   type Setting,
   type World,
 } from '../../base';
-import type { CallSession, CommandCall } from '../../commands';
+import { closeClient, type CallSession, type CommandCall } from '../../commands';
 import type { AccessControl } from './access-control';
 import { parseAclFile } from './acl-file';
 import type { Denial } from './selector';
@@ -267,8 +267,7 @@ export class Users {
           [...subscriptions[kind]].every((name) => user.maySubscribe(name, kind === 'pattern')),
         );
       if (mayListen && (this.byName.get(user.name) === user || this.isShared(user) || user instanceof Guest)) continue;
-      if (session === caller) session.closing = true;
-      else session.kill();
+      closeClient(session, caller);
     }
   }
 }

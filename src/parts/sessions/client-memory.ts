@@ -22,7 +22,7 @@ export interface BufferingClient {
   readonly parser: { readonly bufferedBytes: number };
   readonly transaction: { readonly memoryBytes: number } | null;
   /** What the commands take that are in the middleware of a gateway. */
-  readonly heldBytes?: number;
+  readonly gateway?: { readonly heldBytes: number } | null;
   readonly connection: Connection;
   readonly unsentBytes: number;
   /** The part of `unsentBytes` that `kill` frees at once. */
@@ -176,8 +176,8 @@ export function clientParts(clients: readonly BufferingClient[]): { requests: nu
   return { requests: sum(clients, requestBytesOf), replies: ownBytes + SharedBytes.storedBytes };
 }
 
-function requestBytesOf({ heldBytes = 0, parser, transaction }: BufferingClient): number {
-  return parser.bufferedBytes + heldBytes + (transaction?.memoryBytes ?? 0);
+function requestBytesOf({ gateway, parser, transaction }: BufferingClient): number {
+  return parser.bufferedBytes + (gateway?.heldBytes ?? 0) + (transaction?.memoryBytes ?? 0);
 }
 
 function bytesOf(client: BufferingClient): number {

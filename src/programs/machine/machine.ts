@@ -9,7 +9,7 @@
  * two rounds in a row have found it necessary.
  */
 import { pause, sleep, VERSION, type World } from '../../base';
-import type { ChangeRequest, ConfigClient } from '../../operations';
+import type { Caller, ChangeRequest, ConfigClient } from '../../operations';
 import { isRefusal } from '../../operations/control/refusal';
 import { readFacts, type Facts } from '../../operations/machines/facts';
 import { firstHostOf, on, type Layout } from '../../operations/machines/layout';
@@ -17,19 +17,21 @@ import { holds, limitOf, SAME_SIZE } from '../../operations/machines/memory';
 import { planOf, type Plan } from '../../operations/machines/placement';
 import { commandRulesOf } from '../../parts/acl';
 import { NOTHING_TO_REPORT, REPORT_EVERY_MS, type SelfReport } from '../../parts/views';
+import type { NodeTls } from '../../platform/agent';
 import { clusterCan } from '../../slots';
 import { writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
 import { applicationUserOf, passwordRule, urlOf } from '../ctl/url';
 import { admit, foundingOf } from './admission';
+import type { BackupJob, BackupOutcome } from './backup-job';
 import { Backups } from './backups';
-import type { Card } from './cards';
+import type { Card, Cards } from './cards';
 import { applicationPasswordOf, crossSigned } from './credentials';
 import { Daemons } from './daemons';
 import { FailoverLog } from './failover-log';
 import { startLinesOf } from './lines';
 import { askProxy, loginOf } from './login';
-import type { Connection, MachineHost, Surroundings } from './machine-host';
 import { MasterSpread } from './master-spread';
+import type { Supervision } from './processes';
 import { writeRecord, type MachineRecord } from './record';
 import { Recovery } from './recovery';
 import { clusterNameOf, newNamesOf, renamingStep, renamingTrouble } from './renaming';
@@ -39,6 +41,26 @@ import { daemonTrouble } from './self-check';
 import { refuse } from './settings';
 import type { Site } from './site';
 import { Troubles } from './troubles';
+
+type Connection = Pick<Caller, 'close' | 'control'>;
+
+/** What a machine needs besides its `World`. */
+export interface Surroundings {
+  readonly cards: Pick<Cards, keyof Cards>;
+  readonly processes: Supervision;
+  /** Creates the directory, and makes it the working directory. */
+  enter(): void;
+  /** Reads the secret file. @throws CacheError BAD_SETTING */
+  readKey(): string;
+  readMemory(): { totalBytes: number; availableBytes: number };
+  connect(login: MachineLogin, tls: NodeTls): Connection;
+  readonly runBackupJob: (job: BackupJob) => Promise<BackupOutcome>;
+  /** Is called when applications can connect, and after a change of the secret. */
+  printUrl(url: string): void;
+}
+
+/** What its parts use of a machine, once that has been admitted. */
+export type MachineHost = Omit<Machine, 'backups' | 'run' | 'stop'>;
 
 const CALM_ROUND_MS = 2000;
 const BUSY_ROUND_MS = 500;
@@ -51,7 +73,7 @@ const SOLE_FOUNDER_LOOKS = 10;
 const FIRST_ADDED_ID = 1000;
 const ADDED_IDS = 90_000;
 
-export class Machine implements MachineHost {
+export class Machine {
   /** It is null without a destination. */
   readonly backups: Backups | null;
   readonly daemons: Daemons;
@@ -439,6 +461,7 @@ export class Machine implements MachineHost {
     }
   }
 
+  /** Lets the next round come soon. */
   noteBusy(): void {
     this.isBusy = true;
   }
@@ -473,6 +496,7 @@ export class Machine implements MachineHost {
     }
   }
 
+  /** Brings the daemons and the login of cachectl in line with the record. */
   applyRecord(): void {
     const { cards, daemons, site, world } = this;
     const { configs, peers } = this.record;

@@ -15,7 +15,7 @@ import { KEEP_REQUEST, RECOVERY_REQUEST } from '../ctl/machine-login';
 import { whyClone } from './admission';
 import type { Card } from './cards';
 import { loginOf } from './login';
-import type { MachineHost } from './machine-host';
+import type { MachineHost } from './machine';
 import type { MachineRecord } from './record';
 import type { Secrets } from './secrets';
 import { daemonTrouble, outageText } from './self-check';

@@ -9,7 +9,7 @@ import { applicationUserOf, passwordRule } from '../ctl/url';
 import { firstKeysOf, keysAfterAbsence } from './admission';
 import type { Card } from './cards';
 import { acceptedOf, applicationPasswordOf, fingerprintOf, type Keys } from './credentials';
-import type { MachineHost } from './machine-host';
+import type { MachineHost } from './machine';
 import { nextKeys } from './rotation';
 
 /** After this time a daemon has read its new certificates, and a connection that was being opened has logged in. */
@@ -62,14 +62,14 @@ export class Secrets {
   }
 
   async follow({ hosts, view }: Facts, cards: readonly Card[]): Promise<void> {
-    const { keys } = this.machine.record;
+    const { machine } = this;
+    const { keys } = machine.record;
     const wanted = this.wantedKey();
-    const next =
-      wanted === null ? null : nextKeys(keys, wanted, [...new Set([this.machine.site.host, ...hosts])], cards);
+    const next = wanted === null ? null : nextKeys(keys, wanted, [...new Set([machine.site.host, ...hosts])], cards);
     if (next === null) return;
-    this.machine.noteBusy();
+    machine.noteBusy();
     const wait = (what: string, remedy: string): void =>
-      this.machine.troubles.note({
+      machine.troubles.note({
         kind: 'secret-waits',
         id: '',
         problem: `The change of the secret waits for ${what}.`,
@@ -85,27 +85,28 @@ export class Secrets {
       if (view.dualWrite !== null) return wait('the end of the import', "See 'cachectl dualwrite show'.");
       // The former password of the applications stays valid until the operator ends it.
       if (applicationUserOf(view)?.accepts(applicationPasswordOf(keys.used)) === true)
-        await this.machine.control.change('USER SET', 'default', passwordRule(applicationPasswordOf(next.used)));
+        await machine.control.change('USER SET', 'default', passwordRule(applicationPasswordOf(next.used)));
     }
-    if (next.other !== null) wait(this.machine.site.host, 'Wait a moment.');
-    this.machine.store({ keys: next });
+    if (next.other !== null) wait(machine.site.host, 'Wait a moment.');
+    machine.store({ keys: next });
     const step =
       next.other === null
         ? 'accepts only one secret'
         : next.used === keys.used
           ? 'accepts the new secret too'
           : 'uses the new secret';
-    this.machine.world.log('notice', `This machine ${step}`);
+    machine.world.log('notice', `This machine ${step}`);
   }
 
   /** Returns null if the secret file is unusable. */
   private wantedKey(): string | null {
+    const { site, surroundings, troubles } = this.machine;
     try {
-      return this.machine.surroundings.readKey();
+      return surroundings.readKey();
     } catch (error) {
-      const { host: id, options } = this.machine.site;
+      const { host: id, options } = site;
       const problem = `${id} could not start again: ${(error as Error).message}.`;
-      this.machine.troubles.note({
+      troubles.note({
         kind: 'secret-file',
         id,
         problem,

@@ -51,13 +51,14 @@ import {
   type ReplyWriter,
 } from '../../../resp';
 import type { Split } from '../commands/split';
+import type { GatewayClient } from '../gateway/gateway-client';
+import type { Relay } from '../gateway/relay';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { SHARED_PAIR } from '../servers/lanes';
 import { RETRIES_MAX } from '../servers/retries';
 import { clientInfoLine, ClientState } from './client-state';
 import { Flow } from './flow';
-import type { Gateway, ReplyTaker } from './intermediaries';
 import { LARGE_BYTES_MIN, LARGE_FRACTION, LargeReplies } from './large-replies';
 import { takeTicket, type Ticket } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
@@ -106,9 +107,9 @@ export class Session extends ClientState implements ConnectionHandler {
   /** @internal Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
   mayGather = false;
   readonly flow: Flow = new Flow(this.node, this);
-  gateway: Gateway | null = null;
+  gateway: GatewayClient | null = null;
 
-  private relay: ReplyTaker | null = null;
+  private relay: Relay | null = null;
   private readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   private largeReplies: LargeReplies | null = null;
   /** The commands that were parsed since the client last had all its replies; counted up to 2. */
@@ -135,11 +136,10 @@ export class Session extends ClientState implements ConnectionHandler {
     this.lastActiveMs = this.createdMs = node.world.clock.monotonicMs();
   }
 
-  /** Lets the replies go to `relay` instead of the connection, and the commands to `gateway` instead of Dispatch. */
-  handTo(relay: ReplyTaker, gateway: Gateway | null = null): void {
-    this.relay = relay;
-    this.gateway = gateway;
-    if (gateway !== null) this.admit(null);
+  /** A relay gets the replies instead of the connection. A gateway has one, and also gets the commands instead of Dispatch. */
+  handTo(holder: Relay | GatewayClient): void {
+    [this.relay, this.gateway] = 'relay' in holder ? [holder.relay, holder] : [holder, null];
+    if (this.gateway !== null) this.admit(null);
   }
 
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -417,7 +417,7 @@ export class Session extends ClientState implements ConnectionHandler {
     return false;
   }
 
-  /** The same, but only after `raiseBarrier`. */
+  /** Like `passesBarrier`, but there is a barrier only after `raiseBarrier`. */
   passesRaisedBarrier(): boolean {
     this.needsBarrier &&= !this.passesBarrier();
     return !this.needsBarrier;
@@ -425,7 +425,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** Dispatches a parked command again at the end of the turn. A call that comes late does no harm. */
   wake(): void {
-    if (this.isWaiting && !this.hasTask) this.wait = 'woken';
+    if (this.wait === 'pause' || this.wait === 'callback') this.wait = 'woken';
     this.node.beginTurn();
     this.node.turn.join(this);
   }
@@ -468,7 +468,10 @@ export class Session extends ClientState implements ConnectionHandler {
   /** Pauses or resumes reading from the client, and from its own lane. */
   regulateReading(): void {
     const { flow, node } = this;
-    const mustWait = this.wait !== null && this.holdsInput;
+    const mustWait =
+      this.parkedCommand !== null ||
+      (this.isDeferred && !flow.isBackedUp) ||
+      (this.hasTask && this.parser.bufferedBytes > (this.blocked === null ? 0 : BLOCKED_INPUT_BYTES_MAX));
     const mustPause = mustWait || !node.memory.clients.mayRead(this);
     // If both were paused, a client that writes before it reads could never go on.
     if (flow.hasOwnLane) node.lanes.setPaused(this.pair, !mustWait && flow.isOverflowing);
@@ -476,12 +479,6 @@ export class Session extends ClientState implements ConnectionHandler {
     this.isReadingPaused = mustPause;
     if (mustPause) this.connection.pauseReading();
     else this.connection.resumeReading();
-  }
-
-  private get holdsInput(): boolean {
-    if (this.parkedCommand !== null) return true;
-    if (this.hasTask) return this.parser.bufferedBytes > (this.blocked === null ? 0 : BLOCKED_INPUT_BYTES_MAX);
-    return this.isDeferred && !this.flow.isBackedUp;
   }
 
   // ── output ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -556,11 +553,6 @@ export class Session extends ClientState implements ConnectionHandler {
     return this.wire.length + this.keptBytes + this.connection.unsentBytes + (this.gateway?.unsentBytes ?? 0);
   }
 
-  /** What its commands take that are in the middleware. */
-  get heldBytes(): number {
-    return this.gateway?.heldBytes ?? 0;
-  }
-
   private get outputBytesMax(): number {
     const { outputBytesMax, settings } = this.node;
     if (!this.authenticated) return UNAUTHENTICATED_OUTPUT_BYTES_MAX;
@@ -631,14 +623,15 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.isGone) return this.kill();
     if (this.closing) return;
     this.phase = 'closing';
+    this.node.beginTurn();
     this.node.turn.join(this);
   }
 
-  /** The same, but it also ends a blocking command. That still gets an element that is on its way. @internal */
+  /** Like `close`, but it also ends a blocking command. That still gets an element that is on its way. @internal */
   closeWhenAnswered(): void {
     if (this.gateway?.isRunning !== true) this.close();
     else if (this.phase === 'open') this.phase = 'draining';
-    if (!this.unblock(null)) this.wake();
+    this.unblock(null);
   }
 
   /** Closes at once, without sending waiting replies. */
@@ -682,10 +675,8 @@ export class Session extends ClientState implements ConnectionHandler {
     assert(this.parser.authenticated === this.authenticated, 'the parser has the limits of the login');
     assert(!flow.hasOwnLane || node.lanes.tenants.get(this.pair) === this, 'an own lane has one client');
     assert(this.blocked === null || wait === 'task', 'only a task blocks');
-    assert(
-      wait === 'task' || wait === 'woken' || this.isWaiting === (parkedCommand !== null),
-      'a parked command has a reason',
-    );
+    if (wait !== 'task' && wait !== 'woken')
+      assert(this.isWaiting === (parkedCommand !== null), 'parking has a reason');
     assert((wait === 'server') === node.parkedSessions.has(this), 'a session that waits for a server is listed');
     assert(wait !== 'pause' || node.clientPause.sessions.includes(this), 'a paused session is listed');
     this.checkTickets();

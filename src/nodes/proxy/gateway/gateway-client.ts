@@ -2,7 +2,7 @@
  * GatewayClient: a client of a proxy that has middleware. Without middleware none of this runs. It holds the client's
  * session, which parses the commands and talks to the servers.
  *
- *   socket → waiting → middleware → Dispatch → servers → middleware → `outgoing` → socket
+ *   socket → Session → `waiting` → middleware → Relay → Dispatch → servers → Session → Relay → middleware → `outgoing` → socket
  *
  * Commands of a pipeline overlap, so that they do not cost a round trip each. What always holds:
  *
@@ -27,7 +27,6 @@ import {
   type Reply,
   type ReplyWriter,
 } from '../../../resp';
-import type { Gateway } from '../clients/intermediaries';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { arrayOf, elementsOf, errorLine, isError, isNull } from '../servers/replies';
@@ -35,7 +34,7 @@ import { AS_VALUES, Exchange, EXCHANGE_HEAP_BYTES, WORD_HEAP_BYTES } from './exc
 import { Message } from './message';
 import { CLIENT_BY_ID, type Command, type LinkedClient } from './middleware';
 import { PrefixShortcut } from './prefix-shortcut';
-import { Relay } from './relay';
+import { PUSH_MARKER, Relay } from './relay';
 
 const RUNNING_MAX = 64;
 const RUNNING_BYTES_MAX = 2 * MIB;
@@ -45,7 +44,7 @@ const NOT_EXECUTED = errorLine('EXECABORT the transaction has not run');
 
 const loggedMs = new WeakMap<ProxyNode, number>();
 
-export class GatewayClient implements Gateway {
+export class GatewayClient {
   /** What middleware sees of this client. */
   readonly client: LinkedClient;
   readonly relay: Relay;
@@ -73,18 +72,13 @@ export class GatewayClient implements Gateway {
     readonly session: Session,
   ) {
     this.client = {
-      [CLIENT_BY_ID]: (id) => (node.sessions.get(id)?.gateway as GatewayClient | null | undefined)?.client,
+      [CLIENT_BY_ID]: (id) => node.sessions.get(id)?.gateway?.client,
       id: session.id,
       address: session.connection.remoteAddress,
       onPush: (change) => void (this.pushChanges.includes(change) || this.pushChanges.unshift(change)),
     };
     this.relay = new Relay(node, session, (push) => this.pushed(push));
     this.shortcut = PrefixShortcut.of(node, this, this.outgoing);
-  }
-
-  static serve(node: ProxyNode, session: Session): void {
-    const gateway = new GatewayClient(node, session);
-    session.handTo(gateway.relay, gateway);
   }
 
   /** Takes the commands that middleware adds. */
@@ -98,7 +92,7 @@ export class GatewayClient implements Gateway {
     return this.session.user === this.node.users.adminUser;
   }
 
-  /** The limits of the parser change with a login, so no command is parsed while one may be running. */
+  /** Whether further commands must stay in the parser. Its limits change with a login. */
   get isCrowded(): boolean {
     const hasRoom = this.looksAhead && this.waiting.length < 2 * RUNNING_MAX && this.heldBytes < RUNNING_BYTES_MAX;
     return (!this.waiting.isEmpty() && !hasRoom) || (!this.session.authenticated && this.running.length > 0);
@@ -277,7 +271,7 @@ export class GatewayClient implements Gateway {
   /** A push that nothing precedes or changes goes straight out, so that its receivers can share it. */
   directPush(writer: ReplyWriter): void {
     const { head, wire } = this.session;
-    if (this.pushChanges.length + this.running.length + wire.length > 0 || head !== null) this.relay.markPush(writer);
+    if (this.pushChanges.length + this.running.length + wire.length > 0 || head !== null) writer.raw(PUSH_MARKER);
     else writer.out = this.outgoing;
   }
 

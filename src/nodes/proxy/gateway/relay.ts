@@ -7,14 +7,13 @@
 import Denque from 'denque';
 import { ascii, copyBytes, type ByteSink } from '../../../base';
 import { NO_CONNECTION } from '../../../net';
-import { REPLY, ReplyParser, replyTypes, type ReplyWriter } from '../../../resp';
-import type { ReplyTaker } from '../clients/intermediaries';
+import { REPLY, ReplyParser, replyTypes } from '../../../resp';
 import { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 
 /** The reply to a command such as SUBSCRIBE, which is answered by pushes alone. */
 export const NO_REPLY = Buffer.alloc(0);
-const PUSH_MARKER = ascii('>0\r\n');
+export const PUSH_MARKER = ascii('>0\r\n');
 
 export interface Request {
   readonly scriptLimits: string;
@@ -26,7 +25,7 @@ export interface Request {
   takeBytes?(buffer: Uint8Array, start: number, end: number): void;
 }
 
-export class Relay implements ReplyTaker {
+export class Relay {
   private readonly unsent = new Denque<Request>();
   private readonly sent = new Denque<Request>();
   private readonly replies = new ReplyParser();
@@ -68,15 +67,12 @@ export class Relay implements ReplyTaker {
     request.perform();
   }
 
-  markPush(writer: ReplyWriter): void {
-    writer.raw(PUSH_MARKER);
-  }
-
   closed(): void {
     this.replies.stop();
     this.loseAll();
   }
 
+  /** Is called at each flush of the session, also if that has nothing to send. */
   takeReplies(): void {
     const { session } = this;
     session.wire.flush(this.sink);

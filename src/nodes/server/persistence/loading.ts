@@ -10,7 +10,7 @@
  */
 import { CacheError, type Clock, type ReadableFile } from '../../../base';
 import { isStreamId, STREAM_LIMITS } from '../../../parts/replication';
-import { AofLoader, RdbLoader, type AofPart, type Keyspace, type StreamPosition } from '../../../storage';
+import { AofLoader, RdbLoader, type AofPart, type StreamPosition } from '../../../storage';
 import type { ReceivedCommand } from '../../../resp';
 import { libraryName, type Libraries } from '../scripts/library-codes';
 import { isNotUnderstood, Replayer, type ReplayHost } from '../replay';
@@ -75,8 +75,6 @@ export class Loading implements LoadingProgress {
   /** How far the load was at the last two moments that were noted. */
   private marks: { readonly atMs: number; readonly bytes: number }[];
   private readonly replayer: Replayer;
-  /** The policy for expired keys to restore after loading; null if it was not changed. */
-  private expiredKeyPolicyAfter: Keyspace['expiredKeyPolicy'] | null = null;
 
   /** For an RDB file, which must exist. A key that exists already is an error unless `replaces`. */
   static ofRdb(node: LoadingHost, path: string, replaces = false): Loading {
@@ -127,7 +125,6 @@ export class Loading implements LoadingProgress {
   /** Loads until `isTimeUp`. Returns whether everything is loaded. @throws CacheError BAD_RDB, BAD_AOF, FILE_FAILED */
   step(isTimeUp: () => boolean): boolean {
     this.node.keyspace.setTime((this.node.clock ?? this.node.world.clock).wallMs());
-    this.keepExpiredKeys();
     this.notePace();
     try {
       while (this.partIndex < this.parts.length) {
@@ -139,10 +136,8 @@ export class Loading implements LoadingProgress {
       }
     } catch (error) {
       this.close();
-      this.restoreExpiredKeyPolicy();
       throw this.withPath(error);
     }
-    this.restoreExpiredKeyPolicy();
     this.logEnd();
     return true;
   }
@@ -172,22 +167,6 @@ export class Loading implements LoadingProgress {
         file.close();
       }
     }
-  }
-
-  /**
-   * Keeps expired keys, between slices too: a client may WATCH a key meanwhile, and that lookup would delete it if it
-   * has expired.
-   */
-  private keepExpiredKeys(): void {
-    const { keyspace } = this.node;
-    this.expiredKeyPolicyAfter ??= keyspace.expiredKeyPolicy;
-    keyspace.expiredKeyPolicy = 'keep';
-  }
-
-  private restoreExpiredKeyPolicy(): void {
-    if (this.expiredKeyPolicyAfter === null) return;
-    this.node.keyspace.expiredKeyPolicy = this.expiredKeyPolicyAfter;
-    this.expiredKeyPolicyAfter = null;
   }
 
   /** Adds the path to errors about RDB data. Errors about commands have it already. */
