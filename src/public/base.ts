@@ -1,5 +1,4 @@
-import type { Failpoint } from '../base/failpoint-names';
-import { isFailpointOn as isOn } from '../base/failpoints';
+import { isFailpointOn as isOn, type Failpoint } from '../base/failpoints';
 
 export {
   byteAt,

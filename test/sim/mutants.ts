@@ -12,8 +12,7 @@
  * master that is down for a majority and yet heard, and stale-epoch-accepted, which a
  * change of master in progress already prevents. The tests of their modules find these.
  */
-import type { Failpoint } from '../../src/base/failpoint-names';
-import { setFailpoint } from '../../src/base/failpoints';
+import { setFailpoint, type Failpoint } from '../../src/base/failpoints';
 import { simulate, type Stage, type Verdict } from '../../src/public/sim';
 
 export interface Mutant {

@@ -1,8 +1,7 @@
 /**
  * A proxy on virtual time with a fake config server and fake masters. Everything happens only when a test says so.
  */
-import type { Failpoint } from '../../../src/base/failpoint-names';
-import { setFailpoint } from '../../../src/base/failpoints';
+import { setFailpoint, type Failpoint } from '../../../src/base/failpoints';
 import { addressText, type Address } from '../../../src/net';
 import { ProxyNode, proxySettings, type Dial } from '../../../src/public/proxy';
 import { ClusterView, slotOf, type Engine, type GroupState } from '../../../src/public/slots';

@@ -1,6 +1,5 @@
 import { expect } from 'vitest';
-import type { Failpoint } from '../../../src/base/failpoint-names';
-import { setFailpoint } from '../../../src/base/failpoints';
+import { setFailpoint, type Failpoint } from '../../../src/base/failpoints';
 import type { RealVerdict } from './cluster';
 
 /** Any change of the nodes changes what a seed does. So a bug is searched for in several seeds. */

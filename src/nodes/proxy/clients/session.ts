@@ -1,42 +1,40 @@
 /**
  * Session: one client of the proxy, from its first byte to its last.
  *
- * Commands are parsed in the buffer in which they arrive, and are sent to servers as they are. Consecutive commands for
- * one backend, a *run*, are copied as one piece and share one ticket (ticket.ts). Replies leave in one write at the end
- * of the *turn*, which is one pass of the event loop.
+ * Commands are parsed in the buffer in which they arrive, and are sent as they are to a *backend*, the shared connection
+ * to a server. Consecutive commands for one backend, a *run*, are copied as one piece. Tickets keep the replies in order
+ * (ticket.ts), and retries.ts deals with commands whose server is lost. `flush` sends the replies at the end of the
+ * *turn*, one pass of the event loop. A *gateway* is a proxy in which commands first pass the user's middleware.
  *
- * The state is `phase`, which says how far the connection is from its end, and `wait`, which says why the next command
- * does not begin. Only the methods of this class change them.
+ * `phase` says how far the connection is from its end. The socket calls `closed()` when it has ended, for any reason.
+ * That leads to closed. But an open or draining session becomes gone instead, if it has commands that only wait for
+ * `flow`, for the middleware, or for a change to another backend of the same server (lanes.ts).
  *
- *   phase      what the session does                             how it gets there
- *   open       It takes commands.                                It begins here.
- *   draining   It finishes the commands that are in the          `closeWhenAnswered` when open, if a gateway has
- *              middleware of a gateway, and begins no other.     such commands.
- *   gone       The client has left. The commands that it has     `closed` when open or draining, if there are such
- *              sent are still forwarded, without replies.        commands.
- *   closing    It begins no command. When the last reply has     `close` when open or draining: QUIT, a protocol error,
- *              left, it ends the connection.                     or a proxy that stops.
- *   killed     It has dropped its replies, and waits for the     `kill` in any phase above, and `close` when gone.
- *              connection to report its end.
- *   closed     It is forgotten. Late replies are dropped.        `closed` in any phase, when no command is left.
+ *   open       The usual phase.
+ *   gone       The client has disconnected, but those commands are still forwarded. After the last: closed.
+ *   draining   The proxy stops (`closeWhenAnswered()`), while commands are in the middleware. They finish, and no other
+ *              enters. After the last: closing. Without such commands, the session is closing at once.
+ *   closing    After `close()`, as for QUIT or a protocol error. No command begins, not even a parked one. A task goes
+ *              on, but a proxy that stops ends a blocking one. After the last reply, the session ends the socket.
+ *   killed     After `kill()`, as for CLIENT KILL or an exceeded limit. All commands and replies that wait are dropped,
+ *              and the socket is destroyed. A gone session has no socket, so it is closed at the end of the turn. It
+ *              has no replies to send either, so `close()` kills it too.
+ *   closed     The proxy has forgotten the session, and abandons its task. Late replies are dropped.
  *
- *   wait       what it waits for                                 how the wait ends
- *   flow       Too many commands are in flight, or the client    `drained` or `received`, when flow.ts allows it.
- *              does not read its replies.
- *   barrier    The command needs the replies to all earlier      `flush`, when the last of them has come.
- *              ones, so that it cannot overtake them.
- *   server     The server of the command takes none now.         `resume`, from parked-sessions.ts.
- *   pause      CLIENT PAUSE applies to the command.              `wake`, from pause.ts.
- *   callback   Another part needs a moment, such as the local    `wake`, from that part.
- *              cache.
- *   task       The command has begun, and needs several steps    `endTask`, which writes the reply and wakes the
- *              or a connection of its own, as BLPOP does.        session.
- *   woken      Nothing any more.                                 `flush`, at the end of this turn.
+ * `wait` says why the next command does not begin, and is null if nothing holds it back. Later commands stay in the parser.
  *
- * With `barrier`, `server`, `pause` and `callback`, the command is *parked*: it has not begun, and its copy is dispatched
- * again from the start. Later commands stay in the parser, so the order is kept. A client that waits is not read from, so
- * it cannot fill the queues that it shares with others. There are two exceptions. A client that does not read may be
- * writing a whole pipeline first, and of a blocked one the proxy must notice that it leaves. Limits apply to both.
+ *   flow       Too many commands are in flight, or the client does not read its replies (flow.ts).          → null
+ *   barrier    The command, such as WATCH, needs the replies to all earlier ones.                           → null
+ *   server     Its server is away, changing or overloaded. After `hold-timeout`, the command is refused.    → null
+ *   pause      CLIENT PAUSE applies to it.                                                       `wake()`   → woken
+ *   callback   The proxy must first ask a server itself, for example for its local cache.        `wake()`   → woken
+ *   task       The command has begun, and takes several steps or blocks, as BLPOP does.       `endTask()`   → woken
+ *   woken      The wait is over, but the session goes on only at the end of this turn.                      → null
+ *
+ * With barrier, server, pause and callback, the command is *parked*: the session keeps a copy, and dispatches that again
+ * from the start. In any wait, the session stops reading its socket, so that one client cannot fill the memory. It reads
+ * on in two cases. A client that does not read its replies may do so only after it has written its whole pipeline; it is
+ * closed at `client-query-buffer-limit`. During a task such as BLPOP, a megabyte is read, so that a disconnection is noticed.
  */
 import { assert, EMPTY_BUFFER, isFailpointOn } from '../../../base';
 import type { CommandSpec } from '../../../commands';

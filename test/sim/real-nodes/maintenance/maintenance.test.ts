@@ -1,6 +1,6 @@
 /** Maintenance loses nothing and always ends, and the judge finds each deliberate bug in the case that shows it. */
 import { expect, test } from 'vitest';
-import type { Failpoint } from '../../../../src/base/failpoint-names';
+import type { Failpoint } from '../../../../src/base/failpoints';
 import { rounds, seedsUpTo } from '../../../rounds';
 import { expectFound } from '../expect-found';
 import { simulateMaintenance } from './maintenance';

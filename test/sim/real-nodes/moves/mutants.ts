@@ -1,5 +1,5 @@
 /** The deliberate bugs that the stage `moves` must find, each with the fault that is aimed at it. */
-import type { Failpoint } from '../../../../src/base/failpoint-names';
+import type { Failpoint } from '../../../../src/base/failpoints';
 import type { MasterFault } from './failovers';
 import type { Aim } from './nemesis';
 

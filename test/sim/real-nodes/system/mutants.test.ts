@@ -1,6 +1,6 @@
 /** The stage `system` finds each deliberate bug by a promise that it breaks. */
 import { test } from 'vitest';
-import type { Failpoint } from '../../../../src/base/failpoint-names';
+import type { Failpoint } from '../../../../src/base/failpoints';
 import { rounds } from '../../../rounds';
 import { expectFound } from '../expect-found';
 import { INVARIANT_MUTANTS, MUTANTS } from './mutants';

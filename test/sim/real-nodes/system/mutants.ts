@@ -4,7 +4,7 @@
  * Any change of the nodes changes what a seed does. So each bug has a plan that is aimed at it, and the seed decides only
  * the timing. Without the bug, the same plan must break no promise.
  */
-import type { Failpoint } from '../../../../src/base/failpoint-names';
+import type { Failpoint } from '../../../../src/base/failpoints';
 import type { GroupLayout } from '../process';
 import type { Plan, Step } from './plan';
 
