@@ -105,7 +105,7 @@ export class TestServer extends TestBed {
     // Without ports and files the start cannot fail, and has nothing to load.
     void node.start();
     node.states.isLoading = false;
-    node.statesChanged();
+    node.replication.updateStates();
     return server;
   }
 
