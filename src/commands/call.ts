@@ -33,6 +33,8 @@ export interface CallSession {
   readonly isSubscriber?: boolean;
   /** The mode of the port that the client has connected to, if it is not that of the node. */
   readonly mode?: 'sentinel' | null;
+  /** @internal The role that a proxy has at that port. */
+  readonly role?: 'sentinel' | 'replica' | null;
   name: string;
   libraryName: string;
   /** @internal */ knowsQuorumError?: boolean;

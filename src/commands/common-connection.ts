@@ -35,7 +35,7 @@ export const commonConnectionHandlers = {
     if (hello.clientName !== null) nameClient(session, hello.clientName);
     if (hello.protocol !== null) reply.protocol = hello.protocol;
     const version = node.settings.values['redis-version'];
-    const role = node.isReplica === true ? 'replica' : 'master';
+    const role = node.isReplica === true || session.role === 'replica' ? 'replica' : 'master';
     writeHello(reply, {
       server: 'redis',
       version,

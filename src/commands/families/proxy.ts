@@ -88,9 +88,9 @@ export const PROXY_COMMANDS = {
   'SENTINEL HELP': declare('', 'status[]', 'Explains the subcommands of SENTINEL.'),
   'SENTINEL MASTER': declare('name', 'map', 'Describes the proxy that is the master.'),
   'SENTINEL MASTERS': declare('', 'map[]', 'Lists that proxy under each name of `sentinel-master-name`.'),
-  'SENTINEL REPLICAS': declare('name', 'map[]', 'Returns an empty list.'),
+  'SENTINEL REPLICAS': declare('name', 'map[]', 'Lists the replica ports of the proxies.'),
   'SENTINEL SENTINELS': declare('name', 'map[]', 'Lists the other proxies.'),
-  'SENTINEL SLAVES': declare('name', 'map[]', 'Returns an empty list.'),
+  'SENTINEL SLAVES': declare('name', 'map[]', 'Lists the replica ports of the proxies.'),
 };
 
 export const PROXY_CONTAINERS = {

@@ -25,6 +25,8 @@ import type { Session } from './clients/session';
 import { askAll, divide } from './commands/fan-out';
 import { HANDLER_BY_ID, HANDLING_BY_NAME, type Handling } from './commands/handlers';
 import { LocalCall } from './commands/local-call';
+import { isWritingScript, readOnlyCall } from './discovery/replica-port';
+import { READ_ONLY } from './error-replies';
 import type { CommandHooks } from './gateway/command-hooks';
 import type { ProxyNode } from './proxy-node';
 import { patternsStayIn } from './routing/argument-checks';
@@ -137,6 +139,8 @@ export class Dispatch {
   private performInFull(session: Session, decision: number): void {
     const { clientPause, route, statistics, tracing } = this.node;
     if (session.transaction?.rest != null) return session.transaction.rest.proceed();
+    if (session.role === 'replica' && decision < WRONG_ARITY && isWritingScript(route.spec))
+      return this.perform(session, readOnlyCall(this.node, session.command));
     if (!session.passesRaisedBarrier()) return;
     const hookError =
       decision < WRONG_ARITY && session.authenticated ? this.hooks?.before(session, route.spec) : undefined;
@@ -194,6 +198,7 @@ export class Dispatch {
       return 'ERR the arguments of this command are too long';
     const denial = access.reasonAgainst(session, spec, command);
     if (denial !== null) return `NOPERM ${denial}`;
+    if (session.role === 'replica' && spec.isWrite) return READ_ONLY;
     if (session.isSubscriber && session.reply.protocol === 2 && !FOR_SUBSCRIBERS.test(spec.name))
       return notForSubscribers(replyName(spec));
     const redirection = drain.isLeaving && decision === FORWARD ? siblings.redirection(session, spec) : null;

@@ -38,6 +38,7 @@ import { ScriptCache } from './commands/script-cache';
 import { commonStoreOf, type CommonStore } from './common/store';
 import { ControlPlaneClient } from './control-plane-client';
 import { DeprecatedProxyNode } from './deprecated';
+import { PORT_ROLES, type PortRole } from './discovery/card';
 import { Sentinel } from './discovery/sentinel';
 import { SentinelPort } from './discovery/sentinel-port';
 import { Dispatch } from './dispatch';
@@ -156,7 +157,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ middleware: readonly Middleware[] | null = null;
   /** @internal */ login: Login | null = null;
 
-  private readonly sentinelSockets: Listeners;
+  private readonly roleSockets: readonly (readonly [PortRole, Listeners])[];
   private nextSessionId = 1;
   private hasView = false;
   private turnStartMs = 0;
@@ -189,7 +190,7 @@ export class ProxyNode extends DeprecatedProxyNode {
       (connection) => this.accept(connection),
       () => this.reserve?.admitted ?? 0,
     );
-    this.sentinelSockets = new Listeners(world, (connection) => this.accept(connection, 'sentinel'));
+    this.roleSockets = PORT_ROLES.map((role) => [role, new Listeners(world, (each) => this.accept(each, role))]);
     this.turn = new Turn(world.timers);
     this.limits = protocolLimitsOf(settings);
     this.controlPlane = settings.values['config-servers'].length > 0 ? new ControlPlaneClient(this, dialConfig) : null;
@@ -262,19 +263,21 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   private async openListeners(): Promise<void> {
     const { settings } = this;
-    const { 'sentinel-port': port, 'sentinel-tls-port': tlsPort } = settings.values;
     await this.serverSockets.open(settings);
-    if (port === 0 && tlsPort === 0) return;
     try {
-      await this.sentinelSockets.open(settings, { port, 'tls-port': tlsPort, unixsocket: '' });
+      for (const [role, sockets] of this.roleSockets) {
+        const port = settings.values[`${role}-port`];
+        const tlsPort = settings.values[`${role}-tls-port`];
+        if (port + tlsPort > 0) await sockets.open(settings, { port, 'tls-port': tlsPort, unixsocket: '' });
+      }
     } catch (error) {
-      void this.serverSockets.close();
+      void this.stopListening();
       throw error;
     }
   }
 
   /** @internal */ async stopListening(): Promise<void> {
-    await Promise.all([this.serverSockets.close(), this.sentinelSockets.close()]);
+    await Promise.all([this.serverSockets.close(), ...this.roleSockets.map(([, sockets]) => sockets.close())]);
   }
 
   /** Listens on one more address and returns it. With port 0 the system chooses the port. */
@@ -409,26 +412,26 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   // ── clients ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  private accept(connection: Connection, mode: Session['mode'] = null): ConnectionHandler {
+  private accept(connection: Connection, role: PortRole | null = null): ConnectionHandler {
     const { maxclients, 'config-servers': configServers } = this.settings.values;
     this.statistics.connectionsReceived++;
-    if (this.sessions.size < maxclients || configServers.length === 0) return this.admit(connection, mode, false);
+    if (this.sessions.size < maxclients || configServers.length === 0) return this.admit(connection, role, false);
     this.reserve ??= new Reserve(this.world.timers, {
       count: () => this.sessions.size,
       rejected: () => this.statistics.countRejection(TOO_MANY_CLIENTS),
     });
-    return this.reserve.take(connection, () => this.admit(connection, mode, true));
+    return this.reserve.take(connection, () => this.admit(connection, role, true));
   }
 
-  private admit(connection: Connection, mode: Session['mode'], isInsider: boolean): ConnectionHandler {
+  private admit(connection: Connection, role: PortRole | null, isInsider: boolean): ConnectionHandler {
     const refusal = this.admission.admit(connection, isInsider);
     if (refusal !== null) {
       this.statistics.countRejection(refusal);
       return rejectConnection(connection, refusal);
     }
     const id = this.workers.firstClientId + this.nextSessionId++;
-    const isPlain = mode !== null || (!this.middleware?.length && this.login === null);
-    const session = new Session(id, this, connection, mode);
+    const isPlain = (role === 'sentinel' || !this.middleware?.length) && this.login === null;
+    const session = new Session(id, this, connection, role);
     if (!isPlain) session.handTo(new GatewayClient(this, session));
     this.sessions.set(session.id, session);
     return session;

@@ -86,6 +86,12 @@ const FEATURE_SETTINGS = {
     does: 'A port at which the proxy is only a Sentinel; 0 for none.',
   }),
   'sentinel-tls-port': integer(0, { max: 65_535, immutable: true, does: 'As `sentinel-port`, under TLS.' }),
+  'replica-port': integer(0, {
+    max: 65_535,
+    immutable: true,
+    does: 'A port at which the proxy is a replica for clients of Sentinel, and only reads; 0 for none.',
+  }),
+  'replica-tls-port': integer(0, { max: 65_535, immutable: true, does: 'As `replica-port`, under TLS.' }),
   'announce-tls-port': integer(0, {
     max: 65_535,
     does: 'The port that TLS clients of Cluster and Sentinel are told, if `tls-port` is translated; else 0.',

@@ -61,9 +61,10 @@ export class AccessControl implements CallAccess {
     command: string,
   ): boolean {
     const login = this.find(credentials);
-    // A session without that field, as at the port for Sentinel clients, does not pass the hook.
     const isDecided = this.isDelegated && session.admittedUser !== undefined;
-    const user = isDecided ? session.admittedUser : login?.user;
+    // The Sentinel port shows only addresses. Clients may share a password for it that the hook does not know.
+    const takesPassword = !isDecided || session.mode === 'sentinel';
+    const user = (isDecided ? session.admittedUser : null) ?? (takesPassword ? login?.user : null);
     if (isDecided) session.admittedUser = null;
     if (user == null) {
       this.record(session, {

@@ -3,4 +3,4 @@
  * the commands of the client, and a data node to the calls of its scripts.
  */
 export { confine, hasOnlyKeys, isHarmless, replyChangeOf, SWEEPS } from './rules';
-export { Tenant } from './tenant';
+export { SWITCH_CHANNEL, Tenant } from './tenant';

@@ -10,6 +10,9 @@ const OF_SERVER = /^__(?:key|subkey|redis__)/;
 const KEYSPACE_HEAD = /^__keyspace@[^:]*:/;
 const HEAD_BYTES_MAX = 64;
 
+/** Proxies tell Sentinel clients of a new master here. All tenants hear it, and no prefix may lead to it. */
+export const SWITCH_CHANNEL = '+switch-master';
+
 export class Tenant {
   readonly prefix: Buffer;
   /** The pattern that matches the prefix and nothing else. */
@@ -56,6 +59,7 @@ export class Tenant {
   topicOf(name: Buffer, isPattern: boolean): Buffer | null {
     const prefix = isPattern ? this.pattern : this.prefix;
     const head = headOf(name);
+    if (head === SWITCH_CHANNEL) return name;
     if (!OF_SERVER.test(head)) return Buffer.concat([prefix, name]);
     if (!this.isTransparent || head.startsWith('__subkey')) return null;
     const at = KEYSPACE_HEAD.exec(head)?.[0].length;

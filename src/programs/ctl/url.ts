@@ -12,7 +12,7 @@ import { readFacts } from '../../operations/machines/facts';
 import { User } from '../../parts/acl';
 import { memberProblem } from '../../parts/views';
 import type { ClusterView } from '../../slots';
-import { forHaproxy, forSentinel } from './entrances';
+import { forHaproxy, forSentinel, fullNameOf } from './entrances';
 import { EXIT, Failure } from './failure';
 import { callerOptions } from './login';
 import { findMachineLogin, type MachineLogin } from './machine-login';
@@ -88,18 +88,23 @@ async function readUrl(
   // A machine that is down now is named too, because the result is kept in files.
   const { draining, hosts } = await readFacts(control);
   const parts = new URL(url);
-  const proxies = hosts
-    .filter((host) => !draining.includes(host))
-    .sort()
-    .map((host) => ({ host, port: Number(parts.port) }));
-  return haproxy ? forHaproxy(parts, proxies) : forSentinel(parts, proxies, await masterNameOf(login));
+  const names = hosts.filter((host) => !draining.includes(host)).sort();
+  if (haproxy) return forHaproxy(parts, await Promise.all(names.map((host) => fullNameOf(host))));
+  const [masterNames, sentinelPort] = await Promise.all([
+    proxySettingOf(login, 'sentinel-master-name'),
+    proxySettingOf(login, parts.protocol === 'rediss:' ? 'sentinel-tls-port' : 'sentinel-port'),
+  ]);
+  // The usual port answers as a Sentinel too, but not every client accepts that.
+  const port = Number(sentinelPort) || Number(parts.port);
+  const sentinels = names.map((host) => ({ host, port }));
+  return forSentinel(parts, sentinels, masterNames.trim().split(' ')[0]);
 }
 
-async function masterNameOf({ proxy }: MachineLogin): Promise<string> {
+async function proxySettingOf({ proxy }: MachineLogin, name: string): Promise<string> {
   const client = await logIn(realTimers, proxy, { protocol: 2, limitMs: CALL_MS_MAX });
-  const asking = client.command('CONFIG', 'GET', 'sentinel-master-name') as Promise<string[]>;
-  const [, names] = await within(realTimers, CALL_MS_MAX, 'the proxy', asking).finally(() => client.close());
-  return names.trim().split(' ')[0];
+  const asking = client.command('CONFIG', 'GET', name) as Promise<string[]>;
+  const [, value] = await within(realTimers, CALL_MS_MAX, 'the proxy', asking).finally(() => client.close());
+  return value;
 }
 
 /** The URL has no password if the operator has given the user another one. */

@@ -262,6 +262,7 @@ export class Daemons {
         return {
           ...follower,
           ...PROXY_DEFAULTS,
+          ...this.site.rolePorts,
           ...(fitsWorkers === true && workers > 1 && { workers }),
           ...(proxySocket !== null && { port: 0, unixsocket: proxySocket }),
           announce: `${host}:${plainPort || tlsPort}`,

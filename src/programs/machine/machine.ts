@@ -233,6 +233,7 @@ export class Machine {
   /** An older leader refuses reports, and one that misses them says so. */
   private async sendReports(): Promise<void> {
     const { dataBytes, host, plainPort, tlsPort, zone } = this.site;
+    const portNotes = this.site.portNotes.map((note) => `${host}: ${note}`);
     const own = { version: VERSION, zone, proxy: `${host}:${plainPort || tlsPort}`, dataBytes };
     while (!this.ended.signal.aborted) {
       const troubles = this.troubles.reported;
@@ -241,7 +242,7 @@ export class Machine {
       const report: SelfReport = {
         ...NOTHING_TO_REPORT,
         wallMs: Math.floor(this.world.clock.wallMs()),
-        machine: { ...own, troubles, notes: [...(notes ?? []), ...setAsideNotes] },
+        machine: { ...own, troubles, notes: [...(notes ?? []), ...setAsideNotes, ...portNotes] },
       };
       if (notes !== null || troubles.length > 0)
         await this.connected.reports.control

@@ -189,6 +189,13 @@ export function portsOf(proxy: number) {
   const shift = proxy - PROXY_PORT;
   return {
     proxy,
+    /** The further ports of the proxy, by their settings. */
+    ofRoles: {
+      'sentinel-port': 6385 + shift,
+      'sentinel-tls-port': 6386 + shift,
+      'replica-port': 6387 + shift,
+      'replica-tls-port': 6388 + shift,
+    },
     card: 6389 + shift,
     config: 6390 + shift,
     peer: 16_390 + shift,

@@ -37,6 +37,9 @@ export interface Site extends Entrance {
   readonly files: readonly string[];
   /** Where programs of this machine reach a proxy without a plain port; else null. */
   readonly proxySocket: string | null;
+  /** The settings that open the proxy's ports for clients of Sentinel, and why some are missing. */
+  readonly rolePorts: Readonly<Record<string, number>>;
+  readonly portNotes: readonly string[];
   readonly cores: number;
   readonly proxyBytes: number;
   readonly dataBytes: number;
@@ -83,6 +86,7 @@ export async function examineSite(options: MachineOptions): Promise<Site> {
     ...given,
     files: [...given.files, ...checkBackupFiles(options)],
     proxySocket: given.plainPort === 0 ? socketOf(options) : null,
+    ...(await chooseRolePorts(options, given, bind ?? '0.0.0.0')),
     cores: availableParallelism() / sharers,
     host,
     zone: options.zone || host.slice(0, ZONE_CHARS_MAX),
@@ -226,6 +230,34 @@ function divideMemory(
   return { proxyBytes, dataBytes };
 }
 
+/** A machine that an older version has set up may use these ports for something else, and must still start. */
+async function chooseRolePorts(
+  options: MachineOptions,
+  { plainPort, tlsPort }: Entrance,
+  address: string,
+): Promise<Pick<Site, 'portNotes' | 'rolePorts'>> {
+  const given = options.lines.proxy.filter(([name]) => name.endsWith('-port'));
+  const rolePorts: Record<string, number> = {};
+  const portNotes: string[] = [];
+  for (const [name, port] of Object.entries(portsOf(options.port).ofRoles)) {
+    if ((name.includes('tls') ? tlsPort : plainPort) === 0 || given.some(([other]) => other === name)) continue;
+    const rival = given.find(([, value]) => Number(value) === port)?.[0] ?? (await otherOwner(options, address, port));
+    if (rival === null) rolePorts[name] = port;
+    else
+      portNotes.push(
+        `Port ${port} is in use by ${rival}, so the proxy has no ${name}. '--proxy ${name} PORT' gives it another.`,
+      );
+  }
+  return { rolePorts, portNotes };
+}
+
+/** Returns null if the port is free, or a daemon of this machine has it. */
+async function otherOwner({ dir }: MachineOptions, address: string, port: number): Promise<string | null> {
+  if ((await freePort(address, port)) !== null) return null;
+  const owner = portOwner(port, address);
+  return owner.includes(join(dir, 'nodes/')) ? null : owner;
+}
+
 /** Daemons that an earlier run has left behind may keep their ports, because they are adopted. @throws CacheError BAD_SETTING */
 export async function checkPorts({ bind, metricsAddress, options, ports, tlsPort }: Site): Promise<void> {
   const groups = Array.from({ length: options.groups }, (_, i) => ports.ofGroup(i + 1));
@@ -235,10 +267,9 @@ export async function checkPorts({ bind, metricsAddress, options, ports, tlsPort
     ...ofDaemons.map((port) => [metricsAddress, ports.metricsOf(port)] as const),
   ];
   for (const [address, port] of all) {
-    if ((await freePort(address, port)) !== null) continue;
+    const owner = await otherOwner(options, address, port);
+    if (owner === null) continue;
     if ((await freePort(address, 0)) === null) refuse(`${address} is not an address of this machine`);
-    const owner = portOwner(port, address);
-    if (!owner.includes(join(options.dir, 'nodes/')))
-      refuse(`port ${port} is in use by ${owner}. Stop that, or give all machines another --port`);
+    refuse(`port ${port} is in use by ${owner}. Stop that, or give all machines another --port`);
   }
 }

@@ -167,8 +167,35 @@ test.runIf(rounds(0, 1))('a lost proxy is followed while no config server answer
   await jedis.until(`x ${HOST} ${master.port} ${HOST} ${other.port}`);
 });
 
-test('a Sentinel counts the replicas, and gives a proxy for each', async () => {
-  const { port, say } = await startProxy(viewOver([await startPeers(2)]));
+test('a Sentinel counts the replicas, but lists none without a replica port', async () => {
+  const { say } = await startProxy(viewOver([await startPeers(2)]));
   expect(String(await say('SENTINEL MASTER a'))).toContain('num-slaves,1');
-  expect(String(await say('SENTINEL REPLICAS a'))).toMatch(new RegExp(`port,${port},.*flags,slave`));
+  expect(await say('SENTINEL REPLICAS a')).toEqual([]);
+});
+
+test('a listed replica says that it is one, serves reads, and refuses every kind of write', async () => {
+  const replicaPort = freePort();
+  const { port, say } = await startProxy(viewOver([await startPeers(2)]), { 'replica-port': String(replicaPort) });
+  expect(String(await say('SENTINEL REPLICAS a'))).toMatch(new RegExp(`^name,[^,]*,ip,${HOST},port,${replicaPort},`));
+  await say('SET k 1');
+  const client = await connectTo(replicaPort);
+  const ask = (...words: (string | number)[]) => client.command(...words).then(String, String);
+  expect(await ask('ROLE')).toBe(`slave,${HOST},${port},connected,0`);
+  expect(await ask('INFO')).toMatch(new RegExp(`role:slave\r\n.*master_port:${port}\r\nmaster_link_status:up`, 's'));
+  expect(await ask('HELLO')).toContain('mode,standalone,role,replica');
+  expect(await ask('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'a')).toBe(`${HOST},${port}`);
+  const script = 'return redis.call(ARGV[1], KEYS[1])';
+  const digest = await ask('SCRIPT', 'LOAD', script);
+  const reads = [ask('GET', 'k'), ask('EVAL', script, 1, 'k', 'get'), ask('EVALSHA', digest, 1, 'k', 'get')];
+  expect(await Promise.all(reads)).toEqual(['1', '1', '1']);
+  for (const line of ['INCR k', 'DEL k other', 'FLUSHALL', 'BLPOP list 0', 'FUNCTION FLUSH'])
+    expect(await ask(...line.split(' ')), line).toContain('READONLY');
+  expect(await ask('EVAL', script, 1, 'k', 'incr')).toContain('Write commands are not allowed');
+  const transaction = await Promise.all([ask('MULTI'), ask('INCR', 'k'), ask('EXEC')]);
+  expect(transaction.join()).toMatch(/READONLY.*EXECABORT/);
+  await Promise.all([ask('MULTI'), ask('EVAL', script, 1, 'k', 'incr'), ask('EXEC'), ask('RESET'), ask('INCR', 'k')]);
+  expect(await say('GET k')).toBe('1');
+
+  const ioredis = closedLater(new Redis({ sentinels: [{ host: HOST, port }], name: 'a', role: 'slave' }));
+  expect(await ioredis.get('k')).toBe('1');
 });

@@ -5,6 +5,8 @@ import type { User } from '../../../parts/acl';
 import { clientLine } from '../../../commands';
 import { Subscriptions, type TopicKind, type Tracker } from '../../../parts/sessions';
 import type { Transaction, Watch } from '../commands/transaction';
+import type { PortRole } from '../discovery/card';
+import type { ProxyNode } from '../proxy-node';
 import { CacheReader } from '../reads/local-cache';
 import { ReplicaReader } from '../reads/replica-reader';
 import { SHARED_PAIR, type Lane } from '../servers/lanes';
@@ -44,6 +46,18 @@ export abstract class ClientState extends ReplyQueue {
   /** The pair of lanes that its commands take. */
   pair = SHARED_PAIR;
 
+  /** @param role that of the port to which the client has connected */
+  constructor(
+    node: ProxyNode,
+    readonly role: PortRole | null,
+  ) {
+    super(node);
+  }
+
+  get mode(): 'sentinel' | null {
+    return this.role === 'sentinel' ? this.role : null;
+  }
+
   get lane(): Lane {
     return this.pair + this.reply.protocol;
   }
@@ -65,6 +79,7 @@ export abstract class ClientState extends ReplyQueue {
       this.subscriptions === null &&
       this.tracker === null &&
       this.reader === null &&
+      this.role === null &&
       this.replyMode === 'on'
     );
   }

@@ -49,6 +49,7 @@ import {
   type ReplyWriter,
 } from '../../../resp';
 import type { Split } from '../commands/split';
+import type { PortRole } from '../discovery/card';
 import type { GatewayClient } from '../gateway/gateway-client';
 import type { Relay } from '../gateway/relay';
 import type { ProxyNode } from '../proxy-node';
@@ -105,10 +106,10 @@ export class Session extends ClientState implements ConnectionHandler {
   /** @internal Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
   mayGather = false;
   readonly flow: Flow = new Flow(this.node, this);
+  readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   gateway: GatewayClient | null = null;
 
   private relay: Relay | null = null;
-  private readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   private largeReplies: LargeReplies | null = null;
   /** The commands that were parsed since the client last had all its replies; counted up to 2. */
   private commandsAtOnce = 0;
@@ -125,10 +126,10 @@ export class Session extends ClientState implements ConnectionHandler {
     readonly id: number,
     node: ProxyNode,
     readonly connection: Connection,
-    readonly mode: 'sentinel' | null = null,
+    role: PortRole | null = null,
   ) {
-    super(node);
-    this.dispatch = mode === null ? node.dispatch : node.sentinelPort;
+    super(node, role);
+    this.dispatch = role === 'sentinel' ? node.sentinelPort : node.dispatch;
     this.command = this.parser = new CommandParser(node.limits);
     this.setAuthenticated(!node.requiresPassword());
     this.lastActiveMs = this.createdMs = node.world.clock.monotonicMs();

@@ -9,7 +9,7 @@ import { timingSafeEqual } from 'node:crypto';
 import { ascii } from '../../../base';
 import { commonClusterHandlers, NO_AUTH } from '../../../commands';
 import { infoText, type Fields } from '../../../parts/metrics';
-import { siblingProof } from '../discovery/card';
+import { portKindOf, siblingProof } from '../discovery/card';
 import { SECTIONS } from '../reports/info';
 import { CLUSTER_SLOT_COUNT } from '../../../parts/external';
 import { clusterSlotAt, type ProxyAddress } from '../routing/siblings';
@@ -56,8 +56,13 @@ export const discoveryCommands: LocalCommands = {
 
   'PROXY READY': ({ node, reply }) => (node.sentinel.isReady() ? reply.ok() : reply.error(NOT_READY)),
 
-  ROLE: ({ node, reply, session }) =>
-    replyValue(reply, session.mode === 'sentinel' ? ['sentinel', node.sentinel.listedNames] : ['master', 0, []]),
+  ROLE({ node: { sentinel, siblings }, reply, session }) {
+    if (session.role === null) return replyValue(reply, ['master', 0, []]);
+    if (session.role === 'sentinel') return replyValue(reply, ['sentinel', sentinel.listedNames]);
+    if (!siblings.admits(session)) return;
+    const { host, port } = sentinel.masterFor(session);
+    replyValue(reply, ['slave', host, port, 'connected', 0]);
+  },
   'SENTINEL GET-MASTER-ADDR-BY-NAME': asSentinel(({ node, session }) => {
     const { host, port } = node.sentinel.masterFor(session);
     return [host, String(port)];
@@ -116,11 +121,8 @@ function asSentinel(valueOf: (call: LocalCall, name: string) => ReplyValue): Loc
 function otherSentinels({ node: { siblings }, session }: LocalCall): ProxyAddress[] {
   const balancers = siblings.balancersFor(session);
   if (balancers.length > 0) return session.mode === 'sentinel' ? [] : balancers.slice(1);
-  const [plain, tls] =
-    session.mode === 'sentinel' ? (['sentinel', 'sentinelTls'] as const) : (['plain', 'tls'] as const);
-  return siblings.others.flatMap(
-    (link) => siblings.addressFor(session, link, session.connection.isTls === true ? tls : plain) ?? [],
-  );
+  const kind = portKindOf(session.mode, session.connection.isTls);
+  return siblings.others.flatMap((link) => siblings.addressFor(session, link, kind) ?? []);
 }
 
 function describeMaster(call: LocalCall, name: string): ReplyValue {
@@ -139,20 +141,24 @@ function replicaCount({ node }: LocalCall): number {
   return counts.length === 0 ? 0 : Math.min(...counts);
 }
 
-/** A real replica has only the keys of its group. So a client that reads from replicas is given proxies. */
+/** The replica ports of the proxies, at most one for each real replica. That of the master's proxy comes last. */
 function describeReplicas(call: LocalCall): ReplyValue {
-  const master = call.node.sentinel.masterFor(call.session);
-  const others = call.node.siblings.nodesFor(call.session).filter(({ id, isGone }) => id !== master.id && !isGone);
-  return Array.from({ length: replicaCount(call) }, (_, i) => {
-    const proxy = others[i % others.length] ?? master;
-    return {
-      ...monitored(proxy, `${proxy.host}:${proxy.port}`, 'slave', 0),
+  const { node, session } = call;
+  const master = node.sentinel.masterFor(session);
+  const kind = portKindOf('replica', session.connection.isTls);
+  return node.siblings
+    .nodesFor(session)
+    .flatMap((proxy) => (proxy.isGone || !proxy.ports[kind] ? [] : { ...proxy, port: proxy.ports[kind] }))
+    .sort((a, b) => Number(a.id === master.id) - Number(b.id === master.id))
+    .slice(0, replicaCount(call))
+    .map((replica) => ({
+      ...monitored(replica, `${replica.host}:${replica.port}`, 'slave', 0),
       'role-reported': 'slave',
       'master-link-status': 'ok',
       'master-host': master.host,
       'master-port': String(master.port),
-    };
-  });
+      'slave-priority': '100',
+    }));
 }
 
 function nodeLine({ host, id, isSelf, port }: ProxyAddress, owner: ProxyAddress): string {

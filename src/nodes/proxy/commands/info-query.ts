@@ -11,6 +11,7 @@
 import { infoText, selectedSections, type Fields } from '../../../parts/metrics';
 import { decodeReply, writeCommand, type ReplyWriter } from '../../../resp';
 import type { Ticket } from '../clients/ticket';
+import { replicaFields } from '../discovery/replica-port';
 import type { ProxyNode } from '../proxy-node';
 import { completeFields, SECTIONS } from '../reports/info';
 import { SERVER_SECTIONS } from '../reports/server-totals';
@@ -32,8 +33,16 @@ const countingLinks = new WeakMap<Backend, SideLink>();
 export function info(call: LocalCall): void {
   const { node, session } = call;
   const sections = selectedSections(SECTIONS, call.shortTextsFrom(1));
+  const isAsReplica = session.role === 'replica' && sections.includes('replication');
+  if (isAsReplica && !node.siblings.admits(session)) return;
   const servers = sections.some((name) => name in SERVER_SECTIONS) ? node.backends.owners(session.lane) : [];
-  const query = new InfoQuery(session.openParent(), node, sections, servers);
+  const query = new InfoQuery(
+    session.openParent(),
+    node,
+    sections,
+    servers,
+    isAsReplica ? replicaFields(node, session) : {},
+  );
   for (let i = 1; i < call.argc; i++) if (call.is(i, 'keysizes')) return recount(node, servers, () => query.begin());
   query.begin();
 }
@@ -88,6 +97,7 @@ class InfoQuery extends Split {
     private readonly node: ProxyNode,
     private readonly sections: readonly string[],
     private readonly servers: readonly Backend[],
+    private readonly roleFields: Fields,
   ) {
     super(parent, 'concatenate', servers.length + 1);
     this.unasked = servers.map((_, i) => i);
@@ -137,6 +147,7 @@ class InfoQuery extends Split {
     const naming = NAMING_MISSING.find((name) => sections.includes(name));
     const completed = sections.map((name) => {
       const fields = completeFields(node, name, ofWorkers, serverTotals.fieldsOf(name, groups));
+      if (name === 'replication') Object.assign(fields, this.roleFields);
       if (name === naming && missing.length > 0) fields['slotcache_missing_groups'] = missing.join(',');
       return [name, { title: SECTIONS[name].title, fields: () => fields }] as const;
     });

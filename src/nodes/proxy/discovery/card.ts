@@ -6,10 +6,20 @@ import { createHash } from 'node:crypto';
 import { addressOf } from '../../../net';
 import type { ProxyNode } from '../proxy-node';
 
-const PORT_KINDS = ['plain', 'tls', 'sentinel', 'sentinelTls'] as const;
+const PORT_KINDS = ['plain', 'tls', 'sentinel', 'sentinelTls', 'replica', 'replicaTls'] as const;
 export type PortKind = (typeof PORT_KINDS)[number];
 /** A port that the proxy does not have is absent or 0. */
 export type Ports = Readonly<Partial<Record<PortKind, number>>>;
+
+/** What the proxy is at a port besides its usual ones. */
+export const PORT_ROLES = ['sentinel', 'replica'] as const;
+export type PortRole = (typeof PORT_ROLES)[number];
+
+/** The kind of port with this role, or of the usual one, for a client that uses TLS or does not. */
+export function portKindOf(role: PortRole | null, isTls = false): PortKind {
+  if (role === null) return isTls ? 'tls' : 'plain';
+  return isTls ? `${role}Tls` : role;
+}
 
 /** Health falls by one with each check at which a proxy is not ready, down to 0, and rises with each other check. */
 export const HEALTHY = 8;
@@ -69,6 +79,8 @@ export function ownPorts({ addresses, settings: { values } }: ProxyNode): Ports 
     tls,
     sentinel: values['sentinel-port'],
     sentinelTls: values['sentinel-tls-port'],
+    replica: values['replica-port'],
+    replicaTls: values['replica-tls-port'],
   };
   if (values['announce'] !== '') {
     const { port } = addressOf(values['announce']);

@@ -36,17 +36,20 @@ export class SentinelPort {
 }
 
 function changeSubscriptions(call: LocalCall): void {
-  const { reply, session, spec } = call;
+  const { session, spec } = call;
   const kind = spec.name.startsWith('P') ? 'pattern' : 'channel';
   const isAdding = !spec.name.includes('UN');
   if (isAdding && call.argc === 1) return call.wrongArity();
-  const count = (): number => session.subscriptions?.countFor(kind) ?? 0;
+  const confirm = (name: string | null): void => {
+    writeConfirmation(session.beginPush(), spec, name, session.subscriptions?.countFor(kind) ?? 0);
+    session.endPush();
+  };
   const heapBytes = isAdding ? HEAP_BYTES_PER_SUBSCRIPTION : 0;
   const names = call.argc > 1 ? channelsFrom(call, 1, heapBytes) : [...(session.subscriptions?.[kind] ?? [])];
-  if (names?.length === 0) writeConfirmation(reply, spec, null, count());
+  if (names?.length === 0) confirm(null);
   for (const name of names ?? []) {
     if (isAdding) session.subscribe(kind, name);
     else session.unsubscribe(kind, name);
-    writeConfirmation(reply, spec, name, count());
+    confirm(name);
   }
 }

@@ -10,14 +10,14 @@
  */
 import { ascii, globMatch } from '../../../base';
 import { replyBulk } from '../../../commands';
+import { SWITCH_CHANNEL } from '../../../parts/tenants';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { Readiness } from '../reports/readiness';
 import type { ProxyAddress } from '../routing/siblings';
-import { GONE, HEALTHY, isWord, type Choice, type Opinion } from './card';
+import { GONE, HEALTHY, isWord, portKindOf, type Choice, type Opinion } from './card';
 import type { SiblingLink } from './sibling-link';
 
-const CHANNEL = '+switch-master';
 /** With so many names, a card stays below the output limit of a client that has not logged in. */
 const NAMES_MAX = 100;
 const SHARED_CHECK_MS = 200;
@@ -113,7 +113,7 @@ export class Sentinel {
   /** The address of the master for this client. If that has no port of its kind, this proxy stands in. */
   masterFor(session: Session, link = this.master): ProxyAddress {
     const { siblings } = this.node;
-    const kind = session.connection.isTls === true ? 'tls' : 'plain';
+    const kind = portKindOf(null, session.connection.isTls);
     return (
       siblings.balancersFor(session).at(0) ??
       (link && siblings.addressFor(session, link, kind)) ??
@@ -131,16 +131,18 @@ export class Sentinel {
 
   private publish(former: SiblingLink | null): void {
     const { node } = this;
-    if (this.askedNames.size === 0 || node.settings.values['announce-balancers'].length > 0) return;
-    node.world.log('notice', `Clients of Sentinel are sent to ${this.master?.address ?? 'this proxy'}`);
+    if (node.settings.values['announce-balancers'].length > 0) return;
+    if (this.askedNames.size > 0)
+      node.world.log('notice', `Clients of Sentinel are sent to ${this.master?.address ?? 'this proxy'}`);
     node.beginTurn();
+    // The listed names count too, because a client may have asked only at the proxy that is lost.
     const names = new Set([...this.askedNames, ...this.listedNames]);
     for (const session of node.sessions.values()) {
       const heads = messageHeadsFor(session);
       if (heads.length === 0) continue;
       const ends = [former, this.master].map((link) => this.masterFor(session, link));
       const change = ends.map(({ host, port }) => `${host} ${port}`).join(' ');
-      for (const head of heads) for (const name of names) push(session, [...head, CHANNEL, `${name} ${change}`]);
+      for (const head of heads) for (const name of names) push(session, [...head, SWITCH_CHANNEL, `${name} ${change}`]);
     }
   }
 }
@@ -155,9 +157,11 @@ function bestOf(choices: readonly (Choice | null)[]): Choice | null {
 function messageHeadsFor({ closing, subscriptions }: Session): string[][] {
   if (closing || subscriptions === null) return [];
   const heads = [...subscriptions.pattern]
-    .filter((pattern) => globMatch(ascii(pattern), 0, pattern.length, ascii(CHANNEL), 0, CHANNEL.length, false))
+    .filter((pattern) =>
+      globMatch(ascii(pattern), 0, pattern.length, ascii(SWITCH_CHANNEL), 0, SWITCH_CHANNEL.length, false),
+    )
     .map((pattern) => ['pmessage', pattern]);
-  return subscriptions.channel.has(CHANNEL) ? [['message'], ...heads] : heads;
+  return subscriptions.channel.has(SWITCH_CHANNEL) ? [['message'], ...heads] : heads;
 }
 
 function push(session: Session, words: readonly string[]): void {

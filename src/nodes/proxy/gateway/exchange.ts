@@ -19,6 +19,7 @@ import {
   type Reply,
 } from '../../../resp';
 import { slotOfBytes } from '../../../slots';
+import { READ_ONLY } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { isError } from '../servers/replies';
 import { Chain, type ChainEnd } from './chain';
@@ -189,6 +190,7 @@ export class Exchange implements ChainEnd, Request {
     const denial = node.access.reasonAgainst(gateway.session, spec!, bytes, false, this.user);
     const refusal = denial === null ? node.dispatch.hooks?.denialOf(spec!) : `NOPERM ${denial}`;
     if (refusal != null) throw new ReplyError(refusal);
+    if (gateway.session.role === 'replica' && spec!.isWrite) throw new ReplyError(READ_ONLY);
     const sweep = new Sweep(node, limits.tenant!, spec!.name, this.caller!.database);
     const pattern = spec!.name === 'KEYS' ? bytes.buffer.subarray(bytes.starts[1], bytes.ends[1]) : undefined;
     if (isQueued) return sweep.queue((words) => this.pass(Message.of(words)), pattern);
@@ -214,8 +216,9 @@ export class Exchange implements ChainEnd, Request {
   }
 
   perform(): void {
+    const { session } = this.gateway;
     if (this.step !== null) this.step();
-    else this.node.dispatch.perform(this.gateway.session, this.passed!.bytes);
+    else session.dispatch.perform(session, this.passed!.bytes);
   }
 
   take(reply: Buffer | null): void {

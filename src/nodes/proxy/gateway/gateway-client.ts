@@ -87,9 +87,12 @@ export class GatewayClient {
     return this.sideRelay;
   }
 
-  /** The admin user is the cluster's own tool. It restores and inspects keys as they are stored, so nothing may change them. */
+  /**
+   * The admin user is the cluster's own tool. It restores and inspects keys as they are stored, so nothing may change them.
+   * The Sentinel port has no data, and is here only for the login.
+   */
   get skipsMiddleware(): boolean {
-    return this.session.user === this.node.users.adminUser;
+    return this.session.user === this.node.users.adminUser || this.session.role === 'sentinel';
   }
 
   /** Whether further commands must stay in the parser. Its limits change with a login. */

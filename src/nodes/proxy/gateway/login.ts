@@ -25,7 +25,7 @@ export type Login = (attempt: {
   readonly client: Command['client'];
 }) => Verdict | Promise<Verdict>;
 
-const GUEST_RULES = ['~*', '&*', '+@all', '-@admin', '+client|list'];
+const GUEST_RULES = ['~*', '&*', '+@all', '-@admin', '+client|list', '+role'];
 const LOGIN_BYTES_MAX = 1024 * 1024;
 
 /** Returns null if the command is no attempt to log in. */

@@ -10,7 +10,7 @@ import type { CommandArguments, CommandSpec } from '../../../commands';
 import { clusterSlotOf } from '../../../parts/external';
 import { addressOf, addressText } from '../../../net';
 import type { Session } from '../clients/session';
-import { GONE, ownPorts, type Card, type PortKind, type Ports } from '../discovery/card';
+import { GONE, ownPorts, portKindOf, type Card, type PortKind, type Ports } from '../discovery/card';
 import { SiblingLink } from '../discovery/sibling-link';
 import type { ProxyNode } from '../proxy-node';
 
@@ -196,7 +196,7 @@ export class Siblings {
     const own = addressOf(announce || localAddress);
     const host = announce === '' && knownHost !== null ? hostFor(session, knownHost) : own.host;
     const ports = ownPorts(this.node);
-    const isAsConnected = announce === '' && !isTls && session.mode !== 'sentinel';
+    const isAsConnected = announce === '' && !isTls && session.role === null;
     const port = isAsConnected ? own.port : (isTls && ports.tls) || ports.plain || ports.tls || own.port;
     return { id: idOf(host, ports), host, port, ports, isSelf: true, isGone: drain.isLeaving };
   }
@@ -220,7 +220,7 @@ export class Siblings {
     if (balancers.length > 0) return balancers;
     this.updateLinks();
     const own = this.ownAddressFor(session);
-    const kind = session.connection.isTls === true ? 'tls' : 'plain';
+    const kind = portKindOf(null, session.connection.isTls);
     const others = this.others.flatMap((link) => this.addressFor(session, link, kind) ?? []);
     const all = [own, ...others.filter(({ id }) => id !== own.id)];
     all.sort((a, b) => (addressText(a) < addressText(b) ? -1 : 1));

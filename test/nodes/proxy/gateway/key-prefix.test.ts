@@ -18,8 +18,8 @@ const FOREIGN = ['', 'tenaxé:'].flatMap((prefix) => [...KEYS, 'SECRET'].map((ke
 const SEED = 'SET {t}s1 1; RPUSH {t}l1 1 2; ZADD {t}z1 1 a 2 b; HSET {t}h1 a 1; XADD {t}x1 1-1 a 1'.split('; ');
 /** These change the connection, or wait. Other tests have them. */
 const STATEFUL = /SUBSCRIBE$|^(?:MULTI|QUIT|HELLO|RESET|WATCH|WAIT.*|CLIENT (?:REPLY|TRACKING))$/;
-/** The replies of these depend on time, chance or the length of the key. */
-const UNEQUAL = /RAND|TTL|TIME|SCAN$|^(?:SPOP|LASTSAVE|INFO|MEMORY|CLIENT|CLUSTER|OBJECT|XINFO|BF.SCANDUMP)/;
+/** The replies of these depend on time, chance, the port or the length of the key. */
+const UNEQUAL = /RAND|TTL|TIME|SCAN$|^(?:SPOP|LASTSAVE|INFO|MEMORY|CLIENT|CLUSTER|SENTINEL|OBJECT|XINFO|BF.SCANDUMP)/;
 
 const shown = (reply: unknown): string =>
   JSON.stringify(reply, (_, value: unknown) => {

@@ -206,6 +206,8 @@ export class Computer {
       plainPort: options.port,
       tlsPort: 0,
       proxySocket: null,
+      rolePorts: {},
+      portNotes: [],
       proxyBytes: 0,
       cores: 1,
       tlsNames: [],
