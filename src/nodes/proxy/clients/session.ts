@@ -7,7 +7,7 @@
  * *turn*, one pass of the event loop. A *gateway* is a proxy in which commands first pass the user's middleware.
  *
  * `phase` says how far the connection is from its end. The socket calls `closed()` when it has ended, for any reason.
- * That leads to closed. But an open or draining session becomes gone instead, if it has commands that only wait for
+ * That leads to closed. But an open session becomes gone instead, if it has commands that only wait for
  * `flow`, for the middleware, or for a change to another backend of the same server (lanes.ts).
  *
  *   open       The usual phase.
@@ -537,7 +537,8 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** Whether commands that have arrived would be at a server by now, but for the window or the change to another lane. */
   private get hasCommandsLeft(): boolean {
-    if (this.closing || this.blocked !== null) return false;
+    // A client that is drained may send its unanswered commands to another proxy.
+    if (this.closing || this.phase === 'draining' || this.blocked !== null) return false;
     if (this.gateway !== null) return this.isDeferred || this.gateway.hasCommands;
     return this.isDeferred || (this.parkedCommand !== null && !this.hasTask && this.pair !== SHARED_PAIR);
   }
@@ -628,7 +629,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** Like `close`, but it also ends a blocking command. That still gets an element that is on its way. @internal */
   closeWhenAnswered(): void {
-    if (this.gateway?.isRunning !== true) this.close();
+    if (this.gateway?.isRunning !== true || this.isGone) this.close();
     else if (this.phase === 'open') this.phase = 'draining';
     this.unblock(null);
   }

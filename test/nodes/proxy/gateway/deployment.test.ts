@@ -32,6 +32,29 @@ test.each(['before', 'after'])('stop() answers a command whose middleware waits 
   expect(String(await replies)).toBe(server.command('GET', 'a') === '1' ? '1,CLOSED' : '1,2');
 });
 
+test.each(['before', 'after'])('no waiting command runs for a client that leaves %s stop()', async (when) => {
+  const [entered, ready] = [latch(), latch()];
+  const { gateway, server, text } = await gatewayWith([
+    async (_, next) => {
+      const reply = await next();
+      entered.open();
+      await ready;
+      return reply;
+    },
+  ]);
+  const { socket } = text();
+  socket.write('INCR a\r\n'.repeat(2));
+  await entered;
+  const session = [...gateway.node.sessions.values()].at(-1)!;
+  if (when === 'after') session.closeWhenAnswered();
+  socket.end();
+  await expect.poll(() => session.phase).toBe(when === 'after' ? 'closed' : 'gone');
+  if (when === 'before') session.closeWhenAnswered();
+  ready.open();
+  await expect.poll(() => session.phase).toBe('closed');
+  expect(server.command('GET', 'a')).toBe('1');
+});
+
 test('rediss:// checks the name, and clients learn why a server cannot be used', async () => {
   const authority = new Authority(makeFolder(), 'authority');
   const { cert, key } = authority.issue('server', '', 2, 'subjectAltName=DNS:localhost');
