@@ -49,6 +49,11 @@ export interface ConnectionHandler {
   announced?(buffer: Uint8Array, start: number, end: number): void;
   /** All bytes that could not be sent immediately have now been sent. */
   drained?(): void;
+  /**
+   * @internal The peer sends no more, but may still read. Unless this returns true, the connection is closed. Otherwise the
+   * handler must end it, because nothing tells whether the peer is still there. Only sockets call it, and only once.
+   */
+  inputEnded?(): boolean;
   /** The connection is closed. Called once; no other event follows. */
   closed(error: Error | null): void;
 }

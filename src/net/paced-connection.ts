@@ -153,6 +153,10 @@ export class PacedConnection implements Connection, ConnectionHandler {
     if (this.ending === null && this.unsentBytes === 0) this.handler.drained?.();
   }
 
+  inputEnded(): boolean {
+    return this.handler.inputEnded?.() === true;
+  }
+
   closed(error: Error | null): void {
     this.ending = 'destroy';
     this.waiting?.clear();

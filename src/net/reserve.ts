@@ -77,6 +77,7 @@ export class Reserve {
         handler.received(buffer, start, end);
       },
       drained: () => handler?.drained?.(),
+      inputEnded: () => handler?.inputEnded?.() === true,
       closed: (error) => {
         endWait();
         if (isAdmitted) this.admitted--;

@@ -72,7 +72,8 @@ export abstract class SocketConnection implements Connection {
       // node:tls leaves an accepted socket open after a bad record.
       this.destroy();
     });
-    socket.on('end', () => this.destroy());
+    socket.allowHalfOpen = true;
+    socket.on('end', () => (this.isWritable && handler.inputEnded?.() === true) || this.destroy());
     socket.on('close', () => {
       this.isClosed = true;
       this.isWritable = false;

@@ -33,6 +33,7 @@ export class NativeConnection implements Connection, Polled, Sender {
   private readonly addon: Addon;
   private state: State = 'open';
   private isPaused = false;
+  private hasInputEnded = false;
   /** Null unless the kernel has refused bytes. */
   private waiting: WriteQueue | null = null;
   /** Bytes that were read for this turn before a handler paused the connection. */
@@ -95,13 +96,19 @@ export class NativeConnection implements Connection, Polled, Sender {
   private deliver(buffer: Uint8Array, start: number, result: number): void {
     if (result <= 0) {
       // The end of the stream is reported again after a pause. An error is not.
-      if (result === 0 ? this.isReading : result !== WOULD_BLOCK)
-        this.close(result === 0 ? null : systemError('read', result));
+      if (result === 0 && this.isReading) this.endInput();
+      else if (result < 0 && result !== WOULD_BLOCK) this.close(systemError('read', result));
     } else if (this.isReading) {
       this.handler.received(buffer, start, start + result);
     } else {
       this.held = Buffer.from(buffer.subarray(start, start + result));
     }
+  }
+
+  private endInput(): void {
+    this.hasInputEnded = true;
+    if (this.state === 'open' && this.handler.inputEnded?.() === true) this.watch();
+    else this.close(null);
   }
 
   pauseReading(): void {
@@ -116,7 +123,7 @@ export class NativeConnection implements Connection, Polled, Sender {
   }
 
   private get isReading(): boolean {
-    return !this.isPaused && this.held === null && this.state !== 'closed';
+    return !this.isPaused && this.held === null && this.state !== 'closed' && !this.hasInputEnded;
   }
 
   private deliverHeld(): void {

@@ -49,6 +49,8 @@ export class NativeTlsConnection implements Connection, ConnectionHandler {
   private isWritable = true;
   private isPaused = false;
   private hasPeerEnded = false;
+  /** The handler's answer to the end of the input, which TLS and the socket both report. */
+  private staysOpen: boolean | null = null;
   /** Text that came with the end of the handshake, if the node has paused the connection at once. */
   private held: Uint8Array | null = null;
 
@@ -113,10 +115,14 @@ export class NativeTlsConnection implements Connection, ConnectionHandler {
       this.held = null;
       this.resumeReading();
       this.handler!.received(held, 0, held.length);
-    } else if (this.hasPeerEnded) {
+    } else if (this.hasPeerEnded && !this.inputEnded()) {
       this.notifyClose();
       this.destroy();
     }
+  }
+
+  inputEnded(): boolean {
+    return (this.staysOpen ??= this.isWritable && this.handler?.inputEnded?.() === true);
   }
 
   drained(): void {

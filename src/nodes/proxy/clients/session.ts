@@ -7,10 +7,12 @@
  * *turn*, one pass of the event loop. A *gateway* is a proxy in which commands first pass the user's middleware.
  *
  * `phase` says how far the connection is from its end. The socket calls `closed()` when it has ended, for any reason.
- * That leads to closed. But an open session becomes gone instead, if it has commands that only wait for
+ * That leads to closed. But an open or ended session becomes gone instead, if it has commands that only wait for
  * `flow`, for the middleware, or for a change to another backend of the same server (lanes.ts).
  *
  *   open       The usual phase.
+ *   ended      The client sends no more (`inputEnded()`), but may still read. Its commands run, and get their replies.
+ *              After the last: closing. A command that blocks kills it, because the client may have left.
  *   gone       The client has disconnected, but those commands are still forwarded. After the last: closed.
  *   draining   The proxy stops (`closeWhenAnswered()`), while commands are in the middleware. They finish, and no other
  *              enters. After the last: closing. Without such commands, the session is closing at once.
@@ -83,7 +85,7 @@ export interface BlockingTask {
   abandon(): void;
 }
 
-type Phase = 'open' | 'draining' | 'gone' | 'closing' | 'killed' | 'closed';
+type Phase = 'open' | 'ended' | 'draining' | 'gone' | 'closing' | 'killed' | 'closed';
 type ParkingReason = 'barrier' | 'server' | 'pause' | 'callback';
 type Wait = 'flow' | ParkingReason | 'task' | 'woken';
 
@@ -433,6 +435,7 @@ export class Session extends ClientState implements ConnectionHandler {
   beginTask(blocked: BlockingTask | null = null): void {
     this.wait = 'task';
     this.blocked = blocked;
+    if (this.phase === 'ended') this.node.turn.join(this);
   }
 
   /** @param reply its bytes, or a function that writes it */
@@ -495,6 +498,8 @@ export class Session extends ClientState implements ConnectionHandler {
     this.flow.fit();
     node.dispatch.hooks?.flushed(this);
     if (this.isGone && !this.hasCommandsLeft) return this.closed();
+    if (this.phase === 'ended' && this.blocked !== null) return this.kill();
+    if (this.phase === 'ended' && this.isIdle) this.close();
     if (this.closing && this.isAnswered) return connection.end();
     if (connection.unsentBytes > 0) this.checkOutput();
     this.drained();
@@ -513,13 +518,17 @@ export class Session extends ClientState implements ConnectionHandler {
 
   private sendReplies(): void {
     if (this.relay !== null) this.relay.takeReplies();
-    else if (this.phase === 'open' || this.phase === 'closing') this.wire.flush(this.connection);
-    else this.wire.clear();
+    else if (this.isGone || this.isClosed) this.wire.clear();
+    else this.wire.flush(this.connection);
     this.gateway?.sendResults();
   }
 
   private get isAnswered(): boolean {
     return this.head === null && !this.hasTask && this.gateway?.owesResults !== true;
+  }
+
+  private get isIdle(): boolean {
+    return this.isAnswered && this.wait === null && this.gateway?.hasCommands !== true;
   }
 
   override beginPush(): ReplyWriter {
@@ -602,7 +611,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** Whether no further command is dispatched. */
   get closing(): boolean {
-    return this.phase !== 'open' && this.phase !== 'gone' && this.phase !== 'draining';
+    return this.phase !== 'open' && (this.phase === 'closing' || this.isClosed);
   }
 
   /** The handlers that all kinds of node share end a connection in this way; see CallSession. */
@@ -630,7 +639,7 @@ export class Session extends ClientState implements ConnectionHandler {
   /** Like `close`, but it also ends a blocking command. That still gets an element that is on its way. @internal */
   closeWhenAnswered(): void {
     if (this.gateway?.isRunning !== true || this.isGone) this.close();
-    else if (this.phase === 'open') this.phase = 'draining';
+    else if (!this.closing) this.phase = 'draining';
     this.unblock(null);
   }
 
@@ -642,6 +651,15 @@ export class Session extends ClientState implements ConnectionHandler {
     this.wire.clear();
     if (isGone) this.node.world.timers.endOfTurn(() => this.closed());
     else this.connection.destroy();
+  }
+
+  /** ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
+  inputEnded(): boolean {
+    if (this.blocked !== null || (this.isIdle && this.unsentBytes === 0)) return false;
+    if (this.phase === 'open') this.phase = 'ended';
+    this.node.beginTurn();
+    this.node.turn.join(this);
+    return true;
   }
 
   /** The connection has ended. */
@@ -686,6 +704,7 @@ export class Session extends ClientState implements ConnectionHandler {
     assert(!this.isWaitOver, 'a session goes on when its wait is over');
     if (this.wire.length > 0) return assert(this.mayGather, 'replies leave at the end of their turn');
     assert(!this.isGone || this.hasCommandsLeft, 'a client that has left is closed after its last command');
+    assert(this.phase !== 'ended' || !this.isIdle, 'a client that sends no more is closed after its last reply');
     if (this.closing || this.isGone) return;
     assert(wait !== 'flow' || this.head !== null || !flow.mayProceed, 'deferred commands go on when they may');
     assert(!this.isReadingPaused || wait !== null || node.memory.clients.holds(this), 'a client is read from');

@@ -47,7 +47,7 @@ test.each(['before', 'after'])('no waiting command runs for a client that leaves
   await entered;
   const session = [...gateway.node.sessions.values()].at(-1)!;
   if (when === 'after') session.closeWhenAnswered();
-  socket.end();
+  socket.resetAndDestroy();
   await expect.poll(() => session.phase).toBe(when === 'after' ? 'closed' : 'gone');
   if (when === 'before') session.closeWhenAnswered();
   ready.open();
