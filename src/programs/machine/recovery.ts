@@ -148,8 +148,10 @@ export class Recovery {
     const connection = surroundings.connect(loginOf(site, { ...joined, configs: asked }, ''), surroundings.cards.tls);
     const theirs = await readFacts(connection.control).finally(() => connection.close());
     machine.world.log('warning', `This machine follows ${host}, on whose side the cluster goes on after a recovery`);
-    // A daemon never goes back to a view with a lower version.
-    const ownVersion = facts?.view.version ?? (machine.card.generation > generation ? Infinity : 0);
+    // A daemon never goes back to a view with a lower version, and a recovery raises it far. The facts cannot show that,
+    // because a config server without a majority may have passed the questions on to the other side.
+    const hasRecovered = machine.card.generation > generation && facts?.view.groups.length !== 0;
+    const ownVersion = hasRecovered ? Infinity : (facts?.view.version ?? 0);
     const isAhead = theirs.view.groups.length > 0 && ownVersion > theirs.view.version;
     const unwanted = isAhead ? daemons.groups : unwantedGroups(site.host, daemons.groups, theirs);
     // Otherwise the proxy would go on sending writes to the side that is given up.
