@@ -5,16 +5,17 @@ import type { StatusReply } from '../../nodes/config';
 import { CAPABILITY_LEVELS } from '../../slots';
 import { printable } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
+import { findMachineLogin, type MachineLogin } from './machine-login';
 import { textOf, wrapped } from './present';
-import { read, type Verb } from './verb';
+import { read, type Verb, type VerbContext } from './verb';
 
 const NO_VERDICT = 'unknown: the config servers are too old to give one';
 const INDENT = '    ';
 const NEWEST_LEVEL = Math.max(...Object.values(CAPABILITY_LEVELS));
 
 export const STATUS_VERB: Verb = read('status', '', 'a verdict, each problem with its remedy, and the leader', {
-  async steps({ control, show }) {
-    const status = withOldLeader(await control.read('STATUS'));
+  async steps({ control, login, show }) {
+    const status = withOldLeader(withLostCluster(await control.read('STATUS'), machineOf(login)));
     const { notes = [], problems = [], verdict = NO_VERDICT, ...rest } = status;
     const isBrief = problems.length + notes.length === 0;
     const advice =
@@ -24,14 +25,33 @@ export const STATUS_VERB: Verb = read('status', '', 'a verdict, each problem wit
 });
 
 export const CHECK_VERB: Verb = read('check', '', 'the verdict as an exit code: 0 healthy, 5 degraded, 6 failing', {
-  async steps({ control, show }) {
-    const status = await control.read('STATUS');
+  async steps({ control, login, show }) {
+    const status = withLostCluster(await control.read('STATUS'), machineOf(login));
     const { problems = [], verdict = 'unknown' } = status;
     show({ verdict, problems }, healthText(status));
     if (verdict === 'healthy') return;
     throw new Failure(verdict === 'failing' ? EXIT.failing : EXIT.degraded, `the verdict is ${verdict}`);
   },
 });
+
+function machineOf(login: VerbContext['login']): MachineLogin | null {
+  return login?.directory === undefined ? null : findMachineLogin(login.directory);
+}
+
+/** Config servers that have begun without their disks advise how to form a cluster. Only the machines know that there is one. */
+export function withLostCluster(status: StatusReply, machine: MachineLogin | null): StatusReply {
+  if (machine?.isClusterLost !== true || status.groups > 0) return status;
+  const problem = 'The config servers that answer do not have the cluster of this machine.';
+  const subject = { role: 'machine', id: machine.application.host, group: null } as const;
+  const row = {
+    ...subject,
+    health: 'machine-stuck',
+    severity: 'critical',
+    problem,
+    remedy: machine.outage ?? '',
+  } as const;
+  return { ...status, verdict: 'failing', problems: [row] };
+}
 
 /** A leader of an older version knows no higher level, so it names nothing that the level waits for. */
 function withOldLeader(status: StatusReply): StatusReply {

@@ -35,6 +35,8 @@ export interface MachineLogin extends Pick<ConfigLogin, 'backups'> {
   readonly machines?: Readonly<{ hosts: readonly string[]; cardPort: number; firstGroupPort: number; token: string }>;
   /** What the machine knows while the config servers do not answer. */
   readonly outage?: string;
+  /** Whether they answer, but have another cluster or none. Then there is an `outage` too. */
+  readonly isClusterLost?: true;
   /** The problem and its remedy while the cluster is split. */
   readonly split?: string;
   readonly isRecovering?: true;

@@ -100,6 +100,7 @@ export class Machine {
   private isBusy = true;
   /** The facts of the last round; null if it has got none. */
   private facts: Facts | null = null;
+  private isClusterLost = false;
   /** The lines take long to compute, so that is done only when their basis changes. */
   private startLinesBasis = '';
 
@@ -311,9 +312,10 @@ export class Machine {
   private async readFacts(): Promise<Facts> {
     const { cluster, isRecovering, peers, shape = this.site.options } = this.record;
     this.facts = null;
+    this.isClusterLost = false;
     const facts = await readFacts(this.control, { ...shape, configCount: peers.length });
-    if (isRecovering !== true && ![facts.view.cluster, ''].includes(cluster))
-      throw new Error(`the config servers have lost the cluster ${cluster}`);
+    this.isClusterLost = isRecovering !== true && ![facts.view.cluster, ''].includes(cluster);
+    if (this.isClusterLost) throw new Error(`the config servers have lost the cluster ${cluster}`);
     this.facts = facts;
     this.recovery.outage = '';
     return facts;
@@ -524,7 +526,8 @@ export class Machine {
 
   private get machineLogin(): MachineLogin {
     const configs = this.recovery.split.trustedConfigs(this.record);
-    return loginOf(this.site, { ...this.record, configs }, this.recovery.outage, this.recovery.splitText);
+    const login = loginOf(this.site, { ...this.record, configs }, this.recovery.outage, this.recovery.splitText);
+    return this.isClusterLost ? { ...login, isClusterLost: true } : login;
   }
 
   get control(): ConfigClient {

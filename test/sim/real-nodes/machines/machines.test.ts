@@ -21,8 +21,12 @@ test.each(Object.keys(SURROUNDINGS) as MachineEvent[])('a cluster outlasts %s', 
   expect((await simulateMachines(1, { founders: 3, groups, fill: 0.1, events: [event] })).fault).toBeNull();
 });
 
-test('status names a wrong clock of which only its machine has told', async () => {
-  expect((await simulateMachines(25)).fault).toBeNull();
+test.each([
+  ['status names a wrong clock of which only its machine has told', 25],
+  ['a side that is given up leaves its view, although the other side has answered its last questions', 299],
+  ['status names the recovery after the only config server has lost its disk', 554],
+])('%s', async (_, seed) => {
+  expect((await simulateMachines(seed)).fault).toBeNull();
 });
 
 test('keys that are evicted are noticed', async () => {

@@ -92,6 +92,8 @@ const EVENTS = {
   'a lost disk'({ operator }, computer) {
     if (operator.computers.size < 3) return;
     operator.throwAway(computer);
+    // The operator may have chosen to keep no copies.
+    operator.acceptsLoss ||= computer.groups.some((id) => !operator.running.some(({ groups }) => groups.includes(id)));
     computer.powerOn();
     operator.setUp(computer.name, computer.peers, computer.dataBytes);
   },

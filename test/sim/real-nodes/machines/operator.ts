@@ -10,6 +10,7 @@ import { KEEP_REQUEST, RECOVERY_REQUEST } from '../../../../src/programs/ctl/mac
 import { addMachine, drainMachine, removeMachine, requireMayStop } from '../../../../src/programs/ctl/machine-verbs';
 import { daemonSettingOf, keepSetting } from '../../../../src/programs/ctl/setting-verbs';
 import { Reshaping } from '../../../../src/programs/ctl/shape/reshaping';
+import { withLostCluster } from '../../../../src/programs/ctl/health-verbs';
 import { Violation } from '../../../../src/public/sim';
 import { anyOf, type Cluster } from '../cluster';
 import { Computer, connect, DIRECTORY } from './computer';
@@ -155,7 +156,9 @@ export class Operator {
     for (;;) {
       // The two sides of a split answer differently, so the operator stays with one.
       const split = this.running.find(({ login }) => login?.split !== undefined)?.login!.split;
-      const status = split === undefined ? await this.status() : null;
+      const answer = split === undefined ? await this.status() : null;
+      const witness = this.running.find(({ login }) => login?.isClusterLost);
+      const status = answer && withLostCluster(answer, witness?.login ?? null);
       if (status?.verdict === 'healthy') return;
       const outages = split ? [split] : this.running.flatMap(({ login }) => login?.outage ?? []);
       const texts = status?.problems!.map(({ id, problem, remedy }) => `${id} ${problem} ${remedy}`) ?? outages;
