@@ -16,6 +16,8 @@ import { withMachines } from '../../harness/machines';
 import { freePort } from '../../harness/ports';
 
 const PYTHON = process.env['SLOTCACHE_PYTHON'] ?? '/usr/bin/python3';
+/** Other test files run machines at the same addresses, and at the same time. */
+const OWN_PORTS = ['--port', '6580'];
 const PREDIS = "require 'Predis/Autoloader.php'; Predis\\Autoloader::register();";
 const works = (program: string, ...args: string[]): boolean => spawnSync(program, args).status === 0;
 
@@ -89,33 +91,38 @@ beforeAll(build);
 afterEach(killChildren);
 
 test.skipIf(!hasClients)('each client reads at a replica and writes, also after the loss of a machine', () =>
-  withMachines(makeFolder(), async (machines) => {
-    const lines = (await machines[0].cachectl('url', '--sentinel')).trim().split('\n');
-    const printed = Object.fromEntries(lines.map((line) => line.split('=')));
-    const client = await machines[0].connect();
-    await client.command('SET', 'k', 'value');
-    const [named, usualPort] = (await client.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')) as string[];
-    await client.close();
-    const former = printed['CACHE_SENTINELS'].replaceAll(/:\d+/g, `:${usualPort}`);
-    expect(former).not.toBe(printed['CACHE_SENTINELS']);
-    let count = 0;
-    const runAll = async (variables: object): Promise<void> => {
-      for (const [name, command] of Object.entries(CLIENTS)) {
-        const child = new Child([...command], { env: { ...process.env, ...variables } });
-        await child.ended;
-        expect(child.stdout.trim(), `${name}: ${child.stderr}`).toBe(`value ${++count}`);
-      }
-    };
-    await runAll(printed);
-    // Version 0.4.0 printed the usual ports.
-    await runAll({ ...printed, CACHE_SENTINELS: former });
-    machines.find(({ host }) => host === named)!.crash();
-    const survivor = await machines.find(({ host }) => host !== named)!.connect();
-    await expect.poll(() => survivor.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')).not.toContain(named);
-    await expect.poll(() => survivor.command('SET', 'k', 'value').catch(String)).toBe('OK');
-    await survivor.close();
-    await runAll(printed);
-  }),
+  withMachines(
+    makeFolder(),
+    async (machines) => {
+      const lines = (await machines[0].cachectl('url', '--sentinel')).trim().split('\n');
+      const printed = Object.fromEntries(lines.map((line) => line.split('=')));
+      const client = await machines[0].connect();
+      await client.command('SET', 'k', 'value');
+      const [named, usualPort] = (await client.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')) as string[];
+      await client.close();
+      const former = printed['CACHE_SENTINELS'].replaceAll(/:\d+/g, `:${usualPort}`);
+      expect(former).not.toBe(printed['CACHE_SENTINELS']);
+      let count = 0;
+      const runAll = async (variables: object): Promise<void> => {
+        for (const [name, command] of Object.entries(CLIENTS)) {
+          const child = new Child([...command], { env: { ...process.env, ...variables } });
+          const timer = setTimeout(() => child.kill(), 60_000);
+          await child.ended.finally(() => clearTimeout(timer));
+          expect(child.stdout.trim(), `${name}: ${child.stderr}`).toBe(`value ${++count}`);
+        }
+      };
+      await runAll(printed);
+      // Version 0.4.0 printed the usual ports.
+      await runAll({ ...printed, CACHE_SENTINELS: former });
+      machines.find(({ host }) => host === named)!.crash();
+      const survivor = await machines.find(({ host }) => host !== named)!.connect();
+      await expect.poll(() => survivor.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')).not.toContain(named);
+      await expect.poll(() => survivor.command('SET', 'k', 'value').catch(String)).toBe('OK');
+      await survivor.close();
+      await runAll(printed);
+    },
+    OWN_PORTS,
+  ),
 );
 
 /** A name server that knows only the names in `addresses`. Returns its address. */
