@@ -26,7 +26,8 @@ interface Step {
 const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$(mktemp -d)"`;
 const INLINE_CACHECTL = inlineCode(/^cachectl /);
 /** These have placeholders, or need a cluster in a special state. So they are only compared with the help. */
-const NOT_RUNNABLE = / [A-Z]{4}|^cachectl (url|dumps|common unset|databases \w|dualwrite (?!show))/;
+const NOT_RUNNABLE =
+  / [A-Z]{4}| \/var\/| (dump|set|restore|recover|--flush)$|^cachectl (url|dumps|machines \w|(backups|clusters) s|common unset|databases \w|dualwrite (?!show))/;
 
 /** The pages of a tour run one after the other, in one shell on a new machine. */
 const TOURS: Readonly<Record<string, readonly Step[]>> = {
