@@ -15,6 +15,7 @@ export const INVALID_ARGUMENTS = 'ERR Invalid arguments specified for command';
 export const DB_OUT_OF_RANGE = 'ERR DB index is out of range';
 export const BAD_CLIENT_NAME = 'ERR Client names cannot contain spaces, newlines or special characters.';
 export const NO_AUTH = 'NOAUTH Authentication required.';
+export const READ_ONLY = "READONLY You can't write against a read only replica.";
 export const WRONG_PASS = 'WRONGPASS invalid username-password pair or user is disabled.';
 
 /** Ends a command that has reached a limit of its node. The dispatch replies the message instead of what was written. */

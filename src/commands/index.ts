@@ -23,6 +23,7 @@ export {
   LimitReached,
   NO_AUTH,
   NOT_AN_INTEGER,
+  READ_ONLY,
   SYNTAX_ERROR,
   unknownCommand,
   unknownCommandInScript,

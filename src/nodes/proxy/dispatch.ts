@@ -18,6 +18,7 @@ import {
   replyName,
   type CommandArguments,
   type CommandSpec,
+  READ_ONLY,
 } from '../../commands';
 import type { ReceivedCommand } from '../../resp';
 import { DEBUG_NOT_ALLOWED, execAborted, FOR_SUBSCRIBERS, notForSubscribers } from '../../parts/sessions';
@@ -26,7 +27,6 @@ import { askAll, divide } from './commands/fan-out';
 import { HANDLER_BY_ID, HANDLING_BY_NAME, type Handling } from './commands/handlers';
 import { LocalCall } from './commands/local-call';
 import { isWritingScript, readOnlyCall } from './discovery/replica-port';
-import { READ_ONLY } from './error-replies';
 import type { CommandHooks } from './gateway/command-hooks';
 import type { ProxyNode } from './proxy-node';
 import { patternsStayIn } from './routing/argument-checks';
@@ -140,7 +140,7 @@ export class Dispatch {
     const { clientPause, route, statistics, tracing } = this.node;
     if (session.transaction?.rest != null) return session.transaction.rest.proceed();
     if (session.role === 'replica' && decision < WRONG_ARITY && isWritingScript(route.spec))
-      return this.perform(session, readOnlyCall(this.node, session.command));
+      return this.perform(session, readOnlyCall(route.spec, session.command));
     if (!session.passesRaisedBarrier()) return;
     const hookError =
       decision < WRONG_ARITY && session.authenticated ? this.hooks?.before(session, route.spec) : undefined;

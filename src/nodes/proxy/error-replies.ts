@@ -15,7 +15,6 @@ const OF_LOGIN = /PASS|NOAUTH|password|certificate|unknown ca|wrong version numb
 export const VIEW_UNKNOWN = 'CLUSTERDOWN The cluster view is not known yet';
 export const SLOT_NOT_SERVED = 'CLUSTERDOWN Hash slot not served';
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
-export const READ_ONLY = "READONLY You can't write against a read only replica.";
 export const INVALID_CURSOR = 'ERR invalid cursor';
 export const BAD_PART = 'ERR a server gave a malformed answer to its part of the command';
 

@@ -36,6 +36,7 @@ import {
   wrongArity,
   type CommandArguments,
   type CommandSpec,
+  READ_ONLY,
 } from '../../commands';
 import type { ReceivedCommand } from '../../resp';
 import {
@@ -49,7 +50,7 @@ import { MONITOR_CLIENT_NAME } from '../../parts/views';
 import { notingLibraries } from './control/direct-changes';
 import type { DataNode } from './data-node';
 import { topologyRefusalOf } from './direct/handlers';
-import { KEYSPACE_OF_REPLICA, READ_ONLY, RULES_CHANGED } from './error-replies';
+import { KEYSPACE_OF_REPLICA, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';
 import { takeNote } from './moves/notes';
 import { NodeCall, type NodeHandler } from './node-call';

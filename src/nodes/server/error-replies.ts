@@ -5,7 +5,6 @@
 export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
 export const BAD_PAYLOAD = 'ERR DUMP payload version or checksum are wrong';
 
-export const READ_ONLY = "READONLY You can't write against a read only replica.";
 export const TOO_FEW_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 /** For writes of clients to a master without a lease. They were not run. */
 export const READ_WITHOUT_LEASE =

@@ -17,8 +17,9 @@ import {
   FLAG_STALE,
   FLAG_WRITE,
   type CommandSpec,
+  READ_ONLY,
 } from '../../commands';
-import { LOADING, MASTER_DOWN, READ_ONLY, TOO_FEW_REPLICAS } from './error-replies';
+import { LOADING, MASTER_DOWN, TOO_FEW_REPLICAS } from './error-replies';
 import type { Transaction } from './transaction';
 
 export class Gate {

@@ -265,8 +265,10 @@ export class Machine {
     });
     const { cluster, isRecovering = false } = this.record;
     const { cards, missing } = await this.cards.read(isRecovering ? [...this.knownHosts, ...facts.hosts] : facts.hosts);
-    if (await recovery.meetRivals([...cards, ...recovery.outsidersBesides(facts, cards)], facts)) this.facts = null;
-    if (this.facts === null) return;
+    if (await recovery.meetRivals([...cards, ...recovery.outsidersBesides(facts, cards)], facts)) {
+      this.facts = null;
+      return;
+    }
     const ofCluster = [
       ...cards.filter((card) => ['', cluster || facts.view.cluster].includes(card.cluster)),
       this.card,

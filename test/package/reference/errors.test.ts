@@ -6,11 +6,12 @@
  * goes on as a sentence, or the field `code` of a refusal. A new word fails the test until it is on the page or in one
  * of the two lists below.
  */
+import { READ_ONLY } from '../../../src/commands';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { ranInPart } from '../../../src/nodes/proxy/error-replies';
-import { notAcknowledged, READ_ONLY } from '../../../src/nodes/server/error-replies';
+import { notAcknowledged } from '../../../src/nodes/server/error-replies';
 import { repeatersOf } from '../../harness/client-retries';
 
 /** These codes mean what they mean in Redis. */

@@ -7,9 +7,10 @@
 import { ascii } from '../../../base';
 import type { CommandSpec } from '../../../commands';
 import type { Fields } from '../../../parts/metrics';
-import { BatchedCommand, CommandParser, type ReceivedCommand } from '../../../resp';
+import type { ReceivedCommand } from '../../../resp';
 import type { Session } from '../clients/session';
 import { reencode } from '../clients/well-formed';
+import { commandFrom } from '../external/cluster/jobs';
 import type { ProxyNode } from '../proxy-node';
 
 /** Whether the command runs a script that may write. A replica runs it too, as long as it only reads. */
@@ -17,13 +18,9 @@ export function isWritingScript({ name }: CommandSpec): boolean {
   return name === 'EVAL' || name === 'EVALSHA' || name === 'FCALL';
 }
 
-/** Returns the command of the route as EVAL_RO, EVALSHA_RO or FCALL_RO, so that the server refuses the writes of the script. */
-export function readOnlyCall({ limits, route }: ProxyNode, command: ReceivedCommand): ReceivedCommand {
-  const message = reencode(command, (at) => (at === 0 ? ascii(`${route.spec.name}_RO`) : null));
-  const parser = new CommandParser(limits);
-  parser.feed(message, 0, message.length);
-  parser.next();
-  return BatchedCommand.copyOf(parser);
+/** Returns the command as EVAL_RO, EVALSHA_RO or FCALL_RO, so that the server refuses the writes of the script. */
+export function readOnlyCall({ name }: CommandSpec, command: ReceivedCommand): ReceivedCommand {
+  return commandFrom(reencode(command, (at) => (at === 0 ? ascii(`${name}_RO`) : null))).args;
 }
 
 /** The section `replication` of INFO. */

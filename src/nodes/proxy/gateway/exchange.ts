@@ -6,7 +6,7 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 import { CacheError, decodeUtf8, HEAP, KIB, within } from '../../../base';
-import { FLAG_BLOCKING, type Credentials } from '../../../commands';
+import { FLAG_BLOCKING, type Credentials, READ_ONLY } from '../../../commands';
 import { User } from '../../../parts/acl';
 import { SWEEPS } from '../../../parts/tenants';
 import {
@@ -19,7 +19,6 @@ import {
   type Reply,
 } from '../../../resp';
 import { slotOfBytes } from '../../../slots';
-import { READ_ONLY } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { isError } from '../servers/replies';
 import { Chain, type ChainEnd } from './chain';

@@ -18,6 +18,7 @@ import {
   replyValue,
   type Handlers,
   type server,
+  READ_ONLY,
 } from '../../../commands';
 import { User } from '../../../parts/acl';
 import { Tenant } from '../../../parts/tenants';
@@ -25,7 +26,7 @@ import { SLOT_COUNT, SlotRules } from '../../../slots';
 import type { ControlPlaneClient } from '../control/control-plane-client';
 import { acknowledgedOffsetsOf } from '../direct/forwarded-waits';
 import { GRANT_MS_MAX } from '../control/grants';
-import { NOT_MANAGED, READ_ONLY } from '../error-replies';
+import { NOT_MANAGED } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
 import type { Session } from '../session';
 
