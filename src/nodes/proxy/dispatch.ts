@@ -22,6 +22,7 @@ import {
 } from '../../commands';
 import type { ReceivedCommand } from '../../resp';
 import { DEBUG_NOT_ALLOWED, execAborted, FOR_SUBSCRIBERS, notForSubscribers } from '../../parts/sessions';
+import { isAboutDatabase, patternsStayIn, placesOf } from '../../parts/places';
 import type { Session } from './clients/session';
 import { askAll, divide } from './commands/fan-out';
 import { HANDLER_BY_ID, HANDLING_BY_NAME, type Handling } from './commands/handlers';
@@ -29,9 +30,7 @@ import { LocalCall } from './commands/local-call';
 import { isWritingScript, readOnlyCall } from './discovery/replica-port';
 import type { CommandHooks } from './gateway/command-hooks';
 import type { ProxyNode } from './proxy-node';
-import { patternsStayIn } from './routing/argument-checks';
 import { Placement } from './routing/placement';
-import { isAboutDatabase, placesOf } from './routing/places';
 import { reasonFor } from './routing/plan-errors';
 import {
   ALL_GROUPS,

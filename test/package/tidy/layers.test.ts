@@ -16,7 +16,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk', 'documents'],
   ['storage', 'net', 'commands', 'loading'],
   ['values'],
-  ['replication', 'acl', 'sessions', 'views', 'peers', 'tenants', 'analysis'],
+  ['replication', 'acl', 'sessions', 'views', 'peers', 'tenants', 'places', 'analysis'],
   ['call', 'external'],
   ['handlers of values', 'cache'],
   ['server', 'proxy', 'config', 'mirror', 'raft-service', 'agent'],

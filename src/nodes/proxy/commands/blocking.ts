@@ -9,14 +9,13 @@
  */
 import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn, parseIntegerAt } from '../../../base';
 import { findKeys, KeyPositions, timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../../commands';
+import { blockTimeoutAt, placesOf, type Place } from '../../../parts/places';
 import { BatchedCommand, encodeCommand, replyTypes, type ReceivedCommand } from '../../../resp';
 import { mayHaveFailedOver, type Group } from '../../../slots';
 import type { BlockingTask, Session } from '../clients/session';
 import type { ReplyReceiver } from '../clients/ticket';
 import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
-import { blockTimeoutAt } from '../routing/argument-checks';
-import { placesOf, type Place } from '../routing/places';
 import { afterAwake } from '../servers/patience';
 import type { Locator, PinnedLink } from '../servers/pinned-pool';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';

@@ -9,11 +9,11 @@ import type { ReceivedCommand } from '../../../resp';
 import type { SlotId } from '../../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
-import { placesOf } from '../routing/places';
 import { CROSS_SLOTS, FORWARD } from '../routing/route';
 import type { Backend } from '../servers/backend';
 
 export { replyValue, type ReplyValue } from '../../../commands';
+import { placesOf } from '../../../parts/places';
 
 export type LocalCommand = (call: LocalCall) => void;
 export type LocalCommands = Readonly<Record<string, LocalCommand>>;

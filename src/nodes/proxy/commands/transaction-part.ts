@@ -11,12 +11,12 @@
 import { appendTo, Bytes, Output } from '../../../base';
 import { encodeCommand, replyTypes, ReplyWriter } from '../../../resp';
 import { EXEC_ABORTED, execAborted } from '../../../parts/sessions';
+import { isAboutDatabase, kindOf, placesOf, type Place } from '../../../parts/places';
 import { errorInExec } from '../clients/repeated-pipelines';
 import type { Session } from '../clients/session';
 import type { ReplyReceiver } from '../clients/ticket';
 import { BAD_PART, isUnconfirmed } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { isAboutDatabase, placesOf, type Place } from '../routing/places';
 import type { Backend } from '../servers/backend';
 import { announceCaller, SCRIPTS_DENIED } from '../servers/caller';
 import { protocolOf, type Lane } from '../servers/lanes';
@@ -31,7 +31,7 @@ import { ownKeysMerger, pageRequestOf } from './scan';
 import { digestIn } from './script-cache';
 import { forgetScriptsInAllWorkers } from './scripts';
 import { Division, NO_OWNERS, type Merger } from './split';
-import { kindOf, StepChecker, type Step } from './transaction-steps';
+import { StepChecker, type Step } from './transaction-steps';
 
 export const MULTI = encodeCommand(['MULTI']);
 export const EXEC = encodeCommand(['EXEC']);

@@ -1,22 +1,13 @@
 /**
- * The commands of a transaction: where each kind of them runs, and which of them may be in one transaction.
+ * The commands of a transaction, and which of them may be in one transaction.
  */
-import { commands, FLAG_NO_MULTI, type CommandSpec } from '../../../commands';
+import { FLAG_NO_MULTI, type CommandSpec } from '../../../commands';
 import type { ReceivedCommand } from '../../../resp';
 import { NOT_IN_TRANSACTION } from '../../../parts/sessions';
+import { ALL_SLOTS, kindOf, type Place } from '../../../parts/places';
 import type { CrossSlotUse } from '../../../slots';
 import { notSupported } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { ALL_SLOTS, isAboutDatabase, type Place } from '../routing/places';
-
-/**
- *     placed       It runs where its places are. Without any, it goes with the other commands.
- *     borrowed     Any server answers it. A spread database refuses this kind and the next two.
- *     everywhere   All groups run it, whatever the database is.
- *     deferred     The proxy runs it after the servers have run the rest (transaction-rest.ts).
- *     refused      It would change the form of the reply to EXEC.
- */
-export type StepKind = 'placed' | 'borrowed' | 'everywhere' | 'deferred' | 'refused';
 
 export interface Step {
   readonly spec: CommandSpec;
@@ -29,20 +20,8 @@ export interface Step {
   readonly group: number | null;
 }
 
-const KINDS = commands.all.map((spec): StepKind => {
-  const { declaration, firstKey, movableKeys, name } = spec;
-  if (/SUBSCRIBE$|^(?:CLIENT REPLY|HELLO|MONITOR)$/.test(name)) return 'refused';
-  if (/^(?:FLUSHALL|SCRIPT FLUSH)$/.test(name)) return 'everywhere';
-  if (/^(?:SCRIPT EXISTS|WAIT|WAITAOF)$/.test(name)) return 'borrowed';
-  const hasPlaces = firstKey > 0 || movableKeys || isAboutDatabase(spec) || name === 'SWAPDB';
-  return hasPlaces || declaration.proxy === 'joins transactions' ? 'placed' : 'deferred';
-});
 const CHANGES_FUNCTIONS = /^FUNCTION (?:DELETE|FLUSH|LOAD|RESTORE)$/;
 const SEND_OUTSIDE = 'send it outside of the transaction';
-
-export function kindOf({ id }: CommandSpec): StepKind {
-  return KINDS[id];
-}
 
 /** Judges the commands of one transaction in their order. Each place is compared with the first. */
 export class StepChecker {

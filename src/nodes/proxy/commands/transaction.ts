@@ -17,11 +17,11 @@ import {
   NESTED_MULTI,
   WATCH_INSIDE_MULTI,
 } from '../../../parts/sessions';
+import { kindOf, placesOf, type Place } from '../../../parts/places';
 import { SLOT_COUNT } from '../../../slots';
 import type { Session } from '../clients/session';
 import { isWellFormed, reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
-import { placesOf, type Place } from '../routing/places';
 import type { Backend } from '../servers/backend';
 import { mayPublish } from '../servers/outcomes';
 import type { Locator, PinnedLink } from '../servers/pinned-pool';
@@ -31,7 +31,7 @@ import type { LocalCall, LocalCommands } from './local-call';
 import { Split } from './split';
 import { EXEC, MULTI, TransactionPart } from './transaction-part';
 import { TransactionRest } from './transaction-rest';
-import { kindOf, StepChecker, type Step } from './transaction-steps';
+import { StepChecker, type Step } from './transaction-steps';
 
 const RUN_AT_ONCE = /^(?:DISCARD|EXEC|MULTI|QUIT|RESET|WATCH)$/;
 /** What a queued command counts in addition to its bytes. */

@@ -30,7 +30,7 @@ import {
 } from '../../../resp';
 import type { ProxyNode } from '../proxy-node';
 import { OWN_CLIENT_PREFIX } from '../../../parts/external';
-import { isAboutDatabase } from '../routing/places';
+import { isAboutDatabase } from '../../../parts/places';
 import type { Dial } from '../servers/link';
 import { contentOf, elementsOf, errorLine, errorTextOf } from '../servers/replies';
 import { aggregate, plain, ReplyConverter, type Form } from './reply-converter';

@@ -1,5 +1,5 @@
 /**
- * Placement: decides by the view whether places (places.ts) may be used together, and which server has them.
+ * Placement: decides by the view whether places (parts/places) may be used together, and which server has them.
  *
  *     one slot, or one whole database   always
  *     a split database                  in a transaction without WATCH, which is then divided
@@ -10,12 +10,12 @@
  * A custom gateway has only the first rule.
  */
 import { DB_OUT_OF_RANGE, type CommandSpec } from '../../../commands';
+import { ALL_SLOTS, ANY_SLOT, describePlaces, type Place } from '../../../parts/places';
 import { NO_HOME, type ClusterView, type CrossSlotUse, type DatabaseMode, type SlotId } from '../../../slots';
 import { CROSS_SLOT } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import type { Lane } from '../servers/lanes';
-import { ALL_SLOTS, ANY_SLOT, describePlaces, type Place } from './places';
 import { slotRuleHintFor } from './plan-errors';
 
 export class Placement {

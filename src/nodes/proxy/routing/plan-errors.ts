@@ -10,9 +10,9 @@ import {
   wrongArity,
   type CommandArguments,
 } from '../../../commands';
+import type { Place } from '../../../parts/places';
 import { JOB_QUEUE_RULES } from '../../../slots';
 import { notSupported } from '../error-replies';
-import type { Place } from './places';
 import * as plan from './route';
 
 /** @param decision a result of `route.plan(args)` above LOCAL, except CROSS_SLOTS, which placement.ts judges */

@@ -20,8 +20,8 @@ import {
   type CommandSpec,
   type CommandTable,
 } from '../../../commands';
+import { blockTimeoutAt, patternsStayIn, targetDatabaseOf } from '../../../parts/places';
 import { DatabaseModes, NO_HOME, SlotRules, type SlotId } from '../../../slots';
-import { blockTimeoutAt, patternsStayIn, targetDatabaseOf } from './argument-checks';
 
 // Results of `plan`.
 /** All keys are in `slot`: the whole command goes to the owner. */

@@ -10,6 +10,7 @@
  */
 import { Output } from '../../../base';
 import { commands, needsAllSlots, resolve, type CommandSpec } from '../../../commands';
+import { isAboutDatabase, placesOf, type Place } from '../../../parts/places';
 import { BatchedCommand, ReplyWriter, type ReceivedCommand, type ReplyParser } from '../../../resp';
 import { serverCan } from '../../../slots';
 import type { Session } from '../clients/session';
@@ -19,7 +20,6 @@ import { digestIn } from '../commands/script-cache';
 import { Division } from '../commands/split';
 import type { ProxyNode } from '../proxy-node';
 import { isPlainRead } from '../routing/command-facts';
-import { isAboutDatabase, placesOf, type Place } from '../routing/places';
 import type { Backend } from './backend';
 import { announceCaller } from './caller';
 import { isScript } from './outcomes';

@@ -12,10 +12,10 @@ import {
   type Merge,
 } from '../../../../commands';
 import { clusterSlotOf } from '../../../../parts/external';
+import { blockTimeoutAt } from '../../../../parts/places';
 import { BatchedCommand, CommandParser, NO_LIMITS, ReplyWriter, type ReceivedCommand } from '../../../../resp';
 import { commandOf } from '../../clients/well-formed';
 import { mergeReplies } from '../../commands/merge';
-import { blockTimeoutAt } from '../../routing/argument-checks';
 import { sharedArgumentCount } from '../../routing/command-facts';
 import type { MasterLink } from './master-link';
 

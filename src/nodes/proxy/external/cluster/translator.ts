@@ -6,9 +6,9 @@
  */
 import { ascii, stringOfBytes } from '../../../../base';
 import { EXEC_ABORTED } from '../../../../parts/sessions';
+import { isAboutDatabase } from '../../../../parts/places';
 import { reencode } from '../../clients/well-formed';
 import { CROSS_SLOT, notSupported } from '../../error-replies';
-import { isAboutDatabase } from '../../routing/places';
 import { arrayOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../../servers/replies';
 import { NOT_RUN, NOT_RUN_OUTSIDE } from '../../servers/retries';
 import { changeState, handlerForAll, isMark, markAll } from './all-masters';

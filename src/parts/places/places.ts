@@ -1,10 +1,10 @@
 /**
  * Places: what a command touches, as pairs of a database and a slot. They do not depend on the modes of the databases, so a
- * command that waits can be judged again by a later view (placement.ts). Plain commands never get here.
+ * command that waits can be judged again by a later view (proxy/routing/placement.ts). Plain commands never get here.
  */
-import { quote } from '../../../base';
-import { findKeys, KeyPositions, type CommandArguments, type CommandSpec } from '../../../commands';
-import type { SlotRules } from '../../../slots';
+import { quote } from '../../base';
+import { findKeys, KeyPositions, type CommandArguments, type CommandSpec } from '../../commands';
+import type { SlotRules } from '../../slots';
 import { databaseAt, leavingPatternAt, targetDatabaseOf } from './argument-checks';
 
 /** The slot of a command about the whole database, or of a pattern of SORT. */

@@ -1,0 +1,7 @@
+/**
+ * places: which databases and slots a command touches. A proxy routes by them, and a data node judges by the same rules
+ * what its direct clients use together.
+ */
+export { blockTimeoutAt, patternsStayIn, targetDatabaseOf } from './argument-checks';
+export { ALL_SLOTS, ANY_SLOT, describePlaces, isAboutDatabase, placesOf, type Place } from './places';
+export { kindOf } from './step-kinds';
