@@ -52,7 +52,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/raft-service': 'service',
   'nodes/server':
     'catching-up command-limits compaction disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
-  'nodes/server/direct': 'changes messages protocol',
+  'nodes/server/direct': 'changes direct-port messages protocol',
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures load-room redis',
   'nodes/server/scripts': 'managed',

@@ -14,8 +14,9 @@ import { PacedConnection } from './paced-connection';
 import { socketsWithinOpenFiles } from './open-files';
 import type { ListenOptions } from './sockets';
 import { listenForTls, TlsGate } from './tls';
-import { followTls, serverTls } from './tls-context';
+import { followTls, serverTls, withIdentity, type ServerTls } from './tls-context';
 import { reloadServerTls, validityOf } from './tls-reload';
+import type { TlsSettings } from './tls-settings';
 import { connect, listen, networkOf } from './transport';
 import { currentTransport } from './transport-choice';
 
@@ -29,7 +30,11 @@ const RENEWAL_MS = 14 * DAY_MS;
 /** One that a tool renews may be valid for only a day. It is due only in this last part of its time. */
 const AUTOMATIC_RENEWAL_SHARE = 0.1;
 
+type Ports = Pick<ListenerSettings['values'], 'port' | 'tls-port' | 'unixsocket'>;
+
 export class Listeners {
+  /** @internal The files that the TLS port uses instead of those in the settings. */
+  identity: Pick<TlsSettings, 'tls-cert-file' | 'tls-key-file'> | null = null;
   private listeners: Listener[] = [];
   /** Those that `add` has opened. */
   private readonly added = new Set<Listener>();
@@ -61,10 +66,7 @@ export class Listeners {
    * if TLS is enabled and one of its files is unusable.
    * @param ports replace those of the settings
    */
-  async open(
-    settings: ListenerSettings,
-    ports: Pick<ListenerSettings['values'], 'port' | 'tls-port' | 'unixsocket'> = settings.values,
-  ): Promise<void> {
+  async open(settings: ListenerSettings, ports: Ports = settings.values): Promise<void> {
     const { values } = settings;
     const { bind } = values;
     const { port, unixsocket } = ports;
@@ -109,12 +111,12 @@ export class Listeners {
   }
 
   /** Follows a change of `port`, `tls-port` or `bind`. Open connections stay. Rejects as `open` does. */
-  async reopen(settings: ListenerSettings): Promise<void> {
+  async reopen(settings: ListenerSettings, ports: Ports = settings.values): Promise<void> {
     const stays = (listener: Listener): boolean => listener.kind === 'unix' || this.added.has(listener);
     // The port is free at once. The promise may wait for open connections.
     for (const listener of this.listeners) if (!stays(listener)) void listener.close();
     this.listeners = this.listeners.filter(stays);
-    await this.open(settings);
+    await this.open(settings, ports);
     if (this.isClosed) await this.close();
   }
 
@@ -140,14 +142,16 @@ export class Listeners {
       this.world.log('verbose', `Error accepting a client connection: ${reason} (addr=${peer})`);
     const fellBack = (reason: string): void =>
       this.world.log('notice', `The native transport cannot handle TLS: ${reason}; using node:tls`);
-    const first = serverTls(settings.values);
-    this.tlsSettings = settings.values;
+    const values = withIdentity(settings.values, this.identity);
+    const first = serverTls(values);
+    this.tlsSettings = values;
     const gate = new TlsGate(first, { accept: this.acceptSocket, failed, fellBack });
-    this.stopTlsReload = reloadServerTls(this.world, settings.values, gate, first);
-    followTls(settings, (context) => {
+    this.stopTlsReload = reloadServerTls(this.world, values, gate, first);
+    const renew = (context: ServerTls): void => {
       gate.renew(context);
       this.world.log('notice', 'TLS certificates and settings were reloaded; new connections use them');
-    });
+    };
+    followTls(settings, renew, this.identity);
     return gate;
   }
 

@@ -169,17 +169,26 @@ function clientIdentityOf(settings: TlsSettings): Partial<Identity> {
 export function followTls(
   settings: Settings<ReturnType<typeof tlsSettings>>,
   renew: (context: ServerTls) => void,
+  identity: Partial<TlsSettings> | null = null,
 ): void {
   const names = Object.keys(tlsSettings()) as (keyof TlsSettings)[];
   settings.judgeTogether(names, (proposed) => {
     try {
-      const context = serverTls(proposed);
+      const context = serverTls(withIdentity(proposed, identity));
       if (proposed['tls-client-cert-file'] !== '') clientTls(proposed);
       return () => renew(context);
     } catch (error) {
       return (error as CacheError).message;
     }
   });
+}
+
+/** Returns settings that have the files of `identity`, and follow later changes of all other values. */
+export function withIdentity<Values extends TlsSettings>(
+  values: Values,
+  identity: Partial<TlsSettings> | null,
+): Values {
+  return identity === null ? values : Object.create(values, Object.getOwnPropertyDescriptors(identity));
 }
 
 function authoritiesOf(settings: TlsSettings): string[] | null {

@@ -35,6 +35,8 @@ export const CAPABILITY_LEVELS = {
   'backup-settings': 4,
   /** Machines can reserve a stop, and get new names. */
   'machine-changes': 4,
+  /** Without `cluster-clients` too, the view has the topology of a group whose members announce direct ports. */
+  'direct-ports': 4,
 } as const;
 
 /** Those of every cache-server that has a node id, as since version 0.2.0. */

@@ -103,6 +103,6 @@ export {
   USE_CREDIT,
 } from './victims/s3fifo';
 export { forEachKey, scan } from './walk';
-export { CHANGES_MARK, CONSUMER_ACTIVE, CONSUMER_SEEN, noteOf, STREAM_NOTE, SWEEP_MARK } from './notes';
+export { CHANGES_MARK, CONSUMER_ACTIVE, CONSUMER_SEEN, noteOf, STREAM_NOTE, SWEEP_MARK, VIEW_NOTE } from './notes';
 export { IDMP_DURATION_SECONDS, IDMP_MAXSIZE } from './stream-totals';
 export { NumberList, type Numbers } from './number-list';

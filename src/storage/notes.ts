@@ -9,6 +9,8 @@
 export const SWEEP_MARK = 'slotcache:swept';
 /** In which views clients have changed libraries without a proxy; see server/control/direct-changes.ts. */
 export const CHANGES_MARK = 'slotcache:changed';
+/** The master has a view in which its group does not keep all keys; see server/direct/direct-port.ts. */
+export const VIEW_NOTE = 'slotcache:view';
 /** When a consumer of a stream was last active, and last seen: key, group and consumer in hexadecimal, and the time. */
 export const CONSUMER_ACTIVE = 'slotcache:active';
 export const CONSUMER_SEEN = 'slotcache:seen';

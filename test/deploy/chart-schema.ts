@@ -151,6 +151,7 @@ export const CHART_SCHEMA = {
     }),
     dashboard: someOf({ enabled: BOOLEAN, labels: TEXTS }),
     clusterClients: BOOLEAN,
+    directClients: BOOLEAN,
     global: OBJECT,
     enabled: BOOLEAN,
   }),

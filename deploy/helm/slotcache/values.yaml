@@ -14,6 +14,8 @@ maxmemory: auto
 checkSizes: true
 # Lets clients of Redis Cluster go straight to the data nodes (docs/guides/cluster-clients.md). It is fixed.
 clusterClients: false
+# Lets clients in Sentinel mode skip the proxy while one group has all slots (docs/guides/kubernetes.md).
+directClients: false
 # Modes of databases (docs/guides/applications.md), such as `1: whole`. A database that is not named keeps its mode.
 databases: {}
 # Settings of the data nodes (docs/reference/settings.md), such as `maxmemory-policy: allkeys-s3fifo` and `value-compression: true`.

@@ -22,6 +22,7 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   reviewCommands(node, before, whole.dualWrite);
   node.external.follow(whole);
   node.fence.follow(whole);
+  node.sentinel.direct.follow(whole);
   node.abandoned.follow(view);
   node.route.rules = view.rules;
   node.route.databases = view.databases;

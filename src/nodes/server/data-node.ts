@@ -33,6 +33,7 @@ import { ControlPlaneClient } from './control/control-plane-client';
 import { ProxySessions } from './control/proxy-sessions';
 import { DeprecatedDataNode } from './deprecated';
 import type { DirectClients } from './direct/direct-clients';
+import { DirectPort } from './direct/direct-port';
 import { Dispatch } from './dispatch';
 import { Gate } from './gate';
 import { bindCompression } from './memory/compression';
@@ -130,6 +131,8 @@ export class DataNode extends DeprecatedDataNode {
   slotGate: SlotGate | null = null;
   /** @internal Null unless its cluster has `cluster-clients`. */
   direct: DirectClients | null = null;
+  /** @internal Null unless it has `direct-port` or `direct-tls-port`. */
+  readonly directPort: DirectPort | null;
   /** @internal */ readonly processGauge = new ProcessGauge();
   /** @internal */ readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
@@ -212,6 +215,8 @@ export class DataNode extends DeprecatedDataNode {
     this.replication = new Replication(this);
     this.controlPlane = values['config-servers'].length > 0 ? new ControlPlaneClient(this) : null;
     this.moves = this.controlPlane === null ? null : new SlotMoves(this);
+    const hasDirectPort = this.controlPlane !== null && values['direct-port'] + values['direct-tls-port'] > 0;
+    this.directPort = hasDirectPort ? new DirectPort(this, (connection) => this.acceptDirect(connection)) : null;
     this.replyGate = new ReplyGate(this.controlPlane?.guard ?? null);
     this.gracefulShutdown = new Shutdown(this);
     this.keyEvents = new KeyEvents(this);
@@ -231,7 +236,7 @@ export class DataNode extends DeprecatedDataNode {
    */
   async start(): Promise<void> {
     try {
-      for (const name of ['group', 'cluster-clients'] as const)
+      for (const name of ['group', 'cluster-clients', 'direct-port', 'direct-tls-port'] as const)
         if (this.settings.values[name] && this.controlPlane === null)
           throw new CacheError('BAD_SETTING', `'${name}' needs the setting 'config-servers'`);
       this.memory.startupBytes = this.processGauge.memory().heapUsedBytes;
@@ -358,6 +363,13 @@ export class DataNode extends DeprecatedDataNode {
       : this.admit(connection, clientCount);
   }
 
+  private acceptDirect(connection: Connection): ConnectionHandler {
+    this.statistics.connectionsReceived++;
+    const handler = this.admit(connection, this.proxySessions.clientCount);
+    if (handler instanceof Session) handler.isAtDirectPort = true;
+    return handler;
+  }
+
   private admit(connection: Connection, clientCount: number): ConnectionHandler {
     const refusal = refusalOf(connection, this.settings.values, 'cache-server', clientCount, this.requiresPassword());
     if (refusal !== null) {
@@ -409,6 +421,7 @@ export class DataNode extends DeprecatedDataNode {
   // ── pausing ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** @internal */ isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
+    if (session.isAtDirectPort && this.directPort!.holds(session)) return true;
     if (this.suspension.isActive) return this.suspension.holds(session, spec);
     const { slotGate } = this;
     const isChecked = slotGate !== null && (session.routedVersion ?? -1) < slotGate.trustedVersion;

@@ -169,6 +169,8 @@ export class Dispatch {
       return;
     }
     if (node.direct !== null && session.isDirect && this.isRedirected(session, spec, args)) return;
+    const atPort = session.isAtDirectPort ? node.directPort!.reasonAgainst(session, spec, args) : null;
+    if (atPort !== null) return this.reject(session, spec, atPort);
     const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(spec, args, transaction);
     if (node.gate !== null) {
       const refusal = node.gate.reasonAgainst(spec, transaction, flags);

@@ -337,14 +337,14 @@ function keyspaceFields({ keyspace }: DataNode): Fields {
 
 function slotcacheFields(node: DataNode): Fields[] {
   const { usedBytes, committedBytes } = node.keyspace.arena;
+  const direct = node.direct ?? node.directPort;
   return [
     ownFields(node, node.statistics),
     { slotcache_arena_used_bytes: usedBytes, slotcache_arena_committed_bytes: committedBytes },
     node.skippedData.fields,
     node.moves === null ? {} : moveFields(node.moves),
-    node.direct === null
-      ? {}
-      : { slotcache_direct_commands: node.direct.commandCount, slotcache_message_gaps: node.direct.messages.gaps },
+    direct === null ? {} : { slotcache_direct_commands: direct.commandCount },
+    node.direct === null ? {} : { slotcache_message_gaps: node.direct.messages.gaps },
   ];
 }
 

@@ -61,6 +61,10 @@ export class ClientState {
   isLink = false;
   /** @internal False for the daemons of the cluster, which route by the view themselves. */
   isDirect = true;
+  /** @internal Whether it has connected to `direct-port` or `direct-tls-port`; see DirectPort. */
+  isAtDirectPort = false;
+  /** @internal Such a client must go elsewhere, so no further command of it runs. */
+  isDismissed = false;
   /** @internal The user of the proxy's client, and the limits of middleware. All apply to the calls of scripts too. */
   callers: readonly User[] = [];
   /** The tenant of a gateway for which its scripts run. @internal */
@@ -138,6 +142,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   /** A client within the process expects its replies at once. */
   private mayDefer: boolean;
   private isReadingPaused = false;
+  private hasInputEnded = false;
   /** What the client has sent since it last had taken all replies. */
   private backedUpInputBytes = 0;
 
@@ -526,6 +531,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   private endBatch(repliesEarly = false): void {
     this.numbering?.endRun();
     this.node.endBatch();
+    if (this.hasInputEnded) this.inputEnded();
     if (this.deferral !== null || this.isReadingPaused || this.parser.bufferedBytes > 0) this.regulateReading();
     if (repliesEarly) this.node.turn.flushEarly(this);
     else if (this.out.length > 0 || this.closing) this.node.turn.join(this);
@@ -550,7 +556,9 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     node.statistics.writes++;
     out.flush(connection);
     if (this.closing && this.diverted === null) {
-      connection.end();
+      // A dismissed client may still be sending. A reset of its connection would destroy the replies on their way.
+      if (this.isDismissed && !this.hasInputEnded) connection.finish();
+      else connection.end();
     } else if (connection.unsentBytes > 0) {
       node.checkOutputLimit(this);
     }
@@ -594,6 +602,25 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.connection.destroy();
   }
 
+  /** @internal Drops the commands that have not run, and closes after the replies to the others. */
+  closeWhenAnswered(): void {
+    if (this.isSuspended) return;
+    // On another connection, a repeated WAIT would not know the writes of this one.
+    if (this.parked?.spec.name.startsWith('WAIT') === true) this.unblock(null);
+    this.stopWaiting();
+    this.closing = true;
+    this.regulateReading();
+    this.node.turn.join(this);
+  }
+
+  /** @internal ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
+  inputEnded(): boolean {
+    if (!this.isAtDirectPort) return false;
+    this.hasInputEnded = true;
+    if (this.deferral === null) this.closeWhenAnswered();
+    return true;
+  }
+
   /** The commands that a client has sent before it left would have run without a deferral. A proxy asks about its own. */
   private runDeferred(): void {
     if (this.deferral === null || this.isLink || this.routedVersion !== null) return;
@@ -631,6 +658,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     const waits = Number(this.parked !== null) + Number(postponed !== null) + Number(this.isSuspended);
     assert(waits <= 1, 'a command waits for one reason');
     assert(deferral !== 'throttle' || postponed !== null, 'the throttle holds a command back');
+    assert(this.isAtDirectPort || !(this.isDismissed || this.hasInputEnded), 'only a direct client takes its leave');
     assert(!this.isKilled || this.closing, 'a killed session runs no command');
     assert(this.parser.authenticated === this.authenticated, 'the parser has the limits of the login');
     assert(this.reply.out === this.out, 'replies are muted only during a command');

@@ -60,7 +60,7 @@ export class AccessControl implements CallAccess {
     credentials: Credentials,
     command: string,
   ): boolean {
-    const login = this.find(credentials);
+    const login = this.find(credentials, this.node.users.sharesAllPorts || session.isAtDirectPort === true);
     const isDecided = this.isDelegated && session.admittedUser !== undefined;
     // The Sentinel port shows only addresses. Clients may share a password for it that the hook does not know.
     const takesPassword = !isDecided || session.mode === 'sentinel';
@@ -81,7 +81,10 @@ export class AccessControl implements CallAccess {
   }
 
   /** The user that has this password, and its hash. @internal */
-  find({ user: name, password }: Credentials): { readonly user: User; readonly hash: string } | null {
+  find(
+    { user: name, password }: Credentials,
+    seesShared = false,
+  ): { readonly user: User; readonly hash: string } | null {
     const { users } = this.node;
     // `requirepass` is text, in which bytes that are not UTF-8 have been replaced.
     const asText = password.length <= DECODED_BYTES_MAX ? encodeUtf8(decodeUtf8(password)) : password;
@@ -89,7 +92,7 @@ export class AccessControl implements CallAccess {
     // Tools that know only `requirepass` give no name.
     const isAdmin = name === users.defaultUser.name && users.adminUser?.acceptsHash(hashes[0]) === true;
     const own = (isAdmin ? users.adminUser : users.get(name)) ?? NO_USER;
-    const shared = users.getShared(name) ?? NO_USER;
+    const shared = (seesShared ? users.getShared(name) : null) ?? NO_USER;
     for (const user of own.acceptsAnyPassword ? [shared, own] : [own, shared]) {
       const hash = hashes.find((each) => user.acceptsHash(each));
       if (hash !== undefined) return { user, hash };

@@ -50,6 +50,8 @@ export class Users {
   private adoptedNames: readonly string[] = [];
   private hidden: readonly User[] = [];
   private shared = new NameMap<string, User>();
+  /** @internal Whether shared users may log in at all ports, and not only at the direct ones. */
+  sharesAllPorts = false;
 
   constructor(private readonly node: AclHost) {
     const { settings } = node;
@@ -291,6 +293,8 @@ function heapBytesOf(rules: Uint8Array, wordCount: number): number {
 export interface AclSession extends CallSession {
   user: User;
   readonly transaction: object | null;
+  /** @internal */
+  readonly isAtDirectPort?: boolean;
   /** @internal A command that waits at another server, which does not know the rules. */
   readonly blocked?: { checkRules?(): void } | null;
   readonly subscriptions: Readonly<Record<'channel' | 'pattern' | 'shard', ReadonlySet<string>>> | null;

@@ -3,5 +3,5 @@
  * what its direct clients use together.
  */
 export { blockTimeoutAt, patternsStayIn, targetDatabaseOf } from './argument-checks';
-export { ALL_SLOTS, ANY_SLOT, describePlaces, isAboutDatabase, placesOf, type Place } from './places';
+export { ALL_SLOTS, ANY_SLOT, describePlaces, isAboutDatabase, keptPlace, placesOf, type Place } from './places';
 export { kindOf } from './step-kinds';

@@ -63,6 +63,13 @@ export function placesOf(
   return places;
 }
 
+/** Returns a place that stays valid after its command has gone. It has only as much of the key as `describePlaces` shows. */
+export function keptPlace({ args: { buffer, ends, starts }, at, database, slot }: Place): Place {
+  const word = Buffer.from(buffer.subarray(starts[at], Math.min(ends[at], starts[at] + SHOWN_BYTES_MAX + 1)));
+  const args = { buffer: word, argc: 2, starts: Int32Array.of(0, 0), ends: Int32Array.of(word.length, word.length) };
+  return { database, slot, args, at: Math.min(at, 1) };
+}
+
 /** Returns printable text for an error or an example. */
 export function describePlaces(a: Place, b: Place): string {
   const describe = ({ args: { buffer, ends, starts }, at, database }: Place): string => {

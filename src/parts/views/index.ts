@@ -73,3 +73,12 @@ export {
   type SettingFault,
   type Trouble,
 } from './self-report';
+export {
+  announcedFieldsOf,
+  DIRECT_NOTICE_MS,
+  directGroupOf,
+  directNameOf,
+  directPortsOf,
+  hasDirectPorts,
+  type DirectPorts,
+} from './direct-ports';

@@ -134,6 +134,11 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     )
     .option('--only', 'end all other passwords of the user default, such as that of a former secret')
     .option('--sentinel', 'print what a client in Sentinel mode needs, as variables for its environment')
+    .addOption(
+      new Option('--direct', 'with --sentinel: the master name that skips the proxy while one group has all slots')
+        .implies({ sentinel: true })
+        .conflicts('haproxy'),
+    )
     .addOption(new Option('--haproxy', 'print a whole configuration for HAProxy').conflicts('sentinel'))
     .action(async (_, command: Command) => {
       const options = command.optsWithGlobals<CommonOptions & Wishes>();

@@ -10,7 +10,7 @@ import { isRefusal } from '../../operations/control/refusal';
 import { logIn } from '../../operations/login';
 import { readFacts } from '../../operations/machines/facts';
 import { User } from '../../parts/acl';
-import { memberProblem } from '../../parts/views';
+import { directGroupOf, directNameOf, directPortsOf, memberProblem } from '../../parts/views';
 import type { ClusterView } from '../../slots';
 import { forHaproxy, forSentinel, fullNameOf } from './entrances';
 import { EXIT, Failure } from './failure';
@@ -20,9 +20,13 @@ import { findMachineLogin, type MachineLogin } from './machine-login';
 const POLL_MS = 250;
 const QUIET_MS = 3000;
 const CALL_MS_MAX = 5000;
+const OPENING_MS_MAX = 8000;
+const NO_DIRECT_PORT =
+  'the data nodes have no direct port for these clients. They have none before all machines are upgraded, with ' +
+  '--cluster-clients, or if the proxy has middleware, users or TLS settings of its own. Leave out --direct';
 
 /** The options of the verb. With `only`, all other passwords of the applications end. */
-export type Wishes = Readonly<Partial<Record<'only' | 'tls' | 'sentinel' | 'haproxy', boolean>>>;
+export type Wishes = Readonly<Partial<Record<'only' | 'tls' | 'sentinel' | 'direct' | 'haproxy', boolean>>>;
 type Shown = { readonly value: object; readonly text: string };
 
 /** Waits until the cluster has formed, and the proxy of this machine serves. */
@@ -40,7 +44,7 @@ export async function awaitUrl(
   while (performance.now() < endMs) {
     try {
       const login = findMachineLogin(directory);
-      const url = login === null ? null : await readUrl(login, wishes);
+      const url = login === null ? null : await readUrl(login, wishes, say);
       if (url !== null) return url;
       if (login !== null) reason = "the cluster does not serve yet; 'cachectl status' says why";
     } catch (error) {
@@ -60,7 +64,8 @@ export async function awaitUrl(
 
 async function readUrl(
   login: NonNullable<ReturnType<typeof findMachineLogin>>,
-  { haproxy = false, only: isOnly = false, sentinel = false, tls: wantsTls = false }: Wishes,
+  { direct = false, haproxy = false, only: isOnly = false, sentinel = false, tls: wantsTls = false }: Wishes,
+  say: (line: string) => void,
 ): Promise<Shown | null> {
   const control = new ConfigClient((words, retry) => Caller.send(callerOptions(login, CALL_MS_MAX), words, retry));
   if (wantsTls && !login.application.tlsPort)
@@ -90,14 +95,34 @@ async function readUrl(
   const parts = new URL(url);
   const names = hosts.filter((host) => !draining.includes(host)).sort();
   if (haproxy) return forHaproxy(parts, await Promise.all(names.map((host) => fullNameOf(host))));
+  const isTls = parts.protocol === 'rediss:';
+  if (direct) await checkDirectPorts(control, isTls, say);
   const [masterNames, sentinelPort] = await Promise.all([
     proxySettingOf(login, 'sentinel-master-name'),
-    proxySettingOf(login, parts.protocol === 'rediss:' ? 'sentinel-tls-port' : 'sentinel-port'),
+    proxySettingOf(login, isTls ? 'sentinel-tls-port' : 'sentinel-port'),
   ]);
   // The usual port answers as a Sentinel too, but not every client accepts that.
   const port = Number(sentinelPort) || Number(parts.port);
   const sentinels = names.map((host) => ({ host, port }));
-  return forSentinel(parts, sentinels, masterNames.trim().split(' ')[0]);
+  const [name] = masterNames.trim().split(' ');
+  return forSentinel(parts, sentinels, direct ? directNameOf(name) : name);
+}
+
+/** In a new cluster, the data nodes announce and open these ports a moment after they have begun to serve. */
+async function checkDirectPorts(control: ConfigClient, isTls: boolean, say: (line: string) => void): Promise<void> {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    const view = await control.view();
+    const group = directGroupOf(view);
+    const masters = (group === null ? view.groups : [group]).flatMap(({ master }) => master ?? []);
+    const ports = masters.map(directPortsOf).find((each) => each?.[isTls ? 'tls' : 'plain']);
+    if (ports && group === null)
+      return say('This name leads to a proxy until one group has all slots, and no move or import runs.');
+    if (ports?.isOpen === true) return;
+    if (ports && waitedMs >= OPENING_MS_MAX)
+      return say(`This name leads to a proxy, because ${masters[0].id} has its direct port closed; see its log.`);
+    if (waitedMs >= OPENING_MS_MAX) throw new Failure(EXIT.refused, NO_DIRECT_PORT);
+    await sleep(realTimers, POLL_MS);
+  }
 }
 
 async function proxySettingOf({ proxy }: MachineLogin, name: string): Promise<string> {

@@ -253,7 +253,7 @@ export class Daemons {
         return {
           ...follower,
           ...SERVER_DEFAULTS,
-          ...clients,
+          ...(clients || this.site.directPorts),
           'announce-host': host,
           'replica-announce-ip': host,
           maxmemory: 'auto',

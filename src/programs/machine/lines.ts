@@ -11,7 +11,10 @@ import { DAEMON_KINDS, refuse, type DaemonKind, type Line, type MachineOptions, 
 
 /** Only the proxy may have a TLS port and a certificate of the user. */
 const OWN_TLS_SETTINGS = /^tls-(port|cert-file|key-file.*|auth-clients|auto-reload-interval)$/;
-const READ_FILES = /^(tls-.*-file|aclfile|middleware)$/;
+const READ_FILES = /^((direct-)?tls-.*-file|aclfile|middleware)$/;
+/** A client that skips the proxy would escape these settings of it, or could not log in. */
+const ONLY_AT_PROXY = /^(aclfile|middleware|user)$/;
+const ONLY_AT_PROXY_TLS = /^tls-(?!(port|cert-file|key-file|auto-reload-interval)$)/;
 
 export type StartLines = Readonly<Partial<Record<DaemonKind, readonly Line[]>>>;
 
@@ -60,6 +63,24 @@ function entranceOf(settings: Settings, ports: Ports): Entrance {
     refuse(`--proxy tls-port ${tlsPort}: this machine uses that port already`);
   if (tlsPort !== 0) serverTls({ ...values, 'tls-auth-clients': 'no' });
   return { plainPort, tlsPort };
+}
+
+/** Returns the settings with which a data node lets in the same clients as the proxy does, at those of the ports where it can. */
+export function directSettingsOf(
+  proxyLines: readonly Line[],
+  { 'direct-tls-port': tlsPort = 0, ...plain }: Readonly<Record<string, number>>,
+): Record<string, number | string> {
+  const given = new Map(proxyLines.map(([name, value]) => [name, value]));
+  if (given.get('tls-auth-clients') === 'no') given.delete('tls-auth-clients');
+  const isGiven = (pattern: RegExp): boolean => [...given.keys()].some((name) => pattern.test(name));
+  if (isGiven(ONLY_AT_PROXY)) return {};
+  if (!given.has('tls-cert-file') || isGiven(ONLY_AT_PROXY_TLS)) return plain;
+  return {
+    ...plain,
+    'direct-tls-port': tlsPort,
+    'direct-tls-cert-file': given.get('tls-cert-file')!,
+    'direct-tls-key-file': given.get('tls-key-file') ?? '',
+  };
 }
 
 /** The settings of the cluster that a daemon takes only at its start. One that would keep it from starting is left out. */

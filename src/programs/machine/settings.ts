@@ -189,7 +189,8 @@ export function portsOf(proxy: number) {
   const shift = proxy - PROXY_PORT;
   return {
     proxy,
-    /** The further ports of the proxy, by their settings. */
+    /** The ports for clients of Sentinel, by their settings. Only one data node of a machine can have all slots. */
+    ofDirectClients: { 'direct-port': 6383 + shift, 'direct-tls-port': 6384 + shift },
     ofRoles: {
       'sentinel-port': 6385 + shift,
       'sentinel-tls-port': 6386 + shift,

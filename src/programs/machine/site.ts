@@ -14,7 +14,7 @@ import { destinationOf } from '../../operations/backup/destinations/settings';
 import { NODE_BYTES_MIN } from '../../operations/machines/memory';
 import { freePort, portOwner } from '../local/ports';
 import { readKey, weaknessOf } from './credentials';
-import { checkedFile, checkLines, type Entrance } from './lines';
+import { checkedFile, checkLines, directSettingsOf, type Entrance } from './lines';
 import { readRecord, type MachineRecord } from './record';
 import { listFor } from './renaming';
 import { portsOf, refuse, type MachineOptions, type Ports } from './settings';
@@ -37,8 +37,9 @@ export interface Site extends Entrance {
   readonly files: readonly string[];
   /** Where programs of this machine reach a proxy without a plain port; else null. */
   readonly proxySocket: string | null;
-  /** The settings that open the proxy's ports for clients of Sentinel, and why some are missing. */
+  /** The settings that open the ports of the proxy and of the data nodes for clients of Sentinel, and why some are missing. */
   readonly rolePorts: Readonly<Record<string, number>>;
+  readonly directPorts: Readonly<Record<string, number | string>>;
   readonly portNotes: readonly string[];
   readonly cores: number;
   readonly proxyBytes: number;
@@ -235,20 +236,26 @@ async function chooseRolePorts(
   options: MachineOptions,
   { plainPort, tlsPort }: Entrance,
   address: string,
-): Promise<Pick<Site, 'portNotes' | 'rolePorts'>> {
-  const given = options.lines.proxy.filter(([name]) => name.endsWith('-port'));
-  const rolePorts: Record<string, number> = {};
+): Promise<Pick<Site, 'directPorts' | 'portNotes' | 'rolePorts'>> {
+  const { lines } = options;
+  const { ofDirectClients, ofRoles } = portsOf(options.port);
+  const given = [...lines.proxy, ...lines.server].filter(([name]) => name.endsWith('-port'));
   const portNotes: string[] = [];
-  for (const [name, port] of Object.entries(portsOf(options.port).ofRoles)) {
-    if ((name.includes('tls') ? tlsPort : plainPort) === 0 || given.some(([other]) => other === name)) continue;
-    const rival = given.find(([, value]) => Number(value) === port)?.[0] ?? (await otherOwner(options, address, port));
-    if (rival === null) rolePorts[name] = port;
-    else
-      portNotes.push(
-        `Port ${port} is in use by ${rival}, so the proxy has no ${name}. '--proxy ${name} PORT' gives it another.`,
-      );
-  }
-  return { rolePorts, portNotes };
+  const choose = async (kind: 'proxy' | 'server', wanted: object): Promise<Record<string, number>> => {
+    const chosen: Record<string, number> = {};
+    for (const [name, port] of Object.entries<number>({ ...wanted })) {
+      if ((name.includes('tls') ? tlsPort : plainPort) === 0 || given.some(([other]) => other === name)) continue;
+      const rival =
+        given.find(([, value]) => Number(value) === port)?.[0] ?? (await otherOwner(options, address, port));
+      const remedy = `'--${kind} ${name} PORT' gives it another.`;
+      if (rival === null) chosen[name] = port;
+      else portNotes.push(`Port ${port} is in use by ${rival}, so the ${kind} has no ${name}. ${remedy}`);
+    }
+    return chosen;
+  };
+  const rolePorts = await choose('proxy', ofRoles);
+  const directPorts = directSettingsOf(lines.proxy, await choose('server', ofDirectClients));
+  return { rolePorts, directPorts, portNotes };
 }
 
 /** Returns null if the port is free, or a daemon of this machine has it. */

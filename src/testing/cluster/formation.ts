@@ -35,6 +35,8 @@ export interface ClusterOptions extends CommonOptions {
   readonly configs?: number;
   /** Lets clients of Redis Cluster use the data nodes: see `seeds`. */
   readonly clusterClients?: boolean;
+  /** Lets clients of Sentinel skip the proxy while one group has all slots: see `sentinelOptions`. */
+  readonly directClients?: boolean;
   /** The modes of databases by their numbers, such as `{ 1: 'whole' }`. The others are spread. */
   readonly databases?: Readonly<Record<number, DatabaseMode>>;
   /** The settings of the whole cluster (`cachectl settings`), such as `down-after-ms`. */
@@ -89,7 +91,14 @@ export class Formation {
   }
 
   async start(options: ClusterOptions): Promise<void> {
-    const { clusterClients = false, configs = 3, groups = 2, proxies = 1, replicas = 1 } = options;
+    const {
+      clusterClients = false,
+      configs = 3,
+      directClients = false,
+      groups = 2,
+      proxies = 1,
+      replicas = 1,
+    } = options;
     for (const [name, count] of Object.entries({ configs, groups, proxies, replicas })) {
       const least = name === 'replicas' ? 0 : 1;
       if (!Number.isInteger(count) || count < least || count > COUNT_MAX)
@@ -104,18 +113,21 @@ export class Formation {
       'the nodes of a cluster choose their ports; read them from cluster.port and cluster.node(name).port',
     );
     demand(typeof clusterClients === 'boolean', "'clusterClients' is true or false");
+    demand(typeof directClients === 'boolean', "'directClients' is true or false");
+    demand(!(clusterClients && directClients), "choose either 'clusterClients' or 'directClients'");
     await this.startConfigs(configs, clusterClients);
     for (const [name, value] of Object.entries({ ...SETTINGS, ...options.settings }))
       await this.setUp('SET', name, value);
     for (const group of numbersUpTo(groups)) {
       await this.setUp('GROUP CREATE', group);
-      for (const number of numbersUpTo(1 + replicas)) await this.addServer(group, number, options.serverSettings);
+      for (const number of numbersUpTo(1 + replicas)) await this.addServer(group, number, options);
     }
     await this.setUp('SLOTS SPREAD', ...numbersUpTo(groups));
     for (const number of numbersUpTo(proxies)) {
+      const ports = directClients && { 'replica-port': await this.context.network.reservePort() };
       await this.add(this.proxies, `proxy ${number}`, (world, common) => {
         const settings = proxySettings();
-        settings.assign({ ...common, ...this.follower, zone: zoneOf(number), ...options.proxySettings });
+        settings.assign({ ...common, ...this.follower, ...ports, zone: zoneOf(number), ...options.proxySettings });
         return new ProxyNode(world, settings);
       });
     }
@@ -180,7 +192,11 @@ export class Formation {
     });
   }
 
-  private async addServer(group: number, number: number, given: ClusterOptions['serverSettings']): Promise<void> {
+  private async addServer(group: number, number: number, options: ClusterOptions): Promise<void> {
+    const direct = options.directClients === true && {
+      'direct-port': await this.context.network.reservePort(),
+      'client-password': options.proxySettings?.requirepass ?? '',
+    };
     const { port } = await this.add(this.servers, `server ${group}.${number}`, (world, common) => {
       const settings = serverSettings();
       settings.assign({
@@ -190,7 +206,8 @@ export class Formation {
         appendonly: true,
         'repl-diskless-sync-delay': 0,
         'cluster-clients': this.view.rules.hasClusterClients,
-        ...given,
+        ...direct,
+        ...options.serverSettings,
       });
       const node = new DataNode(world, settings);
       node.dispatch.interceptor = this.faults.intercept;

@@ -7,7 +7,9 @@
 import type { ConfigNode } from '../../nodes/config';
 import { addressText } from '../../net';
 import type { DataNode } from '../../nodes/server';
-import type { Group } from '../../slots';
+import { directGroupOf, directPortsOf } from '../../parts/views';
+import type { Group, Member } from '../../slots';
+import type { ClusterNode } from './cluster-node';
 import type { Formation } from './formation';
 
 export class Settling {
@@ -43,6 +45,7 @@ export class Settling {
       return `the master of group ${id} is ${master.isRunning ? 'cut off' : master.runner.state}, and no replica has taken over`;
     if (state !== 'serving') return `group ${id} is ${state}`;
     if (replication.isReplica || states.leaseRefusal !== null) return `${master.name} has no lease`;
+    if (this.awaitsDirectPort(master)) return `${master.name} has not announced its direct port yet`;
     if (!offsets.has(master.node)) offsets.set(master.node, replication.offset);
     for (const replica of formation
       .membersOf(id, 'replica')
@@ -53,8 +56,18 @@ export class Settling {
       if (plane.state.members.get(addressText(replica))?.runId !== replica.node.runId)
         return `${replica.name} is not accepted yet`;
       if (members.some((member) => member.id === addressText(replica) && member.health !== undefined))
-        return `${replica.name} is not shown to cluster clients yet`;
+        return `${replica.name} is not shown to direct clients yet`;
+      if (this.awaitsDirectPort(replica)) return `${replica.name} has not announced its direct port yet`;
     }
     return '';
+  }
+
+  private awaitsDirectPort(server: ClusterNode<DataNode>): boolean {
+    const { view } = this.formation;
+    if (server.node.directPort === null) return false;
+    const isIt = ({ id }: Member): boolean => id === addressText(server);
+    const isDue = directGroupOf(view)?.members.some(isIt) === true;
+    const member = view.groups.flatMap(({ members }) => members).find(isIt)!;
+    return directPortsOf(member)?.isOpen !== isDue || server.node.directPort.ports.isOpen !== isDue;
   }
 }

@@ -14,7 +14,7 @@ import { Settling } from './settling';
 const INFO_AGE_MS_MAX = 400;
 const SWITCH_ATTEMPTS_MAX = 3;
 const OPTIONS =
-  'clusterClients configs data databases followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
+  'clusterClients configs data databases directClients followFakeTimers groups log proxies proxySettings replicas serverSettings settings'.split(
     ' ',
   );
 
@@ -67,6 +67,18 @@ export class TestCluster extends TestBed {
   seeds(): { host: string; port: number; url: string }[] {
     demand(this.formation.view.rules.hasClusterClients, 'seeds() needs startCluster({ clusterClients: true })');
     return this.formation.servers.map(({ host, port, url }) => ({ host, port, url }));
+  }
+
+  /**
+   * Returns the proxies as Sentinels, and a master name, under the names of ioredis' options. With `directClients`, it is
+   * the name that skips the proxy.
+   * @example
+   * const client = new Redis(cluster.sentinelOptions());
+   */
+  sentinelOptions(): { sentinels: { host: string; port: number }[]; name: string } {
+    const { proxies } = this.formation;
+    const { direct, usualNames } = proxies[0].node.sentinel;
+    return { sentinels: proxies.map(({ host, port }) => ({ host, port })), name: direct.names.at(0) ?? usualNames[0] };
   }
 
   /**

@@ -93,6 +93,11 @@ export class Endpoint implements Connection, ConnectionHandler {
     this.owner.run(() => this.handler?.drained?.());
   }
 
+  inputEnded(): boolean {
+    this.arrive(() => this.handler?.inputEnded?.() === true || this.inner.destroy());
+    return true;
+  }
+
   closed(error: Error | null): void {
     this.arrive(() => {
       this.owner.endpoints.delete(this);

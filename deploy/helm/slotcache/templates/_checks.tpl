@@ -12,14 +12,16 @@
 {{- fail "auth.password and auth.existingSecret need auth.enabled=true." -}}
 {{- else if and .clusterClients (or .standalone (not .auth.enabled)) -}}
 {{- fail "clusterClients needs a cluster with a password: standalone=false and auth.enabled=true." -}}
+{{- else if and .directClients (or .standalone .clusterClients (not .auth.enabled)) -}}
+{{- fail "directClients needs a cluster with a password: standalone=false, clusterClients=false and auth.enabled=true." -}}
 {{- else if and .prometheusRule.enabled (not .podMonitor.enabled) -}}
 {{- fail "prometheusRule.enabled needs podMonitor.enabled=true, which gives the metrics their labels." -}}
 {{- else if and (.dashboard).enabled (not .podMonitor.enabled) -}}
 {{- fail "dashboard.enabled needs podMonitor.enabled=true, which gives the metrics their labels." -}}
 {{- else if and .auth.alternateSecretKey (not .auth.existingSecret) -}}
 {{- fail "auth.alternateSecretKey needs auth.existingSecret." -}}
-{{- else if and .clusterClients (or .auth.alternateSecretKey .auth.existingUsersSecret) -}}
-{{- fail "With clusterClients, the data nodes need all users and passwords too. Set them with cachectl users set." -}}
+{{- else if and (or .clusterClients .directClients) (or .auth.alternateSecretKey .auth.existingUsersSecret) -}}
+{{- fail "With clusterClients or directClients, the data nodes need all users and passwords too. Set them with cachectl users set." -}}
 {{- else if and .auth.existingUsersSecret (ternary .settings .proxy.settings .standalone).user -}}
 {{- fail "Give either auth.existingUsersSecret or the setting user." -}}
 {{- else if and (.backup).schedule (not .backup.existingClaim) -}}

@@ -7,7 +7,7 @@
 
 {{/* Not empty if applications log in at these pods. */}}
 {{- define "slotcache.hasClients" -}}
-{{ if or (eq .component (include "slotcache.front" .root)) (and .root.Values.clusterClients (eq .component "server")) }}yes{{ end }}
+{{ if or (eq .component (include "slotcache.front" .root)) (and (or .root.Values.clusterClients .root.Values.directClients) (eq .component "server")) }}yes{{ end }}
 {{- end }}
 
 {{/* The Secrets that a pod needs, by the name of their folder. */}}

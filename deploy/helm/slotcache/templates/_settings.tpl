@@ -96,6 +96,10 @@
 {{- if $values.clusterClients }}
 - --cluster-clients=yes
 - --client-password-file=/secrets/password/secret
+{{- else if $values.directClients }}
+- --direct-{{ if $values.tls.enabled }}tls-{{ end }}port=6383
+- --cluster-announce-hostname=$(POD_NAME).{{ .root.Release.Namespace }}.svc
+- --client-password-file=/secrets/password/secret
 {{- end }}
 - --masterauth-file=/secrets/internal/secret
 - --tls-replication={{ include "slotcache.text" $values.tls.enabled }}
@@ -110,6 +114,10 @@
 {{ include "slotcache.args.managed" . }}
 - --server-password-file=/secrets/internal/secret
 - --tls-servers={{ include "slotcache.text" $values.tls.enabled }}
+{{- if $values.directClients }}
+- --sentinel-{{ if $values.tls.enabled }}tls-{{ end }}port=26379
+- --replica-{{ if $values.tls.enabled }}tls-{{ end }}port=6387
+{{- end }}
 {{- include "slotcache.flags" (pick $values.settings "databases") }}
 {{- include "slotcache.flags" $values.proxy.settings }}
 {{- end }}

@@ -47,6 +47,8 @@ spec:
     - { name: tcp-redis, port: {{ include "slotcache.port" $ }} }
     {{- if eq $.component "config" }}
     - { name: tcp-peers, port: 16390 }
+    {{- else if $.root.Values.directClients }}
+    - { name: tcp-direct, port: 6383 }
     {{- end }}
 {{- end }}
 {{- end }}

@@ -19,6 +19,8 @@ spec:
 {{- $fronts := dict "clients" (include "slotcache.front" .) }}
 {{- if .Values.clusterClients }}
 {{- $_ := set $fronts "cluster-clients" "server" }}
+{{- else if .Values.directClients }}
+{{- $_ := set $fronts "direct-clients" "server" }}
 {{- end }}
 {{- range $suffix, $component := $fronts }}
 {{- with $.Values.networkPolicy.clientsFrom }}
@@ -32,7 +34,13 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from: {{ toJson . }}
+      {{- if not $.Values.directClients }}
       ports: [{ port: 6379 }]
+      {{- else if eq $component "server" }}
+      ports: [{ port: 6383 }]
+      {{- else }}
+      ports: [{ port: 6379 }, { port: 6387 }, { port: 26379 }]
+      {{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -22,3 +22,14 @@ spec:
   selector: {{- include "slotcache.selector" (dict "root" .) | nindent 4 }}
   ports:
     - { name: http-metrics, port: 9121 }
+{{- if .Values.directClients }}
+---
+# It names addresses that work only within Kubernetes, so it never has the type of the Service above.
+apiVersion: v1
+kind: Service
+metadata: {{- include "slotcache.metadata" (dict "root" . "name" (print (include "slotcache.fullname" .) "-sentinel")) | nindent 2 }}
+spec:
+  selector: {{- include "slotcache.selector" (dict "root" . "component" "proxy") | nindent 4 }}
+  ports:
+    - { name: tcp-sentinel, port: 26379 }
+{{- end }}

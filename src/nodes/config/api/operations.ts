@@ -6,6 +6,7 @@
  * operation is not started if its request id already has an outcome.
  */
 import type { World } from '../../../base';
+import { hasDirectPorts } from '../../../parts/views';
 import { membersOf, votersOf, type NodeId, type RaftNode } from '../../../raft';
 import { clusterCan, followerCan } from '../../../slots';
 import { isFulfilledBy } from '../failover/failover-requests';
@@ -174,9 +175,10 @@ export class Operations {
   private awaitProxies(done: () => void): void {
     const { parts, state } = this.host;
     const { rules, version } = state.view;
+    const hasDirectClients = rules.hasClusterClients || hasDirectPorts(state.view);
     const leases = parts.modes?.context.leases;
     this.waitUntil(
-      () => !leases?.proxiesBehind(version) && !(rules.hasClusterClients && leases?.isAnyMemberBehind(version)),
+      () => !leases?.proxiesBehind(version) && !(hasDirectClients && leases?.isAnyMemberBehind(version)),
       done,
       state.settings['lease-ms'],
     );

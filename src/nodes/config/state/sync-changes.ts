@@ -5,7 +5,7 @@
  * adds it, accepts its new process or deposes it, so no loss of the leader can come between the two.
  */
 import { withFork } from '../../../failover';
-import { clusterCan, type GroupParts, type MemberParts } from '../../../slots';
+import { clusterCan, type GroupParts, type Member, type MemberParts } from '../../../slots';
 import type { ConfigCommand, MemberRecord } from './records';
 import { refuse, requireGroup, type StateParts } from './state-parts';
 
@@ -79,15 +79,19 @@ export function withForkOf(state: StateParts, command: ConfigCommand): StatePart
 export function groupsWithRecords(state: StateParts): GroupParts[] {
   const { members, view } = state;
   const hasTopology = view.rules.hasClusterClients && clusterCan(state, 'topology');
-  return view.groups.map((group) => ({
-    ...group,
-    masterRunId: members.get(group.master?.id ?? '')?.runId,
-    ...(hasTopology && { members: group.members.map((member) => shownToClients(member, members.get(member.id)!)) }),
-  }));
+  const announces = ({ id }: Member): boolean => members.get(id)?.announcement !== undefined;
+  return view.groups.map((group) => {
+    const isShown = hasTopology || (clusterCan(state, 'direct-ports') && group.members.some(announces));
+    return {
+      ...group,
+      masterRunId: members.get(group.master?.id ?? '')?.runId,
+      members: group.members.map((member) => shownToClients(member, isShown ? members.get(member.id)! : {})),
+    };
+  });
 }
 
 /** A replica that is out of sync is dead, empty or stale, so clients must not read from it. */
-function shownToClients(member: MemberParts, { announcement, gap }: MemberRecord): MemberParts {
+function shownToClients(member: MemberParts, { announcement, gap }: Partial<MemberRecord>): MemberParts {
   const isServing = member.role === 'master' || gap === undefined;
   return { ...member, announcement, health: isServing ? undefined : gap.isAway ? 'fail' : 'loading' };
 }

@@ -3,7 +3,7 @@
  *
  * To a cluster client, each proxy owns all 16,384 slots and its siblings are its replicas. So nothing is redirected,
  * and a client finds a sibling if its proxy fails. To a Sentinel client, all proxies are sentinels, and one of them is
- * the master of any name (../discovery/sentinel.ts). A client is told the ports of the kind that it has connected to.
+ * the master of any name but the direct ones (../discovery). A client is told the ports of the kind that it has connected to.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { ascii } from '../../../base';
@@ -63,8 +63,8 @@ export const discoveryCommands: LocalCommands = {
     const { host, port } = sentinel.masterFor(session);
     replyValue(reply, ['slave', host, port, 'connected', 0]);
   },
-  'SENTINEL GET-MASTER-ADDR-BY-NAME': asSentinel(({ node, session }) => {
-    const { host, port } = node.sentinel.masterFor(session);
+  'SENTINEL GET-MASTER-ADDR-BY-NAME': asSentinel(({ node, session }, name) => {
+    const { host, port } = node.sentinel.masterNamed(session, name);
     return [host, String(port)];
   }),
   'SENTINEL MASTER': asSentinel(describeMaster),
@@ -85,10 +85,12 @@ export function sentinelInfo(call: LocalCall): void {
   if (!node.siblings.admits(session)) return;
   const { clients, cpu, server, stats } = SECTIONS;
   const { listedNames } = node.sentinel;
-  const { host, port } = node.sentinel.masterFor(session);
-  const state = `status=ok,address=${host}:${port},slaves=${replicaCount(call)},sentinels=${otherSentinels(call).length + 1}`;
+  const counts = `slaves=${replicaCount(call)},sentinels=${otherSentinels(call).length + 1}`;
   const fields: Fields = { sentinel_masters: listedNames.length, sentinel_tilt: 0 };
-  for (const [i, name] of listedNames.entries()) fields[`master${i}`] = `name=${name},${state}`;
+  for (const [i, name] of listedNames.entries()) {
+    const { host, port } = node.sentinel.masterNamed(session, name);
+    fields[`master${i}`] = `name=${name},status=ok,address=${host}:${port},${counts}`;
+  }
   const sections = {
     server: { ...server, fields: () => ({ ...server.fields(node), redis_mode: 'sentinel' }) },
     clients,
@@ -128,7 +130,7 @@ function otherSentinels({ node: { siblings }, session }: LocalCall): ProxyAddres
 function describeMaster(call: LocalCall, name: string): ReplyValue {
   const { sentinel } = call.node;
   return {
-    ...monitored(sentinel.masterFor(call.session), name, 'master', otherSentinels(call).length),
+    ...monitored(sentinel.masterNamed(call.session, name), name, 'master', otherSentinels(call).length),
     'num-slaves': String(replicaCount(call)),
     'role-reported': 'master',
     'config-epoch': String(sentinel.opinion.choice?.term ?? 0),
@@ -142,7 +144,7 @@ function replicaCount({ node }: LocalCall): number {
 }
 
 /** The replica ports of the proxies, at most one for each real replica. That of the master's proxy comes last. */
-function describeReplicas(call: LocalCall): ReplyValue {
+function replicaPorts(call: LocalCall): ProxyAddress[] {
   const { node, session } = call;
   const master = node.sentinel.masterFor(session);
   const kind = portKindOf('replica', session.connection.isTls);
@@ -150,15 +152,23 @@ function describeReplicas(call: LocalCall): ReplyValue {
     .nodesFor(session)
     .flatMap((proxy) => (proxy.isGone || !proxy.ports[kind] ? [] : { ...proxy, port: proxy.ports[kind] }))
     .sort((a, b) => Number(a.id === master.id) - Number(b.id === master.id))
-    .slice(0, replicaCount(call))
-    .map((replica) => ({
-      ...monitored(replica, `${replica.host}:${replica.port}`, 'slave', 0),
-      'role-reported': 'slave',
-      'master-link-status': 'ok',
-      'master-host': master.host,
-      'master-port': String(master.port),
-      'slave-priority': '100',
-    }));
+    .slice(0, replicaCount(call));
+}
+
+/** A direct name has the replica ports too while no data node can be listed, because ioredis would wait for one. */
+function describeReplicas(call: LocalCall, name: string): ReplyValue {
+  const { node, session } = call;
+  const { direct } = node.sentinel;
+  const master = node.sentinel.masterNamed(session, name);
+  const dataNodes = direct.names.includes(name) ? direct.replicasFor(session) : [];
+  return (dataNodes.length > 0 ? dataNodes : replicaPorts(call)).map((replica) => ({
+    ...monitored(replica, `${replica.host}:${replica.port}`, 'slave', 0),
+    'role-reported': 'slave',
+    'master-link-status': 'ok',
+    'master-host': master.host,
+    'master-port': String(master.port),
+    'slave-priority': '100',
+  }));
 }
 
 function nodeLine({ host, id, isSelf, port }: ProxyAddress, owner: ProxyAddress): string {

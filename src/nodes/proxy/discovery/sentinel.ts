@@ -1,5 +1,5 @@
 /**
- * Sentinel: which proxy is named to clients of Sentinel as the master.
+ * Sentinel: which proxy is named to clients of Sentinel as the master. direct-name.ts has the names that skip the proxies.
  *
  * Any proxy would serve them correctly. But Redisson changes its master whenever two sentinels disagree, and Jedis only
  * when `+switch-master` is published. So the proxies agree on one, keep it while it is of use, and publish each change.
@@ -16,15 +16,18 @@ import type { ProxyNode } from '../proxy-node';
 import { Readiness } from '../reports/readiness';
 import type { ProxyAddress } from '../routing/siblings';
 import { GONE, HEALTHY, isWord, portKindOf, type Choice, type Opinion } from './card';
+import { DirectName } from './direct-name';
 import type { SiblingLink } from './sibling-link';
 
 /** With so many names, a card stays below the output limit of a client that has not logged in. */
 const NAMES_MAX = 100;
 const SHARED_CHECK_MS = 200;
+const DOWN_CHANNEL = '+sdown';
 
 export class Sentinel {
   /** The proxy that is named; null for this one. */
   master: SiblingLink | null = null;
+  readonly direct: DirectName;
   private choice: Choice | null = null;
   private choiceOfWorker: Choice | null = null;
   private readonly askedNames = new Set<string>();
@@ -34,6 +37,7 @@ export class Sentinel {
 
   constructor(private readonly node: ProxyNode) {
     this.readiness = new Readiness(node);
+    this.direct = new DirectName(node);
   }
 
   get opinion(): Opinion {
@@ -42,6 +46,11 @@ export class Sentinel {
 
   /** The names that SENTINEL MASTERS shows. */
   get listedNames(): string[] {
+    return [...this.usualNames, ...this.direct.names];
+  }
+
+  /** Those of them that always lead to a proxy. */
+  get usualNames(): string[] {
     return this.node.settings.values['sentinel-master-name'].trim().split(/ +/);
   }
 
@@ -107,7 +116,9 @@ export class Sentinel {
   /** A proxy that did not agree, such as one of an older version, may have had clients that nobody else would call. */
   siblingLost(link: SiblingLink): void {
     const { card } = link;
-    if (link !== this.master && (card === null || (card.choice?.id ?? card.id) === card.id)) this.publish(link);
+    if (link === this.master) return;
+    if (card === null || (card.choice?.id ?? card.id) === card.id) this.publishChoice(link);
+    if (link.isLost && card?.health !== GONE) this.publishLostProxy(link);
   }
 
   /** The address of the master for this client. If that has no port of its kind, this proxy stands in. */
@@ -121,30 +132,85 @@ export class Sentinel {
     );
   }
 
+  /** The same under a name, which may lead to a data node. */
+  masterNamed(session: Session, name: string): ProxyAddress {
+    return (this.direct.names.includes(name) ? this.direct.masterFor(session) : null) ?? this.masterFor(session);
+  }
+
+  /** Those of the names that a client has asked for. */
+  asked(names: readonly string[]): string[] {
+    return names.filter((name) => this.askedNames.has(name));
+  }
+
+  /** @param endsFor returns the former master of a client, and its new one */
+  publishSwitch(names: readonly string[], endsFor: (session: Session, name: string) => readonly ProxyAddress[]): void {
+    this.publish(SWITCH_CHANNEL, names, (session, name) => {
+      const [former, next] = endsFor(session, name).map(wordsOf);
+      return former === next && this.direct.names.includes(name) ? null : `${name} ${former} ${next}`;
+    });
+  }
+
+  /**
+   * node-redis does not listen to SWITCH_CHANNEL. It leaves a server that has gone silent only after this message, but drops
+   * its unanswered commands then. So a planned change has no such message.
+   */
+  publishLoss(names: readonly string[], lostFor: (session: Session) => ProxyAddress | null): void {
+    this.publish(DOWN_CHANNEL, names, (session, name) => {
+      const lost = lostFor(session);
+      const master = wordsOf(this.masterNamed(session, name));
+      return lost && `slave ${lost.host}:${lost.port} ${wordsOf(lost)} @ ${name} ${master}`;
+    });
+  }
+
   private choose(choice: Choice, master: SiblingLink | null): void {
     const former = this.master;
     this.choice = choice;
     this.master = master;
     this.node.workers.ask('sentinel', this.opinion);
-    if (master !== former) this.publish(former);
+    if (master === former) return;
+    this.publishChoice(former);
+    if (former === null ? this.health === 0 : former.isLost || former.health === 0) this.publishLostProxy(former);
   }
 
-  private publish(former: SiblingLink | null): void {
-    const { node } = this;
-    if (node.settings.values['announce-balancers'].length > 0) return;
-    if (this.askedNames.size > 0)
+  /** The usual names count too, because a client may have asked only at the proxy that is lost. */
+  private get namesInUse(): string[] {
+    const hasBalancers = this.node.settings.values['announce-balancers'].length > 0;
+    return hasBalancers ? [] : [...new Set([...this.askedNames, ...this.usualNames])];
+  }
+
+  private publishChoice(former: SiblingLink | null): void {
+    const { direct, namesInUse, node } = this;
+    if (namesInUse.length > 0 && this.askedNames.size > 0)
       node.world.log('notice', `Clients of Sentinel are sent to ${this.master?.address ?? 'this proxy'}`);
+    this.publishSwitch(namesInUse, (session, name) => {
+      const dataNode = direct.names.includes(name) ? direct.masterFor(session) : null;
+      return [former, this.master].map((link) => dataNode ?? this.masterFor(session, link));
+    });
+  }
+
+  private publishLostProxy(link: SiblingLink | null): void {
+    this.publishLoss(this.namesInUse, (session) => this.masterFor(session, link));
+  }
+
+  /** @param textFor returns null if the client needs no message */
+  private publish(
+    channel: string,
+    names: readonly string[],
+    textFor: (session: Session, name: string) => string | null,
+  ): void {
+    const { node } = this;
+    if (names.length === 0) return;
     node.beginTurn();
-    // The listed names count too, because a client may have asked only at the proxy that is lost.
-    const names = new Set([...this.askedNames, ...this.listedNames]);
     for (const session of node.sessions.values()) {
-      const heads = messageHeadsFor(session);
-      if (heads.length === 0) continue;
-      const ends = [former, this.master].map((link) => this.masterFor(session, link));
-      const change = ends.map(({ host, port }) => `${host} ${port}`).join(' ');
-      for (const head of heads) for (const name of names) push(session, [...head, SWITCH_CHANNEL, `${name} ${change}`]);
+      const heads = messageHeadsFor(session, channel);
+      const texts = heads.length === 0 ? [] : names.flatMap((name) => textFor(session, name) ?? []);
+      for (const head of heads) for (const text of texts) push(session, [...head, channel, text]);
     }
   }
+}
+
+function wordsOf({ host, port }: ProxyAddress): string {
+  return `${host} ${port}`;
 }
 
 /** Of equal choices it returns the first. */
@@ -154,14 +220,12 @@ function bestOf(choices: readonly (Choice | null)[]): Choice | null {
 }
 
 /** The first words of a message, for each subscription of the client that the channel matches. */
-function messageHeadsFor({ closing, subscriptions }: Session): string[][] {
+function messageHeadsFor({ closing, subscriptions }: Session, channel: string): string[][] {
   if (closing || subscriptions === null) return [];
   const heads = [...subscriptions.pattern]
-    .filter((pattern) =>
-      globMatch(ascii(pattern), 0, pattern.length, ascii(SWITCH_CHANNEL), 0, SWITCH_CHANNEL.length, false),
-    )
+    .filter((pattern) => globMatch(ascii(pattern), 0, pattern.length, ascii(channel), 0, channel.length, false))
     .map((pattern) => ['pmessage', pattern]);
-  return subscriptions.channel.has(SWITCH_CHANNEL) ? [['message'], ...heads] : heads;
+  return subscriptions.channel.has(channel) ? [['message'], ...heads] : heads;
 }
 
 function push(session: Session, words: readonly string[]): void {

@@ -256,7 +256,7 @@ function idOf(host: string, { plain, tls = 0 }: Ports): string {
 }
 
 /** A loopback address means this machine, which a client from elsewhere knows by another address. */
-function hostFor({ connection }: Session, host: string): string {
+export function hostFor({ connection }: Session, host: string): string {
   return !connection.isLocal && LOOPBACK.test(host) ? addressOf(connection.localAddress).host : host;
 }
 

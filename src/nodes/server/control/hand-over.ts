@@ -44,7 +44,10 @@ export class HandOver {
   private heard: { readonly answeredMs: number | null; readonly atMs: number };
 
   constructor(
-    private readonly node: Pick<DataNode, 'direct' | 'isReplica' | 'replication' | 'runId' | 'sessions' | 'world'>,
+    private readonly node: Pick<
+      DataNode,
+      'direct' | 'directPort' | 'isReplica' | 'replication' | 'runId' | 'sessions' | 'world'
+    >,
     private readonly plane: ControlPlaneClient,
     limitMs: number,
   ) {
@@ -82,7 +85,7 @@ export class HandOver {
     if (group === null || group.members.length < 2 || plane.isPending) return false;
     if (plane.answeredMs !== this.heard.answeredMs) this.heard = { answeredMs: plane.answeredMs, atMs: nowMs };
     if (node.isReplica && this.wasMasterMs > -Infinity)
-      return nowMs - this.wasMasterMs < PROXIES_MS_MAX && (node.direct !== null || this.isAnyProxyBehind);
+      return nowMs - this.wasMasterMs < PROXIES_MS_MAX && (this.hasDirectClients || this.isAnyProxyBehind);
     if (node.isReplica && group.state !== 'switching') return false;
     if (nowMs >= this.endMs) return this.giveUp('shutdown-handover-timeout has passed');
     if (nowMs - this.heard.atMs >= SILENCE_MS_MAX) return this.giveUp('the config servers do not answer');
@@ -113,6 +116,11 @@ export class HandOver {
       this.refusal = answer.message;
       this.refusedSinceMs = Math.min(this.refusedSinceMs, nowMs);
     });
+  }
+
+  private get hasDirectClients(): boolean {
+    const { direct, directPort } = this.node;
+    return direct !== null || directPort?.clients.some(({ isDismissed }) => isDismissed) === true;
   }
 
   private get isAnyProxyBehind(): boolean {

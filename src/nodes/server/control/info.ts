@@ -47,7 +47,7 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_value_compression: values['value-compression'] ? 'yes' : 'no',
     slotcache_overridden: controlPlane.overridden.join(' '),
     slotcache_room: controlPlane.storedSettings.roomText,
-    slotcache_announcement: node.direct === null ? '' : announcementOf(node),
+    slotcache_announcement: node.direct === null && node.directPort === null ? '' : announcementOf(node),
     slotcache_low_disk_bytes: node.diskSpace.lowBytes() ?? '',
     slotcache_memory_short: Number(node.memory.isShort),
     slotcache_clock_correction_ms: node.clusterClock?.correctionMs ?? 0,

@@ -173,11 +173,12 @@ export class LeaseGuard {
 
   /**
    * The successor has all writes of this node, so their replies are true without a lease. A client that is not
-   * redirected must find the new master anyway, and gets none.
+   * sent on must find the new master anyway, and gets none.
    */
   releaseReplies(sessions: Iterable<Session>, redirectsClients: boolean): void {
     for (const session of sessions) {
-      if ((session.routedVersion === null && !redirectsClients) || session.replyHold === null) continue;
+      const isSentOn = redirectsClients || session.routedVersion !== null || session.isAtDirectPort;
+      if (!isSentOn || session.replyHold === null) continue;
       session.replyHold.awaitsLease = false;
       this.waitingSessions.delete(session);
       this.node.turn.join(session);

@@ -42,7 +42,7 @@ import { ForwardedWaits } from './forwarded-waits';
 import { MessageRelay } from './message-relay';
 import { RedirectBackOff } from './redirect-back-off';
 import { NO_KEY, SEVERAL_SLOTS, RequestSlots } from './request-slots';
-import { refusalForClusterUser } from './rights';
+import { refusalForClusterUser, shareUsers } from './rights';
 
 const WAIT_MS_MAX = 3000;
 const REVIEW_GAP_MS_MAX = 500;
@@ -237,7 +237,7 @@ export class DirectClients {
         'warning',
         "Set 'cluster-clients yes': else this node answers with misses when it starts without files",
       );
-    if (before === ClusterView.empty || String(view.users) !== String(before.users)) this.shareUsers();
+    if (before === ClusterView.empty || String(view.users) !== String(before.users)) shareUsers(node, view);
     const hasLostKeys =
       (this.importRefusal === IMPORTING && !wasImporting) ||
       view.databases.signature !== before.databases.signature ||
@@ -246,12 +246,6 @@ export class DirectClients {
     if (hasLostKeys) node.tracing.tracking.invalidateAll();
     for (const session of node.sessions.values())
       if (session.isDirect && session.isSubscriber) this.reviewSubscriber(session);
-  }
-
-  shareUsers(): void {
-    // Only the view can say that `client-password` has not been replaced.
-    const { node, view } = this;
-    node.users.share(view.users, view === ClusterView.empty ? '' : node.settings.values['client-password']);
   }
 
   /** As in Redis, a client learns from a SUNSUBSCRIBE that it has not sent that it must subscribe at another node. */

@@ -2,8 +2,9 @@
  * Where a cluster client is told to find a member.
  *
  * Each node puts its *announcement* into INFO, the leader of the config servers records it, and the view brings it to all
- * nodes. It has the form of a URL's query, and only this file reads it. So a later version can add fields.
+ * nodes. It has the form of a URL's query, so a later version can add fields.
  */
+import { announcedFieldsOf } from '../../../parts/views';
 import { isHost, type Member } from '../../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
@@ -21,7 +22,7 @@ export interface Endpoint {
 }
 
 /** Returns '' if the address and the zone of the member say everything. */
-export function announcementOf({ settings: { values } }: DataNode): string {
+export function announcementOf({ directPort, settings: { values } }: DataNode): string {
   const hasBoth = values.port > 0 && values['tls-port'] > 0;
   // A node that has only a TLS port may announce it with the plain setting, as in Redis.
   const onlyPort = values.port === 0 && values['cluster-announce-port'];
@@ -36,6 +37,7 @@ export function announcementOf({ settings: { values } }: DataNode): string {
       values['cluster-announce-tls-port'] ||
       (hasBoth ? values['tls-port'] : onlyPort),
     zone: values['availability-zone'].slice(0, ZONE_CHARS_MAX),
+    ...(directPort && announcedFieldsOf(directPort.ports)),
   };
   const given = Object.entries(fields).filter(([, value]) => value);
   return String(new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)])));

@@ -2,7 +2,7 @@
  * What a user of the cluster may do at a data node.
  *
  * Its rules were written for proxies, where even `+@all` cannot stop a data node, change its master, copy its data or read
- * its secrets. So here the commands that administer a node need one of the node's own users.
+ * its secrets. So here the commands that administer a node need one of the node's own users, and another port than a direct one.
  */
 import {
   argumentString,
@@ -14,6 +14,8 @@ import {
 } from '../../../commands';
 import type { Users } from '../../../parts/acl';
 import { mayBeCommon } from '../../../parts/views';
+import { ClusterView } from '../../../slots';
+import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 
 const HARMLESS = /^(?:CLIENT (?:LIST|NO-EVICT)|MODULE LIST|SLOWLOG (?:GET|LEN))$/;
@@ -22,14 +24,20 @@ const ADMINISTERS = commands.all.map(
 );
 const NAME_BYTES_MAX = 100;
 
+export function shareUsers({ direct, settings, users }: DataNode, view: ClusterView): void {
+  users.sharesAllPorts = direct !== null;
+  // Only the view can say that `client-password` has not been replaced.
+  users.share(view.users, view === ClusterView.empty ? '' : settings.values['client-password']);
+}
+
 export function refusalForClusterUser(
   users: Users,
-  { user }: Session,
+  { isAtDirectPort, user }: Session,
   spec: CommandSpec,
   args: CommandArguments,
 ): string | null {
-  if (!ADMINISTERS[spec.id] || !users.isShared(user) || (spec.name === 'CONFIG GET' && namesNoSecret(args)))
-    return null;
+  if (!ADMINISTERS[spec.id] || !(isAtDirectPort || users.isShared(user))) return null;
+  if (spec.name === 'CONFIG GET' && namesNoSecret(args)) return null;
   return `NOPERM a user of the cluster cannot run this '${replyName(spec)}' at a data node; use a proxy or cachectl`;
 }
 

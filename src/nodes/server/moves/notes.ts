@@ -10,6 +10,7 @@ import {
   noteOf,
   SWEEP_MARK,
   TYPE_STREAM,
+  VIEW_NOTE,
   type Journal,
 } from '../../../storage';
 import type { NodeCall } from '../node-call';
@@ -26,6 +27,7 @@ export function takeNote(call: NodeCall): void {
   const { database, node } = call;
   const [name, ...words] = call.arg(1).toLatin1().split(' ');
   call.reply.ok();
+  if (name === VIEW_NOTE && call.session.isFromMaster) node.directPort?.doubtView();
   if (name === SWEEP_MARK) node.persistence.sweepMark = words.join(' ');
   else if (name === CHANGES_MARK) node.persistence.changesMark = words.join(' ');
   else if (name === COMPRESSED_FIELD) node.keyspace.compression.inherit(words[0] === '1');

@@ -10,6 +10,7 @@ import { clusterCan, ClusterView, NEW_CLUSTER_RULES, SlotRules, type SlotMove } 
 import type { LeftoversReport } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import { DirectClients } from '../direct/direct-clients';
+import { shareUsers } from '../direct/rights';
 import { Exporter } from './exporter';
 import { GateKeeper } from './gate-keeper';
 import { Importer } from './importer';
@@ -71,7 +72,9 @@ export class SlotMoves implements StockTargetHost {
     this.strays = new Strays(node, this);
     this.scriptKeys = new ScriptKeys(node);
     this.relay = new Relay(node);
-    node.settings.onChange('client-password', () => node.direct?.shareUsers());
+    node.settings.onChange('client-password', () => {
+      if (node.direct !== null || node.directPort !== null) shareUsers(node, node.direct?.view ?? this.view);
+    });
     node.keyspace.slots.adopt(this.rules, () => false);
   }
 
@@ -84,6 +87,7 @@ export class SlotMoves implements StockTargetHost {
   start(): void {
     const { tasks, world } = this.node;
     this.cancelSlowTick = world.timers.every(SLOW_TICK_MS, () => tasks.outsideScripts(this.runSlowTick));
+    this.node.directPort?.doubtView();
     this.review();
   }
 
@@ -92,6 +96,7 @@ export class SlotMoves implements StockTargetHost {
     this.cancelSlowTick = null;
     this.cancelFastTick?.();
     this.node.direct?.stop();
+    this.node.directPort?.stop();
     for (const each of [this.exporter, this.importer, this.strays, ...this.stockSweeps.values()]) each?.stop();
     this.exporter = this.importer = null;
   }
@@ -176,6 +181,7 @@ export class SlotMoves implements StockTargetHost {
     this.awaitsView = duty === 'serve' && this.isBehind && sweepMark !== null && (this.awaitsView || !this.wasServing);
     this.wasServing = duty === 'serve';
     this.reviewDirectClients(view, group);
+    node.directPort?.review(view, group);
     const inputs = [
       view,
       group,
@@ -203,8 +209,8 @@ export class SlotMoves implements StockTargetHost {
       node.direct.review(hasClusterClients ? view : ClusterView.empty, group);
     } else if (node.direct !== null) {
       node.direct.stop();
-      node.users.share([], '');
       node.direct = null;
+      shareUsers(node, node.directPort === null ? ClusterView.empty : view);
     }
   }
 

@@ -96,7 +96,9 @@ export class Replication {
     };
     this.feeds.onAcknowledged = () => this.acknowledged();
     this.replicaRole.onChange = () => {
-      if (node.direct !== null && this.replicaRole.linkState === 'sync') this.doubtWrites(0);
+      const isSyncing = this.replicaRole.linkState === 'sync';
+      if (isSyncing && node.direct !== null) this.doubtWrites(0);
+      if (isSyncing) node.directPort?.doubtView();
       update();
     };
     this.replicaRole.onPsyncAnswered = (isAccepted) => this.manualFailover.psyncAnswered(isAccepted);
@@ -257,6 +259,7 @@ export class Replication {
       feeds.stopReading();
       this.marks.demoted();
       this.quorum.failAll();
+      node.directPort?.dismissClients();
       for (const session of node.sessions.values()) {
         if (session.isDirect) node.direct?.waits.adopt(session);
         if (!node.gracefulShutdown.sessions.has(session) && node.direct?.sendsOn(session) !== true)

@@ -22,6 +22,7 @@ import {
 import { LuaError, paced, type LuaValue, type Outcome } from '../../../lua';
 import { SWEEPS } from '../../../parts/tenants';
 import { decodeReply, encodeReplyLike, replyTypes, type ReceivedCommand } from '../../../resp';
+import { refusalForClusterUser } from '../direct/rights';
 import { OUT_OF_MEMORY } from '../error-replies';
 import type { Session } from '../session';
 import { CommandEncoder } from './command-encoder';
@@ -181,6 +182,8 @@ export class CommandBridge {
     for (const caller of this.session.callers)
       denial ??= access.reasonAgainst(this.session, spec, this.encoder.command, true, caller);
     if (denial !== null) return `ERR ACL failure in script: ${denial}`;
+    const forbidden = refusalForClusterUser(this.node.users, this.session, spec, this.encoder.command);
+    if (forbidden !== null) return forbidden;
     // A script may use keys that it has not declared.
     const misplaced = this.isReplay
       ? null

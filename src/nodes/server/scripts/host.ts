@@ -1,7 +1,7 @@
 /**
  * ScriptHost: what scripts use of their node. A DataNode is one.
  */
-import type { AccessControl } from '../../../parts/acl';
+import type { AccessControl, Users } from '../../../parts/acl';
 import type { World } from '../../../base';
 import type { Blocking } from '../../../parts/call';
 import type { CommandSpec } from '../../../commands';
@@ -28,6 +28,7 @@ export interface ScriptHost {
   readonly statistics: Statistics;
   readonly tracing: Tracing;
   readonly access: AccessControl;
+  readonly users: Users;
   readonly memory: { usedBytes(): number };
   readonly moves: { readonly scriptKeys: ScriptKeys } | null;
   readonly blocking: Blocking;

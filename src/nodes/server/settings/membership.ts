@@ -23,7 +23,21 @@ export const MEMBERSHIP_SETTINGS = {
     does: 'Its config servers have this setting. Without it, a node without files answers reads with misses until it has reached them.',
   }),
   'client-password': secret({
-    does: 'With `cluster-clients`: the password of applications, which is the `requirepass` of the proxies. A user `default` of the cluster replaces it.',
+    does: 'With `cluster-clients` or a direct port: the password of applications, which is the `requirepass` of the proxies. A user `default` of the cluster replaces it.',
+  }),
+  'direct-port': integer(0, {
+    max: 65_535,
+    immutable: true,
+    does: 'A port for clients of Sentinel that skip the proxy; 0 for none. It is open only while the group has all slots.',
+  }),
+  'direct-tls-port': integer(0, { max: 65_535, immutable: true, does: 'As `direct-port`, under TLS.' }),
+  'direct-tls-cert-file': text('', {
+    immutable: true,
+    does: 'File of the certificate for `direct-tls-port`, PEM; empty for that of `tls-cert-file`.',
+  }),
+  'direct-tls-key-file': text('', {
+    immutable: true,
+    does: 'File of the private key for `direct-tls-cert-file`, PEM.',
   }),
   zone: text('', {
     immutable: true,

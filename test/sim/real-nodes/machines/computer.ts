@@ -207,6 +207,7 @@ export class Computer {
       tlsPort: 0,
       proxySocket: null,
       rolePorts: {},
+      directPorts: { 'direct-port': 6383 },
       portNotes: [],
       proxyBytes: 0,
       cores: 1,

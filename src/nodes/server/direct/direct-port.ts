@@ -1,0 +1,203 @@
+/**
+ * DirectPort: serves clients of Sentinel like one Redis, at `direct-port` and `direct-tls-port`, while this node has all
+ * keys of the cluster. The proxies name these ports only while they are open (proxy/discovery/direct-name.ts).
+ *
+ * Such a client understands no redirection. The only way to send it elsewhere is to close it, and to refuse its next
+ * connection. So the node has one of three verdicts:
+ *
+ *   serve    Its group has all slots, and none is about to leave. It is the master with a lease, or a replica with a copy.
+ *   wait     It cannot tell yet, as in a change of master. Commands wait, and after a while the verdict is `leave`.
+ *   leave    The clients are *dismissed*, and the ports close.
+ *
+ * No further command of a dismissed client runs. It gets the replies to the earlier ones, and is closed a moment later. So
+ * it may send all unanswered commands again. A master that becomes a replica dismisses its clients too, as Sentinel would.
+ *
+ * A master dismisses before it confirms or acts on a view, so a move or an import needs no further fence. A replica may
+ * be cut off from the config servers. Therefore the master also puts a note into its stream, ahead of any change of keys,
+ * after which a replica serves only if the config servers confirm its view.
+ */
+import type { CommandArguments, CommandSpec } from '../../../commands';
+import { Listeners, type Connection, type ConnectionHandler } from '../../../net';
+import { User } from '../../../parts/acl';
+import { DIRECT_NOTICE_MS, directGroupOf, type DirectPorts } from '../../../parts/views';
+import { ClusterView, type Group } from '../../../slots';
+import { VIEW_NOTE } from '../../../storage';
+import type { DataNode } from '../data-node';
+import { REACHES } from '../moves/command-slots';
+import { writeNote } from '../moves/notes';
+import type { Session } from '../session';
+import { EventsSetting } from './events-setting';
+import { JointUses } from './joint-uses';
+import { refusalForClusterUser, shareUsers } from './rights';
+
+const WAIT_MS_MAX = 3000;
+/** A dismissed client has so long to take its last replies. */
+const LINGER_MS = 5000;
+/** The ports stay closed for so long after a move or an import, because the next attempt may follow. */
+const QUIET_MS = 3000;
+const LISTEN_AGAIN_MS = 5000;
+const NO_PORTS = { port: 0, 'tls-port': 0, unixsocket: '' };
+
+export class DirectPort {
+  /** The commands that were not refused here. */
+  commandCount = 0;
+  private view = ClusterView.empty;
+  private listening: 'no' | 'soon' | 'yes' = 'no';
+  private isServing = false;
+  private waitsSinceMs: number | null = null;
+  private opensFromMs = -Infinity;
+  /** How many questions to the config servers about the view are unanswered. */
+  private doubts = 0;
+  private hasWarnedReplicas = false;
+  /** Whether the user `default` of the cluster has no password. */
+  private isOpenToAll = false;
+  private lastFailure = '';
+  private readonly sockets: Listeners;
+  private readonly uses: JointUses;
+  private readonly events: EventsSetting;
+
+  /** @param admit makes the session of a new connection, or refuses it */
+  constructor(
+    private readonly node: DataNode,
+    admit: (connection: Connection) => ConnectionHandler,
+  ) {
+    this.uses = new JointUses(node);
+    this.events = new EventsSetting(node);
+    this.sockets = new Listeners(node.world, admit);
+    const { 'direct-tls-cert-file': certificate, 'direct-tls-key-file': key } = node.settings.values;
+    if (certificate !== '') this.sockets.identity = { 'tls-cert-file': certificate, 'tls-key-file': key };
+  }
+
+  get ports(): DirectPorts {
+    const { values } = this.node.settings;
+    return { plain: values['direct-port'], tls: values['direct-tls-port'], isOpen: this.listening === 'yes' };
+  }
+
+  get clients(): Session[] {
+    return [...this.node.sessions.values()].filter(({ closing, isAtDirectPort }) => isAtDirectPort && !closing);
+  }
+
+  stop(): void {
+    this.listening = 'no';
+    void this.sockets.close();
+  }
+
+  /** Must be called when the view, the role or the duty has changed, and several times a second. Not while a script runs. */
+  review(view: ClusterView, groupId: number): void {
+    const { node } = this;
+    const nowMs = node.world.clock.monotonicMs();
+    if (view !== this.view) this.follow(view);
+    if (view.moves.length > 0 || view.dualWrite !== null) this.opensFromMs = nowMs + QUIET_MS;
+    const group = directGroupOf(view);
+    const hasAllSlots = group !== null && group.id === groupId;
+    this.warnReplicas(hasAllSlots);
+    // A proxy lets clients in without a password then, but this node would not.
+    const asksForMore = this.isOpenToAll && node.requiresPassword();
+    const verdict = hasAllSlots && !asksForMore ? this.verdictIn(group) : 'leave';
+    const wasServing = this.isServing;
+    this.isServing = verdict === 'serve';
+    this.waitsSinceMs = verdict === 'wait' ? (this.waitsSinceMs ?? nowMs) : null;
+    if (this.isServing && !wasServing) node.pauses.resumeAll();
+    if (this.isServing && this.listening === 'no' && nowMs >= this.opensFromMs) void this.open();
+    if (verdict === 'leave' || nowMs - (this.waitsSinceMs ?? nowMs) >= WAIT_MS_MAX) this.close();
+    this.events.repeat();
+  }
+
+  /** Must be called when a replica may have missed the note of its master, and when it gets that note. */
+  doubtView(): void {
+    const moves = this.node.moves!;
+    this.doubts++;
+    if (this.node.isReplica) this.isServing = false;
+    moves.confirmView(() => {
+      this.doubts--;
+      moves.review();
+    });
+  }
+
+  /** Whether the next command of this client must wait. */
+  holds({ isDismissed }: Session): boolean {
+    const { controlPlane, isReplica } = this.node;
+    return isDismissed || !this.isServing || !(isReplica || controlPlane!.guard.wasHeld);
+  }
+
+  /** The error reply for a command that does not wait; null if it may go on to the other checks. */
+  reasonAgainst(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
+    const refusal = refusalForClusterUser(this.node.users, session, spec, args);
+    if (refusal !== null && !this.events.accepts(session, spec, args)) return refusal;
+    this.commandCount++;
+    this.uses.note(session, spec, args);
+    return null;
+  }
+
+  dismissClients(): void {
+    const { sessions, world } = this.node;
+    const clients = this.clients.filter(({ isDismissed }) => !isDismissed);
+    if (clients.length === 0) return;
+    world.log('notice', `Sending ${clients.length} direct clients back to their Sentinels`);
+    for (const session of clients) {
+      session.isDismissed = true;
+      if (session.parked !== null && REACHES[session.parked.spec.id] !== 'nothing') session.restartBlocked();
+    }
+    const connected = (): Session[] => clients.filter(({ id }) => sessions.has(id));
+    world.timers.after(DIRECT_NOTICE_MS, () => connected().forEach((session) => session.closeWhenAnswered()));
+    world.timers.after(LINGER_MS, () => connected().forEach((session) => session.kill()));
+  }
+
+  private follow(view: ClusterView): void {
+    const { node, view: before } = this;
+    this.view = view;
+    if (before.groups.length > 0 && String(view.users) === String(before.users)) return;
+    shareUsers(node, view);
+    const user = view.users.map((line) => User.parse(line)).find(({ name }) => name === 'default');
+    this.isOpenToAll = user !== undefined && user.acceptsAnyPassword && user.isEnabled;
+  }
+
+  private verdictIn({ master, members }: Group): 'serve' | 'wait' | 'leave' {
+    const { controlPlane, isReplica, moves, replication, states } = this.node;
+    const self = members.find(({ node }) => node === controlPlane!.identity.node);
+    if (self === undefined || moves!.isBehind || states.isLoading || isReplica === (self === master)) return 'wait';
+    if (!isReplica) return controlPlane!.guard.wasHeld ? 'serve' : 'wait';
+    const { hasCopy, isLeftBehind } = replication.replicaRole;
+    if (isLeftBehind && self.health !== undefined) return 'leave';
+    return hasCopy && this.doubts === 0 ? 'serve' : 'wait';
+  }
+
+  private warnReplicas(hasAllSlots: boolean): void {
+    const { isKeyspaceFrozen, isReplica, journal } = this.node;
+    if (hasAllSlots || isReplica) this.hasWarnedReplicas = false;
+    if (hasAllSlots || isReplica || this.hasWarnedReplicas || isKeyspaceFrozen || !journal.isActive) return;
+    this.hasWarnedReplicas = true;
+    writeNote(journal, journal.selectedDatabase, VIEW_NOTE, String(this.view.version));
+  }
+
+  /** Another node of this machine may still have the ports, so a failure is no reason to stop. */
+  private async open(): Promise<void> {
+    const { node, ports } = this;
+    this.listening = 'soon';
+    try {
+      await this.sockets.reopen(node.settings, { ...NO_PORTS, port: ports.plain, 'tls-port': ports.tls });
+      if (this.listening === 'soon') this.listening = 'yes';
+      this.lastFailure = '';
+      node.world.log('notice', 'This node has all keys, so its direct port is open');
+    } catch (error) {
+      const { message } = error as Error;
+      if (message !== this.lastFailure) node.world.log('warning', `Direct clients must use a proxy: ${message}`);
+      this.lastFailure = message;
+      this.listening = 'no';
+      this.opensFromMs = node.world.clock.monotonicMs() + LISTEN_AGAIN_MS;
+    }
+  }
+
+  /** A client that has just been told this address still gets a connection, and is dismissed too. */
+  private close(): void {
+    const { settings, world } = this.node;
+    this.dismissClients();
+    if (this.listening !== 'yes') return;
+    this.listening = 'soon';
+    world.timers.after(DIRECT_NOTICE_MS, () => {
+      void this.sockets.reopen(settings, NO_PORTS);
+      this.listening = 'no';
+      this.dismissClients();
+    });
+  }
+}
