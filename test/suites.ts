@@ -113,7 +113,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   daemons: slow(/^(cluster|net|programs|storage|testing|nodes\/(server|widest))\//, /^nodes\/proxy\/cut-off/),
   drills: slow(/^drill\/(each-drill|availability\/|cluster-clients\/)/),
   peers: slow(/^(compatibility|operations|values|parts\/external|nodes\/(mirror|proxy\/external))\//),
-  platform: slow(/^platform\//),
+  platform: slow(/^(platform|drill\/sentinel-clients)\//),
   crashes: { has: isCrashTest, isFull: true },
   package: slow(/^(package|deploy|drill\/kubernetes)\//),
   soak: slow(/^drill\/soak-drill$/),

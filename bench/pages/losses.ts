@@ -42,7 +42,7 @@ const LOSSES: readonly Loss[] = [
     'Three machines at usual rates',
     'production',
     ratio(/requests.s: %/),
-    'Each request wakes the proxy twice, and is encrypted on its way to the master.',
+    'Each write wakes two replicas, and the config servers work even when nothing changes.',
   ],
   [
     'An idle cluster',

@@ -18,9 +18,10 @@ import { LOAD_METHOD, loadProgram, Rounds, send, type Latencies } from './fixed-
 
 const MIX = { keys: 100_000, valueBytes: 300, writePercent: 20 };
 const RATES = new Map<number, Target | null>([
-  [4000, { must: 2.4, aim: 1.8 }],
+  [4000, { must: 1.8, aim: 1.2 }],
   [1000, null],
 ]);
+const LATENCY: Target = { must: 1.3, aim: 1 };
 const IDLE_CPU: Target = { must: 4.5, aim: 2 };
 /** This is the longest period of any routine work. */
 const IDLE_ROUND_MS = 5000;
@@ -60,24 +61,28 @@ export async function benchProduction(options: Options): Promise<Report> {
       ),
     );
     parts.push([title, ...percents[0].map((each) => figure(each, 1))]);
+    if (/^4,000 requests.s$/.test(title))
+      parts.push([`${title}, through a proxy`, ...percents[1].map((each) => figure(each, 1))]);
     console.error(rows.at(-1)!.join('  '));
   };
   await withMachines(scratchDirectory(), async (machines) => {
-    const ours = await sidesOf(machines);
-    const clusters = [ours[0], ...peer.sides];
+    const proxies = await sidesOf(machines);
+    const direct = { ...proxies[0], entry: await directUrlOf(machines[0]) };
+    const clusters = [direct, proxies[0], ...peer.sides];
     await sleep(1000 * settleSeconds);
     addCpu('idle, soon after the start', await idlePercents(clusters, count), null);
     const megabytes = clusters.map(({ pids }) => sum(pids.flat(), proportionalBytesOf) / 1e6);
     rows.push(rowOf('empty: proportional memory (PSS), MB', megabytes, 0, null));
     for (const [perSecond, target] of RATES) {
-      const turns = [...ours, ...peer.sides].map((side) => async (): Promise<Sample> => {
+      const turns = [direct, ...proxies, ...peer.sides].map((side) => async (): Promise<Sample> => {
         const read = startMeter(side);
         return { ...(await send(side.entry, { ...MIX, perSecond, seconds })), percents: read() };
       });
       const title = `${figure(perSecond)} requests/s`;
       const byCluster = (samples: Sample[]): Sample[] => [
-        combine(samples.slice(0, ours.length), mean),
-        ...samples.slice(ours.length),
+        samples[0],
+        combine(samples.slice(1, 1 + proxies.length), mean),
+        ...samples.slice(1 + proxies.length),
       ];
       if (target !== null) {
         const first: Sample[] = [];
@@ -90,7 +95,15 @@ export async function benchProduction(options: Options): Promise<Report> {
       }
       const results = await rounds.run(target === null ? Math.ceil(count / 2) : count, turns);
       if (results.some((side) => side.length === 0)) {
-        rows.push([`${title}: the load was paused in all rounds`, NONE, NONE, NONE, NONE, ...judge(null, target)]);
+        rows.push([
+          `${title}: the load was paused in all rounds`,
+          NONE,
+          NONE,
+          NONE,
+          NONE,
+          NONE,
+          ...judge(null, target),
+        ]);
         continue;
       }
       const samples = byCluster(results.map((side) => combine(side, median)));
@@ -104,7 +117,7 @@ export async function benchProduction(options: Options): Promise<Report> {
           `${title}: median latency, ms`,
           samples.map(({ p50 }) => p50),
           2,
-          null,
+          target && LATENCY,
         ),
       );
       rows.push(
@@ -124,12 +137,12 @@ export async function benchProduction(options: Options): Promise<Report> {
     title: 'Three machines at fixed rates, and Valkey with Sentinel',
     method: [
       'Ours is three times `slotcache node` with its defaults. The peer is a Valkey with two replicas, append-only files and three Sentinels. Both use TLS between their processes, and not for clients. All processes count, and share these cores.',
-      `Clients use each of our proxies in turn. Those of Valkey go to its master, directly or through one HAProxy. ${MIX.writePercent} % of the requests write ${MIX.valueBytes} bytes, and the others read.`,
+      `Our clients go where the direct master name leads, or through each of the proxies in turn. Those of Valkey go to its master, directly or through one HAProxy. ${MIX.writePercent} % of the requests write ${MIX.valueBytes} bytes, and the others read.`,
       `${LOAD_METHOD} ${rounds.summary}`,
-      `The idle clusters are measured ${settleSeconds} s after the start, while V8 still compiles, and again after all rounds. Each way in gets ${seconds} s of a round. A figure is the median of up to ${count} rounds after the first, and the ratio compares with Valkey without HAProxy.`,
+      `The idle clusters are measured ${settleSeconds} s after the start, while V8 still compiles, and again after all rounds. Each way in gets ${seconds} s of a round. A figure is the median of up to ${count} rounds after the first, and the ratio compares the direct name with Valkey without HAProxy.`,
       ...(await circumstances([CACHE_SERVER, valkey, haproxy(0, '')], options)),
     ],
-    columns: ['case', 'slotcache', 'Valkey', 'behind HAProxy', 'ratio', 'must', 'aim', ''],
+    columns: ['case', 'slotcache', 'through a proxy', 'Valkey', 'behind HAProxy', 'ratio', 'must', 'aim', ''],
     rows,
     details: [{ columns: ['slotcache, % of a core', ...Object.keys(KINDS)], rows: parts }],
   };
@@ -142,6 +155,17 @@ function sidesOf(machines: readonly Machine[]): Promise<Side[]> {
   );
   if (pids.flat().length !== all.length) throw new Error('a process of a machine is not counted exactly once');
   return Promise.all(machines.map(async (machine) => ({ entry: await machine.url(), pids })));
+}
+
+/** The question also makes the proxies watch each other, as they do for any client of Sentinel. */
+async function directUrlOf(machine: Machine): Promise<URL> {
+  const { name } = JSON.parse(await machine.cachectl('url', '--sentinel', '--direct', '--json')) as { name: string };
+  const client = await machine.connect();
+  const asking = client.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name) as Promise<string[]>;
+  const [hostname, port] = await asking.finally(() => client.close());
+  const url = await machine.url();
+  if (port === url.port) throw new Error(`${name} leads to a proxy`);
+  return Object.assign(url, { hostname, port });
 }
 
 /** The returned function tells the percent of a core that each kind of process has used since this call. */
@@ -170,7 +194,7 @@ function combine(samples: readonly Sample[], middle: typeof mean): Sample {
 }
 
 function rowOf(title: string, sides: readonly number[], digits: number, target: Target | null): string[] {
-  const ratio = sides[0] / sides[1];
+  const ratio = sides[0] / sides[2];
   return [title, ...sides.map((side) => figure(side, digits)), figure(ratio, 2), ...judge(ratio, target)];
 }
 

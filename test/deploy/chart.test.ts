@@ -29,6 +29,14 @@ const OPTIONS = {
 const VARIANTS: Record<string, [object, object]> = {
   default: [{}, { group: 1, appendonly: true, 'memory-limit': 2 ** 30, 'announce-host': 'cache-slotcache-group-1-0' }],
   'all options': [OPTIONS, { port: 0, 'tls-replication': true, masterauth: 'ours/internal-secret' }],
+  'direct clients': [
+    { ...OPTIONS, directClients: true },
+    {
+      'direct-tls-port': 6383,
+      'client-password': 'mine/word',
+      'cluster-announce-hostname': expect.stringMatching(/-1-0\.\w+\.svc$/),
+    },
+  ],
   'cluster clients': [
     { ...OPTIONS, clusterClients: true },
     {

@@ -119,7 +119,7 @@ export const CATALOGUE = {
     compressed_keys: gauge('count', 'Keys whose values are compressed.'),
     compression_saved_bytes: gauge('bytes', 'What value-compression saves, after the memory of its dictionaries.'),
     compression_cpu_seconds_total: counter('seconds', 'The time spent on compressing values and on reading them.'),
-    direct_commands_total: counter('count', 'Commands with data that cluster clients have sent without a proxy.'),
+    direct_commands_total: counter('count', 'Commands with data that clients have sent without a proxy.'),
     message_gaps_total: counter('count', 'Times that published messages could not be passed on to another node.'),
     script_foreign_calls_total: counter('count', 'Commands of scripts that ran with keys of other groups.'),
     script_refused_calls_total: counter('count', 'Commands of scripts that were refused for keys of other groups.'),

@@ -7,10 +7,10 @@
 import { isHost, type ClusterView, type Group, type Member } from '../../slots';
 
 /**
- * A data node that has stopped running the commands of its direct clients closes them after this time. Proxies publish the
- * next address in between, because some clients drop unanswered commands then, and others follow nothing else.
+ * The time in which a new view usually reaches all nodes. A data node waits so long before it closes its direct clients, so
+ * that their Sentinels know the next address. Safety does not depend on it.
  */
-export const DIRECT_NOTICE_MS = 250;
+export const DIRECT_NOTICE_MS = 100;
 
 /** A port that the node does not have is 0. */
 export interface DirectPorts {

@@ -28,7 +28,7 @@ afterEach(killChildren);
 
 /** Each prints the start and the end of every write that has succeeded. */
 async function startWriters(machine: Machine): Promise<Record<string, Child>> {
-  const variables = (await machine.cachectl('url', '--sentinel')).trim().split('\n');
+  const variables = (await machine.cachectl('url', '--sentinel', '--direct')).trim().split('\n');
   const env = { ...process.env, ...Object.fromEntries(variables.map((line) => line.split('='))) };
   const port = freePort();
   const file = join(makeFolder(), 'haproxy.cfg');

@@ -4,126 +4,83 @@
 import { spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { Redis } from 'ioredis';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { forHaproxy, fullNameOf } from '../../../src/programs/ctl/entrances';
+import {
+  hasLibraries,
+  LIBRARIES,
+  SEED_VALUE,
+  SEEDS,
+  SentinelClient,
+  variablesIn,
+} from '../../drill/sentinel-clients/clients';
 import { Child, killChildren } from '../../harness/child';
 import { build, connectTo } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
 import { withMachines } from '../../harness/machines';
 import { freePort } from '../../harness/ports';
+import { until } from '../../harness/until';
+import { Authority } from '../../net/authority';
 
-const PYTHON = process.env['SLOTCACHE_PYTHON'] ?? '/usr/bin/python3';
 /** Other test files run machines at the same addresses, and at the same time. */
 const OWN_PORTS = ['--port', '6580'];
-const PREDIS = "require 'Predis/Autoloader.php'; Predis\\Autoloader::register();";
 const works = (program: string, ...args: string[]): boolean => spawnSync(program, args).status === 0;
-
-const IN_NODE = `const { CACHE_SENTINELS, CACHE_MASTER_NAME: name, CACHE_PASSWORD: password } = process.env;
-const sentinels = CACHE_SENTINELS.split(',').map((each) => ({ host: each.split(':')[0], port: +each.split(':')[1] }));`;
-const IN_PHP = `$name = getenv('CACHE_MASTER_NAME'); $password = getenv('CACHE_PASSWORD');
-$sentinels = explode(',', getenv('CACHE_SENTINELS'));`;
-const node = (code: string): string[] => [
-  process.execPath,
-  '--input-type=module',
-  '-e',
-  `${IN_NODE}${code} process.exit();`,
-];
-
-/** Each reads `k` at a replica first, then increments `n` at the master, and prints both. */
-const CLIENTS: Readonly<Record<string, readonly string[]>> = {
-  ioredis: node(`import Redis from 'ioredis';
-    const open = (role) => new Redis({ sentinels, name, password, sentinelPassword: password, role }).on('error', () => {});
-    console.log(await open('slave').get('k'), await open('master').incr('n'));`),
-  'node-redis': node(`import { createSentinel } from 'redis';
-    const options = { nodeClientOptions: { password }, sentinelClientOptions: { password }, replicaPoolSize: 1 };
-    const cache = await createSentinel({ name, sentinelRootNodes: sentinels, ...options }).on('error', () => {}).connect();
-    console.log(await cache.get('k'), await cache.incr('n'));`),
-  'redis-py': [
-    PYTHON,
-    '-c',
-    `import os
-from redis.sentinel import Sentinel
-name, login = os.environ['CACHE_MASTER_NAME'], {'password': os.environ['CACHE_PASSWORD'], 'decode_responses': True}
-sentinel = Sentinel([each.split(':') for each in os.environ['CACHE_SENTINELS'].split(',')], sentinel_kwargs=login, **login)
-assert sentinel.slave_for(name).execute_command('ROLE')[0] == 'slave'
-print(sentinel.slave_for(name).get('k'), sentinel.master_for(name).incr('n'))`,
-  ],
-  Predis: [
-    'php',
-    '-r',
-    `${PREDIS}${IN_PHP}
-    // Version 1 drops the password of a sentinel that is given as a text.
-    $seeds = array_map(fn($each) => (new Predis\\Connection\\Factory())->create("tcp://$each?password=$password"), $sentinels);
-    $cache = new Predis\\Client($seeds, ['replication' => 'sentinel', 'service' => $name, 'parameters' => ['password' => $password]]);
-    echo $cache->get('k'), ' ', $cache->incr('n');`,
-  ],
-  phpredis: [
-    'php',
-    '-r',
-    `${IN_PHP}
-    function open($host, $port) { global $password; $cache = new Redis(); $cache->connect($host, $port); $cache->auth($password); return $cache; }
-    foreach ($sentinels as $each) try {
-      $sentinel = new RedisSentinel(explode(':', $each)[0], explode(':', $each)[1], 1, null, 0, 1, $password);
-      [$master, [$replica]] = [$sentinel->getMasterAddrByName($name), $sentinel->slaves($name)];
-      break;
-    } catch (RedisException $error) {}
-    echo open($replica['ip'], $replica['port'])->get('k'), ' ', open(...$master)->incr('n');`,
-  ],
-  Ruby: [
-    'ruby',
-    '-rredis',
-    '-e',
-    `name, password = ENV['CACHE_MASTER_NAME'], ENV['CACHE_PASSWORD']
-    sentinels = ENV['CACHE_SENTINELS'].split(',').map { |each| { host: each.split(':')[0], port: each.split(':')[1].to_i, password: } }
-    open = ->(role) { Redis.new(url: "redis://#{name}", sentinels:, role:, password:) }
-    puts "#{open.(:slave).get('k')} #{open.(:master).incr('n')}"`,
-  ],
-};
-const hasClients =
-  works(PYTHON, '-c', 'import redis') &&
-  works('php', '-r', `${PREDIS} new Redis();`) &&
-  works('ruby', '-rredis', '-e1');
 
 beforeAll(build);
 afterEach(killChildren);
 
-test.skipIf(!hasClients)('each client reads at a replica and writes, also after the loss of a machine', () =>
+// test/drill/sentinel-clients has the failures.
+test.skipIf(!hasLibraries)('each client works with both names, also at the addresses that version 0.4.0 printed', () =>
   withMachines(
     makeFolder(),
-    async (machines) => {
-      const lines = (await machines[0].cachectl('url', '--sentinel')).trim().split('\n');
-      const printed = Object.fromEntries(lines.map((line) => line.split('=')));
-      const client = await machines[0].connect();
-      await client.command('SET', 'k', 'value');
-      const [named, usualPort] = (await client.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')) as string[];
+    async ([machine]) => {
+      const client = await machine.connect();
+      await client.command('MSET', ...SEEDS.flatMap((key) => [key, SEED_VALUE]));
       await client.close();
-      const former = printed['CACHE_SENTINELS'].replaceAll(/:\d+/g, `:${usualPort}`);
-      expect(former).not.toBe(printed['CACHE_SENTINELS']);
-      let count = 0;
-      const runAll = async (variables: object): Promise<void> => {
-        for (const [name, command] of Object.entries(CLIENTS)) {
-          const child = new Child([...command], { env: { ...process.env, ...variables } });
-          const timer = setTimeout(() => child.kill(), 60_000);
-          await child.ended.finally(() => clearTimeout(timer));
-          expect(child.stdout.trim(), `${name}: ${child.stderr}`).toBe(`value ${++count}`);
+      const usual = variablesIn(await machine.cachectl('url', '--sentinel'));
+      const direct = variablesIn(await machine.cachectl('url', '--sentinel', '--direct'));
+      expect(direct).toEqual({ ...usual, CACHE_MASTER_NAME: 'mymaster-direct' });
+      const former = usual['CACHE_SENTINELS'].replaceAll(/:\d+/g, `:${OWN_PORTS[1]}`);
+      expect(former).not.toBe(usual['CACHE_SENTINELS']);
+      for (const variables of [usual, direct, { ...usual, CACHE_SENTINELS: former }]) {
+        for (const library of Object.keys(LIBRARIES)) {
+          const { child, steps } = new SentinelClient(library, 'replicas', variables);
+          await until(() => steps.length >= 2 || !child.isAlive).finally(() => child.kill());
+          const replies = steps.slice(0, 2).map(({ reply }) => reply);
+          expect(replies, `${library}: ${child.stderr}`).toEqual(['1', SEED_VALUE]);
         }
-      };
-      await runAll(printed);
-      // Version 0.4.0 printed the usual ports.
-      await runAll({ ...printed, CACHE_SENTINELS: former });
-      machines.find(({ host }) => host === named)!.crash();
-      const survivor = await machines.find(({ host }) => host !== named)!.connect();
-      await expect.poll(() => survivor.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')).not.toContain(named);
-      await expect.poll(() => survivor.command('SET', 'k', 'value').catch(String)).toBe('OK');
-      await survivor.close();
-      await runAll(printed);
+      }
     },
     OWN_PORTS,
   ),
 );
+
+test('the direct name has the certificate of the proxy, and no plain port that the proxy lacks', async () => {
+  const folder = makeFolder();
+  const authority = new Authority(folder, 'authority');
+  const { cert, key } = authority.issue('cache', '', 2, 'subjectAltName=DNS:cache.test');
+  const settings = { port: '0', 'tls-port': '6581', 'tls-cert-file': cert, 'tls-key-file': key };
+  const flags = Object.entries(settings).flatMap((setting) => ['--proxy', ...setting]);
+  await withMachines(
+    folder,
+    async ([machine]) => {
+      const tls = { ca: readFileSync(authority.cert), servername: 'cache.test' };
+      const printed = JSON.parse(await machine.cachectl('url', '--direct', '--tls', '--json'));
+      for (const role of ['master', 'slave']) {
+        const options = { ...printed, role, tls, sentinelTLS: tls, enableTLSForSentinelMode: true };
+        const client = new Redis(options).on('error', () => undefined);
+        onTestFinished(() => client.disconnect());
+        await expect.poll(() => client.role().then(([said]) => [said, client.stream.remotePort])).toEqual([role, 6584]);
+        await expect(connectTo({ host: client.stream.remoteAddress!, port: 6583 })).rejects.toThrow('ECONNREFUSED');
+      }
+    },
+    [...OWN_PORTS, ...flags],
+  );
+});
 
 /** A name server that knows only the names in `addresses`. Returns its address. */
 async function startNameServer(addresses: ReadonlyMap<string, string>): Promise<string> {

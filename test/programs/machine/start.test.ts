@@ -17,6 +17,7 @@ import {
   readKey,
   tlsOf,
 } from '../../../src/programs/machine/credentials';
+import { directSettingsOf } from '../../../src/programs/machine/lines';
 import { writeRecord, type MachineRecord } from '../../../src/programs/machine/record';
 import { readOptions } from '../../../src/programs/machine/settings';
 import { examineSite, type Site } from '../../../src/programs/machine/site';
@@ -256,4 +257,19 @@ test('a short secret founds no cluster, but still opens one', async () => {
   const site = await siteOf('', RECORD);
   expect([site.weakness, admit(site, [], [])]).toEqual([expect.stringContaining('fewer than 32'), RECORD]);
   expect((await siteOf(`--secret-file ${fileWith('x'.repeat(32))}`)).weakness).toBeNull();
+});
+
+test('the data nodes open no direct port at which a client would escape what the proxy demands', () => {
+  const ports = { 'direct-port': 6383, 'direct-tls-port': 6384 };
+  const tls = ['tls-port 6381', 'tls-cert-file /c', 'tls-key-file /k'];
+  const withProxy = (...lines: string[]) =>
+    directSettingsOf(
+      lines.map((line) => line.split(' ') as [string, string]),
+      ports,
+    );
+  const files = { 'direct-tls-cert-file': '/c', 'direct-tls-key-file': '/k' };
+  expect(withProxy(...tls, 'tls-auth-clients no')).toEqual({ ...ports, ...files });
+  for (const line of ['tls-auth-clients yes', 'tls-protocols TLSv1.3'])
+    expect(withProxy(...tls, line)).toEqual({ 'direct-port': 6383 });
+  for (const line of ['middleware /m.js', 'aclfile /users']) expect(withProxy(...tls, line)).toEqual({});
 });

@@ -36,7 +36,8 @@ export class DirectName {
     if (before === null) return this.publish();
     const now = view.group(before.id);
     this.hasFailedOver ||= mayHaveFailedOver(before, now);
-    if (this.group === null) node.world.timers.after(DIRECT_NOTICE_MS / 2, () => this.publish());
+    // At this message, some clients drop their unanswered commands and send them again. So the master must have stopped.
+    if (this.group === null) node.world.timers.after(2 * DIRECT_NOTICE_MS, () => this.publish());
     else this.publish();
     for (const { health, id } of before.members) {
       const replica = now?.members.find((member) => member.id === id && member.health === 'fail');

@@ -48,7 +48,7 @@ const WAIT_MS_MAX = 3000;
 const REVIEW_GAP_MS_MAX = 500;
 const MAY_WRITE = FLAG_WRITE | FLAG_MAY_REPLICATE;
 const USES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_RUNS_SCRIPT;
-const USES_DATA = USES_KEYS | FLAG_MAY_REPLICATE;
+export const USES_DATA = USES_KEYS | FLAG_MAY_REPLICATE;
 const SUNSUBSCRIBE = commands.byName('SUNSUBSCRIBE')!;
 const SUBSCRIBES = commands.all.map(({ name }) => /^[PS]?SUBSCRIBE$/.test(name));
 const IS_PLAIN = commands.all.map(({ flags, id }) => REACHES[id] === 'key' && (flags & USES_DATA) !== 0);

@@ -12,9 +12,9 @@
  * No further command of a dismissed client runs. It gets the replies to the earlier ones, and is closed a moment later. So
  * it may send all unanswered commands again. A master that becomes a replica dismisses its clients too, as Sentinel would.
  *
- * A master dismisses before it confirms or acts on a view, so a move or an import needs no further fence. A replica may
- * be cut off from the config servers. Therefore the master also puts a note into its stream, ahead of any change of keys,
- * after which a replica serves only if the config servers confirm its view.
+ * A master dismisses before it confirms the view of an import, and before it exports a slot, so neither needs a further
+ * fence. A replica may be cut off from the config servers. Therefore the master also puts a note into its stream, ahead of
+ * any change of keys, after which a replica serves only if the config servers confirm its view.
  */
 import type { CommandArguments, CommandSpec } from '../../../commands';
 import { Listeners, type Connection, type ConnectionHandler } from '../../../net';
@@ -26,6 +26,7 @@ import type { DataNode } from '../data-node';
 import { REACHES } from '../moves/command-slots';
 import { writeNote } from '../moves/notes';
 import type { Session } from '../session';
+import { USES_DATA } from './direct-clients';
 import { EventsSetting } from './events-setting';
 import { JointUses } from './joint-uses';
 import { refusalForClusterUser, shareUsers } from './rights';
@@ -39,11 +40,13 @@ const LISTEN_AGAIN_MS = 5000;
 const NO_PORTS = { port: 0, 'tls-port': 0, unixsocket: '' };
 
 export class DirectPort {
-  /** The commands that were not refused here. */
+  /** The commands with data that were not refused here. */
   commandCount = 0;
+  isServing = false;
   private view = ClusterView.empty;
   private listening: 'no' | 'soon' | 'yes' = 'no';
-  private isServing = false;
+  /** When the first move began; null while there is none. */
+  private movesSinceMs: number | null = null;
   private waitsSinceMs: number | null = null;
   private opensFromMs = -Infinity;
   /** How many questions to the config servers about the view are unanswered. */
@@ -87,8 +90,10 @@ export class DirectPort {
     const { node } = this;
     const nowMs = node.world.clock.monotonicMs();
     if (view !== this.view) this.follow(view);
+    if (view.moves.length === 0) this.movesSinceMs = null;
     if (view.moves.length > 0 || view.dualWrite !== null) this.opensFromMs = nowMs + QUIET_MS;
-    const group = directGroupOf(view);
+    const hadNotice = this.isServing && this.movesSinceMs !== null;
+    const group = directGroupOf(view) ?? (this.givesNotice(nowMs) ? view.soleOwner : null);
     const hasAllSlots = group !== null && group.id === groupId;
     this.warnReplicas(hasAllSlots);
     // A proxy lets clients in without a password then, but this node would not.
@@ -99,7 +104,7 @@ export class DirectPort {
     this.waitsSinceMs = verdict === 'wait' ? (this.waitsSinceMs ?? nowMs) : null;
     if (this.isServing && !wasServing) node.pauses.resumeAll();
     if (this.isServing && this.listening === 'no' && nowMs >= this.opensFromMs) void this.open();
-    if (verdict === 'leave' || nowMs - (this.waitsSinceMs ?? nowMs) >= WAIT_MS_MAX) this.close();
+    if (verdict === 'leave' || nowMs - (this.waitsSinceMs ?? nowMs) >= WAIT_MS_MAX) this.close(hadNotice);
     this.events.repeat();
   }
 
@@ -124,12 +129,12 @@ export class DirectPort {
   reasonAgainst(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
     const refusal = refusalForClusterUser(this.node.users, session, spec, args);
     if (refusal !== null && !this.events.accepts(session, spec, args)) return refusal;
-    this.commandCount++;
+    if ((spec.flags & USES_DATA) !== 0) this.commandCount++;
     this.uses.note(session, spec, args);
     return null;
   }
 
-  dismissClients(): void {
+  dismissClients(noticeMs = DIRECT_NOTICE_MS): void {
     const { sessions, world } = this.node;
     const clients = this.clients.filter(({ isDismissed }) => !isDismissed);
     if (clients.length === 0) return;
@@ -139,7 +144,7 @@ export class DirectPort {
       if (session.parked !== null && REACHES[session.parked.spec.id] !== 'nothing') session.restartBlocked();
     }
     const connected = (): Session[] => clients.filter(({ id }) => sessions.has(id));
-    world.timers.after(DIRECT_NOTICE_MS, () => connected().forEach((session) => session.closeWhenAnswered()));
+    world.timers.after(noticeMs, () => connected().forEach((session) => session.closeWhenAnswered()));
     world.timers.after(LINGER_MS, () => connected().forEach((session) => session.kill()));
   }
 
@@ -150,6 +155,19 @@ export class DirectPort {
     shareUsers(node, view);
     const user = view.users.map((line) => User.parse(line)).find(({ name }) => name === 'default');
     this.isOpenToAll = user !== undefined && user.acceptsAnyPassword && user.isEnabled;
+  }
+
+  /**
+   * A move can wait, so the clients are served during the notice. Most are then closed between two commands, which a pool of
+   * connections mends without an error.
+   */
+  private givesNotice(nowMs: number): boolean {
+    const { moves, world } = this.node;
+    const { dualWrite, heldMove } = this.view;
+    if (!this.isServing || dualWrite !== null || heldMove !== null || this.view.moves.length === 0) return false;
+    if (this.movesSinceMs === null) world.timers.after(DIRECT_NOTICE_MS + 1, () => moves!.review());
+    this.movesSinceMs ??= nowMs;
+    return nowMs - this.movesSinceMs < DIRECT_NOTICE_MS;
   }
 
   private verdictIn({ master, members }: Group): 'serve' | 'wait' | 'leave' {
@@ -189,15 +207,15 @@ export class DirectPort {
   }
 
   /** A client that has just been told this address still gets a connection, and is dismissed too. */
-  private close(): void {
+  private close(hadNotice: boolean): void {
     const { settings, world } = this.node;
-    this.dismissClients();
+    this.dismissClients(hadNotice ? 0 : DIRECT_NOTICE_MS);
     if (this.listening !== 'yes') return;
     this.listening = 'soon';
     world.timers.after(DIRECT_NOTICE_MS, () => {
       void this.sockets.reopen(settings, NO_PORTS);
       this.listening = 'no';
-      this.dismissClients();
+      this.dismissClients(0);
     });
   }
 }

@@ -281,6 +281,7 @@ export class SlotMoves implements StockTargetHost {
     const { group, node, relay, rules, view } = this;
     const source = view.group(exporter.move.source)!;
     if (!node.keyspace.slots.follows(rules)) return 'the source is applying new slot rules';
+    if (node.directPort?.isServing === true) return 'the source is sending its direct clients to the proxies';
     if (this.leftovers.areIn(exporter.slots)) return 'the source is removing former keys';
     if (group === source.id) return node.isReplica || node.controlPlane!.isPending ? 'the source is not a master' : '';
     if (source.engine !== 'redis' || node.controlPlane!.duty !== 'unassigned')

@@ -6,7 +6,7 @@ import { apply, argo } from './rendered';
 import { evict, failover, restart } from './restarts';
 import { lifecycle, scale, tooFull } from './scaling';
 import { staleNames } from './stale-names';
-import { backup, clusterClients, databases, standalone, tls } from './variants';
+import { backup, clusterClients, databases, directClients, standalone, tls } from './variants';
 import { zones } from './zones';
 
 export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readonly does: string }>> = {
@@ -24,6 +24,10 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
   standalone: { run: standalone, does: 'a single node, its restart and a new password' },
   databases: { run: databases, does: 'modes of databases at the installation, at an upgrade and in a scale-in' },
   'cluster-clients': { run: clusterClients, does: 'a client of Redis Cluster, while groups are added and removed' },
+  'direct-clients': {
+    run: directClients,
+    does: 'a client of Sentinel with the direct name, while a group comes and goes',
+  },
   backup: { run: backup, does: 'a dump of a cluster is restored into a single node, and back' },
   console: { run: ownConsole, does: 'cachectl console, through kubectl exec and port-forward' },
   restart: { run: restart, does: 'a rollout restart of everything, and a new image' },

@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import type { PeerCertificate } from 'node:tls';
-import { Cluster } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
 import { makeFolder } from '../../../harness/folder';
 import { insist } from '../../../harness/until';
 import { Authority, pemOf } from '../../../net/authority';
@@ -104,6 +104,30 @@ export const clusterClients: Scenario = async (kubernetes) => {
     await writer.step('2 groups to 1', () => reshape(release, 1, 1));
     await count(3);
   }).finally(() => client.disconnect());
+};
+
+export const directClients: Scenario = async (kubernetes) => {
+  const release = new Release(kubernetes);
+  const notes = await release.install({ directClients: true, groups: 1 });
+  const [, host, port, name] = /(\S+-sentinel\S+):(\d+)\s+(\S+)/.exec(notes)!;
+  const password = await release.secret('password');
+  const sentinels = [{ host, port: Number(port) }];
+  const options = { sentinels, name, password, sentinelPassword: password, failoverDetector: true };
+  const [master, replica] = (['master', 'slave'] as const).map((role) =>
+    new Redis({ ...options, role }).on('error', () => undefined),
+  );
+  const count = async (expected: number, masterPort: number): Promise<void> => {
+    await insist('the client has followed', () => master.ping().then(() => master.stream.remotePort === masterPort));
+    for (const number of upTo(100)) assert.equal(await master.incr(`direct:${number}`), expected);
+    await insist('a replica has the write', async () => (await replica.get('direct:1')) === String(expected));
+  };
+  return underWrites(release, async (writer) => {
+    await count(1, 6383);
+    await writer.step('1 group to 2', () => reshape(release, 2, 1));
+    await count(2, 6379);
+    await writer.step('2 groups to 1', () => reshape(release, 1, 1));
+    await count(3, 6383);
+  }).finally(() => [master, replica].forEach((client) => client.disconnect()));
 };
 
 export const backup: Scenario = async (kubernetes) => {

@@ -7,7 +7,10 @@ import { Redis, type RedisOptions } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster, type ClusterOptions, type NodeName, type TestCluster } from '../../../../src/public/testing';
 import { parseSlots } from '../../../../src/slots';
+import { freePort } from '../../../harness/ports';
 import { sleep } from '../../../harness/until';
+import { addressOf, startControl, startMirror } from '../../mirror/stage';
+import { startPeers } from '../../proxy/over-tcp';
 
 const NAME = 'mymaster-direct';
 
@@ -248,4 +251,33 @@ test('a client that half-closes gets the replies that wait for a replica', async
   const replies = await text(socket.end('INCR n\r\nINCR n\r\nBLPOP list 0\r\nINCR n\r\n'));
   expect(replies).toBe(':1\r\n:2\r\n');
   expect(await once(cluster.port).get('n')).toBe('2');
+});
+
+test('during a dual write the name leads to a proxy, and no write stays on the wrong side', async () => {
+  const { ctl, follows, must, startProxy } = await startControl();
+  const port = freePort();
+  const [server] = await startPeers(1, { ...follows, 'direct-port': String(port) });
+  const [external] = await startPeers(1);
+  for (const line of ['groups create 1', `groups add 1 ${addressOf(server)}`, 'slots spread 1']) await must(line);
+  await startMirror(follows);
+  const proxy = await startProxy();
+  const isDirect = () => expect.poll(() => proxy.say('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)).toContain(`${port}`);
+  await isDirect();
+  const writer = open({ sentinels: [{ host: '127.0.0.1', port: proxy.port }], name: NAME });
+  expect(await reach(writer)).toBe(port);
+  let count = 0;
+  let isOver = false;
+  const writing = async (): Promise<void> => {
+    while (!isOver) expect(await writer.incr('n')).toBe(++count);
+  };
+  const events = async (): Promise<void> => {
+    await must(`dualwrite start --to ${addressOf(external)}`);
+    await expect.poll(() => ctl('dualwrite set-mode target-first')).toMatch(/^0 /);
+    expect(await reach(writer)).toBe(proxy.port);
+  };
+  await Promise.all([writing(), events().finally(() => (isOver = true))]);
+  expect(await external.say('GET', 'n')).toBe(String(count));
+  await expect.poll(() => ctl('dualwrite set-mode source-first')).toMatch(/^0 /);
+  await must('dualwrite stop');
+  await isDirect();
 });
