@@ -169,8 +169,7 @@ export class Dispatch {
       return;
     }
     if (node.direct !== null && session.isDirect && this.isRedirected(session, spec, args)) return;
-    const atPort = session.isAtDirectPort ? node.directPort!.reasonAgainst(session, spec, args) : null;
-    if (atPort !== null) return this.reject(session, spec, atPort);
+    if (session.isAtDirectPort && this.endsAtDirectPort(session, spec, args)) return;
     const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(spec, args, transaction);
     if (node.gate !== null) {
       const refusal = node.gate.reasonAgainst(spec, transaction, flags);
@@ -246,6 +245,14 @@ export class Dispatch {
   private isRedirected(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
     const reason = this.node.direct!.reasonAgainst(session, spec, args);
     if (reason !== null) this.reject(session, spec, reason, true);
+    return reason !== null;
+  }
+
+  private endsAtDirectPort(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
+    const port = this.node.directPort!;
+    if (session.isDismissed) return port.answersWatcher(session, spec);
+    const reason = port.reasonAgainst(session, spec, args);
+    if (reason !== null) this.reject(session, spec, reason);
     return reason !== null;
   }
 

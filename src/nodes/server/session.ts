@@ -63,7 +63,7 @@ export class ClientState {
   isDirect = true;
   /** @internal Whether it has connected to `direct-port` or `direct-tls-port`; see DirectPort. */
   isAtDirectPort = false;
-  /** @internal Such a client must go elsewhere, so no further command of it runs. */
+  /** @internal Such a client must go elsewhere, so no further write of it runs. */
   isDismissed = false;
   /** @internal The user of the proxy's client, and the limits of middleware. All apply to the calls of scripts too. */
   callers: readonly User[] = [];

@@ -16,7 +16,6 @@ export class DirectName {
   private group: Group | null = null;
   /** The master of which the clients were told last; null for a proxy. */
   private published: Member | null = null;
-  private hasFailedOver = false;
   private isOffered = false;
 
   constructor(private readonly node: ProxyNode) {}
@@ -33,12 +32,12 @@ export class DirectName {
     const group = directGroupOf(view);
     this.isOffered ||= hasDirectPorts(view);
     this.group = group !== null && directPortsOf(group.master!)?.isOpen === true ? group : null;
-    if (before === null) return this.publish();
+    if (before === null) return this.group === null ? undefined : this.publish(false);
     const now = view.group(before.id);
-    this.hasFailedOver ||= mayHaveFailedOver(before, now);
-    // At this message, some clients drop their unanswered commands and send them again. So the master must have stopped.
-    if (this.group === null) node.world.timers.after(2 * DIRECT_NOTICE_MS, () => this.publish());
-    else this.publish();
+    const isLost = mayHaveFailedOver(before, now) || before.state === 'failing-over';
+    // At this message, some clients drop their unanswered commands and their WATCH. So a living master must have stopped.
+    const delayMs = isLost ? 0 : (this.group === null ? 2 : 1) * DIRECT_NOTICE_MS;
+    if (this.group?.master!.id !== before.master!.id) node.world.timers.after(delayMs, () => this.publish(isLost));
     for (const { health, id } of before.members) {
       const replica = now?.members.find((member) => member.id === id && member.health === 'fail');
       if (replica !== undefined && health === undefined) this.publishLoss(replica);
@@ -74,17 +73,16 @@ export class DirectName {
     return port === 0 ? null : { id: member!.node ?? member!.id, host, port, ports, isSelf: false, isGone: false };
   }
 
-  private publish(): void {
+  private publish(isLost: boolean): void {
     const { sentinel } = this.node;
-    const { hasFailedOver, published: former } = this;
+    const former = this.published;
     const master = this.group?.master ?? null;
     if (master?.id === former?.id) return;
     this.published = master;
-    this.hasFailedOver = false;
     sentinel.publishSwitch(sentinel.asked(this.names), (session) =>
       [former, master].map((each) => this.addressFor(session, each) ?? sentinel.masterFor(session)),
     );
-    if (hasFailedOver && former !== null) this.publishLoss(former);
+    if (isLost && former !== null) this.publishLoss(former);
   }
 
   private publishLoss(member: Member): void {

@@ -117,7 +117,7 @@ export class Sentinel {
   siblingLost(link: SiblingLink): void {
     const { card } = link;
     if (link === this.master) return;
-    if (card === null || (card.choice?.id ?? card.id) === card.id) this.publishChoice(link);
+    if (card === null || (card.choice?.id ?? card.id) === card.id) this.publishChoice(link, true);
     if (link.isLost && card?.health !== GONE) this.publishLostProxy(link);
   }
 
@@ -168,8 +168,9 @@ export class Sentinel {
     this.master = master;
     this.node.workers.ask('sentinel', this.opinion);
     if (master === former) return;
-    this.publishChoice(former);
-    if (former === null ? this.health === 0 : former.isLost || former.health === 0) this.publishLostProxy(former);
+    const isLost = former === null ? this.health === 0 : former.isLost || former.health === 0;
+    this.publishChoice(former, isLost);
+    if (isLost) this.publishLostProxy(former);
   }
 
   /** The usual names count too, because a client may have asked only at the proxy that is lost. */
@@ -178,8 +179,11 @@ export class Sentinel {
     return hasBalancers ? [] : [...new Set([...this.askedNames, ...this.usualNames])];
   }
 
-  private publishChoice(former: SiblingLink | null): void {
-    const { direct, namesInUse, node } = this;
+  private publishChoice(former: SiblingLink | null, isLost: boolean): void {
+    const { direct, node } = this;
+    // ioredis reconnects at a message about any name, so a planned change spares direct clients those that nobody uses.
+    const isSpared = !isLost && this.asked(direct.names).length > 0;
+    const namesInUse = isSpared ? this.asked(this.namesInUse) : this.namesInUse;
     if (namesInUse.length > 0 && this.askedNames.size > 0)
       node.world.log('notice', `Clients of Sentinel are sent to ${this.master?.address ?? 'this proxy'}`);
     this.publishSwitch(namesInUse, (session, name) => {

@@ -9,14 +9,14 @@
  *   wait     It cannot tell yet, as in a change of master. Commands wait, and after a while the verdict is `leave`.
  *   leave    The clients are *dismissed*, and the ports close.
  *
- * No further command of a dismissed client runs. It gets the replies to the earlier ones, and is closed a moment later. So
- * it may send all unanswered commands again. A master that becomes a replica dismisses its clients too, as Sentinel would.
+ * No further write of a dismissed client runs. It gets the replies to the earlier ones, and is closed a moment later. So
+ * it may send all unanswered commands again. A node whose role changes dismisses its clients too, as Sentinel would.
  *
  * A master dismisses before it confirms the view of an import, and before it exports a slot, so neither needs a further
  * fence. A replica may be cut off from the config servers. Therefore the master also puts a note into its stream, ahead of
  * any change of keys, after which a replica serves only if the config servers confirm its view.
  */
-import type { CommandArguments, CommandSpec } from '../../../commands';
+import { FLAG_READONLY, type CommandArguments, type CommandSpec } from '../../../commands';
 import { Listeners, type Connection, type ConnectionHandler } from '../../../net';
 import { User } from '../../../parts/acl';
 import { DIRECT_NOTICE_MS, directGroupOf, type DirectPorts } from '../../../parts/views';
@@ -37,6 +37,7 @@ const LINGER_MS = 5000;
 /** The ports stay closed for so long after a move or an import, because the next attempt may follow. */
 const QUIET_MS = 3000;
 const LISTEN_AGAIN_MS = 5000;
+const WATCH_LOST = 'TRYAGAIN this server no longer has this role; send UNWATCH, and begin again';
 const NO_PORTS = { port: 0, 'tls-port': 0, unixsocket: '' };
 
 export class DirectPort {
@@ -120,9 +121,10 @@ export class DirectPort {
   }
 
   /** Whether the next command of this client must wait. */
-  holds({ isDismissed }: Session): boolean {
+  holds({ isDismissed, watcher }: Session): boolean {
     const { controlPlane, isReplica } = this.node;
-    return isDismissed || !this.isServing || !(isReplica || controlPlane!.guard.wasHeld);
+    if (isDismissed) return watcher === null;
+    return !this.isServing || !(isReplica || controlPlane!.guard.wasHeld);
   }
 
   /** The error reply for a command that does not wait; null if it may go on to the other checks. */
@@ -134,18 +136,54 @@ export class DirectPort {
     return null;
   }
 
-  dismissClients(noticeMs = DIRECT_NOTICE_MS): void {
-    const { sessions, world } = this.node;
-    const clients = this.clients.filter(({ isDismissed }) => !isDismissed);
+  /**
+   * Some clients read the role of a server only when they connect. One that has run no command yet has come for the new
+   * master, so it stays there.
+   */
+  roleChanging(): void {
+    const { clients, node } = this;
+    this.dismiss(node.isReplica ? clients.filter(({ lastSpec }) => lastSpec !== null) : clients, DIRECT_NOTICE_MS);
+  }
+
+  /**
+   * Answers the command of a dismissed client that has sent WATCH, unless it reads one key. Its EXEC fails, so that it
+   * begins again with WATCH. If it were closed before, ioredis would send the rest on a connection that watches nothing.
+   */
+  answersWatcher(session: Session, spec: CommandSpec): boolean {
+    const { reply, transaction } = session;
+    const { flags, id, name } = spec;
+    if (transaction?.queues(spec) === true) reply.queued();
+    else if (name === 'EXEC') reply.nullArray();
+    else if (/^(?:DISCARD|UNWATCH|WATCH)$/.test(name)) reply.ok();
+    else if (name === 'MULTI' || name === 'QUIT' || ((flags & FLAG_READONLY) !== 0 && REACHES[id] === 'key'))
+      return false;
+    else reply.error(WATCH_LOST);
+    if (name === 'EXEC' || name === 'DISCARD' || (name === 'UNWATCH' && transaction === null)) {
+      session.endTransaction();
+      this.closeLater(session, 0);
+    }
+    return true;
+  }
+
+  private dismiss(candidates: readonly Session[], noticeMs: number): void {
+    const { pauses, sessions, world } = this.node;
+    const clients = candidates.filter(({ isDismissed }) => !isDismissed);
     if (clients.length === 0) return;
     world.log('notice', `Sending ${clients.length} direct clients back to their Sentinels`);
     for (const session of clients) {
       session.isDismissed = true;
       if (session.parked !== null && REACHES[session.parked.spec.id] !== 'nothing') session.restartBlocked();
+      if (session.watcher === null) this.closeLater(session, noticeMs);
     }
-    const connected = (): Session[] => clients.filter(({ id }) => sessions.has(id));
-    world.timers.after(noticeMs, () => connected().forEach((session) => session.closeWhenAnswered()));
-    world.timers.after(LINGER_MS, () => connected().forEach((session) => session.kill()));
+    pauses.resumeAll();
+    world.timers.after(LINGER_MS, () => clients.forEach(({ id }) => sessions.get(id)?.kill()));
+  }
+
+  /** ioredis may reconnect when the change is published. It is kept until then, or that could cut its next WATCH off. */
+  private closeLater({ id, libraryName }: Session, noticeMs: number): void {
+    const { sessions, world } = this.node;
+    const delayMs = noticeMs + (libraryName.startsWith('ioredis') ? 2 * DIRECT_NOTICE_MS : 0);
+    world.timers.after(delayMs, () => sessions.get(id)?.closeWhenAnswered());
   }
 
   private follow(view: ClusterView): void {
@@ -209,13 +247,13 @@ export class DirectPort {
   /** A client that has just been told this address still gets a connection, and is dismissed too. */
   private close(hadNotice: boolean): void {
     const { settings, world } = this.node;
-    this.dismissClients(hadNotice ? 0 : DIRECT_NOTICE_MS);
+    this.dismiss(this.clients, hadNotice ? 0 : DIRECT_NOTICE_MS);
     if (this.listening !== 'yes') return;
     this.listening = 'soon';
     world.timers.after(DIRECT_NOTICE_MS, () => {
       void this.sockets.reopen(settings, NO_PORTS);
       this.listening = 'no';
-      this.dismissClients(0);
+      this.dismiss(this.clients, 0);
     });
   }
 }

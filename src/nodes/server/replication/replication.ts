@@ -259,7 +259,7 @@ export class Replication {
       feeds.stopReading();
       this.marks.demoted();
       this.quorum.failAll();
-      node.directPort?.dismissClients();
+      node.directPort?.roleChanging();
       for (const session of node.sessions.values()) {
         if (session.isDirect) node.direct?.waits.adopt(session);
         if (!node.gracefulShutdown.sessions.has(session) && node.direct?.sendsOn(session) !== true)
@@ -295,6 +295,7 @@ export class Replication {
     const { offset } = this;
     const hadPosition = replicaRole.streamPosition !== null;
     replicaRole.stop();
+    node.directPort?.roleChanging();
     this.marks.promoted(hadPosition);
     if (node.controlPlane !== null) node.broker.keepFirstMessages(`${this.master.host}:${this.master.port}`);
     this.master = null;

@@ -132,6 +132,38 @@ test.each([false, true])(
   },
 );
 
+test.each([false, true])(
+  'no WATCH is cut off by a switch or a growth (failoverDetector %s)',
+  async (failoverDetector) => {
+    await using cluster = await start({ groups: 2 });
+    const clients = Array.from({ length: 6 }, () => open({ ...cluster.sentinelOptions(), failoverDetector }));
+    let committed = 0;
+    let isOver = false;
+    const work = clients.map(async (client) => {
+      while (!isOver) {
+        await client.watch('n');
+        const value = Number(await client.get('n'));
+        await sleep(2);
+        if (
+          (await client
+            .multi()
+            .set('n', value + 1)
+            .exec()) !== null
+        )
+          committed++;
+      }
+    });
+    const events = async (): Promise<void> => {
+      for (let i = 0; i < 3; i++) await cluster.control('GROUP', 'SWITCH', 1).then(() => cluster.settled());
+      await sleep(500);
+      await move(cluster, '0-511', 2);
+      await sleep(500);
+    };
+    await Promise.all([...work, events().finally(() => (isOver = true))]);
+    expect(await clients[0].get('n')).toBe(String(committed));
+  },
+);
+
 test('the change to a proxy is published, and a client that does not follow is closed without another reply', async () => {
   await using cluster = await start({ groups: 2 });
   const port = directPortOf(cluster, '1 master');
@@ -145,6 +177,14 @@ test('the change to a proxy is published, and a client that does not follow is c
   for (const client of stayers) await expect(client.dbsize()).rejects.toThrow('closed');
   await expect.poll(() => once(port).ping().catch(String)).toContain('closed');
   expect(messages).toEqual([`+switch-master ${NAME} 127.0.0.1 ${port} 127.0.0.1 ${cluster.port}`]);
+});
+
+test('a replica that is promoted closes its clients, so that they learn its new role', async () => {
+  await using cluster = await start();
+  const reader = once(directPortOf(cluster, '1 replica'));
+  await reach(reader);
+  await cluster.control('GROUP', 'SWITCH', 1);
+  await expect.poll(() => reader.status).toBe('end');
 });
 
 test('a replica that hears no config server stops serving before its master removes keys', async () => {
