@@ -180,10 +180,12 @@ export class DirectPort {
   }
 
   /** ioredis may reconnect when the change is published. It is kept until then, or that could cut its next WATCH off. */
-  private closeLater({ id, libraryName }: Session, noticeMs: number): void {
+  private closeLater(session: Session, noticeMs: number): void {
     const { sessions, world } = this.node;
+    const { id, libraryName } = session;
     const delayMs = noticeMs + (libraryName.startsWith('ioredis') ? 2 * DIRECT_NOTICE_MS : 0);
-    world.timers.after(delayMs, () => sessions.get(id)?.closeWhenAnswered());
+    if (delayMs === 0) session.closeWhenAnswered();
+    else world.timers.after(delayMs, () => sessions.get(id)?.closeWhenAnswered());
   }
 
   private follow(view: ClusterView): void {
