@@ -64,9 +64,16 @@ function createKernels() {
 
 /**
  * Compresses like `compress` of lzf.ts, and points `into` at the result, which is valid until the next use of the
- * workspace. The result is empty if it would exceed `limit`.
+ * workspace. The result is empty if it would exceed `limit`, or if the first `trialBytes` have not shrunk.
  */
-export function compressByKernel(source: Uint8Array, start: number, end: number, limit: number, into: Bytes): Bytes {
+export function compressByKernel(
+  source: Uint8Array,
+  start: number,
+  end: number,
+  limit: number,
+  into: Bytes,
+  trialBytes = AREA_BYTES,
+): Bytes {
   const length = end - start;
   if (length === 0 || limit === 0) return into.set(source, start, start);
   if (length > AREA_BYTES || !hasKernels()) {
@@ -80,7 +87,7 @@ export function compressByKernel(source: Uint8Array, start: number, end: number,
     origin = DISTANCE_MAX;
   }
   const at = stage(source, start, end);
-  const resultEnd = pack(at, at + length, OUTPUT_AT, OUTPUT_AT + limit, origin - at);
+  const resultEnd = pack(at, at + length, OUTPUT_AT, OUTPUT_AT + limit, origin - at, at + trialBytes);
   origin += length + DISTANCE_MAX;
   return into.set(bytes, OUTPUT_AT, resultEnd === 0 ? OUTPUT_AT : resultEnd);
 }
@@ -106,14 +113,15 @@ export function decompressByKernel(
   return true;
 }
 
-/** The locals of both functions. The first four or five are parameters; the names are those of lzf.ts. */
-const LOCALS = 14;
+/** The locals of both functions. The first four or six are parameters; the names are those of lzf.ts. */
+const LOCALS = 16;
 const [
   read,
   end,
   write,
   targetEnd,
   shift,
+  stop,
   head,
   literals,
   slot,
@@ -123,11 +131,12 @@ const [
   distance,
   equalBytes,
   targetStart,
+  lead,
 ] = locals(LOCALS);
 
 /**
  * Returns the end of the result, or 0 if it does not fit. The bytes from `literals` to `read` have no match, and are not
- * written yet.
+ * written yet. The search ends at `stop`: first at the end of the trial, and then at the end of the source.
  *
  * lzf.ts checks the room at every step. Its last check implies all others, and the workspace has spare bytes.
  */
@@ -136,7 +145,12 @@ function compressor(): Routine {
   const search = loop(
     'search',
     increase(read, 1),
-    branchIf(atLeast(read, matchEnd), 'matches'),
+    when(
+      atLeast(read, stop),
+      branchIf(atLeast(read, matchEnd), 'matches'),
+      resultIf(atLeast(add(write, lead), literals), 0),
+      set(stop, matchEnd),
+    ),
     set(slot, slotOf(read)),
     set(distance, subtract(add(read, shift), load32(slot, LZF_TABLE_AT))),
     store32(slot, add(read, shift), LZF_TABLE_AT),
@@ -146,6 +160,8 @@ function compressor(): Routine {
   );
   const body = [
     set(literals, read),
+    set(lead, subtract(read, write)),
+    when(greater(stop, matchEnd), set(stop, matchEnd)),
     // No match begins at the first byte, so the search skips it.
     block(
       'matches',
@@ -159,7 +175,7 @@ function compressor(): Routine {
     writeRuns(),
     result(write),
   ];
-  return { parameters: 5, locals32: LOCALS - 5, locals64: 0, hasResult: true, body };
+  return { parameters: 6, locals32: LOCALS - 6, locals64: 0, hasResult: true, body };
 }
 
 /** The offset in the table for the three bytes at `address`: `hashAt` of lzf.ts, multiplied out. */

@@ -14,9 +14,8 @@
  * - Within a match it records only the last two positions.
  * - It gives up if the output might not fit.
  *
- * A test compares the output with that of a real redis-server. For files, where the exact bytes do not
- * matter, there is a faster compressor: lzf-quick.ts. Strings of up to 64 KiB are handled by the same
- * algorithms in WebAssembly: lzf-kernel.ts.
+ * A test compares the output with that of a real redis-server. Strings of up to 64 KiB are handled by
+ * the same algorithms in WebAssembly: lzf-kernel.ts.
  */
 
 const TABLE_BITS = 16;
@@ -120,7 +119,7 @@ function matchLength(source: Uint8Array, known: number, at: number, end: number)
 }
 
 /** Writes a match. Returns the position after it. */
-export function writeMatch(target: Uint8Array, at: number, length: number, offset: number): number {
+function writeMatch(target: Uint8Array, at: number, length: number, offset: number): number {
   if (length < 9) {
     target[at++] = ((length - 2) << 5) | (offset >>> 8);
   } else {

@@ -5,20 +5,18 @@
  * As in Redis, a string that spells a 32-bit integer is written as an integer, and a string of more than 20
  * bytes is compressed if this saves at least four bytes. So equal values have equal bytes.
  */
-import { Bytes, EMPTY_BUFFER, Output, parseIntegerAt, widen } from '../../base';
+import { Bytes, EMPTY_BUFFER, Output, parseIntegerAt } from '../../base';
 import type { Int64 } from '../int64';
 import { writeInt32 } from '../int64';
 import { compressByKernel } from './lzf-kernel';
-import { compressQuickly } from './lzf-quick';
 import * as rdb from './format';
 
 /** The maximum length of a spelled 32-bit integer. */
 const INTEGER_TEXT_MAX = 11;
-/**
- * The maximum length of strings for the fast compressor. Longer ones would take longer than a slice of a
- * snapshot may.
- */
-const QUICK_BYTES_MAX = 64 * 1024;
+/** In a snapshot, longer strings are not compressed, because this would take longer than a slice may. */
+export const QUICK_BYTES_MAX = 64 * 1024;
+/** In a snapshot, a string stays as it is if so many bytes, and an eighth of all, have not shrunk. */
+const TRIAL_BYTES_MIN = 384;
 
 const EIGHT_BYTES = 8;
 const number = new DataView(new ArrayBuffer(EIGHT_BYTES));
@@ -28,14 +26,12 @@ export class RdbWriter {
   /** Whether strings may be compressed (`rdbcompression`). */
   compresses = true;
   /**
-   * Whether strings of any length are compressed to the same bytes as in Redis. Otherwise a faster compressor
-   * is used, and long strings are not compressed.
+   * Whether strings of any length are compressed to the same bytes as in Redis. Otherwise the compressor gives
+   * up early, and long strings are not compressed.
    */
   isExact = true;
   /** The RDB version to write: RDB_VERSION_MIN to RDB_VERSION_PACKED_SETS. */
   version = rdb.RDB_VERSION;
-  /** The target of the fast compressor. */
-  private scratch: Uint8Array | null = null;
   private readonly result = new Bytes();
 
   constructor(public out: Output) {}
@@ -128,13 +124,8 @@ export class RdbWriter {
   /** Writes a compressed string. If this does not save enough, writes nothing and returns false. */
   private compressed(buffer: Uint8Array, start: number, end: number): boolean {
     const limit = end - start - rdb.COMPRESSION_GAIN_BYTES;
-    const { result } = this;
-    if (this.isExact) {
-      compressByKernel(buffer, start, end, limit, result);
-    } else {
-      const scratch = (this.scratch ??= widen(new Uint8Array(QUICK_BYTES_MAX)));
-      result.set(scratch, 0, compressQuickly(buffer, start, end, scratch, 0, limit));
-    }
+    const trialBytes = this.isExact ? QUICK_BYTES_MAX : TRIAL_BYTES_MIN + ((end - start) >> 3);
+    const result = compressByKernel(buffer, start, end, limit, this.result, trialBytes);
     const { length } = result;
     if (length > 0) {
       this.byte(rdb.COMPRESSED);

@@ -3,12 +3,12 @@
  * test/compatibility/oracle/packed-encodings.test.ts shows that our compressor makes the same decisions as that of Redis. The helpers
  * also run every case in WebAssembly and compare the results.
  */
+import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
 import { compress, decompress } from '../../../src/storage/rdb/lzf';
 import { compressByKernel, decompressByKernel } from '../../../src/storage/rdb/lzf-kernel';
-import { compressQuickly } from '../../../src/storage/rdb/lzf-quick';
 import { AREA_BYTES } from '../../../src/storage/memory/wasm/workspace';
 import { rounds } from '../../rounds';
 import { disturbed } from '../packed';
@@ -17,17 +17,14 @@ const GUARD = 0xa5;
 const BEFORE = 4;
 
 /** Compresses into the middle of other bytes, which must not change. Returns null if the space was too small. */
-function compressed(source: Uint8Array, limit: number, isExact = true): Buffer | null {
+function compressed(source: Uint8Array, limit: number): Buffer | null {
   const target = Buffer.alloc(limit + 2 * BEFORE, GUARD);
   const shifted = Buffer.concat([Buffer.alloc(BEFORE, 1), source, Buffer.alloc(BEFORE, 1)]);
-  const compressor = isExact ? compress : compressQuickly;
-  const length = compressor(shifted, BEFORE, BEFORE + source.length, target, BEFORE, limit);
+  const length = compress(shifted, BEFORE, BEFORE + source.length, target, BEFORE, limit);
   expect(length).toBeLessThanOrEqual(limit);
   expectGuards(target, limit);
-  if (isExact) {
-    const other = compressByKernel(shifted, BEFORE, BEFORE + source.length, limit, new Bytes());
-    expect(other.toLatin1()).toBe(target.toString('latin1', BEFORE, BEFORE + length));
-  }
+  const other = compressByKernel(shifted, BEFORE, BEFORE + source.length, limit, new Bytes());
+  expect(other.toLatin1()).toBe(target.toString('latin1', BEFORE, BEFORE + length));
   return length === 0 ? null : Buffer.from(target.subarray(BEFORE, BEFORE + length));
 }
 
@@ -63,8 +60,8 @@ const compressible = fc
 describe('LZF', () => {
   test('restores the original data', () => {
     fc.assert(
-      fc.property(compressible, fc.boolean(), (source, isExact) => {
-        const small = compressed(source, source.length + 64, isExact);
+      fc.property(compressible, (source) => {
+        const small = compressed(source, source.length + 64);
         if (source.length === 0) expect(small).toBe(null);
         else expect(decompressed(small as Buffer, source.length)).toEqual(source);
       }),
@@ -100,26 +97,30 @@ describe('LZF', () => {
 
   test('never exceeds its limit', () => {
     fc.assert(
-      fc.property(compressible, fc.nat(200), fc.boolean(), (source, limit, isExact) => {
-        const small = compressed(source, limit, isExact);
+      fc.property(compressible, fc.nat(200), (source, limit) => {
+        const small = compressed(source, limit);
         if (small !== null) expect(decompressed(small, source.length)).toEqual(source);
       }),
       { numRuns: rounds(30, 300) },
     );
   });
 
-  test.each([true, false])('does not depend on earlier calls (exact: %s)', (isExact) => {
+  test('does not depend on earlier calls', () => {
     const source = Buffer.from('abcabcabcabd'.repeat(20));
-    const first = compressed(source, source.length, isExact);
-    compressed(Buffer.from('xyzabcabcabd'.repeat(30)), 400, isExact);
-    compressed(Buffer.from('xyzabcabcabd'.repeat(30)), 400, !isExact);
-    expect(compressed(source, source.length, isExact)).toEqual(first);
+    const first = compressed(source, source.length);
+    compressed(Buffer.from('xyzabcabcabd'.repeat(30)), 400);
+    expect(compressed(source, source.length)).toEqual(first);
   });
 
-  test('has nearly the same size with the fast compressor', () => {
-    const source = Buffer.from(Array.from({ length: 100 }, (_, i) => `{"id":${i},"name":"user ${i * 7}"}`).join(','));
-    const [exact, quick] = [true, false].map((isExact) => compressed(source, source.length, isExact)!.length);
-    expect(quick).toBeLessThan(exact * 1.2);
+  test('gives up if the bytes of the trial have not shrunk, and otherwise has the same result', () => {
+    const noise = createHash('shake128', { outputLength: 500 }).digest();
+    const tried = (source: Buffer, trialBytes: number) =>
+      compressByKernel(source, 0, source.length, source.length, new Bytes(), trialBytes).copy();
+    const late = Buffer.concat([noise, Buffer.alloc(500), Buffer.from(noise).reverse()]);
+    expect(tried(late, 499)).toHaveLength(0);
+    expect(tried(late, 600)).toEqual(compressed(late, late.length));
+    const early = Buffer.concat([Buffer.alloc(100), noise]);
+    expect(tried(early, 499)).toEqual(compressed(early, early.length));
   });
 
   test('reaches back 8,192 bytes and copies up to 264', () => {
@@ -132,9 +133,7 @@ describe('LZF', () => {
         Buffer.alloc(more),
         Buffer.from('QRSTUxx'),
       ]);
-      for (const isExact of [true, false]) {
-        expect(decompressed(compressed(source, 20_000, isExact) as Buffer, source.length)).toEqual(source);
-      }
+      expect(decompressed(compressed(source, 20_000) as Buffer, source.length)).toEqual(source);
     }
     expect(decompressed(Buffer.from([0, 0x61, 0xe0, 255, 0]), 265)).toEqual(Buffer.alloc(265, 0x61));
   });
