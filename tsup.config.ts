@@ -20,6 +20,7 @@ const programs = {
   'bin/cluster/reaper': 'src/programs/local/reaper.ts',
   'bin/cluster/backup-taker': 'src/programs/machine/backup-taker.ts',
   'bin/cache/server': 'src/programs/daemon/shared-cache.ts',
+  'bin/server/job': 'src/programs/daemon/job-thread.ts',
   'bin/admin/loader': 'src/programs/daemon/backup-loader.ts',
   'bin/agent/balancer': 'src/programs/daemon/balancer/balancer.ts',
 };

@@ -16,6 +16,7 @@ import { benchCommands } from './commands';
 import { benchConnections } from './connections';
 import { benchConsole } from './console';
 import { benchControl } from './control';
+import { benchDocuments } from './documents';
 import { benchDualWrite } from './dual-write';
 import { benchExpiry } from './expiry';
 import { benchAvailability, benchFailover, benchKubernetes, benchOutages, benchStock } from './faults';
@@ -85,6 +86,7 @@ Questions
   large        memory and pauses of collections of millions of elements: cache-server and redis-server
   wide         memory and CPU of ZUNION of a million keys: cache-server and the newest Redis
   snapshot     saving under load, loading, the append-only file: cache-server and redis-server
+  documents    saving and loading a million JSON documents: cache-server, Redis and Valkey
   turns        CPU time of a turn during a save, a full sync and a move
   replication  a master's cost, a full sync, what a replica can do: cache-server and redis-server
   control      the control plane: views, changes, leases, reads, loss of the leader; its idle cost compared with redis-sentinel
@@ -118,7 +120,7 @@ Options
   --only TEXT  for basket, unusual, tails and cliffs: the workloads whose name contains TEXT; may be repeated
                for cluster: idle, proxy, file, direct, clients, clients-file or failover
                for machines: reboot, crash, dump, move or restart
-  --against D  for builds: a built checkout of another version
+  --against D  for builds and documents: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
   --write      put the tables into ${TABLES_PAGE}, and renew the summary, the charts and README
   --renew      the same, but skip each bench whose tables are already from this source, Node and type of machine;
@@ -134,7 +136,7 @@ Environment
   SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
                    the benches measure the newest of each
   SLOTCACHE_JSON_MODULE, SLOTCACHE_BLOOM_MODULE  for modules: the shared libraries of valkey-json and RedisBloom
-  SLOTCACHE_TEST_DATA  for misses and compression: a directory with traces/*.trace.gz and values/*.lines.gz
+  SLOTCACHE_TEST_DATA  for misses, compression and documents: a directory with traces/*.trace.gz and values/*.lines.gz
 `;
 
 type Bench = (options: Options) => Promise<Report>;
@@ -179,6 +181,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['large', benchLarge],
   ['wide', benchWide],
   ['snapshot', benchSnapshot],
+  ['documents', benchDocuments],
   ['turns', benchTurns],
   ['replication', benchReplication],
   ['library', benchLibrary],

@@ -38,6 +38,7 @@ const NEEDS: readonly Need[] = [
       'memory',
       'misses',
       'compression',
+      'documents',
       'expiry',
       'modules',
       'wide',
@@ -46,7 +47,7 @@ const NEEDS: readonly Need[] = [
       'shared',
     ],
   ],
-  ['SLOTCACHE_TEST_DATA', () => testData('traces') !== null, ['misses', 'compression', 'shared']],
+  ['SLOTCACHE_TEST_DATA', () => testData('traces') !== null, ['misses', 'compression', 'documents', 'shared']],
   library('SLOTCACHE_JSON_MODULE'),
   library('SLOTCACHE_BLOOM_MODULE'),
 ];

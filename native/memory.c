@@ -1,5 +1,5 @@
 /*
- * Returns the memory of a buffer to the operating system, and tells what a socket takes. Node has no function for either.
+ * Returns the memory of a buffer to the operating system or asks for it early, and tells what a socket takes. Node cannot.
  * See src/base/discard.ts and src/net/socket-buffers.ts.
  */
 #define _GNU_SOURCE
@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <linux/sock_diag.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -22,6 +23,55 @@ static napi_value dropPages(napi_env env, napi_callback_info info) {
   uintptr_t start = ((uintptr_t)bytes + mask) & ~mask;
   uintptr_t end = ((uintptr_t)bytes + length) & ~mask;
   return number(env, start < end && madvise((void *)start, end - start, MADV_DONTNEED) < 0 ? -errno : 0);
+}
+
+typedef struct {
+  napi_async_work work;
+  napi_ref bytes, done;
+  uintptr_t start, end;
+} Population;
+
+/* In short steps, because no thread can map memory during one. A kernel before 5.14 refuses the first. */
+static void populate(napi_env env, void *data) {
+  const Population *job = data;
+  const uintptr_t step = 256 * 1024;
+  for (uintptr_t at = job->start; at < job->end; at += step)
+    if (madvise((void *)at, job->end - at < step ? job->end - at : step, MADV_POPULATE_WRITE) < 0) return;
+}
+
+static void populated(napi_env env, napi_status status, void *data) {
+  Population job = *(Population *)data;
+  napi_value done, global;
+  free(data);
+  napi_get_reference_value(env, job.done, &done);
+  napi_delete_reference(env, job.done);
+  napi_delete_reference(env, job.bytes);
+  napi_delete_async_work(env, job.work);
+  if (napi_get_global(env, &global) == napi_ok) napi_call_function(env, global, done, 0, NULL, NULL);
+}
+
+/*
+ * Lets a thread of Node's pool take the page faults of a Uint8Array, and then calls a function. The content stays as it is,
+ * so the array may be used meanwhile. Returns 0 or a negative errno.
+ */
+static napi_value populateLater(napi_env env, napi_callback_info info) {
+  size_t count = 2, length;
+  napi_value arguments[2], name;
+  napi_valuetype type;
+  napi_get_cb_info(env, info, &count, arguments, NULL, NULL);
+  void *bytes = elements(env, arguments[0], napi_uint8_array, &length);
+  if (bytes == NULL || napi_typeof(env, arguments[1], &type) != napi_ok || type != napi_function) return number(env, -EINVAL);
+  Population *job = malloc(sizeof *job);
+  if (job == NULL) return number(env, -ENOMEM);
+  uintptr_t mask = (uintptr_t)getpagesize() - 1;
+  job->start = ((uintptr_t)bytes + mask) & ~mask;
+  job->end = ((uintptr_t)bytes + length) & ~mask;
+  napi_create_reference(env, arguments[0], 1, &job->bytes);
+  napi_create_reference(env, arguments[1], 1, &job->done);
+  napi_create_string_utf8(env, "populate", NAPI_AUTO_LENGTH, &name);
+  napi_create_async_work(env, NULL, name, populate, populated, job, &job->work);
+  napi_queue_async_work(env, job->work);
+  return number(env, 0);
 }
 
 /* musl lacks this function, and does not need it. */
@@ -81,6 +131,7 @@ static napi_value dropOnClose(napi_env env, napi_callback_info info) {
 __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_env env, napi_value exports) {
   napi_property_descriptor methods[] = {
       {.utf8name = "dropPages", .method = dropPages},
+      {.utf8name = "populateLater", .method = populateLater},
       {.utf8name = "trimMalloc", .method = trimMalloc},
       {.utf8name = "countExternal", .method = countExternal},
       {.utf8name = "socketBytes", .method = socketBytes},

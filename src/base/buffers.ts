@@ -64,6 +64,9 @@ export class BufferPool {
   /** @internal Is told before this thread takes megabytes at once, from a pool or as scratch. It may throw. */
   static onLargeTake: ((bytes: number, isScratch: boolean) => void) | null = null;
 
+  /** @internal Lets another thread take the page faults of these bytes. It needs an addon. */
+  static populateLater: ((bytes: Uint8Array, done: () => void) => void) | undefined;
+
   /** @internal */ onNewSlab: ((bytes: number) => void) | null = null;
 
   /** From the oldest to the newest. The first one with room is used, so that the newest ones become free. */
@@ -73,6 +76,7 @@ export class BufferPool {
   /** The index is the number of blocks. */
   private readonly recent = Array.from({ length: RECENT_BLOCKS_MAX + 1 }, (): Buffer | null => null);
   private isTrimPlanned = false;
+  private isFilling = false;
   private readonly trim = (): void => this.returnUnused();
 
   /**
@@ -169,6 +173,16 @@ export class BufferPool {
     }
   }
 
+  /**
+   * @internal Tells whether new slabs are going to be filled at once, as in a load. Another thread then takes their page
+   * faults, which are otherwise half the time of a load. What is left over is returned at the end.
+   */
+  setFilling(isFilling: boolean): void {
+    const wasFilling = this.isFilling;
+    this.isFilling = isFilling;
+    if (wasFilling && !isFilling) this.purge();
+  }
+
   private slabsInUse(): PooledSlab[] {
     return this.slabs.filter(({ used }) => used > 0);
   }
@@ -179,7 +193,16 @@ export class BufferPool {
     const slab = new PooledSlab(memory);
     this.slabs.push(slab);
     this.slabOf.set(memory, slab);
+    if (this.isFilling) this.populate(slab, memory);
     return slab;
+  }
+
+  private populate(slab: PooledSlab, memory: ArrayBuffer): void {
+    slab.isDirty = true;
+    BufferPool.populateLater?.(new Uint8Array(memory), () => {
+      slab.isDirty = true;
+      if (!this.isFilling) this.purge();
+    });
   }
 
   private putBack({ buffer, byteOffset }: Uint8Array): void {

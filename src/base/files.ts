@@ -19,6 +19,8 @@ import { CacheError, systemReason } from './errors';
 export interface ReadableFile {
   /** Size in bytes when it was opened. */
   readonly size: number;
+  /** @internal With this, another thread can read the file. */
+  readonly descriptor?: number;
   /**
    * Reads up to `end − start` bytes from `position` into `into[start, end)`. Returns their number, 0 at
    * the end of the file.

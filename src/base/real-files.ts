@@ -166,18 +166,18 @@ export class RealFiles implements Files {
 
 class RealReadableFile implements ReadableFile {
   readonly size: number;
-  private readonly file: number;
+  readonly descriptor: number;
 
   constructor(private readonly path: string) {
-    this.file = openSync(path, constants.O_RDONLY);
-    this.size = fstatSync(this.file).size;
+    this.descriptor = openSync(path, constants.O_RDONLY);
+    this.size = fstatSync(this.descriptor).size;
   }
 
   read(into: Uint8Array, start: number, end: number, position: number): number {
     return attempt('read', this.path, () => {
       let at = start;
       while (at < end) {
-        const count = readSync(this.file, into, at, end - at, position + (at - start));
+        const count = readSync(this.descriptor, into, at, end - at, position + (at - start));
         if (count === 0) break;
         at += count;
       }
@@ -186,7 +186,7 @@ class RealReadableFile implements ReadableFile {
   }
 
   close(): void {
-    attempt('close', this.path, () => closeSync(this.file));
+    attempt('close', this.path, () => closeSync(this.descriptor));
   }
 }
 

@@ -4,7 +4,7 @@
  * The choice applies to the whole thread, and to sockets that are opened after it. It also decides how memory is
  * returned to the system, because `node` must load no addon.
  */
-import { CacheError, discardBy, realTimers, type Log, type Timers } from '../base';
+import { BufferPool, CacheError, discardBy, realTimers, type Log, type Timers } from '../base';
 import { openAddon } from './native/addon';
 import { loadMemoryAddon, type MemoryAddon } from './native/memory-addon';
 import { NativeNetwork } from './native/network';
@@ -24,9 +24,10 @@ export function useTransport(wanted: Transport | 'auto', log?: Log): Transport {
   if (!['auto', 'native', 'node'].includes(wanted))
     throw new CacheError('BAD_SETTING', `The transport must be auto, native or node, not '${wanted}'`);
   try {
-    const [dropPages, trimMalloc] = wanted === 'node' ? [null] : loadMemoryAddon();
+    const [dropPages, trimMalloc, populateLater] = wanted === 'node' ? [null] : loadMemoryAddon();
     chosen = wanted === 'node' ? null : (loaded ??= new NativeNetwork());
     discardBy(dropPages, trimMalloc);
+    BufferPool.populateLater = populateLater;
     SOCKET_BUFFERS.addon = wanted === 'node' ? null : openAddon<MemoryAddon>('memory');
   } catch (cause) {
     const reason = `The native transport cannot be loaded: ${(cause as Error).message.split('\n')[0]}`;

@@ -112,16 +112,12 @@ export { decompress } from '../storage/rdb/lzf';
 export { payloadVersion } from '../storage/rdb/payload';
 export { parseHeader, typeIn } from '../storage/rdb/versions';
 export { ShadowDatabases } from '../storage/shadow';
-export { SnapshotFile, type SnapshotOptions } from '../storage/snapshot/file';
+export { SnapshotFile } from '../storage/snapshot/file';
+export type { SnapshotOptions, SnapshotSink } from '../storage/snapshot/packing';
 export type { LargeValue, SnapshotFormat } from '../storage/snapshot/format';
 export { LARGE_LIMITS, type LargeLimits } from '../storage/snapshot/frozen';
 export { RdbFormat, type RdbFormatOptions } from '../storage/snapshot/rdb-format';
-export {
-  SnapshotStream,
-  type Snapshot,
-  type SnapshotSink,
-  type SnapshotStreamOptions,
-} from '../storage/snapshot/snapshot-stream';
+export { SnapshotStream, type Snapshot, type SnapshotStreamOptions } from '../storage/snapshot/snapshot-stream';
 export { TransferFormat } from '../storage/snapshot/transfer-format';
 export { SnapshotWalk } from '../storage/snapshot/walk';
 export { KEEP_EXPIRY, Strings } from '../storage/strings';

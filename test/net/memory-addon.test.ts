@@ -44,6 +44,17 @@ describe.runIf(HAS_ADDON)('the memory addon', () => {
     }
   });
 
+  test('takes page faults on another thread, and keeps what is written meanwhile', async () => {
+    const { populateLater } = openAddon<{ populateLater: (...values: unknown[]) => number }>('memory');
+    const bytes = Buffer.alloc(64 * MIB);
+    const done = new Promise((resolve) => populateLater(bytes, resolve));
+    bytes.fill(1, 60 * MIB);
+    await done;
+    expect([bytes.indexOf(1), bytes.lastIndexOf(0)]).toEqual([60 * MIB, 60 * MIB - 1]);
+    for (const values of [[], [bytes], [bytes, 1], ['text', () => undefined]])
+      expect(populateLater(...values)).toBeLessThan(0);
+  });
+
   test('refuses other values', () => {
     const detached = new Uint8Array(MIB);
     structuredClone(detached, { transfer: [detached.buffer] });

@@ -7,6 +7,7 @@ import { openAddon } from './addon';
 export interface MemoryAddon {
   /** Returns 0, or a negative errno. */
   readonly dropPages: (bytes: Uint8Array) => number;
+  readonly populateLater: (bytes: Uint8Array, done: () => void) => number;
   readonly trimMalloc: () => number;
   /** Changes V8's count of the memory outside its heap. */
   readonly countExternal: (addedBytes: number, removedBytes: number) => number;
@@ -17,7 +18,7 @@ export interface MemoryAddon {
 }
 
 /** @throws Error if the addon does not run here */
-export function loadMemoryAddon(): [DropPages, trimMalloc: () => void] {
+export function loadMemoryAddon(): [DropPages, trimMalloc: () => void, MemoryAddon['populateLater']] {
   const addon = openAddon<MemoryAddon>('memory');
-  return [(bytes) => addon.dropPages(bytes) === 0, () => void addon.trimMalloc()];
+  return [(bytes) => addon.dropPages(bytes) === 0, () => void addon.trimMalloc(), addon.populateLater];
 }

@@ -8,7 +8,7 @@
  * replicas, and then the replies that ReplyGate permits leave.
  */
 import { AccessControl, Users } from '../../parts/acl';
-import { assert, CacheError, isFailpointOn, Output, ProcessGauge, type Clock, type World } from '../../base';
+import { assert, CacheError, isFailpointOn, Output, ProcessGauge, realClock, type Clock, type World } from '../../base';
 import { Blocking, KeyEvents } from '../../parts/call';
 import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../../commands';
 import {
@@ -45,6 +45,7 @@ import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';
 import { DiskSpace } from './persistence/disk-space';
 import { Persistence } from './persistence/persistence';
+import { WorkerJobs } from './persistence/worker-jobs';
 import { SkippedData } from './persistence/skipped-data';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
 import { Removals } from './removals';
@@ -100,6 +101,8 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal */ readonly dispatch: Dispatch;
   /** @internal */ readonly limits: ProtocolLimits;
   /** @internal */ readonly memory: NodeMemory;
+  /** @internal Large saves and loads get a thread, unless time is simulated. */
+  readonly threads: WorkerJobs | undefined;
   /** @internal */ readonly throttle: Throttle;
   /** @internal */ readonly periodicWork: PeriodicWork;
   /** @internal */ readonly hitEstimator: HitEstimator;
@@ -208,6 +211,7 @@ export class DataNode extends DeprecatedDataNode {
     bindAutoMemory(settings, world.log);
     this.throttle = new Throttle(this);
     this.memory = new NodeMemory(this);
+    this.threads = world.clock === realClock ? new WorkerJobs(this) : undefined;
     bindEviction(settings, this.keyspace);
     bindCompression(this);
     this.users = new Users(this);

@@ -5,13 +5,18 @@
  * is read again and executed. So a file that is refused is refused before its first command, and the callback
  * receives only complete transactions, including MULTI and EXEC. Before anything is appended to the file, the
  * caller must truncate it to `cutAt`.
+ *
+ * With a thread, the inspection runs just ahead of the execution. Each command is still verified before it is executed, but
+ * those before a damaged place have run when the file is refused.
  */
 import { CacheError, type ReadableFile } from '../../base';
 import type { ReceivedCommand } from '../../resp';
 import { AofInspection, type AofFileOptions } from './inspection';
+import { InspectionAhead, type Verdict } from './inspection-ahead';
+import { sharedFileOf, type JobThreads } from '../jobs/job';
 import type { StreamPosition } from '../journal';
 import { readReplicationLine } from './format';
-import { ANNOTATION, AofReader, COMMAND, END } from './reader';
+import { ANNOTATION, AofReader, COMMAND } from './reader';
 
 /** The clock is checked after this many commands. */
 const COMMANDS_PER_CLOCK_CHECK = 16;
@@ -22,9 +27,11 @@ export class AofLoader {
    * #REPL line. Null if commands follow the last #REPL line.
    */
   place: StreamPosition | null;
-  private readonly inspection: AofInspection;
   /** Null until the file has been inspected. */
-  private reader: AofReader | null = null;
+  private verdict: Verdict | null = null;
+  private ahead: InspectionAhead | null = null;
+  private inspection: AofInspection | null = null;
+  private readonly reader: AofReader;
 
   /** The caller must close the file. `execute` may use the command only until it returns. */
   constructor(
@@ -34,22 +41,35 @@ export class AofLoader {
     placeBefore: StreamPosition | null = null,
   ) {
     this.place = placeBefore;
-    this.inspection = new AofInspection(file, options);
+    this.reader = new AofReader(file, options.from, file.size, options.limits);
+  }
+
+  /** @internal Lets a thread inspect the file. It must be called before the first step, and `abandon` after the last. */
+  inspectOn(threads: JobThreads): void {
+    const { options } = this;
+    const file = sharedFileOf(this.file);
+    const thread = file && threads.start({ kind: 'inspect', file, options }, file.size - options.from);
+    this.ahead = thread && new InspectionAhead(thread);
+  }
+
+  /** @internal */
+  abandon(): void {
+    this.ahead?.stop();
   }
 
   /** The offset up to which commands have been executed. */
   get position(): number {
-    return this.reader?.position ?? this.options.from;
+    return this.reader.position;
   }
 
   /** Valid after the end: the size to which the file must be truncated; null if it is complete. */
   get cutAt(): number | null {
-    return this.inspection.tear === null ? null : this.inspection.end;
+    return this.tear === null ? null : this.verdict!.end;
   }
 
   /** Valid after the end: why the file must be truncated, for the log; null if it is complete. */
   get tear(): string | null {
-    return this.inspection.tear;
+    return this.verdict?.tear ?? null;
   }
 
   /**
@@ -58,12 +78,12 @@ export class AofLoader {
    * power failure, an incomplete end could not be distinguished from damage there.
    */
   get endsWithBatch(): boolean {
-    return this.inspection.endsWithBatch;
+    return this.verdict?.endsWithBatch ?? true;
   }
 
   /** Valid after the end: the offset of the seal at the end of the kept part (renewal.ts); null if there is none. */
   get sealStart(): number | null {
-    return this.inspection.sealStart;
+    return this.verdict?.sealStart ?? null;
   }
 
   /**
@@ -72,18 +92,27 @@ export class AofLoader {
    * was executed.
    */
   step(isTimeUp: () => boolean): boolean {
-    if (this.reader === null) {
-      if (!this.inspection.step(isTimeUp)) return false;
-      const { file, inspection, options } = this;
-      this.reader = new AofReader(file, options.from, inspection.end, options.limits);
+    const { ahead } = this;
+    while (this.verdict === null && ahead?.isOver === false) {
+      if (!this.executeTo(ahead.end, isTimeUp)) return false;
+      ahead.follow();
+      this.verdict = ahead.verdict;
+      if (isTimeUp()) return false;
     }
-    return this.executeSome(this.reader, isTimeUp);
+    if (this.verdict === null) {
+      this.inspection ??= new AofInspection(this.file, this.options);
+      if (!this.inspection.step(isTimeUp)) return false;
+      this.verdict = this.inspection;
+    }
+    if (!this.executeTo(this.verdict.end, isTimeUp)) return false;
+    this.reader.close();
+    return true;
   }
 
-  private executeSome(reader: AofReader, isTimeUp: () => boolean): boolean {
-    for (let items = 1; ; items++) {
+  private executeTo(end: number, isTimeUp: () => boolean): boolean {
+    const { reader } = this;
+    for (let items = 1; reader.position < end; items++) {
       const answer = reader.next();
-      if (answer === END) return true;
       if (answer === COMMAND) {
         this.execute(reader);
         this.place = null;
@@ -94,6 +123,7 @@ export class AofLoader {
       }
       if (items % COMMANDS_PER_CLOCK_CHECK === 0 && isTimeUp()) return false;
     }
+    return true;
   }
 
   private changedError(offset: number): CacheError {

@@ -93,10 +93,15 @@ export class AofReader implements ReceivedCommand {
       if (answer !== MORE) return answer;
       if (this.fill()) continue;
       if (this.start !== this.end) return TORN;
-      buffers.release(this.buffer);
-      this.buffer = EMPTY_BUFFER;
+      this.close();
       return END;
     }
+  }
+
+  /** Releases the window. */
+  close(): void {
+    buffers.release(this.buffer);
+    this.buffer = EMPTY_BUFFER;
   }
 
   private readItem(): number {

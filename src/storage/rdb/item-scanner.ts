@@ -22,8 +22,8 @@ const ID_BYTES = 16;
 const LENGTH_MASK = (1 << rdb.LENGTH_KIND_SHIFT) - 1;
 
 /** Returned instead of a length or position: more bytes are needed, or the data is invalid. */
-const MISSING = -1;
-const IMPOSSIBLE = -2;
+export const MISSING = -1;
+export const IMPOSSIBLE = -2;
 
 export class ItemScanner {
   /** Valid after `isComplete` has returned false: the minimum length of the item. */
@@ -31,10 +31,10 @@ export class ItemScanner {
   /** Longer strings are invalid. */
   stringBytesMax = Infinity;
 
-  private layouts: readonly string[] = [];
-  private layout = HEADER_LAYOUT;
+  protected layouts: readonly string[] = [];
+  protected layout = HEADER_LAYOUT;
   /** The index of the next part of the layout, and the number of bytes of the item before this part. */
-  private part = 0;
+  protected part = 0;
   private measured = 0;
   /**
    * The repetitions that contain the next part: where each one begins, and how often it still has to be
@@ -43,10 +43,10 @@ export class ItemScanner {
   private readonly loops: number[] = [];
   private readonly left: number[] = [];
 
-  private bytes: Uint8Array = NO_BYTES;
-  private end = 0;
+  protected bytes: Uint8Array = NO_BYTES;
+  protected end = 0;
   /** The position after the last length that was read. */
-  private after = 0;
+  protected after = 0;
 
   constructor(private readonly types: readonly ValueType[]) {}
 
@@ -107,7 +107,7 @@ export class ItemScanner {
    * The end of the part that begins at `at`. It may be after the available bytes; otherwise the next part
    * becomes the current one.
    */
-  private endOf(part: string, at: number): number {
+  protected endOf(part: string, at: number): number {
     switch (part) {
       case '(':
         return this.beginLoop(this.lengthAt(at));
@@ -212,7 +212,7 @@ export class ItemScanner {
    * The length at `at`. Very large lengths are only approximate, which is sufficient to skip the data or to
    * see that it is invalid.
    */
-  private lengthAt(at: number): number {
+  protected lengthAt(at: number): number {
     const { bytes, end } = this;
     if (at >= end) return MISSING;
     const first = bytes[at];
@@ -230,7 +230,7 @@ export class ItemScanner {
     return length;
   }
 
-  private endOfString(at: number): number {
+  protected endOfString(at: number): number {
     if (at >= this.end) return MISSING;
     const first = this.bytes[at];
     if (first < rdb.LENGTH_6_LIMIT) return at + 1 + first;

@@ -24,14 +24,17 @@ import { Bytes, CacheError, copyBytes, quote, type ReadableFile } from '../../ba
 import { COMPRESSED_FIELD } from '../compression/compression';
 import type { Database } from '../database';
 import { Int64 } from '../int64';
+import { sharedFileOf, type JobThreads, type SharedFile } from '../jobs/job';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
 import { ENCODING_RAW, NO_EXPIRY, TYPE_STRING } from '../memory/records';
 import type { Steps } from '../value-type';
 import { ValueDecoder } from './decode';
+import { Expansion } from './expansion';
 import { RdbFeed } from './feed';
 import * as rdb from './format';
 import { ItemScanner } from './item-scanner';
+import { itemLayouts } from './layouts';
 import { moduleName } from './modules';
 import { PORTION_BYTES, RdbReader } from './reader';
 import { ARRAY_NAME, countSkipped, skipModuleFields } from './skipping';
@@ -77,6 +80,8 @@ export interface RdbLoaderOptions {
   readonly isTrial?: boolean;
   /** @internal Whether a step may end within a large collection. A load that is given up must then be `abandon`ed. */
   readonly dividesValues?: boolean;
+  /** @internal A load with these must be `abandon`ed if it does not end. */
+  readonly threads?: JobThreads | undefined;
   /** Whether existing keys are replaced. By default the file is refused if a key exists. */
   readonly replaces?: boolean;
   /** Whether arrays and the values of unknown modules are skipped. By default the file is refused. */
@@ -104,6 +109,8 @@ export class RdbLoader {
   /** The source of the bytes: exactly one of the two is not null. */
   private readonly source: RdbSource | null;
   private readonly feed: RdbFeed | null;
+  private readonly file: SharedFile | null;
+  private readonly threads: JobThreads | undefined;
   private readonly scanner: ItemScanner;
   private readonly reader = new RdbReader();
   private readonly decoder: ValueDecoder;
@@ -143,6 +150,8 @@ export class RdbLoader {
   ) {
     this.feed = bytes instanceof RdbFeed ? bytes : null;
     this.source = bytes instanceof RdbFeed ? null : new RdbSource(bytes, options.from ?? 0);
+    this.file = bytes instanceof RdbFeed ? null : sharedFileOf(bytes);
+    this.threads = options.threads;
     if (this.source !== null) this.reader.from(this.source);
     else this.reader.onPassed = (position) => this.feed!.release(position);
     this.reader.requireRoom = (count) => keyspace.arena.requireRoom(count);
@@ -211,6 +220,7 @@ export class RdbLoader {
     this.longString?.return();
     this.longString = null;
     this.decoder.discard();
+    this.source?.expansion?.stop();
   }
 
   private get isPaused(): boolean {
@@ -258,6 +268,15 @@ export class RdbLoader {
     if (typeof version === 'string') this.refuse(version);
     this.version = version;
     this.scanner.expectVersion(version);
+    this.startExpansion();
+  }
+
+  private startExpansion(): void {
+    const { file, source, threads } = this;
+    if (file === null || threads === undefined) return;
+    const layouts = itemLayouts(this.keyspace.types.all, this.version);
+    const thread = threads.start({ kind: 'expand', file, from: source!.start, layouts }, file.size);
+    if (thread !== null) source!.expansion = new Expansion(thread);
   }
 
   /** Reads a key, or an opcode with its data. */
@@ -510,6 +529,7 @@ export class RdbLoader {
       }
     }
     this.isDone = !reader.isFailed;
+    this.source?.expansion?.stop();
   }
 
   /** The CRC-64 of everything that was read. */
@@ -517,7 +537,7 @@ export class RdbLoader {
     const { feed, source, reader } = this;
     if (source !== null) {
       reader.sum();
-      return source.checksum;
+      return source.crcBefore(reader.position);
     }
     feed!.pass(reader.position);
     return feed!.sum();

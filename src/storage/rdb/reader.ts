@@ -348,6 +348,7 @@ export class RdbReader {
     if (!isPossible) this.fail('a compressed string has an impossible length');
     const { buffer, start, end } = this.raw(this.isFailed ? 0 : compressedLength, this.compressed);
     if (this.isFailed) return into.set(EMPTY_BUFFER, 0, 0);
+    if (this.source?.expansion?.take(this.position - compressedLength, length, into) === true) return into;
     const isInPlace = length <= AREA_BYTES && isWorkspace(buffer);
     const own = length <= SCRATCH_BYTES ? this.nextScratch() : this.allocate(length);
     const target = isInPlace ? buffer : own;

@@ -11,15 +11,19 @@
  */
 import { copyBytes, EMPTY_BUFFER, widen, type ReadableFile } from '../../base';
 import { crc64 } from './crc64';
+import type { Expansion } from './expansion';
 
 /** Number of bytes that are read at a time. */
 export const CHUNK_BYTES = 1024 * 1024;
 
 export class RdbSource {
-  /** The CRC-64 of all bytes that `sum` has covered: bits 0–31, bits 32–63. */
-  readonly checksum = new Uint32Array(2);
+  /** With this, a job computes the CRC. */
+  expansion: Expansion | null = null;
   /** The current chunk. */
   chunk: Uint8Array = EMPTY_BUFFER;
+  /** The CRC-64 of all bytes that `sum` has covered: bits 0–31, bits 32–63. */
+  private readonly checksum = new Uint32Array(2);
+  readonly start: number;
   private readonly chunks: Uint8Array[] = [];
   private turn = 0;
   /** The checksum covers the current chunk up to this position. */
@@ -33,6 +37,7 @@ export class RdbSource {
     /** The file offset of the next read. */
     public position: number,
   ) {
+    this.start = position;
     this.end = file.size;
     this.chunkBytes = Math.min(CHUNK_BYTES, this.left);
   }
@@ -48,6 +53,7 @@ export class RdbSource {
    */
   refill(at: number, end: number): number {
     this.sum(at);
+    this.expansion?.pass(this.position - (end - at));
     this.turn = 1 - this.turn;
     const next = (this.chunks[this.turn] ??= widen(new Uint8Array(this.chunkBytes)));
     copyBytes(this.chunk, at, end, next, 0);
@@ -63,14 +69,27 @@ export class RdbSource {
   readLarge(into: Uint8Array, at: number, end: number): boolean {
     this.sum(end);
     const filled = this.fill(into, copyBytes(this.chunk, at, end, into, 0));
-    crc64(into, end - at, filled, this.checksum);
+    if (this.expansion === null) crc64(into, end - at, filled, this.checksum);
     return filled === into.length;
   }
 
   /** Includes the bytes of the chunk up to `at` in the checksum. */
   sum(at: number): void {
-    crc64(this.chunk, this.summedTo, at, this.checksum);
+    if (this.expansion === null) crc64(this.chunk, this.summedTo, at, this.checksum);
     this.summedTo = at;
+  }
+
+  /** The CRC-64 of the bytes before this offset, up to which `sum` has been called. */
+  crcBefore(end: number): Uint32Array {
+    return this.expansion === null ? this.checksum : (this.expansion.crcBefore(end) ?? this.readCrcBefore(end));
+  }
+
+  private readCrcBefore(end: number): Uint32Array {
+    const again = new RdbSource(this.file, this.start);
+    let filled = 0;
+    while (again.position < end && again.left > 0) filled = again.refill(filled, filled);
+    again.sum(filled - Math.max(0, again.position - end));
+    return again.checksum;
   }
 
   /** Reads until `into` is full or the file ends. Returns the end of the filled part. */

@@ -1,7 +1,7 @@
 /**
  * BlockFile: a file whose blocks are written by other threads while its content is still being produced.
  *
- * The content is copied into blocks of 256 KiB, and its CRC-64 is computed on the way. `advance` starts to
+ * The content is copied into blocks of 256 KiB. `advance` starts to
  * write the next full block if the disk is idle. The file is synced every 32 MiB, so that the last sync is
  * short. After the last byte, the file is synced and closed, and `ended` is called. The file is created with
  * its first block.
@@ -10,7 +10,6 @@
  * limit; beyond it the file fails.
  */
 import { assert, buffers, CacheError, copyBytes, type ByteSink, type Files, type WritableFile } from '../../base';
-import { crc64 } from '../rdb/crc64';
 
 const BLOCK_BYTES = 256 * 1024;
 /** Number of full blocks from which the file counts as behind: 4 MiB. */
@@ -25,8 +24,6 @@ interface Block {
 }
 
 export class BlockFile implements ByteSink {
-  /** CRC-64 of the bytes passed to `write`: bits 0–31 and 32–63. The caller may set it. */
-  readonly crc = new Uint32Array(2);
   /** Number of bytes accepted so far. */
   takenBytes = 0;
 
@@ -60,15 +57,8 @@ export class BlockFile implements ByteSink {
     return this.full.length * BLOCK_BYTES + (this.block?.length ?? 0);
   }
 
-  /** Adds bytes and includes them in the CRC. Throws FILE_FAILED if far too much data is waiting. */
+  /** Throws FILE_FAILED if far too much data is waiting. */
   write(bytes: Uint8Array): boolean {
-    crc64(bytes, 0, bytes.length, this.crc);
-    this.put(bytes);
-    return true;
-  }
-
-  /** Adds bytes that the CRC does not cover. */
-  put(bytes: Uint8Array): void {
     if (this.full.length > BLOCKS_MAX) {
       throw new CacheError('FILE_FAILED', `${this.path} cannot be written as fast as keys change`);
     }
@@ -82,6 +72,7 @@ export class BlockFile implements ByteSink {
       this.full.push(block);
       this.block = null;
     }
+    return true;
   }
 
   /** Marks the content as complete; `advance` will then finish the file. */

@@ -1,32 +1,18 @@
 /**
- * SnapshotFile: writes a snapshot to a file. It runs a walk (walk.ts) and puts the output into blocks
- * (block-file.ts). The constructor only begins the walk: it does not access the disk and does not block.
- *
- * An RDB file ends with the CRC-64 of its whole content. A file of commands consists of batches, one for each
- * slice, like other append-only files (aof/format.ts). So every byte can be verified in both formats.
+ * SnapshotFile: writes a snapshot to a file. It puts the output of a walk (packing.ts) into blocks (block-file.ts). The
+ * constructor only begins the walk: it does not access the disk and does not block.
  *
  * At the end the file is complete and durable under the given name. The caller renames it to its final name.
  */
 import type { Files } from '../../base';
-import { beginCrc, OWN_LINE_BYTES_MAX, writeCrcLine, writeSyncLine } from '../aof/format';
-import { writeInt32 } from '../int64';
 import type { Keyspace } from '../keyspace';
 import { BlockFile } from './block-file';
-import { CommandFormat } from './command-format';
-import { RdbFormat, type RdbFormatOptions } from './rdb-format';
+import { Packing, type SnapshotOptions } from './packing';
 import type { Snapshot } from './snapshot-stream';
-import { SnapshotWalk } from './walk';
+import type { SnapshotWalk } from './walk';
 
-const CRC_BYTES = 8;
 /** Maximum output of one slice when the snapshot is written synchronously. */
 const SLICE_BYTES = 256 * 1024;
-
-export interface SnapshotOptions extends RdbFormatOptions {
-  /** The format of the file. */
-  readonly kind: 'rdb' | 'commands';
-  /** Whether an RDB file ends with its CRC (`rdbchecksum`) or with zeros. */
-  readonly checksum: boolean;
-}
 
 /**
  * Writes the keyspace to a file as it is at the call of the constructor. The keyspace may change between the calls of
@@ -38,6 +24,7 @@ export class SnapshotFile implements Snapshot {
   /** The maximum memory that pre-images and marks have used. */
   preImageBytes = 0;
 
+  private readonly packing: Packing;
   private readonly walk: SnapshotWalk;
   private readonly file: BlockFile;
   private isOver = false;
@@ -47,15 +34,12 @@ export class SnapshotFile implements Snapshot {
     keyspace: Keyspace,
     files: Files,
     path: string,
-    private readonly options: SnapshotOptions,
+    options: SnapshotOptions,
     private readonly done: (error: Error | null) => void,
   ) {
     this.file = new BlockFile(files, path, (error) => this.end(error));
-    const format =
-      options.kind === 'rdb'
-        ? new RdbFormat(keyspace, options)
-        : new CommandFormat(keyspace, options.functions, options.aux);
-    this.walk = new SnapshotWalk(keyspace, format);
+    this.packing = new Packing(keyspace, options, this.file);
+    this.walk = this.packing.walk!;
   }
 
   get keysDone(): number {
@@ -77,8 +61,7 @@ export class SnapshotFile implements Snapshot {
     if (this.isOver) return;
     this.preImageBytes = Math.max(this.preImageBytes, this.walk.earlyBytes);
     try {
-      if (this.isWalking && !this.file.isBehind) this.isWalking = !this.walk.run(isTimeUp);
-      this.take();
+      if (this.isWalking) this.advance(isTimeUp);
     } catch (error) {
       this.abandon();
       this.done(error as Error);
@@ -89,10 +72,10 @@ export class SnapshotFile implements Snapshot {
 
   /** Writes the whole snapshot synchronously and syncs it. Throws FILE_FAILED. Does not call `done`. */
   runToEnd(): void {
+    this.packing.dropThread();
     try {
       while (this.isWalking) {
-        this.isWalking = !this.walk.run(() => this.walk.out.length > SLICE_BYTES);
-        this.take();
+        this.advance(() => this.file.waitingBytes > SLICE_BYTES);
         this.file.writeNow();
       }
       this.isOver = true;
@@ -117,37 +100,13 @@ export class SnapshotFile implements Snapshot {
   }
 
   private endWalk(): void {
-    if (this.isWalking) this.walk.abandon();
+    this.packing.abandon();
     this.isWalking = false;
   }
 
-  /** Moves the output of the walk into the file, with the checksum or batch lines. */
-  private take(): void {
-    if (this.options.kind === 'commands') this.takeBatch();
-    else this.takeRdb();
+  private advance(isTimeUp: () => boolean): void {
+    this.packing.run(isTimeUp);
+    this.isWalking = !this.packing.isDone;
     if (!this.isWalking) this.file.complete();
-  }
-
-  private takeRdb(): void {
-    const { file } = this;
-    this.walk.out.flush(file);
-    if (this.isWalking) return;
-    const footer = new Uint8Array(CRC_BYTES);
-    if (this.options.checksum) {
-      writeInt32(footer, 0, file.crc[0]);
-      writeInt32(footer, 4, file.crc[1]);
-    }
-    file.put(footer);
-  }
-
-  private takeBatch(): void {
-    const { file, walk } = this;
-    if (walk.out.length === 0) return;
-    const line = new Uint8Array(OWN_LINE_BYTES_MAX);
-    const start = file.takenBytes;
-    beginCrc(file.crc, start);
-    file.write(line.subarray(0, writeSyncLine(line, 0, 0)));
-    walk.out.flush(file);
-    file.put(line.subarray(0, writeCrcLine(line, 0, file.crc, file.takenBytes - start)));
   }
 }

@@ -3,7 +3,7 @@
  *
  *   header | auxiliary fields | function libraries
  *   for each database: its number and sizes; for each key: expiry, usage, type, key, value
- *   end marker | CRC-64 of everything before it (added by the writer of the file: see file.ts)
+ *   end marker | CRC-64 of everything before it (added by the packer: see packers.ts)
  *
  * Strings above 64 KiB are not compressed, because this would take longer than a slice of a walk may. A
  * database may be selected more than once, because keys that change are written early.
@@ -12,6 +12,7 @@ import { Bytes, Output } from '../../base';
 import type { Collection } from '../collection';
 import type { Database } from '../database';
 import { Int64 } from '../int64';
+import type { JobThreads } from '../jobs/job';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
 import { ENCODING_ROOT, NO_EXPIRY } from '../memory/records';
@@ -43,9 +44,13 @@ export interface RdbFormatOptions {
   readonly aux: readonly (readonly [name: string, value: string])[];
   /** The code of the function libraries. */
   readonly functions: readonly Uint8Array[];
+  /** @internal */
+  readonly threads?: JobThreads | undefined;
 }
 
 export class RdbFormat extends PartFormat implements SnapshotFormat {
+  /** @internal The version in the header, after `begin`. */
+  fileVersion = 0;
   private readonly encoder: ValueEncoder;
   private readonly writer: RdbWriter;
   private readonly expiry = new Int64();
@@ -69,6 +74,7 @@ export class RdbFormat extends PartFormat implements SnapshotFormat {
     if (this.options.isVersionFixed !== true)
       writer.version = Math.max(writer.version, this.keyspace.streams.rdbVersion);
     const version = this.keyspace.hasFieldExpiries ? versionWithFieldExpiries(writer.version) : writer.version;
+    this.fileVersion = version;
     writer.raw(Bytes.of(headerOf(version)));
     for (const [name, value] of aux) {
       writer.byte(OPCODE_AUX);

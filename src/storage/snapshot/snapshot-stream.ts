@@ -1,18 +1,13 @@
 /**
- * SnapshotStream: sends a snapshot as an RDB to a sink, without a file. It runs a walk (walk.ts) and passes
- * the output to the sink, with the CRC-64 at the end.
+ * SnapshotStream: sends a snapshot as an RDB to a sink, without a file. It passes the output of a walk
+ * (packing.ts) to the sink.
  *
  * When the sink is behind, the walk pauses. Pre-images of keys that clients change cannot wait. They are
  * still written and passed to the sink, so the owner must slow the clients down if too many bytes wait.
  */
-import { Output, type ByteSink } from '../../base';
-import { writeInt32 } from '../int64';
 import type { Keyspace } from '../keyspace';
-import { crc64 } from '../rdb/crc64';
-import { RdbFormat, type RdbFormatOptions } from './rdb-format';
-import { SnapshotWalk } from './walk';
-
-const CRC_BYTES = 8;
+import { Packing, type SnapshotSink } from './packing';
+import type { RdbFormatOptions } from './rdb-format';
 
 /** The common interface of SnapshotFile and SnapshotStream for the scheduler that runs their slices. */
 export interface Snapshot {
@@ -30,13 +25,6 @@ export interface Snapshot {
   abandon(): void;
 }
 
-export interface SnapshotSink extends ByteSink {
-  /** Whether so much data is waiting that the walk should pause. */
-  readonly isBehind: boolean;
-  /** @internal */
-  readonly waitingBytes?: number;
-}
-
 export interface SnapshotStreamOptions extends RdbFormatOptions {
   /** Whether the RDB ends with its CRC (`rdbchecksum`) or with zeros. */
   readonly checksum: boolean;
@@ -48,19 +36,8 @@ export class SnapshotStream implements Snapshot {
   isWalking = true;
   preImageBytes = 0;
 
-  /** Null if the snapshot contains no keys. */
-  private readonly walk: SnapshotWalk | null;
-  private readonly out: Output;
-  private readonly crc = new Uint32Array(2);
+  private readonly packing: Packing;
   private writtenBytes = 0;
-  /** Passes bytes to the sink and includes them in the CRC. */
-  private readonly counted: ByteSink = {
-    write: (bytes) => {
-      if (this.options.checksum) crc64(bytes, 0, bytes.length, this.crc);
-      this.writtenBytes += bytes.length;
-      return this.sink.write(bytes);
-    },
-  };
 
   /**
    * Begins the walk, in O(1). `done` is called once: with null when the sink has received everything, or with
@@ -68,63 +45,52 @@ export class SnapshotStream implements Snapshot {
    */
   constructor(
     keyspace: Keyspace,
-    private readonly options: SnapshotStreamOptions,
+    options: SnapshotStreamOptions,
     private readonly sink: SnapshotSink,
     private readonly done: (error: Error | null) => void,
   ) {
-    const format = new RdbFormat(keyspace, options);
-    this.walk = options.isWithoutKeys ? null : new SnapshotWalk(keyspace, format);
-    this.out = this.walk?.out ?? new Output();
-    if (this.walk !== null) return;
-    format.begin(this.out);
-    format.end(this.out);
+    const counted: SnapshotSink = {
+      get isBehind() {
+        return sink.isBehind;
+      },
+      write: (bytes) => {
+        this.writtenBytes += bytes.length;
+        return sink.write(bytes);
+      },
+    };
+    this.packing = new Packing(keyspace, { ...options, kind: 'rdb' }, counted);
   }
 
   get keysDone(): number {
-    return this.walk?.keysDone ?? 0;
+    return this.packing.walk?.keysDone ?? 0;
   }
 
   get keysTotal(): number {
-    return this.walk?.keysTotal ?? 0;
+    return this.packing.walk?.keysTotal ?? 0;
   }
 
   /** @internal */
   get backlog(): { bytes: number; progress: number } {
     const { waitingBytes = 0 } = this.sink;
-    return { bytes: waitingBytes + (this.walk?.waitingBytes ?? 0), progress: this.writtenBytes - waitingBytes };
+    return { bytes: waitingBytes + (this.packing.walk?.waitingBytes ?? 0), progress: this.writtenBytes - waitingBytes };
   }
 
   run(isTimeUp: () => boolean): void {
     if (!this.isWalking) return;
+    this.preImageBytes = Math.max(this.preImageBytes, this.packing.walk?.earlyBytes ?? 0);
     try {
-      this.advance(isTimeUp);
+      this.packing.run(isTimeUp);
     } catch (error) {
       this.abandon();
       this.done(error as Error);
       return;
     }
+    this.isWalking = !this.packing.isDone;
     if (!this.isWalking) this.done(null);
   }
 
-  private advance(isTimeUp: () => boolean): void {
-    const { sink, walk } = this;
-    let isThrough = walk === null;
-    if (walk !== null) {
-      this.preImageBytes = Math.max(this.preImageBytes, walk.earlyBytes);
-      if (!sink.isBehind) isThrough = walk.run(isTimeUp);
-    }
-    this.out.flush(this.counted);
-    if (!isThrough) return;
-    const footer = new Uint8Array(CRC_BYTES);
-    writeInt32(footer, 0, this.crc[0]);
-    writeInt32(footer, 4, this.crc[1]);
-    sink.write(footer);
-    this.isWalking = false;
-  }
-
   abandon(): void {
-    if (!this.isWalking) return;
     this.isWalking = false;
-    this.walk?.abandon();
+    this.packing.abandon();
   }
 }

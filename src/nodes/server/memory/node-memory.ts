@@ -209,6 +209,7 @@ export class NodeMemory implements AccountOwner {
   measured(): void {
     const { account, clients, node } = this;
     const { arena, compactor } = node.keyspace;
+    if (account.isTight) node.threads?.makeRoom();
     clients.measured();
     node.tracing.tracking.measured(account, node.world);
     compactor.mayMove = account.usedBytes < (account.exhaustedBytes + account.limitBytes) / 2 || this.isAboveLimit;

@@ -18,9 +18,11 @@ import type { ServerSettings } from '../settings';
 import { EarlyDeletions } from './early-deletions';
 import { fileNameOf, TAIL_FIELD, tailIdsOf, tailPath } from './paths';
 import { takeMarks } from './snapshot-options';
+import type { WorkerJobs } from './worker-jobs';
 
 interface Step {
   step(isTimeUp: () => boolean): boolean;
+  abandon(): void;
   readonly position: number;
 }
 
@@ -42,6 +44,7 @@ export interface LoadingProgress {
 /** What loading uses of the node. */
 export interface LoadingHost extends ReplayHost {
   readonly clock?: Clock;
+  readonly threads?: WorkerJobs | undefined;
   readonly settings: ServerSettings;
   readonly persistence: { functions: Libraries; sweepMark?: string | null; changesMark?: string };
 }
@@ -179,13 +182,15 @@ export class Loading implements LoadingProgress {
   close(): void {
     this.file?.close();
     this.file = null;
-    if (this.loader instanceof RdbLoader) this.loader.abandon();
+    this.loader?.abandon();
     this.loader = null;
+    this.node.threads?.expectData(0);
   }
 
   private open(part: AofPart): Step {
     this.partBeganMs = this.node.world.clock.monotonicMs();
     this.file = this.node.world.files.open(part.path);
+    this.node.threads?.expectData(this.file.size);
     if (!part.isRdb) return this.commandsOf(part, 0);
     if (this.isAppendOnly) this.log('Reading RDB base file on AOF loading...');
     // A member does not know yet whether its clock is right.
@@ -194,6 +199,7 @@ export class Loading implements LoadingProgress {
     return new RdbLoader(this.node.keyspace, this.file, {
       keepsExpired,
       dividesValues: true,
+      threads: this.node.threads,
       replaces: this.replaces,
       skipsUnknownKeys: this.node.settings.values['skip-unknown-keys'],
       stringBytesMax: STREAM_LIMITS.bulkBytesMax,
@@ -202,7 +208,9 @@ export class Loading implements LoadingProgress {
 
   private commandsOf(part: AofPart, from: number): AofLoader {
     const execute = (command: ReceivedCommand): void => this.execute(part, command);
-    return new AofLoader(this.file!, this.optionsOf(part, from), execute, this.streamPosition);
+    const loader = new AofLoader(this.file!, this.optionsOf(part, from), execute, this.streamPosition);
+    if (this.node.threads !== undefined) loader.inspectOn(this.node.threads);
+    return loader;
   }
 
   private optionsOf(part: AofPart, from: number): ConstructorParameters<typeof AofLoader>[1] {

@@ -7,6 +7,7 @@ import {
   COMPRESSED_FIELD,
   RDB_VERSION,
   SWEEP_MARK,
+  type JobThreads,
   type Keyspace,
   type SnapshotOptions,
   type StreamPosition,
@@ -31,6 +32,7 @@ export interface SnapshotOrigin {
   readonly world: World;
   readonly settings: ServerSettings;
   readonly keyspace?: Keyspace;
+  readonly threads?: JobThreads | undefined;
   readonly memory: { usedBytes(): number };
   readonly processGauge: ProcessGauge;
   readonly replication: { readonly streamPosition: StreamPosition | null; readonly isReplica?: boolean };
@@ -80,5 +82,6 @@ export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBas
       ['aof-base', isBase ? '1' : '0'],
     ],
     functions: node.persistence.functions,
+    threads: node.threads,
   };
 }

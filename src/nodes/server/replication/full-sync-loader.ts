@@ -85,7 +85,11 @@ export class FullSyncLoader implements LoadingProgress {
     const { clock } = node.world;
     this.startedAt = Math.floor(clock.wallMs() / 1000);
     this.beganMs = clock.monotonicMs();
-    this.loaderOptions = { ...LOADER_OPTIONS, skipsUnknownKeys: node.settings.values['skip-unknown-keys'] };
+    this.loaderOptions = {
+      ...LOADER_OPTIONS,
+      skipsUnknownKeys: node.settings.values['skip-unknown-keys'],
+      threads: node.threads,
+    };
     this.feed = mode === 'file' ? null : new RdbFeed();
     this.shadows = mode === 'shadow' ? new ShadowDatabases(node.keyspace) : null;
   }

@@ -7,21 +7,18 @@
  *
  * The thread never keeps the process alive, and the node runs without it if it fails.
  */
-import { existsSync, readFileSync } from 'node:fs';
-import { Worker } from 'node:worker_threads';
-import { INT32_MAX, KIB, MIB } from '../../../base';
+import type { Worker } from 'node:worker_threads';
+import { INT32_MAX } from '../../../base';
 import { addressOf, latestClientTlsOptions, tlsSettings, type TlsSettings } from '../../../net';
 import { encodeCommand } from '../../../resp';
 import { GROUP_NONE } from '../../../slots';
 import type { DataNode } from '../data-node';
+import { startWorker } from '../start-worker';
 import { watch, type Recipients, type WatchData } from './thread';
 
 const TICK_MS = 100;
 /** Certificates may be renewed in their files, without a change of any setting. */
 const REREAD_MS = 60_000;
-const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 16, stackSizeMb: 1 };
-/** V8 ends the whole process if it cannot reserve the addresses for a thread. */
-const FREE_ADDRESS_BYTES_MIN = 512 * MIB;
 
 /** Gives a node that has not started yet a watchdog, if it is managed. The thread uses the real time and network. */
 export function attachWatchdog(node: DataNode): void {
@@ -53,13 +50,8 @@ class Watchdog {
     const { beat } = this;
     const { runId, settings, world } = this.node;
     try {
-      if (freeAddressBytes() < FREE_ADDRESS_BYTES_MIN) throw new Error('the limit of virtual memory is too low');
-      // Without flags and environment, the thread loads nothing that `--require` or `--import` names.
-      this.thread = new Worker(`(${watch.toString()})(require)`, {
+      this.thread = startWorker(`(${watch.toString()})(require)`, {
         eval: true,
-        execArgv: [],
-        env: {},
-        resourceLimits: RESOURCE_LIMITS,
         workerData: { beat, tickMs: TICK_MS, runId } satisfies WatchData,
       });
     } catch (error) {
@@ -69,7 +61,6 @@ class Watchdog {
       this.warn(error);
       this.stop();
     });
-    this.thread.unref();
     const tick = (): void => void Atomics.store(beat, 0, (beat[0] % INT32_MAX) + 1);
     const send = (): void => this.sendRecipients();
     const tlsNames = Object.keys(tlsSettings()) as (keyof TlsSettings)[];
@@ -110,12 +101,4 @@ class Watchdog {
     const reason = (error as Error).message;
     this.node.world.log('warning', `The watchdog does not work, so a long command can cause a failover: ${reason}`);
   }
-}
-
-/** What `ulimit -v` leaves to this process; Infinity if there is no limit, or the system does not tell it. */
-function freeAddressBytes(): number {
-  if (!existsSync('/proc/self/limits')) return Infinity;
-  const limit = /^Max address space\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'));
-  const used = /^VmSize:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'));
-  return limit === null || used === null ? Infinity : Number(limit[1]) - Number(used[1]) * KIB;
 }
