@@ -5,7 +5,7 @@
  * is passed on, the proxy gives the *reply*, which the middleware gets.
  */
 import { AsyncResource } from 'node:async_hooks';
-import { CacheError, decodeUtf8, HEAP, KIB, within } from '../../../base';
+import { Bytes, CacheError, decodeUtf8, HEAP, KIB, within } from '../../../base';
 import { FLAG_BLOCKING, type Credentials, READ_ONLY } from '../../../commands';
 import { User } from '../../../parts/acl';
 import { SWEEPS } from '../../../parts/tenants';
@@ -18,7 +18,6 @@ import {
   replyTypes,
   type Reply,
 } from '../../../resp';
-import { slotOfBytes } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { isError } from '../servers/replies';
 import { Chain, type ChainEnd } from './chain';
@@ -33,7 +32,6 @@ export const WORD_HEAP_BYTES = 200;
 export const EXCHANGE_HEAP_BYTES = 2 * KIB;
 export const AS_VALUES = { binary: true, statusAsText: true };
 const UNCHECKED_REPLY_BYTES_MAX = 64 * KIB;
-const ANY_SLOT = -1;
 const LINE_FEED = 10;
 const MINUS = 45;
 const TIMED_OUT = "this command has exceeded 'middleware-timeout'";
@@ -52,7 +50,8 @@ export class Exchange implements ChainEnd, Request {
   isWritten = false;
   /** Whether it must be the only running command of its client. */
   isExclusive: boolean;
-  private readonly slot: number;
+  /** Null unless the command has exactly one key. */
+  private readonly key: Bytes | null;
   private user!: User;
   private passed: Message | null = null;
   private reply: Buffer = NO_REPLY;
@@ -74,7 +73,7 @@ export class Exchange implements ChainEnd, Request {
     const { bytes, keyPositions, spec } = message;
     const [at] = keyPositions;
     this.isExclusive = spec === null || message.usesConnection || (spec.flags & FLAG_BLOCKING) !== 0;
-    this.slot = keyPositions.length === 1 ? slotOfBytes(bytes.buffer, bytes.starts[at], bytes.ends[at]) : ANY_SLOT;
+    this.key = keyPositions.length === 1 ? new Bytes(bytes.buffer, bytes.starts[at], bytes.ends[at]) : null;
   }
 
   get requestBytes(): number {
@@ -93,7 +92,7 @@ export class Exchange implements ChainEnd, Request {
 
   isIndependentOf(later: Exchange): boolean {
     if (this.isExclusive || later.isExclusive) return false;
-    if (this.slot !== later.slot && this.slot !== ANY_SLOT && later.slot !== ANY_SLOT) return true;
+    if (this.key !== null && later.key !== null && !this.key.equals(later.key)) return true;
     return !this.message.isWrite && !later.message.isWrite;
   }
 

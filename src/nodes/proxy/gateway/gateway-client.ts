@@ -57,7 +57,7 @@ export class GatewayClient {
   /** The number of these commands whose results are known. It is null before EXEC. */
   private executed: number | null = null;
   private readonly outgoing = new Output();
-  private readonly shortcut: PrefixShortcut | null;
+  private readonly shortcut: PrefixShortcut;
   private readonly pushChanges: Parameters<Command['client']['onPush']>[0][] = [];
   private waitingPushBytes = 0;
   /** CLIENT REPLY applies here and not in the proxy, because middleware needs the replies. */
@@ -78,7 +78,7 @@ export class GatewayClient {
       onPush: (change) => void (this.pushChanges.includes(change) || this.pushChanges.unshift(change)),
     };
     this.relay = new Relay(node, session, (push) => this.pushed(push));
-    this.shortcut = PrefixShortcut.of(node, this, this.outgoing);
+    this.shortcut = new PrefixShortcut(node, this, this.outgoing);
   }
 
   /** Takes the commands that middleware adds. */
@@ -125,8 +125,7 @@ export class GatewayClient {
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   accept(command: ReceivedCommand): void {
-    if (this.shortcut !== null && this.isIdle && !this.skipsMiddleware && this.shortcut.prepare(command))
-      return this.relay.performAtOnce(this.shortcut);
+    if (this.isIdle && this.shortcut.prepare(command)) return this.relay.performAtOnce(this.shortcut);
     // The command counts when it is passed on.
     this.session.flow.commands--;
     const heapBytes = EXCHANGE_HEAP_BYTES + command.argc * WORD_HEAP_BYTES;
@@ -186,7 +185,7 @@ export class GatewayClient {
   private mayBegin(next: Exchange): boolean {
     const { running, session } = this;
     if (session.closing || session.phase === 'draining') return false;
-    if (running.length === 0) return (this.shortcut?.owed ?? 0) === 0;
+    if (running.length === 0) return this.shortcut.owed === 0;
     if (running.length >= Math.min(RUNNING_MAX, session.flow.window)) return false;
     return running.every((each) => each.admits(next)) && sum(running, (each) => each.requestBytes) < RUNNING_BYTES_MAX;
   }

@@ -1,5 +1,6 @@
 /**
  * PrefixShortcut: if `keyPrefix` is the only middleware, a command that needs nothing but other keys goes straight to Dispatch.
+ * So do such commands of the admin user, unchanged and whatever the middleware is. A restore sends millions of them.
  *
  * Such a command makes no promise and no copy that outlives its call, and its reply passes as bytes. The session takes this
  * way only while none of its commands is in the middleware, and the other way only while `owed` is 0. That keeps the order.
@@ -29,44 +30,50 @@ export class PrefixShortcut implements Request {
   /** The replies that have not come. They are all for one tenant. */
   owed = 0;
   private tenant: Tenant | null = null;
+  private command: ReceivedCommand = prefixed;
   private user = { bytes: '', text: '' };
 
-  private constructor(
+  private readonly tenantOf: TenantOf | undefined;
+
+  constructor(
     private readonly node: ProxyNode,
     private readonly gateway: GatewayClient,
     private readonly outgoing: Output,
-    private readonly tenantOf: TenantOf,
-  ) {}
-
-  static of(node: ProxyNode, gateway: GatewayClient, outgoing: Output): PrefixShortcut | null {
-    const tenantOf =
-      node.middleware?.length === 1 ? (node.middleware[0] as { [TENANT]?: TenantOf })[TENANT] : undefined;
-    return tenantOf === undefined ? null : new PrefixShortcut(node, gateway, outgoing, tenantOf);
+  ) {
+    if (node.middleware?.length === 1) this.tenantOf = (node.middleware[0] as { [TENANT]?: TenantOf })[TENANT];
   }
 
   /** Returns false if the command must pass the middleware. Otherwise `perform` must follow at once. */
   prepare(command: ReceivedCommand): boolean {
     const { argc, buffer, commandEnd, commandStart, ends, starts } = command;
+    const { skipsMiddleware } = this.gateway;
+    if (this.tenantOf === undefined && !skipsMiddleware) return false;
     const spec = commands.find(buffer, starts[0], ends[0]);
     if (spec === null || !IS_SUITED[spec.id] || argc < spec.argcMin || argc > spec.argcMax) return false;
+    if (skipsMiddleware) return this.choose(command, null);
     const tenant = argc <= prefixed.starts.length ? this.tenantFor(spec, command) : null;
     if (tenant === null || (tenant !== this.tenant && this.owed > 0)) return false;
     if (commandEnd - commandStart + argc * (tenant.prefix.length + HEAD_BYTES_MAX) > prefixed.buffer.length)
       return false;
     writePrefixed(spec, command, tenant.prefix);
+    return this.choose(prefixed, tenant);
+  }
+
+  private choose(command: ReceivedCommand, tenant: Tenant | null): true {
+    this.command = command;
     this.tenant = tenant;
     this.owed++;
     return true;
   }
 
   perform(): void {
-    this.node.dispatch.perform(this.gateway.session, prefixed);
+    this.node.dispatch.perform(this.gateway.session, this.command);
   }
 
   takeBytes(buffer: Uint8Array, start: number, end: number): void {
     this.owed--;
-    if (buffer[start] !== replyTypes.ERROR) this.outgoing.bytes(buffer, start, end);
-    else this.outgoing.constant(Buffer.from(this.tenant!.stripError(asBuffer(buffer).toString('utf8', start, end))));
+    if (buffer[start] !== replyTypes.ERROR || this.tenant === null) this.outgoing.bytes(buffer, start, end);
+    else this.outgoing.constant(Buffer.from(this.tenant.stripError(asBuffer(buffer).toString('utf8', start, end))));
   }
 
   take(): void {
@@ -78,7 +85,7 @@ export class PrefixShortcut implements Request {
     const { database, reply, user } = session;
     if (user.name !== this.user.bytes) this.user = { bytes: user.name, text: decodeUtf8(user.name) };
     try {
-      return this.tenantOf(
+      return this.tenantOf!(
         new LazyCommand(command, spec.name, spec.isWrite, this.user.text, database, reply.protocol, client),
       );
     } catch {

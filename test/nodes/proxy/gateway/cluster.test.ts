@@ -92,4 +92,15 @@ test.each([true, false])('a restore never renames the keys of tenants (transpare
   expect(await plain.command('KEYS', '*')).toEqual(['{ada}:kept']);
   const admin = await connect(`redis://slotcache-admin:admin@127.0.0.1:${guarded.port}`);
   expect(await admin.command('GET', '{ada}:kept')).toBe('1');
+  const lines = [
+    'INCR {ada}:kept',
+    'PING',
+    'LPUSH {ada}:kept x',
+    'SELECT 1',
+    'GET {ada}:kept',
+    'SELECT 0',
+    'INCR {ada}:kept',
+  ];
+  const replies = await admin.pipeline(lines.map((line) => line.split(' ')));
+  expect(replies).toEqual([2, 'PONG', expect.any(Error), 'OK', null, 'OK', 3]);
 });
