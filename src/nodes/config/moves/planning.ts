@@ -36,7 +36,7 @@ export interface SlotMeasures {
 }
 
 /** A master samples keys of so many slots for one command, which takes about a millisecond. */
-const SLOTS_PER_QUESTION = 64;
+const SLOTS_PER_QUESTION = 32;
 const MEASURE_MS_MAX = 1500;
 /** A target cannot evict the keys that are arriving. If they filled it, its clients would get OOM. */
 const BATCH_SHARE_MAX = 1 / 4;

@@ -12,7 +12,7 @@ import type { SlotMoves } from '../moves/slot-moves';
 import { KEEP_CHOICES } from '../moves/strays';
 import type { NodeCall, NodeHandler } from '../node-call';
 
-const KEYS_SAMPLED = 32;
+const KEYS_SAMPLED = 16;
 /** Each table of a whole database is sampled, because a few queues may have most of its bytes. */
 const KEYS_SAMPLED_IF_WHOLE = 4;
 const ELEMENTS_SAMPLED = 5;

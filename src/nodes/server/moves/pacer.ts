@@ -3,8 +3,8 @@
  *
  * A client waits for one slice at most. So a slice is as short as `move-latency-percent` allows beside the turns that
  * clients had before the move. The share of the time follows their latency: it is halved when that exceeds the limit,
- * and grows slowly otherwise. But the turns of a node that is mostly idle vary for other reasons than the move, so the
- * less time its clients use, the higher the least share. Without clients, and for urgent work, slices follow each other at once.
+ * and grows slowly otherwise. But a node with few commands has too few turns for a percentile, and noise would make the
+ * move crawl. So there it gets the largest share. Without clients, and for urgent work, slices follow each other at once.
  */
 import { Histogram } from '../../../parts/metrics';
 import { SLOT_COUNT } from '../../../slots';
@@ -22,7 +22,9 @@ export interface PacedJob {
 }
 
 /** Each slice also costs writes to sockets and files, which would outweigh the work of a shorter one. */
-const SLICE_MS_MIN = 0.2;
+const SLICE_MS_MIN = 0.1;
+/** Up to this load a node counts as idle, and has longer slices. */
+const IDLE = { commandsPerMs: 1, busyShare: 0.1, sliceMs: 0.2 };
 const SLICE_MS_MAX = 1;
 /** A client's latency is never below this, however short the turns are. */
 const LATENCY_MS_MIN = 0.1;
@@ -57,6 +59,7 @@ export class Pacer {
   private isWaiting = false;
   private next = 0;
   private adjustedMs = 0;
+  private isIdle = true;
   private readonly isTimeUp = (): boolean => this.nowMs >= this.sliceEndMs;
   private readonly runSlice = (): void => this.slice();
   private readonly runOutsideScripts = (): void => this.node.tasks.outsideScripts(this.runSlice);
@@ -77,7 +80,9 @@ export class Pacer {
   /** Must be called a few times per second. */
   adjust(): void {
     const latencyMs = (this.latencyMs = this.meter.takeLatencyMs());
-    const clientShare = this.meter.takeBusyMs() / Math.max(1, this.nowMs - this.adjustedMs);
+    const { busyMs, commands } = this.meter.takeRecent();
+    const elapsedMs = this.nowMs - this.adjustedMs;
+    this.isIdle = commands < IDLE.commandsPerMs * elapsedMs && busyMs < IDLE.busyShare * elapsedMs;
     this.adjustedMs = this.nowMs;
     if (latencyMs === 0) return;
     if (this.nowMs - this.lastSliceMs > CALM_AFTER_MS) {
@@ -89,7 +94,7 @@ export class Pacer {
     } else {
       this.share = Math.min(SHARE_MAX, this.share * SHARE_GROWTH);
     }
-    this.share = Math.max(this.share, SHARE_MIN, SHARE_MAX - clientShare);
+    this.share = this.isIdle ? SHARE_MAX : Math.max(this.share, SHARE_MIN);
   }
 
   private get nowMs(): number {
@@ -116,7 +121,10 @@ export class Pacer {
     if (jobs.length < all.length) this.wakeSoon();
     if (jobs.length === 0) return;
     const isPaced = hasClients && !jobs.some(({ isUrgent }) => isUrgent);
-    const allowedMs = Math.max(SLICE_MS_MIN, this.floorMs * (this.latencyPercent / 100 - 1));
+    const allowedMs = Math.max(
+      this.isIdle ? IDLE.sliceMs : SLICE_MS_MIN,
+      this.floorMs * (this.latencyPercent / 100 - 1),
+    );
     this.sliceEndMs = startMs + (isPaced ? Math.min(SLICE_MS_MAX, allowedMs) : SLICE_MS_MAX);
     if (this.runJobs(jobs)) this.wake();
     this.lastSliceMs = this.nowMs;
@@ -165,6 +173,7 @@ export class LoadMeter {
   private formerLoad = new Float64Array(SLOT_COUNT);
   private periodEndMs = 0;
   private commands = 0;
+  private recentCommands = 0;
   private busyMs = 0;
 
   constructor(private readonly keyspace: Keyspace) {}
@@ -176,6 +185,7 @@ export class LoadMeter {
     this.commands = commands;
     if (count <= 0 || spec == null || (spec.firstKey === 0 && !spec.movableKeys && spec.name !== 'EXEC')) return;
     this.turns++;
+    this.recentCommands += count;
     this.busyMs += durationMs;
     this.durations.counts[Histogram.bucketOf(durationMs * 1000)]++;
     const { index, slot } = session!.database;
@@ -189,11 +199,11 @@ export class LoadMeter {
     return latencyMs;
   }
 
-  /** The time of all turns since the last call. */
-  takeBusyMs(): number {
-    const { busyMs } = this;
-    this.busyMs = 0;
-    return busyMs;
+  /** The commands and the time of all turns since the last call. */
+  takeRecent(): { commands: number; busyMs: number } {
+    const recent = { commands: this.recentCommands, busyMs: this.busyMs };
+    this.recentCommands = this.busyMs = 0;
+    return recent;
   }
 
   /** Commands in the last five to ten minutes. */
