@@ -7,7 +7,6 @@
  * `used_memory_dataset` (exactly: see MemoryGauge), which `maxmemory` limits. The allocator's fields describe arena
  * and heap together. `used_memory_rss` is the whole process.
  */
-import { sum } from '../../base';
 import { commands, MODULE_FIELDS, replyName } from '../../commands';
 import {
   accountFields,
@@ -35,6 +34,7 @@ import { compressionFields } from './memory/compression';
 import { moveFields } from './moves/info';
 import { fileStateFields, persistenceFields, progressFields } from './persistence/info';
 import { replicationFields, replicationMemoryFields } from './replication/info';
+import type { Session } from './session';
 
 export const SECTIONS: Sections<DataNode> = {
   server: sectionInParts('Server', nodeFields),
@@ -123,13 +123,17 @@ function clientFields(node: DataNode): Fields {
 }
 
 const totalsOf = clientTotals(({ sessions }: DataNode) => {
-  const clients = [...sessions.values()].filter(({ isReplica }) => !isReplica);
-  return {
-    memory: clientMemory(clients),
-    subscribers: sum(clients, ({ isSubscriber }) => Number(isSubscriber)),
+  const clients: Session[] = [];
+  let subscribers = 0;
+  let watchers = 0;
+  for (const session of sessions.values()) {
+    if (session.isReplica) continue;
+    clients.push(session);
+    if (session.isSubscriber) subscribers++;
     // A change of a watched key ends all watches of its client.
-    watchers: sum(clients, ({ watcher }) => Number(watcher?.isTouched === false)),
-  };
+    if (session.watcher?.isTouched === false) watchers++;
+  }
+  return { memory: clientMemory(clients), subscribers, watchers };
 });
 
 function memoryFields(node: DataNode): Fields[] {

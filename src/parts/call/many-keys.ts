@@ -14,7 +14,12 @@ export const FETCHED_KEYS_MIN = 3;
  * Calls `visit` with the number of argument 1 and of every `step`th argument after it. Returns how often it has
  * returned true. `visit` must not open a collection.
  */
-export function visitKeys(call: Call, step: number, visit: (call: Call, i: number) => boolean): number {
+export function visitKeys(
+  call: Call,
+  step: number,
+  visit: (call: Call, i: number) => boolean,
+  readsValues = false,
+): number {
   const { argc } = call;
   const { lookahead } = call.keyspace;
   let count = 0;
@@ -27,6 +32,7 @@ export function visitKeys(call: Call, step: number, visit: (call: Call, i: numbe
   try {
     for (let i = 1, row = 0; i < argc; i += step, row = (row + 1) % LOOKAHEAD_MAX) {
       if (row === 0) lookahead.fetchArguments(call.database, call.args, i, step);
+      if (row === 0 && readsValues) lookahead.fetchValues();
       lookahead.at = row;
       if (visit(call, i)) count++;
       call.checkResultSize(out.length - replyStart);

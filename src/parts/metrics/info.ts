@@ -5,7 +5,7 @@
  * separates sections. `default` selects the sections of an INFO without arguments, `all` and
  * `everything` select all. Unknown words are ignored.
  *
- * Each call asks for all values, but formats only the lines whose values have changed, which are few.
+ * Each call asks for all values, but formats only those that have changed, which are few.
  */
 
 /** A cluster has an estimate of its hit ratio if the masters that have one serve this share of all reads. */
@@ -58,34 +58,53 @@ export function selectedSections<Node>(sections: Sections<Node>, words: Iterable
 class SectionText {
   private readonly names: string[] = [];
   private readonly values: (string | number)[] = [];
-  private readonly lines: string[] = [];
+  /** By field: its index in `pieces`, or STEADY if it has never changed. Steady neighbours share one piece. */
+  private readonly places: number[] = [];
+  private pieces: string[] = [];
   private text: string | null = null;
 
   update(title: string, parts: readonly Fields[]): string {
-    const { names, values, lines } = this;
+    const { names, pieces, places, values } = this;
     let count = 0;
+    let isArranged = pieces.length > 0;
     for (const part of parts) {
       for (const name in part) {
         const value = part[name];
-        const isNew = count === names.length || names[count] !== name;
-        if (isNew || values[count] !== value) {
-          names[count] = name;
+        if (count === names.length || names[count] !== name) {
+          [names[count], values[count], places[count], isArranged] = [name, value, STEADY, false];
+        } else if (values[count] !== value) {
           values[count] = value;
-          // A join makes a flat string, which is copied faster than a concatenation. That pays for lines that stay.
-          lines[count] = isNew ? [name, `${value}\r\n`].join(':') : `${name}:${value}\r\n`;
           this.text = null;
+          if (places[count] === STEADY) [places[count], isArranged] = [0, false];
+          else pieces[places[count]] = `${value}`;
         }
         count++;
       }
     }
-    if (count < names.length) {
-      names.length = values.length = lines.length = count;
-      this.text = null;
+    if (!isArranged || count < names.length) this.arrange(title, count);
+    return (this.text ??= this.pieces.join(''));
+  }
+
+  private arrange(title: string, count: number): void {
+    const { names, places, values } = this;
+    names.length = values.length = places.length = count;
+    this.text = null;
+    this.pieces = [];
+    let steady = [`# ${title}\r\n`];
+    for (const [i, name] of names.entries()) {
+      steady.push(name, ':');
+      if (places[i] === STEADY) {
+        steady.push(`${values[i]}\r\n`);
+      } else {
+        places[i] = this.pieces.push(steady.join(''), `${values[i]}`) - 1;
+        steady = ['\r\n'];
+      }
     }
-    return (this.text ??= `# ${title}\r\n${lines.join('')}`);
+    this.pieces.push(steady.join(''));
   }
 }
 
+const STEADY = -1;
 const lastTexts = new WeakMap<object, SectionText>();
 
 export function sectionText<Node>(section: Section<Node>, node: Node): string {

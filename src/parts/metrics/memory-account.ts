@@ -7,11 +7,13 @@ import type { Fields } from './info';
 
 export const accountFields = clientTotals((node: NodeWithClients & { memory: { account: MemoryAccount } }): Fields => {
   const { account } = node.memory;
-  const parts = Object.entries(account.parts()).map(([part, bytes]) => `${part}=${bytes}`);
+  const parts = account.parts();
+  let text = '';
+  for (const part in parts) text += `${text && ','}${part}=${parts[part]}`;
   return {
     slotcache_memory_limit: limitOf(account),
     slotcache_memory_state: account.state,
-    slotcache_memory_parts: parts.join(','),
+    slotcache_memory_parts: text,
   };
 });
 

@@ -112,3 +112,11 @@ export function loadBlocks({ u32s }: Arena, addresses: ArrayLike<Address>, from:
   for (let i = from; i < to; i++) sum ^= loadBlock(u32s, addresses[i]);
   LOADED[SCRATCH_ROW] = sum;
 }
+
+/** Loads the middle and the end of the block of a row, which has so many bytes. */
+export function loadEnd({ u8s }: Arena, row: number, bytes: number): void {
+  const block = ENTRY_BLOCKS[row];
+  const u8 = u8s[block >>> SEGMENT_SHIFT];
+  const start = (block & SEGMENT_MASK) << 3;
+  LOADED[row] = u8[start + bytes - 1] ^ u8[start + (bytes >> 1)];
+}

@@ -23,6 +23,7 @@ import {
   ENTRY_WORDS,
   FETCH_MAX,
   fetchEntries,
+  loadEnd,
   loadHeaders,
   locateEntry,
   NAME_HASHES,
@@ -99,6 +100,13 @@ export class Lookahead {
       KEY_ENDS[count++] = ends[i];
     }
     this.fetchKeys(database, buffer, count);
+  }
+
+  /** @internal After a fetch, also loads the ends of the records, for a command that copies their values. */
+  fetchValues(): void {
+    const { arena, records } = this.keyspace;
+    for (let i = 0; i < this.count; i++)
+      if (ENTRY_BLOCKS[i] !== 0 && REPEATS_KEY[i] === 0) loadEnd(arena, i, records.sizeOf(ENTRY_BLOCKS[i]));
   }
 
   private fetchKeys({ index, keys }: Database, buffer: Uint8Array, count: number): void {

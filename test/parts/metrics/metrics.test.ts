@@ -138,6 +138,7 @@ test('an identifier has forty hexadecimal digits and is different each time', ()
 test('INFO follows fields that change, come and go', () => {
   const sections: Sections<Record<string, number>> = { one: { title: 'One', fields: (node) => node } };
   const states: Record<string, number>[] = [{ a: 1, b: 2 }, { a: 1, b: 3 }, { a: 1, c: 3 }, { a: 1 }, {}, { a: 1 }];
+  for (let i = 0; i < 20; i++) states.push({ a: i >> 2, b: 7, c: i, ...(i % 7 === 6 && { d: i }), e: i >> 1 });
   for (const fields of states) {
     const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
     expect(infoText(sections, fields, [])).toBe(`# One\r\n${lines.join('')}`);

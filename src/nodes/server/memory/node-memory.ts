@@ -275,10 +275,12 @@ export class NodeMemory implements AccountOwner {
   parts(): Record<string, number> {
     const { keyspace, persistence, replication, sessions, throttle } = this.node;
     const backlogs = throttle.parts();
+    const { replies, requests } = clientParts(sessions.values());
     return {
       data: this.usedBytes(),
       gaps: keyspace.arena.committedBytes - keyspace.arena.usedBytes,
-      ...clientParts([...sessions.values()].filter(({ isReplica }) => !isReplica)),
+      requests,
+      replies,
       snapshots: backlogs.snapshots + keyspace.walks.retainedBytes,
       moves: backlogs.moves,
       replication: (replication.feeds.backlog?.memoryBytes ?? 0) + persistence.appendOnly.pendingBytes,

@@ -121,7 +121,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
 
   MGET(call) {
     call.reply.array(call.argc - 1);
-    visitKeys(call, 1, replyIfString);
+    visitKeys(call, 1, replyIfString, true);
   },
 
   MSET(call) {
