@@ -10,6 +10,7 @@ import { Output, realWorld } from '../../../src/base';
 import { startServer } from '../../../src/nodes/server/start-server';
 import { WorkerJobs } from '../../../src/nodes/server/persistence/worker-jobs';
 import { RdbFormat, SnapshotStream, SnapshotWalk, type Job, type JobThread } from '../../../src/storage';
+import { AofInspection } from '../../../src/storage/aof/inspection';
 import { Expansion } from '../../../src/storage/rdb/expansion';
 import { itemLayouts } from '../../../src/storage/rdb/layouts';
 import { packerOf } from '../../../src/storage/snapshot/packers';
@@ -237,6 +238,17 @@ describe.runIf(availableParallelism() > 1)('with a second thread', () => {
     await server.stop();
     useThreads(stopMidway);
     expect(await (await open(dir, { appendonly })).digest()).toBe(digest);
+  });
+
+  test.each([1e6, 9e6])('the thread leaves only a very long command to the main thread (%i bytes)', async (length) => {
+    const { dir, server } = await filled({ appendonly: 'yes' });
+    await server.ask('SET', 'long', Buffer.alloc(length, 1));
+    const digest = await server.digest();
+    await server.stop();
+    useThreads();
+    const inLine = vi.spyOn(AofInspection.prototype, 'step');
+    expect(await (await open(dir, { appendonly: 'yes' })).digest()).toBe(digest);
+    expect(inLine.mock.calls.length > 0).toBe(length > 4e6);
   });
 
   test('a load without its thread still finds a wrong checksum', async () => {

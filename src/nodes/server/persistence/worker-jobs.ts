@@ -15,7 +15,7 @@ import { startWorker } from '../start-worker';
 
 /** A smaller job is over before a thread has started. */
 const JOB_BYTES_MIN = 32 * MIB;
-/** What a thread and its queues take at most (measured). */
+/** What a thread and its queues take (measured: 15 to 25 MB). */
 const THREAD_BYTES = 24 * MIB;
 /** So much memory may be resident before the keyspace uses it. */
 const POPULATED_BYTES = 32 * MIB;
