@@ -51,7 +51,10 @@ test('a replica that catches up says so in INFO, ROLE and MASTERDOWN', async () 
   link.open();
   await untilLinked(replica);
   expect(await digestOf(replica)).toBe(await digestOf(master));
-  expect(await infoOf(replica, 'slave_repl_offset')).toBe(await infoOf(master, 'master_repl_offset'));
+  // A PING of the master may be on its way.
+  await until(
+    async () => (await infoOf(replica, 'slave_repl_offset')) === (await infoOf(master, 'master_repl_offset')),
+  );
   expect(await infoOf(master, 'sync_full')).toBe('1');
 });
 
