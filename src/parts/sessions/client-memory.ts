@@ -170,19 +170,10 @@ export class ClientMemory {
 }
 
 /** The parts of the account that these clients have. */
-export function clientParts(clients: Iterable<BufferingClient & { readonly isReplica?: boolean }>): {
-  requests: number;
-  replies: number;
-} {
-  let requests = 0;
-  let unsentBytes = 0;
-  for (const client of clients) {
-    if (client.isReplica === true) continue;
-    requests += requestBytesOf(client);
-    unsentBytes += client.unsentBytes;
-  }
+export function clientParts(clients: readonly BufferingClient[]): { requests: number; replies: number } {
   // Each receiver of a shared message counts all of it as unsent.
-  return { requests, replies: Math.max(0, unsentBytes - SharedBytes.usedBytes) + SharedBytes.storedBytes };
+  const ownBytes = Math.max(0, sum(clients, ({ unsentBytes }) => unsentBytes) - SharedBytes.usedBytes);
+  return { requests: sum(clients, requestBytesOf), replies: ownBytes + SharedBytes.storedBytes };
 }
 
 function requestBytesOf({ gateway, parser, transaction }: BufferingClient): number {

@@ -275,7 +275,7 @@ export class NodeMemory implements AccountOwner {
   parts(): Record<string, number> {
     const { keyspace, persistence, replication, sessions, throttle } = this.node;
     const backlogs = throttle.parts();
-    const { replies, requests } = clientParts(sessions.values());
+    const { replies, requests } = clientParts([...sessions.values()].filter(({ isReplica }) => !isReplica));
     return {
       data: this.usedBytes(),
       gaps: keyspace.arena.committedBytes - keyspace.arena.usedBytes,
