@@ -6,6 +6,8 @@
 export const HEAP_STRING_MAX = 512 * 1024;
 /** Up to this length, V8 makes no string that refers to others, and a loop is faster than a call into Node. */
 const FLAT_STRING_MAX = 12;
+/** Up to this length, which most keys have, a loop writes a string faster than Node does (measured, Node 26). */
+const WRITTEN_IN_LOOP_MAX = 32;
 
 /** What `toString` and `write` of a Buffer call for this encoding. They take any Uint8Array. */
 const LATIN1 = Buffer.prototype as {
@@ -44,7 +46,7 @@ function shortStringOf(bytes: Uint8Array, at: number, end: number): string {
 /** Writes the bytes of a string. Returns the position after them. */
 export function writeString(text: string, target: Uint8Array, at: number): number {
   const { length } = text;
-  if (length > FLAT_STRING_MAX) LATIN1.latin1Write.call(target, text, at, length);
+  if (length > WRITTEN_IN_LOOP_MAX) LATIN1.latin1Write.call(target, text, at, length);
   else for (let i = 0; i < length; i++) target[at + i] = byteAt(text, i);
   return at + length;
 }

@@ -209,6 +209,7 @@ export const list = family('list', {
     does: 'Removes all elements except those between two positions, both included.',
     since: '1.0.0',
     cost: 'O(N), N = elements removed',
+    isTimedByHandler: true,
   },
   RPOP: {
     usage: 'key [count]',

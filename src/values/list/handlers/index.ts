@@ -5,7 +5,7 @@
  * Replies are copied directly from the list's memory. A list decides itself whether it is packed or large; for that
  * a handler must call `expect` before it adds and `repack` after it removes elements.
  */
-import { NO_SUCH_KEY, type Call, type Handler } from '../../../parts/call';
+import { BRIEF_ELEMENTS_MAX, NO_SUCH_KEY, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import type { list } from '../commands';
 import type { List } from '../list';
@@ -91,6 +91,7 @@ export const listHandlers: Handlers<typeof list, Handler> = {
       const { length } = list;
       const first = from < 0 ? Math.max(0, length + from) : from;
       const last = Math.min(to < 0 ? length + to : to, length - 1);
+      if (length - Math.max(0, last + 1 - first) > BRIEF_ELEMENTS_MAX) call.timeAlone();
       if (first > last) {
         list.removeKey();
         call.removed(length, 'ltrim', list);
