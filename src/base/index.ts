@@ -102,3 +102,4 @@ export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/dat
 export { MemoryAccount, tightBytesOf, type AccountOwner } from './system/memory-account';
 export { checkOptions, demand, isPlainObject } from './settings/options';
 export { JsonFields } from './json-fields';
+export { packagePath } from './system/package-path';

@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { CacheError, demand, MIB, realClock, realTimers, sleep } from '../base';
+import { CacheError, demand, MIB, realClock, realTimers, sleep, packagePath } from '../base';
 import type { Client } from '../net';
 import type { Checked } from './options';
 
@@ -140,7 +140,7 @@ export class LocalServer {
 
 function programPath(): string {
   try {
-    return join(dirname(createRequire(import.meta.url).resolve('slotcache/package.json')), 'dist/bin/cache/server.js');
+    return packagePath('dist/bin/cache/server.js');
   } catch (cause) {
     throw new CacheError(
       'FILE_FAILED',

@@ -3,10 +3,10 @@
  *
  * No function blocks. A negative result is an errno.
  */
-import { createRequire } from 'node:module';
 import { constants } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { getSystemErrorName } from 'node:util';
+import { packagePath } from '../../base';
 
 /** What a socket is watched for, and what it is ready for. */
 export const READ = 1;
@@ -71,8 +71,7 @@ function prebuiltFolder(): string {
   // These load addons, but have no libuv, or do not run it as Node does.
   const runtime = ['bun', 'deno', 'electron'].find((name) => name in versions);
   if (runtime !== undefined) throw new Error(`it is built for Node, not for ${runtime}`);
-  const manifest = createRequire(import.meta.url).resolve('slotcache/package.json');
-  return join(dirname(manifest), 'native');
+  return packagePath('native');
 }
 
 /** An error in the form of those of node:net. */

@@ -34,6 +34,9 @@ import type { KeyIndex } from './key-index';
 /** Maximum number of keys in a batch. */
 export const LOOKAHEAD_MAX = FETCH_MAX;
 
+/** The rest of such a record is in the cache lines of its beginning, or in the next one. */
+const SHORT_RECORD_BYTES = 96;
+
 /** The part of a command that is needed here. All commands of a batch are in one buffer. */
 export interface KeyedCommand {
   readonly buffer: Uint8Array;
@@ -105,6 +108,8 @@ export class Lookahead {
   /** @internal After a fetch, also loads the ends of the records, for a command that copies their values. */
   fetchValues(): void {
     const { arena, records } = this.keyspace;
+    // The keys of one command mostly have values of one size. Short records are loaded already.
+    if (ENTRY_BLOCKS[0] === 0 || records.sizeOf(ENTRY_BLOCKS[0]) <= SHORT_RECORD_BYTES) return;
     for (let i = 0; i < this.count; i++)
       if (ENTRY_BLOCKS[i] !== 0 && REPEATS_KEY[i] === 0) loadEnd(arena, i, records.sizeOf(ENTRY_BLOCKS[i]));
   }

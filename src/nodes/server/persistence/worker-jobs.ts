@@ -5,11 +5,17 @@
  * thread is missing, as in a bundle. After a thread has failed, all later jobs are done in line too.
  */
 import { existsSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
-import { MIB, tightBytesOf, VERSION, type BufferPool, type MemoryAccount, type World } from '../../../base';
+import {
+  MIB,
+  tightBytesOf,
+  VERSION,
+  type BufferPool,
+  type MemoryAccount,
+  type World,
+  packagePath,
+} from '../../../base';
 import { BlockQueue, JobStatus, type Job, type JobData, type JobThread, type JobThreads } from '../../../storage';
 import { startWorker } from '../start-worker';
 
@@ -128,8 +134,7 @@ class WorkerJob implements JobThread {
 
 function installedProgram(): string | null {
   try {
-    const root = dirname(createRequire(import.meta.url).resolve('slotcache/package.json'));
-    const path = join(root, 'dist/bin/server/job.js');
+    const path = packagePath('dist/bin/server/job.js');
     return existsSync(path) ? path : null;
   } catch {
     return null;

@@ -8,9 +8,8 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, rm } from 'node:fs/promises';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
-import { CacheError, realWorld, replaceFileLater, type World } from '../../../base';
+import { join } from 'node:path';
+import { CacheError, realWorld, replaceFileLater, type World, packagePath } from '../../../base';
 import type { Client } from '../../../net';
 import { checkRdb, DirectoryDestination, loadRdb, Problem, type FileSize } from '../../../operations';
 import { connectWith, type Access } from '../clusters/access';
@@ -43,8 +42,7 @@ export async function loadInProcess(
   report: (progress: string) => void,
 ): Promise<Loaded> {
   signal.throwIfAborted();
-  const root = dirname(createRequire(import.meta.url).resolve('slotcache/package.json'));
-  const child = fork(join(root, 'dist', 'bin', 'admin', 'loader.js'), {
+  const child = fork(packagePath('dist', 'bin', 'admin', 'loader.js'), {
     execArgv: [],
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });

@@ -6,10 +6,8 @@
  */
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { systemReason } from '../../../base';
+import { systemReason, packagePath } from '../../../base';
 import { Problem } from '../../../operations';
 import { RawAnswer } from '../api/answers';
 
@@ -51,8 +49,7 @@ export class ConsoleFiles {
 }
 
 async function load(name: string, type: string, mode: string): Promise<RawAnswer> {
-  const root = dirname(createRequire(import.meta.url).resolve('slotcache/package.json'));
-  const file = await readFile(join(root, 'dist', 'console', name)).catch((error: unknown) => {
+  const file = await readFile(packagePath('dist', 'console', name)).catch((error: unknown) => {
     throw new Problem('unavailable', `the console's ${name} cannot be read: ${systemReason(error)}`);
   });
   const plain = type === 'text/html' ? String(file).replace('<html', `<html data-mode="${mode}"`) : file;

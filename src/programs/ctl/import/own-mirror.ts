@@ -6,10 +6,9 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createRequire } from 'node:module';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { quote } from '../../../base';
+import { quote, packagePath } from '../../../base';
 import type { DualWriteFactsReply } from '../../../nodes/config';
 import { NO_MIRROR } from '../../../operations';
 import { addressText } from '../../../net';
@@ -24,11 +23,10 @@ export async function startOwnMirror(
   options: VerbOptions,
 ): Promise<void> {
   const settings = await accessSettings(context, facts, options);
-  const root = dirname(createRequire(import.meta.url).resolve('slotcache/package.json'));
   const dir = makeTemporaryFolder('mirror');
   const logfile = join(dir, 'mirror.log');
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('CACHECTL_'));
-  const child = spawn(process.execPath, [join(root, 'dist', 'bin', 'cache-mirror.js'), '-'], {
+  const child = spawn(process.execPath, [packagePath('dist', 'bin', 'cache-mirror.js'), '-'], {
     cwd: dir,
     env: { ...Object.fromEntries(inherited), SLOTCACHE_MIRROR_IS_TEMPORARY: 'yes' },
     stdio: ['pipe', 'ignore', 'pipe'],
