@@ -13,7 +13,8 @@ import type { Keyspace } from './keyspace';
 import type { Address } from './memory/arena';
 import { KeySampler, type Score } from './tables/key-sampler';
 import { Candidate } from './victims/candidate';
-import { ExpiringKeys, LISTED_DATABASES } from './victims/expiring-keys';
+import { ExpiringKeys } from './victims/expiring-keys';
+import { LISTED_DATABASES } from './victims/position-set';
 import { S3Fifo } from './victims/s3fifo';
 
 interface Policy {
