@@ -135,7 +135,7 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
   ),
   'a proxy is killed': { ...killed(PROXY, /^warning proxy proxy-down: /), takesProxyOut: true },
   'a proxy has a wrong config-password': {
-    ...withFlags(PROXY, '--config-password wrong', /^warning config login-refused: .*wrong password.*config-password/),
+    ...withFlags(PROXY, '--config-password wrong', /^healthy config .*wrong password.*config-password/),
     takesProxyOut: true,
   },
   'a replica has a wrong config-password': withFlags(
