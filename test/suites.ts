@@ -48,7 +48,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/config': 'peers-sockets state',
   'nodes/config/admission': 'admission',
   'nodes/proxy': 'features neighbours resend tagged-fuzz',
-  'nodes/proxy/gateway': 'cluster key-prefix middleware',
+  'nodes/proxy/gateway': 'cluster key-prefix middleware tenant-cluster tenant-limits',
   'nodes/raft-service': 'service',
   'nodes/server':
     'catching-up command-limits compaction disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',

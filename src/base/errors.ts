@@ -64,6 +64,9 @@ const REASONS: Readonly<Record<string, string>> = {
   EROFS: 'Read-only file system',
 };
 
+/** Ends a command that has reached a limit of its node. The dispatch replies the message instead of what was written. */
+export class LimitReached extends Error {}
+
 /** The machine has the memory, but `memory-limit` does not allow it. */
 export class MemoryLimitReached extends CacheError {
   constructor(bytes: number) {

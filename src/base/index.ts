@@ -12,6 +12,7 @@ export {
   AddressesExhausted,
   assert,
   CacheError,
+  LimitReached,
   MemoryLimitReached,
   systemReason,
   type CacheErrorCode,

@@ -55,6 +55,8 @@ export interface CallSession {
 /** The users of a node. Names and passwords have one character per byte. */
 export interface CallAccess {
   readonly hasDefaultPassword: boolean;
+  /** @internal */
+  readonly isDelegated?: boolean;
   hasUser(name: string): boolean;
   /** Makes it the user of the session if the password is right. */
   authenticate(session: CallSession, credentials: Credentials, command: string): boolean;

@@ -150,7 +150,10 @@ function byType(call: CommandCall, i: number): ClientTest | string {
 
 function byUser(call: CommandCall, i: number): ClientTest | string {
   const name = call.arg(i).toLatin1();
-  if (name !== 'default' && call.node.access?.hasUser(name) !== true) return `ERR No such user '${call.shortText(i)}'`;
+  const { access } = call.node;
+  // The login hook of a gateway makes users that exist only for their connections.
+  const mayExist = name === 'default' || access?.isDelegated === true || access?.hasUser(name) === true;
+  if (!mayExist) return `ERR No such user '${call.shortText(i)}'`;
   return ({ user }) => (user?.name ?? 'default') === name;
 }
 

@@ -4,7 +4,7 @@
  * They are in Redis' own words, because client libraries and people search for these texts. Errors about data are
  * defined in the data node, errors about routing in the proxy.
  */
-import { AddressesExhausted, asBuffer, MemoryLimitReached } from '../base';
+import { AddressesExhausted, asBuffer, LimitReached, MemoryLimitReached } from '../base';
 import type { CommandArguments } from './keys';
 import { absentFamilyOf } from './modules';
 
@@ -18,8 +18,7 @@ export const NO_AUTH = 'NOAUTH Authentication required.';
 export const READ_ONLY = "READONLY You can't write against a read only replica.";
 export const WRONG_PASS = 'WRONGPASS invalid username-password pair or user is disabled.';
 
-/** Ends a command that has reached a limit of its node. The dispatch replies the message instead of what was written. */
-export class LimitReached extends Error {}
+export { LimitReached };
 
 /** The reply to a command that has thrown this; null if that is a bug. V8 reports all its limits as a RangeError. */
 export function errorReplyFor(error: unknown): string | null {

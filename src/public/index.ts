@@ -15,6 +15,8 @@ export { startServer, type RunningServer } from '../nodes/server/start-server';
 export { keyPrefix } from '../nodes/proxy/gateway/included/key-prefix';
 export { rateLimit } from '../nodes/proxy/gateway/included/rate-limit';
 export { readThrough } from '../nodes/proxy/gateway/included/read-through';
+export type { TenantLimits } from '../nodes/proxy/gateway/tenants/limits';
+export type { TenantUsage } from '../nodes/proxy/gateway/tenants/tenant-state';
 export type { Command, Middleware } from '../nodes/proxy/gateway/middleware';
 export { connect } from '../parts/external/connect';
 export { ReplyError, type Reply } from '../resp/decode';

@@ -30,3 +30,5 @@ export { rateLimit } from '../nodes/proxy/gateway/included/rate-limit';
 export { readThrough } from '../nodes/proxy/gateway/included/read-through';
 export type { Login } from '../nodes/proxy/gateway/login';
 export type { Command, Middleware } from '../nodes/proxy/gateway/middleware';
+export type { TenantLimits } from '../nodes/proxy/gateway/tenants/limits';
+export type { TenantUsage } from '../nodes/proxy/gateway/tenants/tenant-state';

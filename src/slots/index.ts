@@ -8,7 +8,7 @@ export {
 } from './capabilities';
 export { CLUSTER_SLOT_COUNT, CLUSTER_SLOTS_PER_SLOT, clusterSlotOf, slotContaining } from './cluster-slot';
 export { crc32 } from './crc32';
-export { SLOT_COUNT, slotOf, type SlotId } from './slot-of';
+export { hashedPartOf, SLOT_COUNT, slotOf, type SlotId } from './slot-of';
 export { slotOfBytes } from './slot-of-bytes';
 export {
   GROUP_ID_MAX,
@@ -66,3 +66,4 @@ export {
   type ExternalTarget,
   type FeedName,
 } from './dual-write';
+export { fixedTagEnd } from './fixed-tag';

@@ -142,7 +142,8 @@ export class Database {
    * bytes of the value next.
    */
   putMissing(key: Bytes, type: number, encoding: number, valueLength: number, expiryAtMs: number): Address {
-    const { observer, onKeyAdded } = this.keyspace;
+    const { ledger, observer, onKeyAdded } = this.keyspace;
+    if (type === TYPE_STRING) ledger?.requireRoom(valueLength);
     if (observer !== null && this.index !== INTERNAL_DATABASE) observer.keyChanging(this, key);
     if (onKeyAdded !== null && this.index !== INTERNAL_DATABASE) onKeyAdded(this, key);
     const record = this.records.create(key, type, encoding, valueLength, expiryAtMs, this.keyspace.newStamp());
@@ -153,6 +154,7 @@ export class Database {
     this.keyspace.eviction.s3fifo?.added(this, record);
     if (this.compression.isActive) this.compression.added(this, record);
     this.probe?.written(this, record);
+    ledger?.added(this, record);
     return record;
   }
 
@@ -189,11 +191,14 @@ export class Database {
     keepValue: boolean,
     stamp: number,
   ): Address {
+    const { ledger } = this.keyspace;
     const { isActive } = this.compression;
+    if (type === TYPE_STRING) ledger?.requireRoom(valueLength - this.records.valueLength(record));
     const form = isActive ? this.records.form(record) : FORM_PLAIN;
     const bytes = isActive ? this.records.sizeOf(record) : 0;
     const result = this.reshape(record, type, encoding, valueLength, expiryAtMs, keepValue, stamp);
     if (isActive) this.compression.replaced(this, result, form, bytes, keepValue);
+    ledger?.changing(this, result);
     return result;
   }
 
@@ -201,6 +206,7 @@ export class Database {
   substitute(slot: number, hash: number, record: Address, made: Address): void {
     this.findAt(slot, hash, record);
     this.keys.replaceFound(made);
+    this.keyspace.ledger?.replaced(this, record, made);
     this.records.free(record);
     this.probe?.resized(this, made);
   }
@@ -241,6 +247,7 @@ export class Database {
       copyBytes(buffer, start, end, to.buffer, to.start);
     }
     this.keys.replaceFound(fresh);
+    this.keyspace.ledger?.replaced(this, record, fresh);
     this.countType(records.type(record), -1);
     this.countType(type, 1);
     if (oldExpiry !== expiryAtMs) this.changeExpiry(fresh, oldExpiry, expiryAtMs);
@@ -269,6 +276,7 @@ export class Database {
       if (expiry !== NO_EXPIRY) this.noteExpiry(NO_EXPIRY, expiry);
       if (this.compression.isActive) this.compression.added(this, made[i]);
       this.probe?.written(this, made[i]);
+      this.keyspace.ledger?.added(this, made[i]);
       this.keys.anticipate(slots[i]);
     }
     return count;
@@ -304,7 +312,9 @@ export class Database {
     const type = records.type(record);
     if (records.root(record) === 0) return void this.putShallowCopy(key, record);
     // A copy that fails halfway would not be freed.
-    keyspace.arena.requireRoom(memoryUsage({ keyspace }, this, record, COPY_SAMPLES));
+    const bytes = memoryUsage({ keyspace }, this, record, COPY_SAMPLES);
+    keyspace.ledger?.requireRoom(bytes);
+    keyspace.arena.requireRoom(bytes);
     // The contents are copied first. Otherwise a lack of memory would leave two keys with one root.
     const root = keyspace.types.cursor(type).duplicate(records.root(record));
     try {
@@ -320,6 +330,7 @@ export class Database {
    * an existing value and removes the old key. Copies only values that are stored in their record.
    */
   putMoved(key: Bytes, source: Database, sourceKey: Bytes, record: Address): void {
+    if (source.index === INTERNAL_DATABASE) this.keyspace.ledger?.requireRoom(this.growthBy(key, source, record));
     this.putShallowCopy(key, record);
     const old = source.peek(sourceKey);
     // Observers must be notified while the old key still has its value.
@@ -329,6 +340,14 @@ export class Database {
       this.records.forgetRoot(old);
     }
     source.delete(sourceKey);
+  }
+
+  /** Estimates how many more bytes `key` would have with the value of this record. */
+  private growthBy(key: Bytes, source: Database, record: Address): number {
+    const { keyspace } = this;
+    const old = this.peek(key);
+    const oldBytes = old === 0 ? 0 : memoryUsage({ keyspace }, this, old, COPY_SAMPLES);
+    return memoryUsage({ keyspace }, source, record, COPY_SAMPLES) - oldBytes;
   }
 
   /**
@@ -357,7 +376,7 @@ export class Database {
    * If only the bytes from `start` to `end` of a long string change, a snapshot need not copy the others.
    */
   changing(record: Address, start = 0, end = Infinity): void {
-    this.stampChange(record);
+    this.noteChange(record);
     const { observer } = this.keyspace;
     if (observer === null || this.index === INTERNAL_DATABASE) return;
     observer.keyChanging(this, this.records.key(record, this.scratch));
@@ -366,14 +385,15 @@ export class Database {
 
   /** Like `changing`, but notifies only snapshot walks. */
   changingSilently(record: Address): void {
-    this.stampChange(record);
+    this.noteChange(record);
     const { walks } = this.keyspace;
     if (walks.isAny && this.index !== INTERNAL_DATABASE)
       walks.keyChanging(this, this.records.key(record, this.scratch));
   }
 
-  /** Under other policies than LRM, the lookup has stamped the key. */
-  private stampChange(record: Address): void {
+  private noteChange(record: Address): void {
+    this.keyspace.ledger?.changing(this, record);
+    // Under other policies than LRM, the lookup has stamped the key.
     if (this.keyspace.eviction.timesChanges) this.records.setAccess(record, this.keyspace.accessClock);
   }
 
@@ -475,6 +495,7 @@ export class Database {
     this.expirySumMs = expirySumMs;
     this.lookups++;
     if (this.index !== INTERNAL_DATABASE) this.keyspace.eviction.expiringKeys = null;
+    if (this.index !== INTERNAL_DATABASE) this.keyspace.ledger?.contentsReplaced();
     this.keyspace.probe?.replaced(this);
   }
 
@@ -486,6 +507,7 @@ export class Database {
     this.countType(this.records.type(record), -1);
     if (expiry !== NO_EXPIRY) this.noteExpiry(expiry, NO_EXPIRY);
     this.discardValue(record);
+    this.keyspace.ledger?.removed(this, record);
     this.free(record);
   }
 

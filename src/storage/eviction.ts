@@ -9,6 +9,8 @@
  * 8 bits that grows logarithmically and decays with time (Redis documentation, "The new LFU mode").
  */
 import { MINUTE_MS, type Random } from '../base';
+import type { Account } from './accounts/account';
+import { OwnVictims } from './accounts/own-victims';
 import type { Keyspace } from './keyspace';
 import type { Address } from './memory/arena';
 import { KeySampler, type Score } from './tables/key-sampler';
@@ -84,6 +86,7 @@ export class Eviction {
   private readonly random: Random;
   private sampler: KeySampler;
   private victim: Candidate;
+  private ownVictims: OwnVictims | null = null;
 
   constructor(private readonly keyspace: Keyspace) {
     this.random = keyspace.random;
@@ -112,7 +115,7 @@ export class Eviction {
   choose(policy: EvictionPolicy): void {
     if (this.policy === POLICIES[policy]) return;
     this.policy = POLICIES[policy];
-    this.expiringKeys = null;
+    this.expiringKeys = this.ownVictims = null;
     this.victim = new Candidate(this.keyspace, this.policy.keys === 'expiring');
     this.sampler = new KeySampler(this.keyspace, this.victim, this.policy.score);
     this.s3fifo = this.policy.stamp === 'credit' ? new S3Fifo(this.keyspace, this.victim) : null;
@@ -141,6 +144,19 @@ export class Eviction {
         return this.usedBytes <= limitBytes;
       }
       if (this.usedBytes > limitBytes && isTimeUp()) return true;
+    }
+    return true;
+  }
+
+  /** @internal Evicts a key of this account, if the policy allows one. See `OwnVictims.find`. */
+  evictFrom(account: Account, isUrgent: boolean): boolean {
+    const { keyspace, policy, victim } = this;
+    if (policy.keys === 'none') return false;
+    this.ownVictims ??= new OwnVictims(keyspace, victim, policy.score);
+    if (!this.ownVictims.find(account, policy.score === firstDrawn ? 1 : this.samples, isUrgent)) return false;
+    if (victim.database.evict(victim.record)) {
+      this.evictedKeys++;
+      account.evictedKeys++;
     }
     return true;
   }

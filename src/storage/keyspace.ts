@@ -7,6 +7,7 @@
  */
 import { storeAsDoubles, type Bytes, type Random } from '../base';
 import { SLOT_COUNT } from '../slots';
+import type { Ledger } from './accounts/ledger';
 import { Compression } from './compression/compression';
 import { Database, INTERNAL_DATABASE } from './database';
 import { fromDueKeys, toDueKeys, type DueKeys } from './deprecated';
@@ -119,6 +120,8 @@ export class Keyspace {
   removals: RemovalListener | null = null;
   /** Is notified when a command adds a key. It may only take note of it. */
   onKeyAdded: ((database: Database, key: Bytes) => void) | null = null;
+  /** @internal Counts the keys and bytes of tenants; null if there are none. */
+  ledger: Ledger | null = null;
   /** @internal Is told about the keys whose hash is below `probedHashEnd`. */
   probe: KeyProbe | null = null;
   /** @internal */
@@ -209,6 +212,7 @@ export class Keyspace {
     this.used = null;
     first.index = b;
     second.index = a;
+    if (a !== b) this.ledger?.contentsReplaced();
   }
 
   /** Exchanges the contents of a database and of an internal one. References to the first one stay valid. O(1). */
@@ -294,7 +298,8 @@ export class Keyspace {
    * by `reclaim`.
    */
   discardRoot(type: number, root: Address, bytes = 0): void {
-    const job = this.types.cursor(type).reclaimJob(root);
+    const freeing = this.types.cursor(type).reclaimJob(root);
+    const job = this.ledger?.crediting(freeing, bytes) ?? freeing;
     if (!this.walks.isAny || !this.walks.retain(root, job, bytes)) this.reclaimer.addValues(job, 1);
   }
 

@@ -78,8 +78,15 @@ export const PROXY_COMMANDS = {
     'Fails unless a load balancer should send clients here. It needs no password.',
     'no_auth no_multi',
   ),
+  'PROXY REMOVE-TENANT': declare(
+    'prefix',
+    'integer',
+    'Closes the clients of a tenant, deletes its keys, and returns their number.',
+    'admin',
+  ),
   'PROXY SLOTSTATS': declare('', 'map', 'Returns the number of commands for each slot so far.', 'admin'),
   'PROXY SLOWLOG': declare('[count]', 'map[]', 'Lists slow commands, with the time of each stage.', 'admin'),
+  'PROXY TENANTS': declare('', 'map[]', 'Lists the tenants with their usage and limits, the largest first.', 'admin'),
   'SENTINEL GET-MASTER-ADDR-BY-NAME': declare(
     'name',
     'bulk[]',

@@ -231,6 +231,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(N) where N is the number of slots',
   },
+  'SLOTCACHE TENANTS': {
+    usage: 'round [prefix limit ceiling]...',
+    flags: 'noscript no_multi loading stale no_auth',
+    reply: 'any',
+    does: 'Takes the limits of tenants from a proxy, and reports the usage that has changed since a round.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) in the tenants',
+  },
   'SLOTCACHE VIEW': {
     usage: '',
     flags: 'admin noscript loading stale',

@@ -47,7 +47,8 @@ import { SLOT_NOT_SERVED, VIEW_UNKNOWN } from './error-replies';
 import { followView } from './follow-view';
 import { GatewayClient } from './gateway/gateway-client';
 import type { Login } from './gateway/login';
-import type { Middleware } from './gateway/middleware';
+import { TENANT, type Middleware } from './gateway/middleware';
+import { Tenants } from './gateway/tenants/tenants';
 import { HeldSlots } from './held-slots';
 import { LeaseFence } from './lease-fence';
 import { ProxyMemory } from './proxy-memory';
@@ -156,6 +157,7 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   /** @internal */ middleware: readonly Middleware[] | null = null;
   /** @internal */ login: Login | null = null;
+  /** @internal */ tenants: Tenants | null = null;
 
   private readonly roleSockets: readonly (readonly [PortRole, Listeners])[];
   private nextSessionId = 1;
@@ -314,6 +316,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     const closed = [this.stopListening()];
     this.memory.account.close();
     this.siblings.stop();
+    this.tenants?.stop();
     for (const session of this.sessions.values()) session.kill();
     this.broker.upstream.setWanted(false);
     this.tracing.tracking.broadcastLinks.setWanted(false);
@@ -344,6 +347,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     followView(this, view, before, isFirst);
     this.resumeParked();
     this.selfCheck.viewChanged();
+    this.tenants?.viewChanged();
     this.emit('view', this.router.view);
     return true;
   }
@@ -447,6 +451,17 @@ export class ProxyNode extends DeprecatedProxyNode {
     if (typeof login !== 'function') throw new CacheError('BAD_SETTING', `${what} must be a function`);
     this.login = login as Login;
     this.access.isDelegated = true;
+  }
+
+  /** Whether it has `keyPrefix`, or has met a tenant. @internal */
+  get hasTenants(): boolean {
+    return this.tenants !== null || this.middleware?.some((each) => TENANT in each) === true;
+  }
+
+  /** @internal */ ensureTenants(): Tenants {
+    this.tenants ??= new Tenants(this);
+    if (this.isStopping) this.tenants.stop();
+    return this.tenants;
   }
 
   /** @internal */ requiresPassword(): boolean {

@@ -65,6 +65,8 @@ import { bindAutoMemory } from './settings/memory-limit';
 import { HitEstimator } from './sizing/hit-estimator';
 import { Statistics } from './statistics';
 import { KeySizes } from './tracing/key-sizes';
+import { Quotas } from './tenants/quotas';
+import { storedTenants } from './tenants/tenant-file';
 import { Tracing } from './tracing/tracing';
 import { Watches } from './watch';
 
@@ -104,6 +106,8 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal Large saves and loads get a thread, unless time is simulated. */
   readonly threads: WorkerJobs | undefined;
   /** @internal */ readonly throttle: Throttle;
+  /** @internal Null until a gateway has named a tenant. */
+  quotas: Quotas | null = null;
   /** @internal */ readonly periodicWork: PeriodicWork;
   /** @internal */ readonly hitEstimator: HitEstimator;
   /** @internal Runs internal work between two commands. */
@@ -257,6 +261,7 @@ export class DataNode extends DeprecatedDataNode {
       await this.serverSockets.open(this.settings);
       this.emit('listening');
       await this.persistence.start();
+      for (const prefix of storedTenants(this)) this.ensureQuotas().count(prefix);
       this.controlPlane?.start();
       this.replication.start();
       this.hitEstimator.restart();
@@ -266,6 +271,10 @@ export class DataNode extends DeprecatedDataNode {
     }
     this.periodicWork.start();
     this.emit('ready', this.addresses);
+  }
+
+  /** @internal */ ensureQuotas(): Quotas {
+    return (this.quotas ??= new Quotas(this));
   }
 
   /** @internal The clock by which keys expire. */

@@ -46,6 +46,7 @@ import {
   NOT_IN_TRANSACTION,
   notForSubscribers,
 } from '../../parts/sessions';
+import { limitIn } from '../../parts/tenants';
 import { MONITOR_CLIENT_NAME } from '../../parts/views';
 import { notingLibraries } from './control/direct-changes';
 import type { DataNode } from './data-node';
@@ -184,8 +185,9 @@ export class Dispatch {
     }
     if (node.slotGate !== null && node.slotGate.hasObstacle && this.isMisplaced(session, spec, args)) return;
     const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
-    const shortage = needsMemory ? node.memory.refusal(args) : null;
+    const shortage = needsMemory ? (node.quotas?.refusal(spec, args) ?? node.memory.refusal(args)) : null;
     if (shortage !== null) return this.reject(session, spec, shortage);
+    if (session.scriptLimit !== null && this.isOutOfTurn(session, spec)) return;
     const handler = this.handlerOf[spec.id];
     if (handler === null) {
       this.reject(session, spec, wrongArity(replyName(spec)));
@@ -263,6 +265,19 @@ export class Dispatch {
     return reason !== null;
   }
 
+  /** Refuses a tenant's script, or a transaction with one, if others must have a turn first. Else it makes room for it. */
+  private isOutOfTurn(session: Session, spec: CommandSpec): boolean {
+    const { quotas, scripting } = this.node;
+    const { scriptLimit, transaction } = session;
+    const isExec = spec.name === 'EXEC';
+    const flags = transaction === null ? (isExec ? 0 : spec.flags) : isExec ? transaction.flags : 0;
+    if ((flags & FLAG_RUNS_SCRIPT) === 0) return false;
+    const refusal = scripting.runner.turns.refusalOf(scriptLimit!);
+    if (refusal === null) quotas?.makeRoomFor(scriptLimit!.owner);
+    else this.reject(session, spec, refusal);
+    return refusal !== null;
+  }
+
   /** Evicts keys, because a script cannot. Returns the flags by which the command must be checked. */
   private prepareForScript(spec: CommandSpec, args: ReceivedCommand, transaction: Transaction | null): number {
     const { node } = this;
@@ -301,7 +316,9 @@ export class Dispatch {
     for (let spec; !session.isSuspended && (spec = queue.shift()) !== null;) {
       // A CLIENT REPLY OFF or CLIENT KILL in the queue applies to the replies after it.
       if (session.replyMode === REPLY_OFF || session.closing) reply.out = node.discardedReplies;
-      if (!this.isDenied(session, spec, queue.args, RULES_CHANGED)) this.executeNested(session, spec, queue.args);
+      const excess = this.call.isReplay ? null : node.quotas?.refusalWithin(spec, queue.args, false);
+      if (excess != null) this.reject(session, spec, excess);
+      else if (!this.isDenied(session, spec, queue.args, RULES_CHANGED)) this.executeNested(session, spec, queue.args);
       node.discardedReplies.clear();
       if (reply.out === out && out.length > TURN_OUTPUT_BYTES_UNCHECKED) node.checkOutputLimit(session);
     }
@@ -340,7 +357,7 @@ export class Dispatch {
     const { reply } = session;
     const errorsBefore = reply.errors;
     const changesBefore = node.changes;
-    const { journal, downgrader, quorum } = node;
+    const { journal, downgrader, quorum, quotas } = node;
     const { isActive } = journal;
     const journalBefore = isActive ? journal.offset : 0;
     const { lastWriteOffset } = session;
@@ -351,9 +368,11 @@ export class Dispatch {
       this.call.propagatesItself = true;
     }
     this.call.begin(session, spec, args);
+    quotas?.ledger.settle();
     if (node.tracing.isActive) this.runTraced(session, spec, handler, args);
     else if (args.argc <= spec.briefArgcMax) this.runBrief(session, spec, handler, args);
     else this.runTimed(session, spec, handler, args);
+    quotas?.ledger.settle();
     if (node.controlPlane !== null && (spec.flags & FLAG_WRITE) !== 0) session.holdReplies().awaitsLease = true;
     if (reply.errors !== errorsBefore) {
       node.statistics.failedCalls[spec.id]++;
@@ -442,7 +461,9 @@ export class Dispatch {
       if (session.reply.out !== out && session.reply.out !== session.out) session.reply.out.clear();
       session.reply.out = out;
       if (this.call.isInScript) out.clear();
-      this.node.world.log('warning', `${this.call.spec.name} has failed: ${(error as Error).message}`);
+      // A tenant at its limit must not fill the log.
+      if (limitIn(text) === null)
+        this.node.world.log('warning', `${this.call.spec.name} has failed: ${(error as Error).message}`);
       if (error instanceof LimitReached && session.out.length > written) this.takeReplyBack(session, written);
       if (session.closing && out === session.out) return;
       // The client could not parse an error after a part of the reply.

@@ -4,6 +4,7 @@
  * It is the same object as the Call that data commands see; only its type shows the whole node. So the handlers of
  * data commands depend on the keyspace, and not on replication, persistence and control.
  */
+import { MIB } from '../../base';
 import type { CommandSpec } from '../../commands';
 import { Call } from '../../parts/call';
 import type { DataNode } from './data-node';
@@ -12,6 +13,12 @@ import type { Session } from './session';
 export class NodeCall extends Call {
   declare readonly node: DataNode;
   declare session: Session;
+
+  /** @internal */
+  override checkResultSize(bytes: number, laterBytesMin = 0): void {
+    if (bytes + laterBytesMin > MIB) this.node.quotas?.checkResult(bytes + laterBytesMin);
+    super.checkResultSize(bytes, laterBytesMin);
+  }
 
   override offers(spec: CommandSpec): boolean {
     return super.offers(spec) || (this.node.direct !== null && spec.name.startsWith('CLUSTER'));

@@ -68,16 +68,20 @@ export class PeriodicWork {
     this.sliceEndMs = startMs + SLICE_MS;
     node.keyspace.setTime(node.clock.wallMs());
     if (node.keyspace.needsReclaim) node.keyspace.reclaim(this.isTimeUp);
+    node.quotas?.ledger.settle();
     node.memory.account.check(startMs);
     if (node.memory.account.isTight) this.sliceEndMs += SLICE_MS;
     // The removal of a key adds to the backlog of a walk, as any write does.
     const mayRemove = node.throttle.level === 'nobody' || !node.keyspace.walks.isAny;
     if (mayRemove && expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
+    node.quotas?.run(this.isTimeUp, mayRemove);
     if (mayRemove && !this.isTimeUp()) node.memory.makeRoom(this.isTimeUp);
     if (isTick) this.compressionNotes.tick();
     const isCompressed = node.keyspace.compression.run(this.isHalfTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
+    node.quotas?.ledger.settle();
     if (!this.isTimeUp()) this.stream.producers.sweep(this.isTimeUp);
+    node.quotas?.ledger.settle();
     if (isTick) node.blocking.checkRetries();
     if (isTick) node.hitEstimator.tick();
     // Commands that wait for a key may have to end because it was deleted, and deletions must leave the journal.
@@ -148,6 +152,7 @@ export class PeriodicWork {
     this.node.blocking.trim();
     this.node.watches.trim();
     this.node.memory.review();
+    this.node.quotas?.review();
     if (settings.values['activedefrag']) keyspace.compactor.check(this.node.memory.movedBytesMax);
   }
 

@@ -13,7 +13,7 @@
  *   throttle   Its writes pile up; see Throttle.
  */
 import type { User } from '../../parts/acl';
-import type { Tenant } from '../../parts/tenants';
+import type { ScriptLimit, Tenant } from '../../parts/tenants';
 import { assert, Output, storeAsDoubles } from '../../base';
 import { FETCHED_KEYS_MIN, type DataSession, type Parked } from '../../parts/call';
 import { commands, type CommandArguments, replyName, type CommandSpec } from '../../commands';
@@ -69,6 +69,8 @@ export class ClientState {
   callers: readonly User[] = [];
   /** The tenant of a gateway for which its scripts run. @internal */
   tenant: Tenant | null = null;
+  /** @internal It is also set for a tenant whose scripts see the prefix. */
+  scriptLimit: ScriptLimit | null = null;
   /** Gets all further bytes, because slots arrive over this connection; see Importer. */
   diverted: ConnectionHandler['received'] | null = null;
 

@@ -1,7 +1,8 @@
 /**
  * Parses the arguments that SCAN, HSCAN, SSCAN and ZSCAN have in common.
  */
-import { globMatch, parseInt64, parseInteger, type Bytes } from '../../base';
+import { globMatch, parseInt64, parseInteger, Bytes } from '../../base';
+import { fixedTagEnd } from '../../slots';
 import { NOT_AN_INTEGER } from '../../commands';
 import type { Call } from './call';
 
@@ -26,6 +27,13 @@ export class NamePattern {
 
   get matchesAll(): boolean {
     return this.pattern === null;
+  }
+
+  /** The beginning of the pattern up to the end of a hash tag that all matching names have; else null. @internal */
+  get tagged(): Bytes | null {
+    const { pattern } = this;
+    const end = pattern === null ? -1 : fixedTagEnd(pattern.buffer, pattern.start, pattern.end);
+    return end < 0 ? null : new Bytes(pattern!.buffer, pattern!.start, end);
   }
 
   matches({ buffer, start, end }: Bytes): boolean {

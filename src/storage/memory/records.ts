@@ -213,6 +213,11 @@ export class Records {
     return (buffer[start] | (buffer[start + 1] << 8) | (buffer[start + 2] << 16) | (buffer[start + 3] << 24)) >>> 0;
   }
 
+  /** @internal Whether the value is the address of a root, which may not be written yet. */
+  hasRoot(record: Address): boolean {
+    return isRooted(this.encoding(record));
+  }
+
   /** Writes the address of a root into a value of ROOT_BYTES. */
   setRoot(record: Address, root: Address): void {
     const { buffer, start } = this.value(record, this.scratch);

@@ -360,7 +360,8 @@ export class Session extends ClientState implements ConnectionHandler {
     this.reply.protocol = 2;
   }
 
-  private endModes(): void {
+  /** Ends its transaction, subscriptions, tracking and MONITOR. */
+  endModes(): void {
     const { broker, tracing } = this.node;
     this.endTransaction();
     if (this.mode === 'sentinel') this.subscriptions = null;

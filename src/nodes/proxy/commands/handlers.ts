@@ -3,6 +3,7 @@
  * (../routing/route.ts), or refused.
  */
 import { commands, containerHelp, FLAG_BLOCKING, type CommandSpec } from '../../../commands';
+import { tenantCommands } from '../gateway/tenants/reports';
 import { isError } from '../servers/replies';
 import { acrossWorkers } from '../workers/across-workers';
 import { administrationCommands } from './administration';
@@ -57,6 +58,7 @@ const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
       ...forAll(({ name }) => name.endsWith(' HELP') && !name.startsWith('SLOTCACHE'), containerHelp),
       ...OWN_HANDLERS,
       ...inAllWorkers,
+      ...tenantCommands,
       'CONFIG GET': orGetFromServer(OWN_HANDLERS['CONFIG GET']),
       'CONFIG SET': orSetAtServers(orChangeListeners(inAllWorkers['CONFIG SET'])),
     },

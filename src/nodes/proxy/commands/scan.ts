@@ -8,12 +8,12 @@
  * Our own servers scan slot by slot, and their cursor shows the slot. So a cluster of them is scanned in the order of the
  * slots, whichever group has them, and misses no key while slots move. With stock servers the groups are scanned in the
  * order of their numbers. After a switch of a dual write, the scan begins again. So does that of a whole database
- * after its move. A pattern that fixes a hash tag, as that of a tenant may, is scanned in its slot alone.
+ * after its move. A pattern that fixes a hash tag, as that of a tenant may, is looked for in its slot alone.
  */
 import { ascii, stringOfBytes } from '../../../base';
 import type { CommandArguments } from '../../../commands';
 import { encodeCommand, type ReplyWriter } from '../../../resp';
-import type { ClusterView, Group, SlotId } from '../../../slots';
+import { fixedTagEnd, type ClusterView, type Group, type SlotId } from '../../../slots';
 import { reencode } from '../clients/well-formed';
 import { BAD_PART, INVALID_CURSOR } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
@@ -34,8 +34,6 @@ const SLOT_CURSORS = 2n ** 32n;
 const STAMPS = 8;
 /** Clients read a cursor as an unsigned integer of 64 bits. */
 const CURSORS = 2n ** 64n;
-const FIXED_TAG = /^[^*?[\\{]*\{[^*?[\\}]+\}/;
-const HEAD_BYTES_MAX = 256;
 const PING = encodeCommand(['PING']);
 const NO_KEYS = ascii('*0\r\n');
 
@@ -107,13 +105,18 @@ export function pageRequestOf(node: ProxyNode, database: number, lane: Lane, arg
 }
 
 /** Returns the slot of all keys that the pattern can match, or null. Each option has one value, and the last MATCH counts. */
-function onlySlotOf({ rules }: ClusterView, { argc, buffer, ends, starts }: CommandArguments): SlotId | null {
-  const headOf = (at: number): string =>
-    stringOfBytes(buffer, starts[at], Math.min(ends[at], starts[at] + HEAD_BYTES_MAX));
+function onlySlotOf(view: ClusterView, args: CommandArguments): SlotId | null {
+  const { argc, buffer, ends, starts } = args;
+  const isMatch = (at: number): boolean =>
+    ends[at] - starts[at] === 5 && stringOfBytes(buffer, starts[at], ends[at]).toUpperCase() === 'MATCH';
   let patternAt = 0;
-  for (let at = 2; at + 1 < argc; at += 2) if (headOf(at).toUpperCase() === 'MATCH') patternAt = at + 1;
-  const fixed = FIXED_TAG.exec(headOf(patternAt));
-  return fixed && rules.slotOf(buffer, starts[patternAt], starts[patternAt] + fixed[0].length);
+  for (let at = 2; at + 1 < argc; at += 2) if (isMatch(at)) patternAt = at + 1;
+  return slotOfPattern(view, args, patternAt);
+}
+
+function slotOfPattern({ rules }: ClusterView, { buffer, ends, starts }: CommandArguments, at: number): SlotId | null {
+  const end = fixedTagEnd(buffer, starts[at], ends[at]);
+  return end < 0 ? null : rules.slotOf(buffer, starts[at], end);
 }
 
 /** Returns the consecutive slots of one group at which the cursor stands. */
@@ -214,8 +217,10 @@ function keysWhere(
   return arrayWhere(arrays, (key, i) => test(rules.slotOf(key, 0, key.length), i));
 }
 
-export function listKeys({ node, session, spec }: LocalCall): void {
-  const masters = node.backends.owners(session.lane);
+export function listKeys({ args, node, session, spec }: LocalCall): void {
+  const slot = node.isFollower && node.external.group === null ? slotOfPattern(node.router.view, args, 1) : null;
+  const owner = slot === null ? null : node.backends.at(session.database, slot, session.lane);
+  const masters = owner === null ? node.backends.owners(session.lane) : [owner];
   const groups = masters.map(({ group }) => group);
   ask(session, masters, ownKeysMerger(node.router.view, session.database, groups) ?? spec.merge!);
 }

@@ -44,6 +44,7 @@ export const scriptCommands: LocalCommands = {
   'SCRIPT EXISTS'({ args, node, session, spec }) {
     const masters = node.backends.ownersOf(session.database, session.lane);
     if (!admitsAll(session, masters, spec)) return;
+    for (const master of masters) announceCaller(node, master, session);
     for (const master of masters) for (let i = 2; i < args.argc; i++) node.scripts.load(digestIn(args, i), master);
     ask(session, masters, unlessError(mergeExistence));
   },
@@ -58,7 +59,11 @@ export const scriptCommands: LocalCommands = {
     // A group that is away gets the script when it is needed.
     const present = masters.filter(({ isAway }) => !isAway);
     node.scripts.bodyFor(spec, args);
-    const split = ask(session, present.length > 0 ? present : masters, (parts, writer) =>
+    const asked = present.length > 0 ? present : masters;
+    if (!admitsAll(session, asked, spec)) return;
+    // A data node may evict the scripts of tenants, and keeps the others.
+    for (const master of asked) announceCaller(node, master, session);
+    const split = ask(session, asked, (parts, writer) =>
       writer.raw(parts.find((part) => part !== undefined && !isError(part)) ?? parts[0]),
     );
     if (split !== null && present.length > 1) whileOverdue(node, split, () => split.endIfAnySucceeded());

@@ -141,8 +141,10 @@ export class TransactionPart {
   prepare(server: Backend | PinnedLink): Uint8Array[] {
     const { mergers, node, lane, steps } = this;
     const bodies = new Set(steps.map(({ spec, args }) => node.scripts.bodyFor(spec, args)));
+    const isAnnounced =
+      steps.some(({ spec }) => spec.family === 'scripting') && announceCaller(node, server, this.session);
+    const mayRun = isAnnounced || !steps.some(({ spec }) => isScript(spec));
     for (const body of bodies) if (body !== undefined) server.request(['SCRIPT', 'LOAD', body]);
-    const mayRun = !steps.some(({ spec }) => isScript(spec)) || announceCaller(node, server, this.session);
     this.cause = mayRun ? '' : SCRIPTS_DENIED;
     mergers.clear();
     return steps.map(({ args, database, message, spec: { family, name } }, i) => {

@@ -1,7 +1,7 @@
 /**
  * Calls the middleware of a gateway for one command, each from the `next` of the one before it.
  */
-import type { Reply } from '../../../resp';
+import type { CommandArgument, Reply } from '../../../resp';
 import { Message, type Caller } from './message';
 import type { Command, Middleware } from './middleware';
 
@@ -34,8 +34,19 @@ export class Chain {
     return this.isAdded ? this.end.send(message) : this.end.pass(message);
   }
 
+  /** Runs a command that the middleware at this position has added. */
+  private add(position: number, message: Message): Promise<Reply> {
+    return new Chain(this.middleware, { ...this.caller, inTransaction: false }, this.end, true).run(
+      position + 1,
+      message,
+    );
+  }
+
   private async call(position: number, message: Message, command: Command): Promise<Reply> {
     let passed: Promise<Reply> | undefined;
+    const send = (...words: CommandArgument[]): Promise<Reply> => this.add(position, Message.of(words, message.limits));
+    send.asGateway = (...words: CommandArgument[]): Promise<Reply> =>
+      this.add(position, Message.of(words, { ...message.limits, isOfGateway: true }));
     const reply = await this.middleware[position](
       command,
       (change = command) => {
@@ -44,10 +55,7 @@ export class Chain {
         else passed = this.run(position + 1, message.changed(command, change));
         return passed;
       },
-      (...words) => {
-        const chain = new Chain(this.middleware, { ...this.caller, inTransaction: false }, this.end, true);
-        return chain.run(position + 1, Message.of(words, message.limits));
-      },
+      send,
     );
     if (reply instanceof Error) throw reply;
     if (reply !== undefined) return reply;

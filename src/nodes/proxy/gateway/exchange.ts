@@ -5,10 +5,10 @@
  * is passed on, the proxy gives the *reply*, which the middleware gets.
  */
 import { AsyncResource } from 'node:async_hooks';
-import { Bytes, CacheError, decodeUtf8, HEAP, KIB, within } from '../../../base';
+import { asBuffer, Bytes, CacheError, decodeUtf8, HEAP, KIB, within } from '../../../base';
 import { FLAG_BLOCKING, type Credentials, READ_ONLY } from '../../../commands';
-import { User } from '../../../parts/acl';
-import { SWEEPS } from '../../../parts/tenants';
+import type { User } from '../../../parts/acl';
+import { isHarmless, scriptPauseIn, SWEEPS } from '../../../parts/tenants';
 import {
   decodeReply,
   encodeReplyLike,
@@ -16,16 +16,18 @@ import {
   isReplyError,
   ReplyError,
   replyTypes,
+  type CommandArgument,
   type Reply,
 } from '../../../resp';
+import { fixedTagEnd } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
-import { isError } from '../servers/replies';
+import { errorLine, isError } from '../servers/replies';
 import { Chain, type ChainEnd } from './chain';
 import type { GatewayClient } from './gateway-client';
-import { credentialsIn, userFor } from './login';
+import { admissionFor, credentialsIn, type Admission } from './login';
 import { Message, type Caller } from './message';
 import { NO_REPLY, type Request } from './relay';
-import { Sweep } from './sweeps';
+import { GATEWAY_USER, listKeys, skipEmptyPages, Sweep } from './sweeps';
 
 /** What a word of a command, or an element of a reply, takes on the heap. */
 export const WORD_HEAP_BYTES = 200;
@@ -35,7 +37,7 @@ const UNCHECKED_REPLY_BYTES_MAX = 64 * KIB;
 const LINE_FEED = 10;
 const MINUS = 45;
 const TIMED_OUT = "this command has exceeded 'middleware-timeout'";
-const SWEEPER = User.unrestricted('gateway');
+const REFUSAL_BYTES_MAX = 256;
 const CLEAN_CONTEXT = new AsyncResource('SlotcacheGateway');
 
 export class Exchange implements ChainEnd, Request {
@@ -60,6 +62,10 @@ export class Exchange implements ChainEnd, Request {
   /** Since when the middleware has the turn. */
   private sinceMs = 0;
   private hasTimedOut = false;
+  /** What the login hook has decided about this AUTH or HELLO. */
+  private admission: Admission | null = null;
+  /** The user before a command that may log in; null for any other command. */
+  private formerUser: User | null = null;
   /** Whether it has entered the middleware before its turn. What that passes on waits in `passed` until then. */
   private isEarly = false;
 
@@ -100,8 +106,9 @@ export class Exchange implements ChainEnd, Request {
   bypass(message = this.message): void {
     this.state = 'passed';
     this.passed = message;
-    const credentials = this.node.login === null ? null : credentialsIn(message);
-    if (credentials === null) this.gateway.relay.request(this);
+    const credentials = credentialsIn(message);
+    if (credentials !== null) this.formerUser = this.gateway.session.user;
+    if (credentials === null || this.node.login === null) this.gateway.relay.request(this);
     else inCleanContext(() => void this.logIn(credentials));
   }
 
@@ -111,7 +118,8 @@ export class Exchange implements ChainEnd, Request {
     const limitMs = node.settings.values['middleware-timeout'];
     try {
       if (session.transaction !== null) throw new ReplyError('ERR a login is not allowed in a transaction');
-      session.admit(await within(node.world.timers, limitMs, 'login()', userFor(node, client, credentials)));
+      this.admission = await within(node.world.timers, limitMs, 'login()', admissionFor(node, client, credentials));
+      session.admit(this.admission?.user ?? null);
     } catch (error) {
       if (!isReplyError(error)) gateway.logFailure(error);
       // The client is a stranger, so it does not see what a directory has said.
@@ -155,8 +163,39 @@ export class Exchange implements ChainEnd, Request {
   }
 
   pass(message: Message): Promise<Reply> {
-    const { inTransaction } = this.caller!;
+    const { tenantClient } = this.gateway;
+    const { owner } = message.limits;
+    if (owner === null && (tenantClient.tenant === null || !isHarmless(message.name ?? '')))
+      return this.passOn(message);
+    try {
+      const refusal = owner && tenantClient.join(owner);
+      if (refusal !== null) throw this.gateway.dismissal(refusal);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+    const announced = tenantClient.tenant?.announced ?? null;
+    return announced === null ? this.passIfAdmitted(message) : announced.then(() => this.passIfAdmitted(message));
+  }
+
+  private passIfAdmitted(message: Message): Promise<Reply> {
+    const { gateway } = this;
+    const bytes = message.bytes.commandEnd + (this.caller!.inTransaction ? gateway.queuedRequestBytes : 0);
+    const refusal = message.spec && gateway.tenantClient.admit(message.spec, bytes);
+    return refusal === null ? this.passOn(message) : Promise.reject(new ReplyError(refusal));
+  }
+
+  private passOn(message: Message): Promise<Reply> {
+    const { database, inTransaction } = this.caller!;
     if (isSweep(message, inTransaction)) return this.sweep(message, inTransaction);
+    const reply = this.relay(message);
+    if (message.name !== 'SCAN' || message.limits.owner === null || inTransaction) return reply;
+    const options = message.describe(this.caller!).args.slice(1);
+    return reply.then((page) =>
+      skipEmptyPages(page, options, database, (index, words) => this.sendForSweep(index, words)),
+    );
+  }
+
+  private relay(message: Message): Promise<Reply> {
     return new Promise((resolve, reject) => {
       if (this.result !== null) throw new CacheError('CLOSED', 'the client already has a reply to this command');
       if (message.isReserved || (message.usesConnection && !this.isExclusive))
@@ -166,7 +205,7 @@ export class Exchange implements ChainEnd, Request {
         if (value instanceof Error) reject(value);
         else resolve(value);
       };
-      this.scriptLimits = message.scriptLimits;
+      this.scriptLimits = this.scriptLimitsOf(message);
       if (this.isEarly) this.passed = message;
       else this.bypass(message);
       this.gateway.proceed();
@@ -177,7 +216,7 @@ export class Exchange implements ChainEnd, Request {
     if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
     if (message.usesConnection) throw new Error(`send() cannot run ${message.spec!.name}, which needs a connection`);
     if (isSweep(message, false)) return this.sweep(message, false);
-    const reply = this.sendAs(this.user, this.caller!.database, message);
+    const reply = this.sendAs(message.limits.isOfGateway ? GATEWAY_USER : this.user, this.caller!.database, message);
     if (this.isLingering) this.gateway.lookAhead();
     return reply;
   }
@@ -189,28 +228,33 @@ export class Exchange implements ChainEnd, Request {
     const refusal = denial === null ? node.dispatch.hooks?.denialOf(spec!) : `NOPERM ${denial}`;
     if (refusal != null) throw new ReplyError(refusal);
     if (gateway.session.role === 'replica' && spec!.isWrite) throw new ReplyError(READ_ONLY);
-    const sweep = new Sweep(node, limits.tenant!, spec!.name, this.caller!.database);
-    const pattern = spec!.name === 'KEYS' ? bytes.buffer.subarray(bytes.starts[1], bytes.ends[1]) : undefined;
-    if (isQueued) return sweep.queue((words) => this.pass(Message.of(words)), pattern);
-    return sweep.run((database, words) => {
-      // After the client has got an error it may write again, and those keys must stay.
-      if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
-      this.sinceMs = node.beginTurn();
-      return this.sendAs(SWEEPER, database, Message.of(words));
-    });
+    const { database } = this.caller!;
+    const send = (index: number, words: readonly CommandArgument[]): Promise<Reply> => this.sendForSweep(index, words);
+    const pattern = spec!.name === 'KEYS' ? asBuffer(bytes.buffer).subarray(bytes.starts[1], bytes.ends[1]) : undefined;
+    if (pattern !== undefined && !isQueued) return listKeys(pattern, database, send);
+    const sweep = new Sweep(node, limits.tenant!, spec!.name, database);
+    return isQueued ? sweep.queue((words) => this.relay(Message.of(words)), pattern) : sweep.run(send);
+  }
+
+  private sendForSweep(database: number, words: readonly CommandArgument[]): Promise<Reply> {
+    // After the client has got an error it may write again, and those keys must stay.
+    if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
+    this.sinceMs = this.node.beginTurn();
+    return this.sendAs(GATEWAY_USER, database, Message.of(words));
   }
 
   private async sendAs(user: User, database: number, message: Message): Promise<Reply> {
-    const { side } = this.gateway;
-    const perform = (): void => {
-      side.session.select(database, user);
-      side.session.reply.protocol = this.caller!.protocol;
-      this.node.dispatch.perform(side.session, message.bytes);
-    };
-    const { scriptLimits } = message;
-    const value = this.valueOf(await new Promise((take) => side.request({ perform, scriptLimits, take })));
+    const { protocol } = this.caller!;
+    const value = this.valueOf(
+      await this.gateway.side.run(user, database, protocol, message.bytes, this.scriptLimitsOf(message)),
+    );
     if (value instanceof Error) throw value;
     return value;
+  }
+
+  private scriptLimitsOf(message: Message): string {
+    const { owner } = message.limits;
+    return message.scriptLimitsWith((owner && this.node.tenants?.all.get(owner.text)?.scriptLine) ?? '');
   }
 
   perform(): void {
@@ -224,11 +268,27 @@ export class Exchange implements ChainEnd, Request {
       this.state = 'queued';
       return;
     }
+    if (reply !== null && isError(reply) && this.repeatsLater(reply)) return;
+    if (reply !== null && this.formerUser !== null && !isError(reply)) {
+      const refusal = this.gateway.loggedIn(this.formerUser, this.admission);
+      if (refusal !== null) reply = errorLine(refusal);
+    }
     this.state = reply === null ? 'lost' : 'answered';
     this.reply = reply ?? NO_REPLY;
     this.sinceMs = this.node.beginTurn();
     if (this.settle === null) this.result = reply;
     else this.settle(reply);
+  }
+
+  /** A script that must wait for the turns of other tenants is sent again, unless a later command could have overtaken it. */
+  private repeatsLater(error: Buffer): boolean {
+    const { gateway, node } = this;
+    const waitMs = this.state === 'passed' && this.settle !== null ? scriptPauseIn(headOf(error)) : null;
+    if (waitMs === null || !gateway.isLastPassed(this)) return false;
+    if (node.beginTurn() + waitMs - this.sinceMs > node.settings.values['middleware-timeout']) return false;
+    this.isExclusive = true;
+    node.world.timers.after(waitMs, () => gateway.relay.request(this));
+    return true;
   }
 
   checkTimeout(nowMs: number): void {
@@ -272,6 +332,7 @@ export class Exchange implements ChainEnd, Request {
     } catch (error) {
       return this.fail(error);
     }
+    if (isError(this.result)) this.gateway.tenantClient.tenant?.noteError(headOf(this.result));
     // The client has got pushes in place of a reply, and would take this for the reply to its next command.
     if (this.state === 'answered' && this.reply === NO_REPLY) this.result = NO_REPLY;
     this.gateway.proceed();
@@ -294,8 +355,14 @@ function inCleanContext<Result>(work: () => Result): Result {
   return CLEAN_CONTEXT.runInAsyncScope(() => new AsyncResource('SlotcacheCommand').runInAsyncScope(work));
 }
 
-function isSweep({ limits, name }: Message, isQueued: boolean): boolean {
-  return limits.tenant !== null && (SWEEPS.includes(name!) || (isQueued && name === 'KEYS'));
+/** KEYS with a hash tag needs only one slot, which a data node reads quickly enough. */
+function isSweep({ bytes: { buffer, ends, starts }, limits, name }: Message, isQueued: boolean): boolean {
+  if (name === 'KEYS' && !isQueued) return limits.owner !== null && fixedTagEnd(buffer, starts[1], ends[1]) < 0;
+  return limits.tenant !== null && (SWEEPS.includes(name!) || name === 'KEYS');
+}
+
+function headOf(error: Buffer): string {
+  return error.toString('latin1', 0, REFUSAL_BYTES_MAX);
 }
 
 function contentOfBulk(reply: Buffer): Buffer | null {

@@ -17,11 +17,13 @@
  * reply to EXEC, and the client's reply to EXEC is made from the results.
  */
 import Denque from 'denque';
-import { asBuffer, HEAP, MIB, noHeapRoomFor, Output, sum } from '../../../base';
+import { asBuffer, decodeUtf8, HEAP, MIB, noHeapRoomFor, Output, sum } from '../../../base';
+import type { User } from '../../../parts/acl';
 import {
   decodeReply,
   encodeReplyLike,
   PushReply,
+  ReplyError,
   replyTypes,
   type ReceivedCommand,
   type Reply,
@@ -31,10 +33,14 @@ import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { arrayOf, elementsOf, errorLine, isError, isNull } from '../servers/replies';
 import { AS_VALUES, Exchange, EXCHANGE_HEAP_BYTES, WORD_HEAP_BYTES } from './exchange';
+import type { Admission } from './login';
 import { Message } from './message';
-import { CLIENT_BY_ID, type Command, type LinkedClient } from './middleware';
+import { CLIENT_BY_ID, TENANT, TENANT_INFO, type Command, type LinkedClient } from './middleware';
 import { PrefixShortcut } from './prefix-shortcut';
 import { PUSH_MARKER, Relay } from './relay';
+import { nestedOwner, type Owner } from './tenants/limits';
+import { tenantSection } from './tenants/reports';
+import { TenantClient } from './tenants/tenant-client';
 
 const RUNNING_MAX = 64;
 const RUNNING_BYTES_MAX = 2 * MIB;
@@ -48,6 +54,9 @@ export class GatewayClient {
   /** What middleware sees of this client. */
   readonly client: LinkedClient;
   readonly relay: Relay;
+  readonly tenantClient: TenantClient;
+  /** The bytes that the client has sent for the open transaction. */
+  queuedRequestBytes = 0;
 
   private readonly waiting = new Denque<Exchange>();
   private readonly running: Exchange[] = [];
@@ -64,6 +73,11 @@ export class GatewayClient {
   private mutedCommands = 0;
   private sideRelay: Relay | null = null;
   private isProceeding = false;
+  /** When its login expires, in monotonic ms. */
+  private expiryMs = Infinity;
+  /** Whether the connection ends after the next result. */
+  private isDismissed = false;
+  private hasSentCommands = false;
   /** Whether middleware has sent a command after its reply, as for a load, and is still at work. */
   private looksAhead = false;
 
@@ -73,11 +87,13 @@ export class GatewayClient {
   ) {
     this.client = {
       [CLIENT_BY_ID]: (id) => node.sessions.get(id)?.gateway?.client,
+      [TENANT_INFO]: () => (this.tenantClient.tenant === null ? '' : tenantSection(this.tenantClient.tenant.usage)),
       id: session.id,
       address: session.connection.remoteAddress,
       onPush: (change) => void (this.pushChanges.includes(change) || this.pushChanges.unshift(change)),
     };
     this.relay = new Relay(node, session, (push) => this.pushed(push));
+    this.tenantClient = new TenantClient(node, session);
     this.shortcut = new PrefixShortcut(node, this, this.outgoing);
   }
 
@@ -201,6 +217,63 @@ export class GatewayClient {
     exchange.bypass(mutedBy(message) === null ? message : Message.of(['CLIENT', 'REPLY', 'ON']));
   }
 
+  /** Whether no later command was passed on. */
+  isLastPassed(exchange: Exchange): boolean {
+    return this.running.at(-1) === exchange && !this.looksAhead;
+  }
+
+  // ── logins ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Must be called after a successful AUTH or HELLO. Returns an error that replaces its reply, or null. */
+  loggedIn(former: User, admission: Admission | null): string | null {
+    const { node, session, tenantClient } = this;
+    this.expiryMs = node.beginTurn() + (admission?.ttlMs ?? Infinity);
+    if (!node.hasTenants || session.role === 'sentinel') return null;
+    // A pool may give this connection to another tenant, who must hear nothing of the former one.
+    if (former.name !== session.user.name && this.hasSentCommands) this.endListening();
+    tenantClient.leave(admission?.limits ?? null);
+    try {
+      const owner = this.skipsMiddleware ? null : this.ownerOfLogin();
+      const refusal = owner && tenantClient.join(owner);
+      return refusal && this.dismissal(refusal).message;
+    } catch {
+      // The first command that needs a tenant meets the same error, and has a place for it.
+      return null;
+    }
+  }
+
+  private loggedOut(): void {
+    this.expiryMs = Infinity;
+    this.tenantClient.leave(null);
+  }
+
+  /** A connection counts for its tenant although it sends nothing. So `keyPrefix` is asked as if it had sent PING. */
+  private ownerOfLogin(): Owner | null {
+    const { client, node, session } = this;
+    const { database, reply, user } = session;
+    const caller = { client, database, inTransaction: false, protocol: reply.protocol, user: decodeUtf8(user.name) };
+    const command = Message.of(['PING']).describe(caller);
+    let owner: Owner | null = null;
+    for (const middleware of node.middleware ?? []) {
+      const added = (middleware as { [TENANT]?: (command: Command) => Owner | null })[TENANT]?.(command) ?? null;
+      if (added !== null) owner = nestedOwner(owner, added);
+    }
+    return owner;
+  }
+
+  private endListening(): void {
+    const { node, session } = this;
+    session.endModes();
+    for (const other of node.sessions.values())
+      if (other.tracker?.redirect === session.id) node.tracing.tracking.stop(other);
+  }
+
+  /** Returns the error for a client that is closed after it. */
+  dismissal(text: string): ReplyError {
+    this.isDismissed = true;
+    return new ReplyError(text);
+  }
+
   // ── results ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Returns whether a command has ended. */
@@ -233,6 +306,7 @@ export class GatewayClient {
       return result;
     }
     this.queued.push(exchange);
+    this.queuedRequestBytes += exchange.message.bytes.commandEnd;
     this.queuedBytes += exchange.requestBytes + exchange.replyBytes;
     if (this.queuedBytes > this.node.limits.queryBytesMax) this.session.closeForInput();
     return QUEUED;
@@ -252,7 +326,7 @@ export class GatewayClient {
     }
     for (; this.executed < queued.length; this.executed++) if (queued[this.executed].result === null) return null;
     this.queued = [];
-    this.queuedBytes = 0;
+    this.queuedBytes = this.queuedRequestBytes = 0;
     this.executed = null;
     return hasRun ? arrayOf(queued.map(({ result }) => result!)) : reply;
   }
@@ -264,6 +338,9 @@ export class GatewayClient {
     if (this.mutedCommands > 0) this.mutedCommands--;
     else this.outgoing.constant(result);
     exchange.isWritten = true;
+    this.hasSentCommands ||= exchange.caller !== null;
+    if (exchange.message.name === 'RESET' && !isError(result)) this.loggedOut();
+    if (this.isDismissed) this.session.close();
     for (const push of exchange.pushes ?? []) {
       this.waitingPushBytes -= push.length;
       this.outgoing.constant(push);
@@ -328,12 +405,14 @@ export class GatewayClient {
   }
 
   checkTimeouts(): void {
-    if (this.running.length === 0) return;
+    if (this.running.length === 0 && this.expiryMs === Infinity) return;
     const nowMs = this.node.world.clock.monotonicMs();
+    if (nowMs >= this.expiryMs) return this.session.kill();
     for (const exchange of [...this.running, ...this.queued]) exchange.checkTimeout(nowMs);
   }
 
   closed(): void {
+    this.loggedOut();
     this.unblockSide();
     this.outgoing.clear();
     for (const exchange of this.waiting.toArray()) exchange.take(null);

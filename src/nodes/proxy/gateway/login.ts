@@ -6,11 +6,31 @@
 import { asBuffer, checkOptions, decodeUtf8, encodeUtf8 } from '../../../base';
 import { parseAuth, parseHello, type Credentials } from '../../../commands';
 import { Guest, type User } from '../../../parts/acl';
+import { ReplyError } from '../../../resp';
 import type { ProxyNode } from '../proxy-node';
 import type { Message } from './message';
 import type { Command } from './middleware';
+import { checkedLimits, type TenantLimits } from './tenants/limits';
 
-type Verdict = string | { readonly user: string; readonly rules?: readonly string[] } | null | undefined;
+type Verdict =
+  | string
+  | {
+      readonly user: string;
+      readonly rules?: readonly string[];
+      /** They replace those of the same names that `keyPrefix` has for its tenant. */
+      readonly limits?: TenantLimits;
+      /** The connection is closed after this time, unless the client has logged in again. */
+      readonly ttlMs?: number;
+    }
+  | null
+  | undefined;
+
+/** What a login has given to a connection. */
+export interface Admission {
+  readonly user: User;
+  readonly limits?: TenantLimits;
+  readonly ttlMs?: number | undefined;
+}
 
 /**
  * Decides about each AUTH, and each HELLO with a password. It returns the name of a user of the gateway, or a `user` that
@@ -42,11 +62,11 @@ export function credentialsIn({
 }
 
 /** Resolves with null if the client is refused. Rejects if the hook does, or if its result is unusable. */
-export async function userFor(
+export async function admissionFor(
   node: ProxyNode,
   client: Command['client'],
   credentials: Credentials,
-): Promise<User | null> {
+): Promise<Admission | null> {
   // An open user, as `default` is at first, would let everybody past the hook.
   const owner = (): User | null => {
     const user = node.access.find(credentials)?.user;
@@ -54,19 +74,38 @@ export async function userFor(
   };
   const [user, password] = [credentials.user, credentials.password].map(decodeUtf8);
   const verdict = await node.login!({ user, password, isValid: owner() !== null, client });
-  if (verdict === undefined) return owner();
+  if (verdict === undefined) return admissionOf(owner());
   if (!verdict) return null;
-  if (typeof verdict !== 'string') {
-    // A mistyped or missing list of rules must not give all rights.
-    checkOptions('the result of login()', verdict, ['user', 'rules']);
-    if ('rules' in verdict && !Array.isArray(verdict.rules))
-      throw new TypeError('login() has returned `rules` that are no list');
-    return guestOf(verdict.user, verdict.rules);
-  }
+  if (typeof verdict !== 'string') return admitGuest(node, verdict, owner());
   const known = node.users.get(encodeUtf8(verdict));
   if (known === undefined)
     throw new Error(`login() has returned the unknown user '${verdict}'; return { user } for such a one`);
-  return known.isEnabled ? known : null;
+  return admissionOf(known.isEnabled ? known : null);
+}
+
+function admissionOf(user: User | null): Admission | null {
+  return user && { user };
+}
+
+/** @param proven the user of the gateway whose password the client has given */
+function admitGuest(node: ProxyNode, verdict: Extract<Verdict, object>, proven: User | null): Admission {
+  // A mistyped or missing list of rules must not give all rights.
+  checkOptions('the result of login()', verdict, ['user', 'rules', 'limits', 'ttlMs']);
+  const { limits, rules, ttlMs } = verdict;
+  if ('rules' in verdict && !Array.isArray(rules)) throw new TypeError('login() has returned `rules` that are no list');
+  if (ttlMs !== undefined && (typeof ttlMs !== 'number' || Number.isNaN(ttlMs)))
+    throw new TypeError('login() has returned a `ttlMs` that is no number');
+  if (limits !== undefined && !node.middleware?.length)
+    throw new TypeError('login() has returned `limits`, which need keyPrefix()');
+  if (ttlMs !== undefined && ttlMs <= 0) throw new ReplyError('WRONGPASS this login has expired');
+  const user = guestOf(verdict.user, rules);
+  // Middleware knows users only by their names. Whoever registers the account `default` would get what it grants to that user.
+  const isTaken = node.users.get(user.name) !== undefined || user.name === node.users.adminUser?.name;
+  if (isTaken && proven?.name !== user.name && node.middleware?.length)
+    throw new Error(
+      `login() has returned { user } with the name of the gateway's user '${verdict.user}'; return the name alone if the client is that user`,
+    );
+  return { user, ttlMs, ...(limits !== undefined && { limits: checkedLimits('the limits of login()', limits) }) };
 }
 
 function guestOf(name: unknown, rules: readonly string[] = GUEST_RULES): User {

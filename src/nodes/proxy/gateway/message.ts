@@ -16,6 +16,7 @@ import {
 } from '../../../resp';
 import { isScript } from '../servers/outcomes';
 import { TENANT, type Command, type CommandChange } from './middleware';
+import { nestedOwner, type Owner } from './tenants/limits';
 
 export type Caller = Pick<Command, 'client' | 'database' | 'inTransaction' | 'protocol' | 'user'>;
 
@@ -36,10 +37,15 @@ const USES_CONNECTION = commands.all.map(
 export interface Limits {
   /** Lines of ACL LIST for its scripts. */
   readonly rules: string;
+  /** Null unless it is transparent. */
   readonly tenant: Tenant | null;
+  /** It has all prefixes together. */
+  readonly owner: Owner | null;
+  /** Whether the rules of the client's user do not apply. */
+  readonly isOfGateway: boolean;
 }
 
-const NO_RULES: Limits = { rules: '', tenant: null };
+const NO_RULES: Limits = { rules: '', tenant: null, owner: null, isOfGateway: false };
 /** If a change of these were ignored like that of any other field, the command would reach other data than its author means. */
 const FIXED = ['database', 'user'] as const;
 
@@ -76,10 +82,11 @@ export class Message {
     return message;
   }
 
-  /** See `ClientState.scriptLimits`. */
-  get scriptLimits(): string {
+  /** See `ClientState.scriptLimits`. @param ownerLine that of the tenant's ScriptLimit */
+  scriptLimitsWith(ownerLine: string): string {
     const { limits, spec } = this;
-    return limits.rules + (limits.tenant !== null && spec !== null && isScript(spec) ? limits.tenant.callerLine : '');
+    const mayLoad = spec !== null && (isScript(spec) || spec.name === 'SCRIPT LOAD' || spec.name === 'SCRIPT EXISTS');
+    return limits.rules + (mayLoad && limits.owner !== null ? (limits.tenant?.callerLine ?? '') + ownerLine : '');
   }
 
   get isReserved(): boolean {
@@ -107,7 +114,8 @@ export class Message {
     // A change in place would be ignored, so it must fail.
     Object.freeze(args);
     Object.freeze(keys);
-    return Object.freeze({ name, args, keys, isWrite: this.isWrite, inTransaction, user, database, protocol, client });
+    const command = { name, args, keys, isWrite: this.isWrite, inTransaction, user, database, protocol, client };
+    return Object.freeze(this.limits.owner === null ? command : { ...command, prefix: this.limits.owner.text });
   }
 
   /** @param command its description */
@@ -126,11 +134,14 @@ export class Message {
       if (keys.length !== keyPositions.length) throw new TypeError('`keys` needs one name for each key of the command');
       for (const [i, at] of keyPositions.entries()) words[at] = keys[i];
     }
-    const { rules, tenant: inner } = this.limits;
-    const outer = (change as { [TENANT]?: Tenant })[TENANT] ?? null;
+    const { isOfGateway, owner, rules, tenant: inner } = this.limits;
+    const added = (change as { [TENANT]?: Tenant & Owner })[TENANT];
+    const outer = added?.isTransparent === true ? added : null;
     return Message.of(words, {
       rules: rules + (scriptRules === undefined ? '' : limitOf(scriptRules)),
       tenant: inner !== null && outer !== null ? new Tenant(outer.text + inner.text, true) : (outer ?? inner),
+      owner: added === undefined ? owner : nestedOwner(owner, added),
+      isOfGateway,
     });
   }
 }

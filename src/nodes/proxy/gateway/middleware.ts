@@ -5,13 +5,18 @@ import { CacheError } from '../../../base';
 import type { CommandArgument, Reply } from '../../../resp';
 
 /**
- * How `keyPrefix` works with the gateway. In a change, this field has a transparent tenant. On the middleware itself, it has the
+ * How `keyPrefix` works with the gateway. In a change, this field has the tenant. On the middleware itself, it has the
  * function that finds the tenant of a command. The symbol is shared, because the file of a daemon may load another copy of this code.
  */
 export const TENANT = Symbol.for('slotcache.tenant');
 /** The field of a client that finds another client of the same gateway by its id. */
 export const CLIENT_BY_ID = Symbol.for('slotcache.clientById');
-export type LinkedClient = Command['client'] & { [CLIENT_BY_ID](id: number): Command['client'] | undefined };
+/** The field of a client that gives the section of INFO for its tenant. */
+export const TENANT_INFO = Symbol.for('slotcache.tenantInfo');
+export type LinkedClient = Command['client'] & {
+  [CLIENT_BY_ID](id: number): Command['client'] | undefined;
+  [TENANT_INFO]?(): string;
+};
 
 /** A command of a client that has logged in. */
 export interface Command {
@@ -26,6 +31,8 @@ export interface Command {
   /** Whether it comes after MULTI, so that its reply waits for EXEC. */
   readonly inTransaction: boolean;
   readonly user: string;
+  /** What `keyPrefix` has put in front of the keys, if it comes earlier in the array. */
+  readonly prefix?: string;
   readonly database: number;
   readonly protocol: 2 | 3;
   /** The same object for all commands of a connection. */
@@ -59,7 +66,10 @@ export interface CommandChange {
 export type Middleware = (
   command: Command,
   next: (command?: CommandChange | readonly CommandArgument[]) => Promise<Reply>,
-  send: (...words: CommandArgument[]) => Promise<Reply>,
+  send: ((...words: CommandArgument[]) => Promise<Reply>) & {
+    /** The same without the ACL rules of the client. A gateway always gives it. */
+    readonly asGateway?: (...words: CommandArgument[]) => Promise<Reply>;
+  },
 ) => Reply | void | Promise<Reply | void>;
 
 /** @throws CacheError BAD_SETTING */

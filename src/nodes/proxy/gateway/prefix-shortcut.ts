@@ -14,8 +14,9 @@ import type { GatewayClient } from './gateway-client';
 import { Message } from './message';
 import { TENANT, type Command } from './middleware';
 import type { Request } from './relay';
+import type { Owner } from './tenants/limits';
 
-type TenantOf = (command: Command) => Tenant | null;
+type TenantOf = (command: Command) => (Tenant & Owner) | null;
 
 const IS_SUITED = commands.all.map(
   (spec) =>
@@ -55,8 +56,21 @@ export class PrefixShortcut implements Request {
     if (tenant === null || (tenant !== this.tenant && this.owed > 0)) return false;
     if (commandEnd - commandStart + argc * (tenant.prefix.length + HEAD_BYTES_MAX) > prefixed.buffer.length)
       return false;
+    if (!this.isAdmitted(tenant, spec, commandEnd - commandStart + tenant.prefix.length)) return false;
     writePrefixed(spec, command, tenant.prefix);
     return this.choose(prefixed, tenant);
+  }
+
+  /** The way through the middleware has the refusals, and can wait for the data nodes. */
+  private isAdmitted(owner: Owner, spec: CommandSpec, bytes: number): boolean {
+    const { tenantClient } = this.gateway;
+    if (owner.text !== tenantClient.tenant?.prefix) return false;
+    try {
+      tenantClient.join(owner);
+    } catch {
+      return false;
+    }
+    return tenantClient.tenant.announced === null && tenantClient.admit(spec, bytes) === null;
   }
 
   private choose(command: ReceivedCommand, tenant: Tenant | null): true {
@@ -72,15 +86,17 @@ export class PrefixShortcut implements Request {
 
   takeBytes(buffer: Uint8Array, start: number, end: number): void {
     this.owed--;
-    if (buffer[start] !== replyTypes.ERROR || this.tenant === null) this.outgoing.bytes(buffer, start, end);
-    else this.outgoing.constant(Buffer.from(this.tenant.stripError(asBuffer(buffer).toString('utf8', start, end))));
+    if (buffer[start] !== replyTypes.ERROR || this.tenant === null) return this.outgoing.bytes(buffer, start, end);
+    const error = asBuffer(buffer).toString('utf8', start, end);
+    this.gateway.tenantClient.tenant?.noteError(error);
+    this.outgoing.constant(Buffer.from(this.tenant.stripError(error)));
   }
 
   take(): void {
     this.owed--;
   }
 
-  private tenantFor(spec: CommandSpec, command: ReceivedCommand): Tenant | null {
+  private tenantFor(spec: CommandSpec, command: ReceivedCommand): ReturnType<TenantOf> {
     const { client, session } = this.gateway;
     const { database, reply, user } = session;
     if (user.name !== this.user.bytes) this.user = { bytes: user.name, text: decodeUtf8(user.name) };

@@ -7,7 +7,8 @@
 import Denque from 'denque';
 import { ascii, copyBytes, type ByteSink } from '../../../base';
 import { NO_CONNECTION } from '../../../net';
-import { REPLY, ReplyParser, replyTypes } from '../../../resp';
+import type { User } from '../../../parts/acl';
+import { REPLY, ReplyParser, replyTypes, type ReceivedCommand } from '../../../resp';
 import { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 
@@ -59,6 +60,23 @@ export class Relay {
     if (this.session.isClosed) return request.take(null);
     this.unsent.push(request);
     this.performUnsent();
+  }
+
+  /** Runs a command on a session that `aside` has made. Resolves with null if that ends first. */
+  run(
+    user: User,
+    database: number,
+    protocol: 2 | 3,
+    command: ReceivedCommand,
+    scriptLimits: string,
+  ): Promise<Buffer | null> {
+    const { node, session } = this;
+    const perform = (): void => {
+      session.select(database, user);
+      session.reply.protocol = protocol;
+      node.dispatch.perform(session, command);
+    };
+    return new Promise((take) => this.request({ perform, scriptLimits, take }));
   }
 
   /** For a command that was just parsed, while no other request waits. */

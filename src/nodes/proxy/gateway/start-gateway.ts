@@ -22,6 +22,7 @@ import { PROXY_SETTINGS, proxySettings, staticView } from '../settings';
 import { CommandHooks, type GatewayCommand } from './command-hooks';
 import type { Login } from './login';
 import { middlewareOf, type Middleware } from './middleware';
+import type { TenantUsage } from './tenants/tenant-state';
 
 type ServerAddress = string | { readonly host: string; readonly port: number };
 
@@ -52,6 +53,13 @@ export interface RunningGateway extends AsyncDisposable {
   readonly port: number;
   readonly url: string;
   readonly node: ProxyNode;
+  /** Lists the tenants of `keyPrefix`, also those of other gateways, with the largest first. */
+  tenants(): Promise<TenantUsage[]>;
+  /**
+   * Closes the clients of a tenant at all gateways, deletes its keys, and resolves with their number. Refuse its logins first.
+   * @param prefix as `tenants` lists it
+   */
+  removeTenant(prefix: string): Promise<number>;
   /** Stops listening, and answers the commands that have begun, for at most `shutdown-timeout`. */
   stop(): Promise<void>;
 }
@@ -126,6 +134,8 @@ export async function startGateway<Server extends ServerAddress>(
     ...addressOf(addressText(address)),
     url: `${'port' in address && address.port === values['tls-port'] ? 'rediss' : 'redis'}://${addressText(address)}`,
     node,
+    tenants: () => node.ensureTenants().list(),
+    removeTenant: (prefix: string) => node.ensureTenants().remove(prefix),
     stop: () => (stopped ??= stop(node)),
   });
 }

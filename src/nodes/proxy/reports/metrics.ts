@@ -4,6 +4,7 @@ import { accountSamples, type Fields, type MetricsSource } from '../../../parts/
 import type { MetricName, Sample, ShortName } from '../../../parts/prometheus';
 import { certificateSamples } from '../../../parts/views';
 import { crc32 } from '../../../slots';
+import { tenantSamples } from '../gateway/tenants/reports';
 import type { ProxyNode } from '../proxy-node';
 import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
 import { COMMAND_CLASSES, Durations } from './durations';
@@ -24,6 +25,7 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
     ...clientSamples(node),
     ...serverSamples(node),
     ...readSamples(node),
+    ...tenantSamples(node),
     ...durationSamples(durations),
   ];
   const readiness = new Readiness(node);

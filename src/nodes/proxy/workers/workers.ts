@@ -14,6 +14,8 @@ import { OWN_HANDLERS } from '../commands/handlers';
 import { LocalCall } from '../commands/local-call';
 import { forgetScripts } from '../commands/scripts';
 import type { Opinion } from '../discovery/card';
+import { ownUsage } from '../gateway/tenants/reports';
+import type { TenantUsage } from '../gateway/tenants/tenant-state';
 import type { ProxyNode } from '../proxy-node';
 import type { HotKey, HotMeasure } from '../reads/hot-keys';
 import { summedFieldsOf } from '../reports/info';
@@ -59,6 +61,7 @@ const ANSWERS = {
   sentinel: (node: ProxyNode, opinion: Opinion): void => node.sentinel.hearWorker(opinion),
   slotRequests: (node: ProxyNode): number[] => [...node.statistics.slotRequests],
   slowLog: (node: ProxyNode, count: number): (SlowEntry & SlowRequest)[] => node.tracing.slowLog.last(count),
+  tenants: (node: ProxyNode): TenantUsage[] => ownUsage(node),
 };
 
 type Name = keyof typeof ANSWERS;

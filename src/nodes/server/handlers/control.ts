@@ -6,7 +6,7 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, MISSED, NUMBER, OUTCOMES, REPEAT, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
+ * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, MISSED, NUMBER, OUTCOMES, REPEAT, ROUTED, TENANTS and WRITTEN are exempt from ACL rules, so that users with a short
  * list of commands need no new ones. Their handlers check the login.
  */
 import { asBuffer, noHeapRoomFor } from '../../../base';
@@ -21,7 +21,7 @@ import {
   READ_ONLY,
 } from '../../../commands';
 import { User } from '../../../parts/acl';
-import { Tenant } from '../../../parts/tenants';
+import { ScriptLimit, Tenant } from '../../../parts/tenants';
 import { SLOT_COUNT, SlotRules } from '../../../slots';
 import type { ControlPlaneClient } from '../control/control-plane-client';
 import { acknowledgedOffsetsOf } from '../direct/forwarded-waits';
@@ -44,7 +44,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'TENANTS' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -76,7 +76,11 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     // The first is the client's user. A transaction with scripts of two tenants keeps the second, who has no rights.
     const tenants = callers.map(({ name }, i) => (i === 0 ? null : Tenant.ofCaller(name)));
     const tenant = (session.tenant = tenants.find((each) => each !== null) ?? null);
-    session.callers = callers.filter((_, i) => tenant === null || tenants[i]?.text !== tenant.text);
+    const limits = callers.map(({ name }, i) => (i === 0 ? null : ScriptLimit.ofCaller(name)));
+    session.scriptLimit = limits.find((each) => each !== null) ?? null;
+    session.callers = callers.filter(
+      (_, i) => limits[i] === null && (tenant === null || tenants[i]?.text !== tenant.text),
+    );
     reply.ok();
   },
 
@@ -209,6 +213,24 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     // The answer acknowledges writes. If this offset changes, Dispatch sets it, and waits for the disk and the quorum.
     if (node.journal.isActive && effects.length > 0) session.lastWriteOffset = -1;
     if (node.controlPlane !== null) session.holdReplies().awaitsLease = true;
+  },
+
+  'SLOTCACHE TENANTS'(call) {
+    const { argc, args, node, reply, session } = call;
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (!session.isLink) return reply.error('NOPERM Only a proxy that has sent SLOTCACHE LINK can say this.');
+    if (argc % 3 !== 0) return call.syntaxError();
+    const since = call.integer(2);
+    if (Number.isNaN(since)) return;
+    for (let at = 3; at < argc; at += 3) {
+      const limit = call.integer(at + 1);
+      const ceiling = Number.isNaN(limit) ? NaN : call.integer(at + 2);
+      if (Number.isNaN(ceiling)) return;
+      if (!node.ensureQuotas().claim(session, argumentString(args, at), limit, ceiling) && limit > 0)
+        return reply.error('ERR this server has too many tenants, or their prefixes are too long');
+    }
+    if (since >= 0 && node.quotas !== null) node.quotas.report(since, reply);
+    else replyValue(reply, [0, 0]);
   },
 
   'SLOTCACHE VIEW'({ node, reply }) {

@@ -48,8 +48,8 @@ export const scriptingHandlers: Handlers<typeof scripting, NodeHandler> = {
   'SCRIPT HELP': containerHelp,
   'SCRIPT KILL': (call) => kill(call, 'SCRIPT'),
 
-  'SCRIPT LOAD'({ args, isReplay, node, reply }) {
-    const script = node.scripting.cache.load(args, 2, true);
+  'SCRIPT LOAD'({ args, isReplay, node, reply, session }) {
+    const script = node.scripting.cache.load(args, 2, true, session.scriptLimit?.owner);
     if (typeof script !== 'string') reply.text(script.name);
     // Redis 5 and 6 propagate SCRIPT LOAD even if they send only the effects of the script.
     else if (!isReplay) replyError(reply, script);
@@ -67,7 +67,7 @@ function evaluate(call: NodeCall, isReadOnly: boolean): void {
   const keyCount = keyCountOf(call, NOT_AN_INTEGER);
   if (Number.isNaN(keyCount)) return;
   // An old master relies on its replicas to keep every script.
-  const script = call.node.scripting.cache.load(call.args, 1, call.isReplay);
+  const script = call.node.scripting.cache.load(call.args, 1, call.isReplay, call.session.scriptLimit?.owner);
   if (typeof script === 'string') replyError(call.reply, script);
   else run(call, script, keyCount, isReadOnly);
 }

@@ -20,13 +20,13 @@ import {
   type CommandSpec,
 } from '../../../commands';
 import { LuaError, paced, type LuaValue, type Outcome } from '../../../lua';
-import { SWEEPS } from '../../../parts/tenants';
+import { interrupted, limitIn, SWEEPS } from '../../../parts/tenants';
 import { decodeReply, encodeReplyLike, replyTypes, type ReceivedCommand } from '../../../resp';
 import { refusalForClusterUser } from '../direct/rights';
 import { OUT_OF_MEMORY } from '../error-replies';
 import type { Session } from '../session';
 import { CommandEncoder } from './command-encoder';
-import { countedErrorTable, errorTable, raise } from './error-tables';
+import { countedErrorTable, errorTable, errorTextOf, raise } from './error-tables';
 import type { ScriptHost } from './host';
 import { ReplyDecoder } from './reply-decoder';
 import { substituteOf, type Substitute } from './tenant-calls';
@@ -125,6 +125,7 @@ export class CommandBridge {
     const refusal = this.reasonAgainst(spec, args.length);
     if (refusal !== null) return this.refuse(spec, refusal, raises);
     const startMs = statistics.measuredMs;
+    const hadWritten = this.hasWritten;
     this.run(spec, command);
     encoder.release();
     if (substitute !== null) {
@@ -133,7 +134,7 @@ export class CommandBridge {
       if (next !== null) return this.call(next.words, raises, next);
     }
     const value = decoder.decode(this.out);
-    if (decoder.isError) return failure(value, raises);
+    if (decoder.isError) return failure(hadWritten ? asInterruption(value) : value, raises);
     return paced(value, STEPS_PER_COMMAND + ((Math.min(1, statistics.measuredMs - startMs) * STEPS_PER_MS) | 0));
   }
 
@@ -195,6 +196,8 @@ export class CommandBridge {
         : misplaced;
     if ((flags & (FLAG_WRITE | FLAG_MAY_REPLICATE)) === 0) return null;
     if (this.isReadOnly) return 'ERR Write commands are not allowed from read-only scripts.';
+    const excess = this.isReplay ? null : this.node.quotas?.refusalWithin(spec, this.encoder.command, !this.hasWritten);
+    if (excess != null) return this.hasWritten ? interrupted(excess) : excess;
     if (!spec.isWrite || this.hasWritten || this.isReplay) return this.writeRefusal;
     const lacksMemory = this.isOutOfMemory && !this.allowsOom && (flags & FLAG_DENYOOM) !== 0;
     return gate?.reasonAgainstWrites ?? (lacksMemory ? OUT_OF_MEMORY : null);
@@ -240,6 +243,12 @@ export class CommandBridge {
 /** The other calls are refused with the usual errors. */
 function mayBeCalled({ argcMax, argcMin, flags, name }: CommandSpec, argc: number): boolean {
   return argc >= argcMin && argc <= argcMax && ((flags & FLAG_NOSCRIPT) === 0 || HARMLESS_DEBUG.has(name));
+}
+
+/** A refusal at a limit of the tenant must not say that nothing has run. */
+function asInterruption(error: LuaValue): LuaValue {
+  const text = errorTextOf(error);
+  return limitIn(text) === null ? error : countedErrorTable(interrupted(text));
 }
 
 function specOf(command: ReceivedCommand): CommandSpec | null {

@@ -2,9 +2,10 @@
  * ScriptRunner: runs one call of a script or function, and writes its reply.
  *
  * Most scripts end within their command. One that is still running 10 ms after the start of the turn is handed to
- * Suspension, which continues it in later turns.
+ * Suspension, which continues it in later turns. That of a tenant fails at its time limit, as if it had raised an error:
+ * its writes stay, and reach files and replicas as one unit.
  */
-import { HEAP } from '../../../base';
+import { HEAP, storeAsDoubles } from '../../../base';
 import { argumentString, replyError, type CommandSpec } from '../../../commands';
 import {
   enter,
@@ -17,13 +18,15 @@ import {
   type LuaFunction,
   type LuaValue,
 } from '../../../lua';
+import { overLimit, type ScriptLimit } from '../../../parts/tenants';
 import { BatchedCommand, type ReceivedCommand } from '../../../resp';
 import type { Session } from '../session';
 import { CommandBridge } from './command-bridge';
-import { errorTextOf, isCounted } from './error-tables';
+import { errorTable, errorTextOf, isCounted } from './error-tables';
 import type { ScriptHost } from './host';
 import { ResultEncoder } from './result-encoder';
 import { HEAP_FULL, type Script } from './script';
+import { ScriptTurns } from './script-turns';
 import { ownKeysOf } from './tenant-calls';
 import type { SuspendedScript, Suspension } from './suspension';
 
@@ -52,6 +55,7 @@ interface ScriptCall {
 
 export class ScriptRunner implements ExecutionLimits, SuspendedScript {
   readonly bridge: CommandBridge;
+  readonly turns: ScriptTurns;
   /** The script that is running or suspended. */
   script: Script | null = null;
   /** The FCALL that is suspended, for FUNCTION STATS. */
@@ -60,6 +64,9 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
   private session!: Session;
   private spec!: CommandSpec;
   private replayEndMs: number | null = null;
+  /** Null unless it is a tenant's script. */
+  private limit: ScriptLimit | null = null;
+  private startMs = 0;
   private isKilled = false;
   private nextLogMs = 0;
   private hasLargeArguments = false;
@@ -73,6 +80,8 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
     private readonly suspension: Suspension,
   ) {
     this.bridge = new CommandBridge(node);
+    this.turns = new ScriptTurns(node.world.clock);
+    storeAsDoubles(this, 'startMs');
   }
 
   get memoryBytesMax(): number {
@@ -87,6 +96,11 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
 
   run({ session, spec, args, isReplay }: ScriptCall, script: Script, keyCount: number, isReadOnly: boolean): void {
     const { kind, state } = script.environment;
+    this.limit = session.scriptLimit;
+    // The scripts of a transaction share one limit.
+    if (this.isOverdue)
+      return session.reply.error(overLimit('scriptMs', `is ${this.limit!.ms}, and its transaction has used that`));
+    if (this.limit !== null) this.startMs = this.node.world.clock.monotonicMs();
     this.hasLargeArguments = args.commandEnd - args.commandStart > SMALL_COMMAND_BYTES;
     if (this.hasLargeArguments && !fitsOnHeap(args)) return session.reply.error(HEAP_FULL);
     const declared = listOf(args, FIRST_KEY, FIRST_KEY + keyCount);
@@ -126,10 +140,25 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
       world.log('warning', 'Lua script killed by user with SCRIPT KILL.');
       return this.abort(script!, 'Script killed by user with SCRIPT KILL...');
     }
+    if (this.isOverdue) return this.abort(script!, errorTable(this.overdueError));
     const startMs = statistics.measuredMs;
     this.bridge.writeRefusal = writeRefusal;
     this.runSlice(script!, null);
     statistics.ranTimed(spec, startMs, world.clock.monotonicMs(), false);
+  }
+
+  private get isOverdue(): boolean {
+    return this.limit !== null && this.suspension.isActive && this.suspension.durationMs >= this.limit.ms;
+  }
+
+  private get overdueError(): string {
+    const { hasWritten } = this.bridge;
+    const outcome = hasWritten ? 'its writes so far stay' : 'it has written nothing';
+    return overLimit(
+      'scriptMs',
+      `is ${this.limit!.ms}, so the script was ended; ${outcome}.`,
+      hasWritten ? 'INTERRUPTED' : undefined,
+    );
   }
 
   /** @param args null to continue the script */
@@ -168,7 +197,7 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
     return execution.start(this.encodeTable, [result]);
   }
 
-  private abort(script: Script, message: string): void {
+  private abort(script: Script, message: LuaValue): void {
     const { execution } = script.environment;
     execution.abort();
     this.finish(script, new LuaError(message, execution.pausedAt));
@@ -189,6 +218,7 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
       state.globals.set('ARGV', false);
     }
     this.script = this.suspendedCall = null;
+    if (this.limit !== null) this.turns.ended(this.limit, this.startMs);
   }
 
   private logLackOfMemory(name: string, remedy: string): void {

@@ -3,6 +3,8 @@
  *
  * Those of SCRIPT LOAD stay until SCRIPT FLUSH. Of the others, the 500 that were used last stay, as in Redis 7.4:
  * a client that writes its data into the source would otherwise fill the heap. If they are long, fewer stay.
+ *
+ * The scripts of tenants have a budget of their own, however they have come. The tenant that has most of it loses its oldest.
  */
 import { HEAP, MIB, NameMap, sameBytes, widen } from '../../../base';
 import { argumentString, type CommandArguments } from '../../../commands';
@@ -14,6 +16,11 @@ import { scriptFlagsOf } from './shebang';
 export const SHA_LENGTH = 40;
 const EVICTABLE_MAX = 500;
 const EVICTABLE_BYTES_MAX = 8 * MIB;
+const TENANT_BYTES_MAX = 8 * MIB;
+/** Even a short script takes about as much of the heap as so many bytes of source do. */
+const TENANT_BYTES_PER_SCRIPT = 256;
+/** In place of an owner, for scripts that several tenants have loaded. */
+const SHARED = '';
 const RECENT_SLOTS = 1024;
 
 interface Entry {
@@ -21,10 +28,11 @@ interface Entry {
   readonly source: string;
   /** Null until the script is called by its SHA-1. */
   sha: Uint8Array | null;
-  /** Its neighbours among the evictable entries, in the order of their last use. */
+  /** Null if it stays. */
+  order: UseOrder | null;
+  /** Its neighbours in that order. */
   older: Entry | null;
   newer: Entry | null;
-  isEvictable: boolean;
 }
 
 export class ScriptCache {
@@ -36,7 +44,9 @@ export class ScriptCache {
   private readonly bySource = new NameMap<string, Entry>();
   /** By the first digits of the SHA-1. Saves EVALSHA making a string. */
   private readonly recent = Array.from({ length: RECENT_SLOTS }, (): Entry | undefined => undefined);
-  private readonly evictable = new UseOrder();
+  private readonly evictable = new UseOrder(null);
+  private readonly byOwner = new Map<string, UseOrder>();
+  private tenantBytes = 0;
 
   constructor(private readonly newEnvironment: () => Environment) {}
 
@@ -55,20 +65,21 @@ export class ScriptCache {
       entry.sha ??= widen(Buffer.alloc(SHA_LENGTH, entry.script.name));
       this.recent[slotOf(entry.sha, 0)] = entry;
     }
-    this.evictable.touch(entry);
+    entry.order?.touch(entry);
     return entry.script;
   }
 
-  /** The script whose source is argument i. It is compiled if it is new. */
-  load(args: CommandArguments, i: number, isKept: boolean): Script | string {
+  /** The script whose source is argument i. It is compiled if it is new. @param owner a tenant */
+  load(args: CommandArguments, i: number, isKept: boolean, owner?: string): Script | string {
     if (args.ends[i] - args.starts[i] > SOURCE_BYTES_MAX) return SOURCE_TOO_LONG;
     const source = argumentString(args, i);
     const known = this.bySource.get(source);
     const entry = known ?? this.add(source);
     if (typeof entry === 'string') return entry;
-    this.evictable.touch(entry);
-    if (isKept) this.evictable.delete(entry);
-    else if (known === undefined) while (this.hasTooMany) this.evictOldest();
+    entry.order?.touch(entry);
+    if (owner !== undefined) this.giveTo(owner, entry);
+    else if (isKept) this.release(entry);
+    else if (known === undefined) while (this.hasTooMany) this.evictOldest(this.evictable);
     return entry.script;
   }
 
@@ -90,7 +101,7 @@ export class ScriptCache {
     const main = compileScript(environment, source, '@user_script', 'ERR Error compiling script (new function): ');
     if (typeof main === 'string') return main;
     const script = new Script(sha1Of(source), environment, main, flags);
-    const entry = { script, source, sha: null, older: null, newer: null, isEvictable: false };
+    const entry = { script, source, sha: null, order: null, older: null, newer: null };
     this.bySha.set(script.name, entry);
     this.bySource.set(source, entry);
     this.evictable.add(entry);
@@ -103,29 +114,60 @@ export class ScriptCache {
     return size > EVICTABLE_MAX || (size > 1 && sourceBytes > EVICTABLE_BYTES_MAX);
   }
 
-  private evictOldest(): void {
+  private giveTo(tenant: string, entry: Entry): void {
+    const former = entry.order?.owner;
+    if (former === undefined || former === tenant || former === SHARED) return;
+    const owner = former === null ? tenant : SHARED;
+    this.release(entry);
+    if (!this.byOwner.has(owner)) this.byOwner.set(owner, new UseOrder(owner));
+    this.byOwner.get(owner)!.add(entry);
+    this.tenantBytes += entry.source.length + TENANT_BYTES_PER_SCRIPT;
+    while (this.tenantBytes > TENANT_BYTES_MAX) {
+      const largest = [...this.byOwner.values()].reduce((a, b) => (b.tenantBytes > a.tenantBytes ? b : a));
+      if (largest.oldest === entry) return;
+      this.evictOldest(largest);
+    }
+  }
+
+  /** Takes an entry out of its order. */
+  private release(entry: Entry): void {
+    const { order } = entry;
+    order?.delete(entry);
+    if (order === null || order.owner === null) return;
+    this.tenantBytes -= entry.source.length + TENANT_BYTES_PER_SCRIPT;
+    if (order.size === 0) this.byOwner.delete(order.owner);
+  }
+
+  private evictOldest({ oldest }: UseOrder): void {
     this.evictions++;
-    this.remove(this.evictable.oldest!);
+    this.remove(oldest!);
   }
 
   private remove(entry: Entry): void {
     this.bySha.delete(entry.script.name);
     this.bySource.delete(entry.source);
-    this.evictable.delete(entry);
+    this.release(entry);
     if (entry.sha !== null) this.recent[slotOf(entry.sha, 0)] = undefined;
     this.sourceBytes -= entry.source.length;
   }
 }
 
-/** The evictable entries. They are linked, because reordering a Set would allocate at each call of a script. */
+/** Evictable entries, in the order of their last use. They are linked, because reordering a Set would allocate at each call of a script. */
 class UseOrder {
   size = 0;
   sourceBytes = 0;
   oldest: Entry | null = null;
   private newest: Entry | null = null;
 
+  /** @param owner null for the scripts that are no tenant's */
+  constructor(readonly owner: string | null) {}
+
+  get tenantBytes(): number {
+    return this.sourceBytes + this.size * TENANT_BYTES_PER_SCRIPT;
+  }
+
   add(entry: Entry): void {
-    entry.isEvictable = true;
+    entry.order = this;
     this.link(this.newest, entry);
     this.link(entry, null);
     this.size++;
@@ -133,10 +175,8 @@ class UseOrder {
   }
 
   delete(entry: Entry): void {
-    if (!entry.isEvictable) return;
     this.link(entry.older, entry.newer);
-    entry.isEvictable = false;
-    entry.older = entry.newer = null;
+    entry.order = entry.older = entry.newer = null;
     this.size--;
     this.sourceBytes -= entry.source.length;
   }

@@ -31,7 +31,8 @@ const UNCHECKED_BYTES_MAX = 4096;
 export function create(call: Call, filter: BloomFilter, shape: FilterShape | null): boolean {
   if (shape === null) return refuse(call, CANNOT_CREATE);
   if (!isWithinLimit(shape)) return refuse(call, TOO_LARGE_TO_CREATE);
-  if (!admit(call, filter, shape)) return refuse(call, OVER_MAXMEMORY);
+  const refusal = refusalOf(call, filter, shape);
+  if (refusal !== null) return refuse(call, refusal);
   filter.create(shape);
   if (call.isPropagating)
     call.propagate(4).fixed(LOADCHUNK).word(call.arg(1)).integer(HEADER_ITERATOR).word(encodeHeader(shape));
@@ -49,7 +50,8 @@ export function grow(call: Call, filter: BloomFilter): string | null {
   const shape = grownShape(filter.shape());
   if (shape === null) return CANNOT_GROW;
   if (!isWithinLimit(shape)) return TOO_LARGE_TO_GROW;
-  if (!admit(call, filter, shape)) return OVER_MAXMEMORY;
+  const refusal = refusalOf(call, filter, shape);
+  if (refusal !== null) return refusal;
   try {
     filter.grow(shape.layers.at(-1)!);
     return null;
@@ -60,14 +62,15 @@ export function grow(call: Call, filter: BloomFilter): string | null {
   }
 }
 
-/** Whether the filter may get this shape. A replayed command has passed the limit of the server that first ran it. */
-function admit(call: Call, filter: BloomFilter, shape: FilterShape): boolean {
+/** Why the filter may not get this shape, or null. A replayed command has passed the limit of the server that first ran it. */
+function refusalOf(call: Call, filter: BloomFilter, shape: FilterShape): string | null {
   const { maxmemory } = call.node.settings.values;
   const addedBytes = filterMemory(shape) - filter.memoryBytes;
   if (addedBytes > BRIEF_BYTES_MAX && !call.isTimedAlone && call.argc <= call.spec.briefArgcMax) call.timeAlone();
-  if (maxmemory === 0 || call.isReplay || addedBytes <= UNCHECKED_BYTES_MAX) return true;
+  if (call.isReplay || addedBytes <= UNCHECKED_BYTES_MAX) return null;
   const otherBytes = call.keyspace.eviction.usedBytes - filter.memoryBytes;
-  return otherBytes * (1 - evictableShare(call)) + filterMemory(shape) <= maxmemory;
+  if (maxmemory > 0 && otherBytes * (1 - evictableShare(call)) + filterMemory(shape) > maxmemory) return OVER_MAXMEMORY;
+  return call.keyspace.ledger?.refusalOf(addedBytes) ?? null;
 }
 
 /** Estimates which share of the memory the policy can free, as if all keys had the same size. */

@@ -148,6 +148,7 @@ function planMany(call: Call, work: Workspace): boolean {
     if (!path.isRoot) addedBytes += (plan.length - planned) * text.length + path.texts.length + NAME_FRAME_BYTES + 1;
     plan.push(END);
   }
+  call.keyspace.ledger?.requireRoom(addedBytes);
   return largestBytes + addedBytes <= DOCUMENT_BYTES_MAX || call.isReplay || work.fail(TOO_LARGE);
 }
 

@@ -182,6 +182,7 @@ export class Workspace {
   /** The last check of a write: whether the document may grow by so many bytes. No limit applies after it. */
   admit(growthBytes: number): boolean {
     this.budget.lift();
+    this.call.keyspace.ledger?.requireRoom(growthBytes);
     return growthBytes <= 0 || this.values.size(ROOT) + growthBytes <= DOCUMENT_BYTES_MAX || this.fail(TOO_LARGE);
   }
 

@@ -4,6 +4,7 @@
  * A bucket is stored as the time at which it will be full again. A full one need not be stored at all.
  */
 import { CacheError, realClock } from '../../../../base';
+import { commands, type CommandSpec } from '../../../../commands';
 import { ReplyError } from '../../../../resp';
 import type { Command, Middleware } from '../middleware';
 
@@ -17,6 +18,7 @@ export interface RateLimitOptions {
 
 /** A client could not connect if these were refused, or would go on as the wrong user or in the wrong database. */
 const FREE = /^(?:AUTH|HELLO|SELECT|INFO|WATCH|UNWATCH|[PS]?UNSUBSCRIBE|CLIENT (?:SETINFO|SETNAME|TRACKING|CACHING))$/;
+const IS_FREE = commands.all.map(({ name }) => FREE.test(name));
 const SWEEP_SIZE_MIN = 1000;
 
 /**
@@ -51,6 +53,10 @@ export function rateLimit(options: RateLimitOptions): Middleware {
     }
     return next(command);
   };
+}
+
+export function isFreeOfRate({ id }: CommandSpec): boolean {
+  return IS_FREE[id];
 }
 
 function userOf({ user }: Command): string {

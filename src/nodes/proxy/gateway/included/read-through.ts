@@ -21,7 +21,7 @@ export interface ReadThroughOptions {
   readonly missingTtlMs?: number;
   /** The expiry of loaded values. Without it they have none. */
   readonly ttlMs?: number;
-  /** Only keys that match are loaded. The default is all. */
+  /** Only keys that match are loaded, with or without the prefix of their tenant. The default is all. */
   readonly keys?: RegExp;
 }
 
@@ -45,7 +45,13 @@ const REMOVES = new Set(
 export function readThrough(options: Options): Middleware {
   checkReadThrough(options);
   const { keys: pattern = /^/ } = options;
-  const isLoaded = (key: Buffer): boolean => !isLease(key) && key.toString().search(pattern) >= 0;
+  const isLoaded = (key: Buffer, { prefix }: Command): boolean => {
+    const name = key.toString();
+    return (
+      !isLease(key) &&
+      (name.search(pattern) >= 0 || (prefix !== undefined && name.slice(prefix.length).search(pattern) >= 0))
+    );
+  };
   const loads = new Map<string, Promise<Reply | undefined>>();
   /** How many commands of each client wait for loads. */
   const loading = new WeakMap<Command['client'], number>();
@@ -53,13 +59,13 @@ export function readThrough(options: Options): Middleware {
   /** Replaces the misses among the values of a command. */
   async function fill(command: Command, values: Reply[], send: Send): Promise<Reply[]> {
     const { client, keys } = command;
-    const missing = [...keys.keys()].filter((i) => values[i] === null && isLoaded(keys[i]));
+    const missing = [...keys.keys()].filter((i) => values[i] === null && isLoaded(keys[i], command));
     while (missing.length > 0) {
       const part = missing.splice(0, options.loadMany === undefined ? LOADS_PER_COMMAND_MAX : BATCH_KEYS_MAX);
       const batch = new Batch(options, command, part.length);
       loading.set(client, (loading.get(client) ?? 0) + 1);
       await Promise.all(
-        part.map(async (i) => (values[i] = await new Miss(options, loads, batch, keys[i], send).value())),
+        part.map(async (i) => (values[i] = await new Miss(options, loads, batch, keys[i], asGateway(send)).value())),
       ).finally(() => loading.set(client, loading.get(client)! - 1));
     }
     return values;
@@ -68,7 +74,9 @@ export function readThrough(options: Options): Middleware {
   return async (command, next, send) => {
     const { client, inTransaction, isWrite, keys, name } = command;
     if (isWrite) {
-      const ending = Promise.all(keys.filter(isLoaded).map((key) => send('DEL', leaseOf(key)))).catch(ignore);
+      const ending = Promise.all(
+        keys.filter((key) => isLoaded(key, command)).map((key) => asGateway(send)('DEL', leaseOf(key))),
+      ).catch(ignore);
       if (REMOVES.has(name)) await ending;
     }
     if (name === 'PSUBSCRIBE' || (name === 'SUBSCRIBE' && command.args.some((each) => each.includes('__key'))))
@@ -76,7 +84,8 @@ export function readThrough(options: Options): Middleware {
     if (inTransaction || (name !== 'GET' && name !== 'MGET')) return hideLeases(name, await next(command), send);
     const listOf = (reply: Reply): Reply[] => (name === 'GET' ? [reply] : (reply as Reply[]));
     // Behind another load of its client, `next` may wait for its turn. The keys of this command are loaded meanwhile.
-    const early = loading.get(client) && keys.some(isLoaded) ? send(name, ...keys).then(listOf) : null;
+    const early =
+      loading.get(client) && keys.some((key) => isLoaded(key, command)) ? send(name, ...keys).then(listOf) : null;
     const loaded = early?.then((found) => fill(command, [...found], send));
     loaded?.catch(ignore);
     const values = listOf(await next(command)).map((value, i) => (isLease(keys[i]) ? null : value));
@@ -90,6 +99,11 @@ export function readThrough(options: Options): Middleware {
     if (loaded !== undefined) await loaded.catch(ignore);
     return name === 'GET' ? values[0] : values;
   };
+}
+
+/** A user who may read a key need not be allowed to store it, or to see its lease. */
+function asGateway(send: Send): Send {
+  return send.asGateway ?? send;
 }
 
 function checkReadThrough(options: Options): void {

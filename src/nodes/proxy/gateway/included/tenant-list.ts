@@ -4,23 +4,27 @@
  */
 import { SWITCH_CHANNEL, Tenant } from '../../../../parts/tenants';
 import { ReplyError } from '../../../../resp';
+import type { Owner } from '../tenants/limits';
 
 /** Prefixes that never recur must not fill the memory, so the list starts anew at this length. */
 const TENANTS_MAX = 100_000;
 
 export class TenantList {
-  private readonly byText = new Map<string, Tenant>();
+  private readonly byText = new Map<string, Tenant & Owner>();
   /** No text here begins with another. So only the neighbours of a new one can overlap with it. */
   private readonly sorted: string[] = [];
 
-  constructor(private readonly isTransparent: boolean) {}
+  constructor(
+    private readonly isTransparent: boolean,
+    private readonly limitsOf: Owner['limitsOf'],
+  ) {}
 
   /** @throws ReplyError, TypeError */
-  tenantOf(text: string, user: string): Tenant {
+  tenantOf(text: string, user: string): Tenant & Owner {
     return this.byText.get(text) ?? this.add(text, user);
   }
 
-  private add(text: string, user: string): Tenant {
+  private add(text: string, user: string): Tenant & Owner {
     const { byText, isTransparent, sorted } = this;
     if (typeof text !== 'string' || text === '')
       throw new TypeError(
@@ -37,7 +41,7 @@ export class TenantList {
         `NOPERM the prefix of this tenant ${overlaps ? 'overlaps' : 'could overlap'} with that of another; each prefix must end with a mark that no name contains`,
       );
     sorted.splice(at, 0, text);
-    byText.set(text, new Tenant(text, isTransparent));
+    byText.set(text, Object.assign(new Tenant(text, isTransparent), { limitsOf: this.limitsOf }));
     return byText.get(text)!;
   }
 

@@ -17,13 +17,14 @@ const ANY_TYPE = -1;
 /** Type filter if TYPE names an unknown type, which matches no key. */
 const UNKNOWN_TYPE = -2;
 const ALL_HIDDEN = new Uint8Array(SLOT_COUNT).fill(1);
+const ALL_BUT_ONE = new Uint8Array(SLOT_COUNT);
 
 export const scanHandlers = {
   KEYS(call) {
     const pattern = new NamePattern();
     pattern.set(call.arg(1));
     const filter = new KeyFilter(call, pattern);
-    forEachKey(call.database, (record) => filter.visit(record), hiddenTables(call));
+    forEachKey(call.database, (record) => filter.visit(record), skippedTables(call, pattern));
     filter.reply();
   },
 
@@ -43,12 +44,27 @@ export const scanHandlers = {
       const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name.toLowerCase()));
       filter.type = type < 0 ? UNKNOWN_TYPE : type;
     }
-    const next = scan(call.database, cursor, options.count, (record) => filter.visit(record), hiddenTables(call));
+    const next = scan(
+      call.database,
+      cursor,
+      options.count,
+      (record) => filter.visit(record),
+      skippedTables(call, options.pattern),
+    );
     call.reply.array(2);
     call.reply.bulkInteger(next);
     filter.reply();
   },
 } satisfies Partial<Handlers<typeof generic, Handler>>;
+
+/** A pattern that fixes a hash tag, as that of a tenant may, needs only one table. */
+function skippedTables(call: Call, { tagged }: NamePattern): Uint8Array | null {
+  const hidden = hiddenTables(call);
+  if (tagged === null) return hidden;
+  const table = call.keyspace.slots.of(tagged.buffer, tagged.start, tagged.end);
+  ALL_BUT_ONE.fill(1)[table] = hidden?.[table] ?? 0;
+  return ALL_BUT_ONE;
+}
 
 function hiddenTables({ database, keyspace }: Call): Uint8Array | null {
   const home = keyspace.placement.modes.homeOf(database.index);

@@ -1,0 +1,168 @@
+/**
+ * TenantState: what one gateway knows of one tenant. That is its limits, its clients and commands here, and what each group
+ * has reported of its keys.
+ */
+import { SECOND_MS, sum } from '../../../../base';
+import { limitIn, overLimit, ScriptLimit, type LimitName } from '../../../../parts/tenants';
+import type { Session } from '../../clients/session';
+import { checkedLimits, type Owner, type TenantLimits } from './limits';
+
+/** What a tenant uses. Keys and bytes are those of all groups, and the other counts are those of one gateway. */
+export interface TenantUsage {
+  readonly prefix: string;
+  readonly keys: number;
+  readonly bytes: number;
+  /** The same bytes, by the number of the group. */
+  readonly bytesByGroup: Readonly<Record<number, number>>;
+  /** The keys that were evicted for its own limit, since the masters began to count. */
+  readonly evictedKeys: number;
+  readonly connections: number;
+  readonly commands: number;
+  /** The commands and logins that a limit has refused or interrupted, by the name of that limit. */
+  readonly refusals: Readonly<Record<keyof TenantLimits, number>>;
+  /** It is empty until the tenant has used this gateway. */
+  readonly limits: TenantLimits;
+}
+
+/** What the master of a group has reported; see the server's Quotas. */
+export interface Stored {
+  readonly keys: number;
+  readonly bytes: number;
+  readonly movedBytes: number;
+  readonly evictedKeys: number;
+  readonly removals: number;
+}
+
+const SCRIPT_MS = 1000;
+/** Without any limits, a script is ended only when it is clearly endless. */
+const UNLIMITED_SCRIPT_MS = 20_000;
+const LIMITS_KEPT_MS = 1000;
+const LONGEST = Number.MAX_SAFE_INTEGER;
+/** Each group has room for its part of this share of the limit, so that it can evict the older keys and keep a new one. */
+const FLOOR_SHARE = 1 / 8;
+
+export class TenantState {
+  readonly sessions = new Set<Session>();
+  commands = 0;
+  readonly refusals: Record<LimitName, number> = {
+    bytes: 0,
+    connections: 0,
+    perSecond: 0,
+    requestBytes: 0,
+    scriptMs: 0,
+  };
+  limits: TenantLimits = {};
+  /** For SLOTCACHE CALLER. */
+  scriptLine = '';
+  /** When it sent its last command; -Infinity while the data nodes have no limits from this gateway. */
+  activeMs = -Infinity;
+  /** It resolves when the data nodes know the limit of bytes. Null if no command needs to wait for that. */
+  announced: Promise<void> | null = null;
+  readonly byGroup = new Map<number, Stored>();
+  /** The bytes in all groups. A key that is in two of them during a move counts once. */
+  bytes = 0;
+
+  private ofLogin: TenantLimits | null = null;
+  private limitsMs = -Infinity;
+  /** When its token bucket will be full again. */
+  private fullAtMs = 0;
+
+  constructor(readonly prefix: string) {}
+
+  get usage(): TenantUsage {
+    const { bytes, byGroup, commands, limits, prefix, refusals, sessions } = this;
+    const all = [...byGroup.values()];
+    const storedBytes = sum(all, (each) => each.bytes);
+    return {
+      prefix,
+      keys: Math.round(sum(all, ({ keys }) => keys) * (storedBytes === 0 ? 1 : bytes / storedBytes)),
+      bytes,
+      bytesByGroup: Object.fromEntries([...byGroup].flatMap(([id, each]) => (each.keys > 0 ? [[id, each.bytes]] : []))),
+      evictedKeys: sum(all, ({ evictedKeys }) => evictedKeys),
+      connections: sessions.size,
+      commands,
+      refusals: { ...refusals },
+      limits: { ...limits },
+    };
+  }
+
+  /** The newest login decides for all connections of the tenant. */
+  loggedIn(limits: TenantLimits | null): void {
+    if (limits === null) return;
+    this.ofLogin = limits;
+    this.limitsMs = -Infinity;
+  }
+
+  /** Asks the program again if the limits are old. Returns whether that of bytes has changed. It throws what the program throws. */
+  renewLimits({ limitsOf }: Owner, user: string, nowMs: number): boolean {
+    if (nowMs - this.limitsMs < LIMITS_KEPT_MS) return false;
+    const { bytes } = this.limits;
+    const given = limitsOf?.({ user, prefix: this.prefix }) ?? null;
+    const hasLimits = given !== null || this.ofLogin !== null;
+    this.limits = { ...checkedLimits('the result of limits()', given ?? {}), ...this.ofLogin };
+    this.limitsMs = nowMs;
+    const ms = Math.min(LONGEST, Math.ceil(this.limits.scriptMs ?? (hasLimits ? SCRIPT_MS : UNLIMITED_SCRIPT_MS)));
+    this.scriptLine = new ScriptLimit(
+      Buffer.from(this.prefix).toString('hex'),
+      ms,
+      hasLimits && ms < LONGEST,
+    ).callerLine;
+    return this.limits.bytes !== bytes;
+  }
+
+  /** Adds a connection, or returns the error reply. */
+  admitClient(session: Session): string | null {
+    const { connections = Infinity } = this.limits;
+    if (this.sessions.size >= connections) return overLimit('connections', `is ${connections}`);
+    this.sessions.add(session);
+    return null;
+  }
+
+  /** Counts a command, or returns the error reply. @param isFree the rate does not apply to it */
+  admitCommand(bytes: number, isFree: boolean, nowMs: number): string | null {
+    const { perSecond = Infinity, requestBytes = Infinity } = this.limits;
+    if (bytes > requestBytes) return overLimit('requestBytes', `is ${requestBytes}, and the request has ${bytes}`);
+    if (perSecond < Infinity && !isFree) {
+      const fullAtMs = Math.max(this.fullAtMs, nowMs) + SECOND_MS / perSecond;
+      if (fullAtMs - nowMs > SECOND_MS + 1e-3) return overLimit('perSecond', `is ${perSecond}`);
+      this.fullAtMs = fullAtMs;
+    }
+    this.commands++;
+    return null;
+  }
+
+  /** Must be called with each error that a client of the tenant gets. */
+  noteError(text: string): void {
+    const name = limitIn(text);
+    if (name !== null) this.refusals[name]++;
+  }
+
+  /**
+   * Takes the report of a group; null if it has none.
+   * @param follows the former report of the group came from the same process
+   */
+  setStored(group: number, stored: Stored | null, follows: boolean): void {
+    const before = this.byGroup.get(group);
+    if (stored === null) this.byGroup.delete(group);
+    else this.byGroup.set(group, stored);
+    if (follows && stored !== null) this.bytes += writtenBytesOf(stored) - (before ? writtenBytesOf(before) : 0);
+  }
+
+  /** While slots move, the sum would count some keys twice. The total then follows what the tenant itself writes. */
+  addUp(isMoving: boolean): void {
+    const all = Array.from(this.byGroup.values(), ({ bytes }) => bytes);
+    this.bytes = isMoving ? Math.min(sum(all), Math.max(this.bytes, 0, ...all)) : sum(all);
+  }
+
+  /** The limit, and the ceiling of one of so many groups. Each may use all that is free, and gives up its share of an excess. */
+  claimFor(group: number, groups: number): readonly [limit: number, ceiling: number] {
+    const limit = Math.min(LONGEST / 2, this.limits.bytes!);
+    const { bytes: own = 0, movedBytes = 0 } = this.byGroup.get(group) ?? {};
+    const share = this.bytes <= limit ? own + limit - this.bytes : (own * limit) / this.bytes;
+    return [Math.floor(limit), Math.floor(Math.max(share, (limit * FLOOR_SHARE) / groups) - movedBytes)];
+  }
+}
+
+function writtenBytesOf({ bytes, movedBytes }: Stored): number {
+  return bytes - movedBytes;
+}

@@ -1,0 +1,122 @@
+/**
+ * Census: counts the keys of accounts, a page of the index at a time, while commands go on.
+ *
+ * One pass serves all accounts that have asked before it began. It reads only their tables, if their prefixes have hash tags.
+ * The ledger adds each change of a key that the pass has passed, so the result is that of the moment at which it ends.
+ */
+import { SLOT_COUNT } from '../../slots';
+import type { Database } from '../database';
+import type { Keyspace } from '../keyspace';
+import { memoryUsage } from '../memory-usage';
+import { HASH_LIMIT } from '../tables/tables';
+import type { Account } from './account';
+import type { Ledger } from './ledger';
+
+/** A collection with more elements or nodes is estimated from so many. */
+const SAMPLES = 2048;
+
+export class Census {
+  private readonly waiting = new Set<Account>();
+  private counted: Account[] = [];
+  /** Those of them that had `positions` when the pass began. */
+  private listed: Account[] = [];
+  private readonly isWanted = new Uint8Array(SLOT_COUNT);
+  /** The first position that is not read. */
+  private database = 0;
+  private slot = 0;
+  private hash = 0;
+  private readonly hashes: number[] = [];
+  private readonly found: number[] = [];
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly ledger: Ledger,
+  ) {}
+
+  get isRunning(): boolean {
+    return this.counted.length > 0;
+  }
+
+  request(account: Account): void {
+    this.waiting.add(account);
+  }
+
+  /** Whether the running pass is beyond the key that the database has looked up last. */
+  hasPassed({ hash, index, slot }: Database): boolean {
+    if (index !== this.database) return index < this.database;
+    return slot === this.slot ? hash < this.hash : slot < this.slot;
+  }
+
+  /** Begins a pass, unless one is running or no account waits. */
+  begin(): void {
+    if (this.isRunning || this.waiting.size === 0) return;
+    this.counted = [...this.waiting];
+    this.listed = this.counted.filter(({ positions }) => positions !== null);
+    this.waiting.clear();
+    this.database = this.slot = this.hash = 0;
+    const tables = this.counted.map((account) => this.ledger.tableOf(account));
+    this.isWanted.fill(Number(tables.includes(null)));
+    for (const table of tables) if (table !== null) this.isWanted[table] = 1;
+    for (const account of this.counted) account.recount = { keys: 0, bytes: 0 };
+  }
+
+  /** Continues the running pass. */
+  run(isTimeUp: () => boolean): void {
+    while (this.isRunning) {
+      const database = this.nextTable();
+      if (database === null) return this.finish();
+      this.readPage(database);
+      if (isTimeUp()) return;
+    }
+  }
+
+  cancel(): void {
+    for (const account of this.counted) account.recount = null;
+    this.counted = this.listed = [];
+  }
+
+  /** Goes to the next table that has keys of interest, unless it stands in one. Returns its database, or null at the end. */
+  private nextTable(): Database | null {
+    const { isWanted, keyspace } = this;
+    for (; this.database < keyspace.databaseCount; this.database++) {
+      const database = keyspace.hasDatabase(this.database) ? keyspace.database(this.database) : null;
+      for (; database !== null && this.slot < SLOT_COUNT; this.slot++) {
+        if (isWanted[this.slot] === 1 && database.keys.count(this.slot) > 0) return database;
+        this.hash = 0;
+      }
+      this.slot = 0;
+    }
+    return null;
+  }
+
+  private readPage(database: Database): void {
+    const { found, hashes, keyspace, ledger, slot } = this;
+    const page = database.keys.pageOf(slot, this.hash);
+    const count = database.keys.pages.read(page, hashes, found);
+    for (let i = 0; i < count; i++) {
+      // The page may have been merged with one that is read already.
+      const account = hashes[i] < this.hash ? null : ledger.accountOf(found[i]);
+      if (account === null || account.recount === null) continue;
+      const { recount } = account;
+      recount.keys++;
+      recount.bytes += memoryUsage({ keyspace }, database, found[i], SAMPLES);
+      account.positions?.add(database.index, slot, hashes[i]);
+      if (account.isComplete || recount.bytes <= account.bytes) continue;
+      account.set(recount.keys, recount.bytes);
+      account.changedIn = ledger.round;
+    }
+    this.hash = database.keys.pageEnd(page, this.hash) % HASH_LIMIT;
+    if (this.hash === 0) this.slot++;
+  }
+
+  private finish(): void {
+    for (const account of this.counted) {
+      const { bytes, keys } = account.recount!;
+      if (keys !== account.keys || bytes !== account.bytes) account.changedIn = this.ledger.round;
+      account.set(keys, bytes);
+      account.isComplete = true;
+    }
+    for (const account of this.listed) account.isListed = true;
+    this.cancel();
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Ledger: keeps the totals of accounts up to date while keys change. A keyspace has one only if it has tenants.
+ *
+ * The database reports each record that it links or unlinks, so strings and packed collections are counted exactly as
+ * MEMORY USAGE counts them. A large collection allocates in too many places for that. So when one is touched, its account
+ * becomes the *open* one, and gets the growth of the arena that records do not explain, until `settle` is called. That must
+ * happen before and after each command, and after other work that changes keys.
+ *
+ * Keys that were there before their account are added by a census.
+ */
+import { Bytes, KIB, LimitReached, storeAsDoubles } from '../../base';
+import { INTERNAL_DATABASE, type Database } from '../database';
+import type { Keyspace } from '../keyspace';
+import { TABLE_ENTRY_BYTES } from '../memory-usage';
+import { blockBytes, type Address } from '../memory/arena';
+import type { ReclaimJob } from '../memory/reclaimer';
+import { Accounts, type Account } from './account';
+import { Census } from './census';
+
+/** A HyperLogLog grows to 12 KiB in the middle of a command, which must not be interrupted. */
+const UNCHECKED_BYTES_MAX = 16 * KIB;
+
+export class Ledger {
+  readonly accounts: Accounts;
+  readonly census: Census;
+  /** Its user increases this, and can then tell which accounts have changed since. */
+  round = 1;
+
+  private open: Account | null = null;
+  /** Whether the census has passed the key that has opened the account, and whether its slot is hidden. */
+  private isOpenCounted = false;
+  private isOpenHidden = false;
+  /** What the arena would use if no large collection had changed since `settle`. */
+  private explainedBytes = 0;
+  private readonly key = new Bytes();
+
+  /** @param refusalOf returns an error reply if the running command may not add so many bytes */
+  constructor(
+    private readonly keyspace: Keyspace,
+    readonly refusalOf: (addedBytes: number) => string | null,
+  ) {
+    storeAsDoubles(this, 'explainedBytes');
+    this.accounts = new Accounts(keyspace.random.uint32() | 0);
+    this.census = new Census(keyspace, this);
+  }
+
+  /** The table of all keys of an account, if its prefix has a hash tag. Else it is null. */
+  tableOf({ hasTag, prefix }: Account): number | null {
+    return hasTag ? this.keyspace.slots.of(prefix, 0, prefix.length) : null;
+  }
+
+  accountOf(record: Address): Account | null {
+    return this.accounts.of(this.keyspace.records.key(record, this.key));
+  }
+
+  /** What the running command has allocated for large collections and for drafts. */
+  get unsettledBytes(): number {
+    return this.keyspace.arena.usedBytes - this.explainedBytes;
+  }
+
+  /** Must be called before a command stores what may be far longer than the command itself. @throws LimitReached */
+  requireRoom(addedBytes: number): void {
+    const refusal = addedBytes > UNCHECKED_BYTES_MAX ? this.refusalOf(addedBytes) : null;
+    if (refusal !== null) throw new LimitReached(refusal);
+  }
+
+  settle(): void {
+    if (this.open !== null) this.charge(this.open, 0, this.unsettledBytes, this.isOpenCounted, this.isOpenHidden);
+    this.open = null;
+    this.explainedBytes = this.keyspace.arena.usedBytes;
+  }
+
+  // ── reports of a database, about the key that it has looked up last ──────────────────────────────────────────
+
+  added(database: Database, record: Address): void {
+    const account = this.noteRecord(database, record, 1, this.bytesOf(record));
+    account?.positions?.add(database.index, database.slot, database.hash);
+    this.changing(database, record);
+  }
+
+  /** Both records must still exist. */
+  replaced(database: Database, old: Address, fresh: Address): void {
+    this.noteRecord(database, fresh, 0, this.bytesOf(fresh) - this.bytesOf(old));
+  }
+
+  /** The record must still exist. */
+  removed(database: Database, record: Address): void {
+    if (this.open !== null) this.settle();
+    const account = this.noteRecord(database, record, -1, -this.bytesOf(record));
+    account?.positions?.remove(database.index, database.slot, database.hash);
+    // This ends the error of the estimates that a census has made.
+    if (account?.keys === 0 && account.isComplete && account.bytes !== 0) account.set(0, 0);
+  }
+
+  changing(database: Database, record: Address): void {
+    if (!this.keyspace.records.hasRoot(record) || database.index === INTERNAL_DATABASE) return;
+    const account = this.accountOf(record);
+    if (this.open !== null && this.open !== account) this.settle();
+    this.open = account;
+    this.isOpenCounted = this.census.hasPassed(database);
+    this.isOpenHidden = this.keyspace.isTableHidden(database, database.slot);
+  }
+
+  /**
+   * Returns a job that frees the value of the open account, and subtracts what it frees.
+   * @param retainedBytes of a value that waits for a snapshot. They are subtracted now, or eviction would gain nothing.
+   */
+  crediting(job: ReclaimJob, retainedBytes: number): ReclaimJob {
+    const { isOpenCounted, isOpenHidden, open } = this;
+    if (open === null) return job;
+    const { arena } = this.keyspace;
+    const { generation } = open;
+    let advanceBytes = retainedBytes;
+    this.charge(open, 0, -advanceBytes, isOpenCounted, isOpenHidden);
+    return (isTimeUp) => {
+      const before = arena.usedBytes;
+      const isDone = job(isTimeUp);
+      const freedBytes = before - arena.usedBytes;
+      const coveredBytes = isDone ? advanceBytes : Math.min(advanceBytes, freedBytes);
+      advanceBytes -= coveredBytes;
+      this.explainedBytes -= freedBytes;
+      if (open.generation === generation) this.charge(open, 0, coveredBytes - freedBytes, isOpenCounted, isOpenHidden);
+      return isDone;
+    };
+  }
+
+  /** A database has lost all its keys, or has got others. Too low a count does no harm meanwhile, but too high a one would. */
+  contentsReplaced(): void {
+    this.open = null;
+    this.census.cancel();
+    for (const account of this.accounts.all) {
+      account.set(0, 0);
+      account.isComplete = account.isListed = false;
+      account.positions = null;
+      account.changedIn = this.round;
+      this.census.request(account);
+    }
+  }
+
+  private bytesOf(record: Address): number {
+    return blockBytes(this.keyspace.records.sizeOf(record));
+  }
+
+  private noteRecord(database: Database, record: Address, keys: number, bytes: number): Account | null {
+    this.explainedBytes += bytes;
+    const account = database.index === INTERNAL_DATABASE ? null : this.accountOf(record);
+    if (account === null) return null;
+    const isHidden = this.keyspace.isTableHidden(database, database.slot);
+    this.charge(account, keys, bytes + keys * TABLE_ENTRY_BYTES, this.census.hasPassed(database), isHidden);
+    return account;
+  }
+
+  private charge(account: Account, keys: number, bytes: number, isCounted: boolean, isHidden: boolean): void {
+    account.keys += keys;
+    account.bytes += bytes;
+    account.changedIn = this.round;
+    if (isHidden) account.movedBytes += bytes;
+    if (account.recount === null || !isCounted) return;
+    account.recount.keys += keys;
+    account.recount.bytes += bytes;
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * The totals of tenants agree with their keys, whatever commands, expiries, snapshots and censuses do in between.
+ */
+import { expect, onTestFinished, test } from 'vitest';
+import { connect } from 'slotcache';
+import { commands, FLAG_BLOCKING } from 'slotcache/commands';
+import { Bytes, Random, realWorld } from '../../../../src/base';
+import { DataNode, serverSettings } from '../../../../src/nodes/server';
+import { forEachKey, memoryUsage } from '../../../../src/storage';
+import { randomSentence } from '../../../fuzz/sentences';
+import { KEYS } from '../../../fuzz/words';
+import { makeFolder } from '../../../harness/folder';
+import { until } from '../../../harness/until';
+import { rounds } from '../../../rounds';
+
+const WRITES = commands.all.filter(
+  ({ firstKey, flags, isWrite, name, subcommands }) =>
+    isWrite && firstKey > 0 && subcommands === null && (flags & FLAG_BLOCKING) === 0 && !/MIGRATE|DEBUG/.test(name),
+);
+
+async function open(changes: object = {}, dir = makeFolder()) {
+  const settings = serverSettings();
+  settings.assign({ bind: ['127.0.0.1'], port: 0, save: '', dir, ...changes });
+  const node = new DataNode(realWorld(), settings);
+  await node.start();
+  onTestFinished(() => node.stop());
+  const { port } = (await node.listen({ host: '127.0.0.1', port: 0 })) as { port: number };
+  const client = await connect(`redis://127.0.0.1:${port}`);
+  const count = async (prefix: string) => {
+    const account = node.ensureQuotas().count(prefix)!;
+    await until(() => account.isComplete);
+    return account;
+  };
+  const trueTotalsOf = (prefix: string) => {
+    const totals = { bytes: 0, keys: 0 };
+    for (const database of node.keyspace.usedDatabases())
+      forEachKey(database, (record) => {
+        if (!node.keyspace.records.key(record, new Bytes()).toLatin1().startsWith(prefix)) return;
+        totals.keys++;
+        totals.bytes += memoryUsage(node, database, record, Infinity);
+      });
+    return totals;
+  };
+  return { client, count, node, trueTotalsOf };
+}
+
+test('strings and packed collections are counted exactly, under random commands', async () => {
+  const { client, node, trueTotalsOf } = await open({ 'value-compression': 'yes' });
+  const random = new Random(1);
+  const accounts = ['k', '{a}', 'b:'].map((prefix) => node.ensureQuotas().count(prefix)!);
+  for (let round = 0; round < rounds(30, 300); round++) {
+    await client.pipeline(
+      Array.from({ length: 200 }, () => {
+        const key = `${['k', '{a}', 'b:', 'other'][random.below(4)]}${random.below(300)}`;
+        const text = 'ab'.repeat(random.below(30));
+        return [
+          ['SET', key, text.repeat(random.below(50)), 'PX', 1 + random.below(200)],
+          ['APPEND', key, text],
+          ['HSET', key, random.below(9), text],
+          ['RENAME', key, `b:${random.below(300)}`],
+          ['MOVE', key, random.below(3)],
+          ['COPY', key, `{a}${random.below(300)}`, 'REPLACE'],
+          ['SELECT', random.below(3)],
+          ['PEXPIRE', key, random.below(100)],
+          random.below(500) === 0 ? [['FLUSHDB'], ['SWAPDB', 0, 1]][random.below(2)] : ['DEL', key],
+        ][random.below(9)];
+      }),
+    );
+    if (!accounts.every(({ isComplete }) => isComplete))
+      await until(() => accounts.every(({ isComplete }) => isComplete));
+    for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(String(account.prefix)));
+  }
+});
+
+test('a census gives the totals of its end, while keys come and go around it', async () => {
+  const { client, node, trueTotalsOf } = await open();
+  const random = new Random(2);
+  const change = (count: number) =>
+    client.pipeline(
+      Array.from({ length: count }, () => {
+        const key = `${['a:', '{b}:'][random.below(2)]}${random.below(20_000)}`;
+        return random.below(3) === 0 ? ['DEL', key] : ['SET', key, 'v'.repeat(random.below(200))];
+      }),
+    );
+  await change(30_000);
+  // Only this test continues the census, one page at a time.
+  node.periodicWork.stop();
+  const { census } = node.ensureQuotas().ledger;
+  const accounts = ['a:', '{b}:'].map((prefix) => node.quotas!.count(prefix)!);
+  for (census.begin(); census.isRunning; census.run(() => true)) await change(20);
+  for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(String(account.prefix)));
+});
+
+test('large collections are charged to their tenant, and give it all back, also during saves', async () => {
+  const { client, count, node } = await open({ 'hash-max-listpack-entries': 0, 'zset-max-listpack-entries': 0 });
+  const [account, neighbour] = [await count('t:'), await count('n:')];
+  await client.pipeline([
+    ['SET', 't:anchor', 'v'],
+    ['SET', 'n:anchor', 'v'],
+  ]);
+  const [startBytes, arenaBytes] = [account.bytes, node.keyspace.arena.usedBytes];
+  const random = new Random(3);
+  const many = (i: number) => Array.from({ length: 4000 }, (_, j) => String(i * 4000 + j));
+  for (let round = 0; round < rounds(6, 60); round++) {
+    const sentences = Array.from({ length: 300 }, () => {
+      const spec = WRITES[random.below(WRITES.length)];
+      const words = randomSentence(random, spec);
+      return words.map((word) => (KEYS.includes(word) ? `t:${word}` : word));
+    });
+    const fills = ['HSET', 'SADD', 'ZADD', 'RPUSH'].map((name) => [name, `t:${name}`, ...many(round)]);
+    await client.pipeline([...fills, ['BGSAVE'], ...sentences, ['SUNIONSTORE', 't:union', 't:SADD'], ...fills]);
+    await client.pipeline([
+      ['UNLINK', `t:${fills[round % 4][0]}`],
+      ['SET', 'n:anchor', 'w'],
+    ]);
+    await until(() => !node.keyspace.walks.isAny && !node.keyspace.needsReclaim);
+  }
+  expect(account.bytes / (node.keyspace.arena.usedBytes - arenaBytes)).toBeCloseTo(1, 1);
+  const keys = (await client.command('KEYS', 't:*')) as string[];
+  await client.command('DEL', ...keys.filter((key) => key !== 't:anchor'));
+  await until(() => !node.keyspace.needsReclaim);
+  expect(Math.abs(account.bytes - startBytes)).toBeLessThan(8192);
+  expect(neighbour.bytes).toBe(startBytes);
+});
+
+test('a node that keeps files knows its tenants after a restart', async () => {
+  const dir = makeFolder();
+  const first = await open({ appendonly: true }, dir);
+  await first.client.command('SET', '{ada}:k', 'v');
+  const { bytes } = await first.count('{ada}:');
+  first.node.quotas!.review();
+  await first.node.stop();
+  const { node } = await open({ appendonly: true }, dir);
+  await expect.poll(() => [...node.keyspace.ledger!.accounts.all]).toMatchObject([{ bytes, keys: 1 }]);
+});
