@@ -54,6 +54,7 @@ import { benchHuge } from './size/one-node';
 import { benchSnapshot } from './snapshot';
 import { machine, type Options, renderReport, type Report } from './table';
 import { benchTestKit } from './test-kit';
+import { benchTenants } from './tenants';
 import { benchTurns } from './turns';
 import { benchUnusual } from './unusual';
 import { benchWide } from './wide';
@@ -95,6 +96,7 @@ Questions
   console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   library      what middleware costs a proxy, and createCache beside lru-cache
+  tenants      a tenant beside one that makes mistakes, and the CPU for 10,000 tenants
   shared       openCache with four workers and a trace, beside lru-cache and Keyv with Redis
   testing      the test kit: time and memory to start servers and clusters
   sentinel     the time of a failover with Redis Sentinel
@@ -185,6 +187,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['turns', benchTurns],
   ['replication', benchReplication],
   ['library', benchLibrary],
+  ['tenants', benchTenants],
   ['shared', benchShared],
   ['testing', benchTestKit],
   ['control', benchControl],

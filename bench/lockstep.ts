@@ -37,21 +37,28 @@ export class Lockstep {
     }
   }
 
-  /** A batch of SET is followed by a batch of GET of the same keys. */
-  static async open(port: number, prefix: string, pipeline: number, clients = CLIENTS): Promise<Lockstep> {
+  /** A batch of SET is followed by a batch of the `second` command for the same keys. @param names a prefix, or the key for a number */
+  static async open(
+    port: number,
+    names: string | ((number: number) => string),
+    pipeline: number,
+    clients = CLIENTS,
+    { keys: keyCount = KEYS, second = 'GET' }: { keys?: number; second?: 'GET' | 'DEL' } = {},
+  ): Promise<Lockstep> {
+    const keyOf = typeof names === 'string' ? (number: number) => `${names}:${number}` : names;
     const sockets = Array.from({ length: clients }, () => connect({ port, host: '127.0.0.1', noDelay: true }));
     await Promise.all(sockets.map((socket) => once(socket, 'connect')));
     const batches: Batch[] = [];
-    for (let first = 0; first < KEYS; first += clients * pipeline) {
+    for (let first = 0; first < keyCount; first += clients * pipeline) {
       const keys = sockets.map((_, client) =>
-        Array.from({ length: pipeline }, (_key, i) => `${prefix}:${first + client * pipeline + i}`),
+        Array.from({ length: pipeline }, (_key, i) => keyOf(first + client * pipeline + i)),
       );
       const batchOf = (reply: string, command: (key: string) => string): Batch => ({
         requests: keys.map((some) => Buffer.from(some.map(command).join(''))),
         replyBytes: clients * pipeline * reply.length,
       });
       batches.push(batchOf('+OK\r\n', (key) => `*3\r\n${bulk('SET')}${bulk(key)}${bulk(VALUE)}`));
-      batches.push(batchOf(bulk(VALUE), (key) => `*2\r\n${bulk('GET')}${bulk(key)}`));
+      batches.push(batchOf(second === 'GET' ? bulk(VALUE) : ':1\r\n', (key) => `*2\r\n${bulk(second)}${bulk(key)}`));
     }
     return new Lockstep(sockets, batches);
   }

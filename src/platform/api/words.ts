@@ -21,6 +21,7 @@ export const CONTROL_WORDS = {
   status: command('STATUS'),
   check: command('STATUS'),
   top: command('TOP'),
+  tenants: () => [],
   console: () => [],
   'groups list': command('GROUP LIST'),
   'groups create': command('GROUP CREATE'),

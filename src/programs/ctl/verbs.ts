@@ -12,6 +12,7 @@ import { MOVE_VERBS } from './move-verbs';
 import { RECOVER_VERB } from './recover';
 import { SETTING_VERBS, unsetCommon } from './setting-verbs';
 import { SHAPE_VERB } from './shape/verb';
+import { TENANTS_VERB } from './tenant-verb';
 import { TOP_VERB } from './top';
 import { change, long, read, type Verb } from './verb';
 
@@ -22,6 +23,7 @@ export const VERBS: readonly Verb[] = [
   STATUS_VERB,
   CHECK_VERB,
   TOP_VERB,
+  TENANTS_VERB,
   CONSOLE_VERB,
   read('groups list', '', 'all groups with their members'),
   change('groups create', '<group>', 'make an empty group'),

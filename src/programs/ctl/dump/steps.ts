@@ -266,7 +266,7 @@ function dumpsOf(context: VerbContext): Dumps {
 }
 
 /** Stays with a proxy until it refuses a connection. */
-async function targetOf(context: VerbContext, options: VerbOptions): Promise<RestoreContext> {
+export async function targetOf(context: VerbContext, options: VerbOptions): Promise<RestoreContext> {
   const { proxy, standalone } = valuesOf(options);
   const login = loginOf(context);
   const access = proxyAccessOf(login, options);
@@ -346,7 +346,7 @@ async function registeredProxies({ control }: VerbContext): Promise<string[]> {
   return proxies.map(({ id }) => id.split('/')[0]);
 }
 
-function askForPassword(node: string, option: string): (error: Error) => never {
+export function askForPassword(node: string, option: string): (error: Error) => never {
   return (error) => {
     const code = /\b(NOAUTH|WRONGPASS)\b/.exec(error.message)?.[1];
     throw code === undefined

@@ -1,0 +1,89 @@
+/**
+ * `cachectl tenants`: PROXY TENANTS and PROXY REMOVE-TENANT, at a proxy that it finds and logs in to as a restore does.
+ */
+import { CacheError, within } from '../../base';
+import { bytesText, printable } from '../../parts/documents';
+import type { CommandArgument, Reply } from '../../resp';
+import { EXIT, Failure } from './failure';
+import { countText } from './move-texts';
+import { textOf } from './present';
+import { read, valuesOf, type Verb, type VerbContext, type VerbOptions } from './verb';
+
+/** The keys of a large cluster are searched in steps. */
+const REMOVAL_MS_MAX = 3_600_000;
+
+/** It also has the bytes in each group, the other limits, and their refusals. */
+type Row = { readonly prefix: string; readonly limit_bytes?: number } & Readonly<
+  Record<'keys' | 'bytes' | 'evicted_keys' | 'connections' | 'commands', number>
+>;
+
+export const TENANTS_VERB: Verb = read('tenants', '', 'the tenants of keyPrefix with their usage, the largest first', {
+  options: [
+    ['--remove <prefix>', 'instead: close the clients of that tenant, and delete its keys'],
+    ['-y, --yes', 'do not ask'],
+    ['--proxy <address>', 'the proxy whose connections and commands are shown (default: a registered one)'],
+    ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
+  ],
+  async steps(context, _words, options) {
+    if (context.login === null) throw new Failure(EXIT.usage, 'send PROXY TENANTS to a proxy of this cluster');
+    const { remove } = valuesOf(options);
+    const all = (await ask(context, options, context.timeoutMs, 'TENANTS')) as Reply[][];
+    const rows = all.map(rowOf);
+    if (remove === undefined) return context.show(rows, rows.length === 0 ? 'no tenants' : textOf(rows.map(shown)));
+    const row = rows.find(({ prefix }) => prefix === remove);
+    if (row === undefined)
+      throw new Failure(EXIT.refused, `no tenant has the prefix '${printable(remove)}'; see 'cachectl tenants'`);
+    const question = `Delete the ${countText(row.keys)} keys of this tenant?`;
+    await context.confirm(options, { question, yesDoes: 'deletes its keys', declined: 'nothing was deleted' });
+    const keys = (await ask(context, options, REMOVAL_MS_MAX, 'REMOVE-TENANT', remove)) as number;
+    context.show({ keys }, `deleted ${countText(keys)} keys`);
+  },
+});
+
+async function ask(
+  context: VerbContext,
+  options: VerbOptions,
+  limitMs: number,
+  ...words: CommandArgument[]
+): Promise<Reply> {
+  const { askForPassword, targetOf } = await import('./dump/steps');
+  try {
+    const { connect, world } = await targetOf(context, options);
+    const client = await connect();
+    return await within(world.timers, limitMs, 'the proxy', client.command('PROXY', ...words)).finally(() =>
+      client.close(),
+    );
+  } catch (error) {
+    if (!(error instanceof CacheError)) throw error;
+    const remedy = /cannot confine/.test(error.message)
+      ? "; let keyPrefix return null for this user, or give the proxies 'admin-user yes'"
+      : '';
+    return askForPassword('the proxy', '--proxy-password-file')(new Failure(EXIT.refused, error.message + remedy));
+  }
+}
+
+function rowOf(pairs: readonly Reply[]): Row {
+  return Object.fromEntries(pairs.flatMap((name, i) => (i % 2 === 0 ? [[name as string, pairs[i + 1]]] : []))) as Row;
+}
+
+function shown(row: Row): Record<string, string> {
+  const named = (pattern: RegExp): [string, number][] =>
+    Object.entries(row).flatMap(([field, value]) =>
+      pattern.test(field) ? [[field.split('_')[1], value as number]] : [],
+    );
+  return {
+    prefix: printable(row.prefix),
+    keys: countText(row.keys),
+    bytes: bytesText(row.bytes),
+    limit: row.limit_bytes === undefined ? '' : bytesText(row.limit_bytes),
+    groups: named(/^group_/)
+      .map(([id]) => id)
+      .join(),
+    evicted: countText(row.evicted_keys),
+    connections: countText(row.connections),
+    commands: countText(row.commands),
+    refused: named(/^refused_/)
+      .flatMap(([name, count]) => (count > 0 ? `${name} ${countText(count)}` : []))
+      .join(', '),
+  };
+}
