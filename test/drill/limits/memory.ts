@@ -168,8 +168,13 @@ async function syncSlowly(stage: Stage, change: (key: string) => Words): Promise
   relay.bytesPerMs = 20_000;
   const replica = await stage.startLoner('--replicaof', '127.0.0.1', String(relay.port));
   const syncs = async () => Number((await infoOf(master))!['sync_full']);
+  // Writes that fill the link keep the replica from catching up, and until then it does not call its link up.
+  const hasLoaded = async () => {
+    const info = await infoOf(replica);
+    return info?.['master_link_status'] === 'up' || info?.['slotcache_catching_up'] === '1';
+  };
   await stage.beside(async () => {
-    for (let first = 0; (await infoOf(replica))?.['master_link_status'] !== 'up' && (await syncs()) < 3; first += 1000)
+    for (let first = 0; !(await hasLoaded()) && (await syncs()) < 3; first += 1000)
       await Promise.all([stage.send(times(1000, (i) => change(`session:${(first + i) % count}`))), sleep(100)]);
   });
   relay.bytesPerMs = Infinity;
