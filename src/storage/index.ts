@@ -110,5 +110,5 @@ export { NumberList, type Numbers } from './number-list';
 export { BlockQueue } from './jobs/block-queue';
 export { JobStatus, type Job, type JobData, type JobThread, type JobThreads } from './jobs/job';
 export { runJob } from './jobs/run-job';
-export { Account } from './accounts/account';
+export { Account, Accounts } from './accounts/account';
 export { Ledger } from './accounts/ledger';

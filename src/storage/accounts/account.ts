@@ -1,17 +1,20 @@
 /**
  * Account: how many keys begin with one prefix, and how many bytes they take. Accounts: finds the one of a key.
  */
-import { sameBytes, storeAsDoubles, type Bytes } from '../../base';
+import { ascii, flatCopy, storeAsDoubles, type Bytes } from '../../base';
 import { hashedPartOf } from '../../slots';
 import type { PositionSet } from '../victims/position-set';
 
 const FNV_PRIME = 0x01000193;
-/** V8 stores smaller integers without an allocation. */
-const SMALL_MASK = 2 ** 30 - 1;
+const CAPACITY_MIN = 16;
 
-export class Account {
+export abstract class Account {
+  /** It has one character per byte. */
+  readonly prefix: string;
   keys = 0;
   bytes = 0;
+  /** The ledger calls `nearsLimit` when `bytes` are beyond this, or `movedBytes` change. */
+  watchedBytes = Infinity;
   /** By how much keys in hidden slots have changed `bytes`. That is the work of moves, and not of the tenant. */
   movedBytes = 0;
   evictedKeys = 0;
@@ -27,25 +30,36 @@ export class Account {
   positions: PositionSet | null = null;
   /** Whether `positions` also has the older keys. */
   isListed = false;
-  readonly hasTag: boolean;
+  /** The prefix, if it has a hash tag. */
+  readonly tagged: Uint8Array | null;
 
-  constructor(readonly prefix: Buffer) {
-    this.hasTag = hashedPartOf(prefix).length < prefix.length;
+  constructor(prefix: string) {
+    this.prefix = flatCopy(prefix);
+    const bytes = ascii(prefix);
+    this.tagged = hashedPartOf(bytes).length < bytes.length ? bytes : null;
     storeAsDoubles(this, 'bytes', 'movedBytes');
   }
+
+  abstract nearsLimit(): void;
 
   /** Replaces the totals. */
   set(keys: number, bytes: number): void {
     this.keys = keys;
     this.bytes = bytes;
     this.generation++;
+    if (bytes > this.watchedBytes) this.nearsLimit();
   }
 }
 
+/** A table with linear probing. Each write may search it, so it touches less memory than a Map of lists would. */
 export class Accounts {
   readonly all = new Set<Account>();
-  private readonly byHash = new Map<number, Account[]>();
-  /** By byte: 1 if a prefix ends with it. Most end with the same one, so a key needs few lookups. */
+  /** 0 stands for an empty place. */
+  private hashes = new Int32Array(CAPACITY_MIN);
+  private places: (Account | null)[] = Array<null>(CAPACITY_MIN).fill(null);
+  /** The places that are not empty. That of a deleted account keeps its hash until the table is rebuilt. */
+  private usedPlaces = 0;
+  /** By byte: 1 if a prefix ends with it. Most end with the same one, so a key needs few searches. */
   private readonly isLastByte = new Uint8Array(256);
   private lengthMax = 0;
 
@@ -54,37 +68,69 @@ export class Accounts {
 
   /** Returns the account with the shortest prefix of the key, or null. Allocates nothing. */
   of({ buffer, start, end }: Bytes): Account | null {
+    const { hashes, isLastByte } = this;
     const last = Math.min(end, start + this.lengthMax);
-    let hash = this.seed;
+    let state = this.seed;
     for (let at = start; at < last; at++) {
-      hash = Math.imul(hash ^ buffer[at], FNV_PRIME);
-      const alike = this.isLastByte[buffer[at]] === 0 ? undefined : this.byHash.get(hash & SMALL_MASK);
-      if (alike === undefined) continue;
-      const length = at + 1 - start;
-      for (let i = 0; i < alike.length; i++)
-        if (alike[i].prefix.length === length && sameBytes(alike[i].prefix, 0, buffer, start, length)) return alike[i];
+      state = Math.imul(state ^ buffer[at], FNV_PRIME);
+      if (isLastByte[buffer[at]] === 0) continue;
+      const hash = state | 1;
+      for (let place = this.homeOf(hash); hashes[place] !== 0; place = (place + 1) & (hashes.length - 1)) {
+        const account = hashes[place] === hash ? this.places[place] : null;
+        if (account !== null && isText(account.prefix, buffer, start, at + 1)) return account;
+      }
     }
     return null;
   }
 
   add(account: Account): void {
-    const { prefix } = account;
-    const hash = this.hashOf(prefix);
+    if (this.all.has(account)) return;
+    if (2 * this.usedPlaces >= this.hashes.length) this.rebuild();
     this.all.add(account);
-    this.byHash.set(hash, [...(this.byHash.get(hash) ?? []), account]);
-    this.isLastByte[prefix.at(-1)!] = 1;
-    this.lengthMax = Math.max(this.lengthMax, prefix.length);
+    this.put(account);
   }
 
   delete(account: Account): void {
-    const hash = this.hashOf(account.prefix);
-    const others = this.byHash.get(hash)!.filter((each) => each !== account);
-    this.all.delete(account);
-    if (others.length > 0) this.byHash.set(hash, others);
-    else this.byHash.delete(hash);
+    if (!this.all.delete(account)) return;
+    let place = this.homeOf(this.hashOf(account));
+    while (this.places[place] !== account) place = (place + 1) & (this.hashes.length - 1);
+    this.places[place] = null;
   }
 
-  private hashOf(prefix: Buffer): number {
-    return prefix.reduce((hash, byte) => Math.imul(hash ^ byte, FNV_PRIME), this.seed) & SMALL_MASK;
+  private put(account: Account): void {
+    const { hashes } = this;
+    const hash = this.hashOf(account);
+    let place = this.homeOf(hash);
+    while (hashes[place] !== 0) place = (place + 1) & (hashes.length - 1);
+    hashes[place] = hash;
+    this.places[place] = account;
+    this.usedPlaces++;
+    this.isLastByte[account.prefix.charCodeAt(account.prefix.length - 1)] = 1;
+    this.lengthMax = Math.max(this.lengthMax, account.prefix.length);
   }
+
+  private rebuild(): void {
+    const capacity = 2 ** Math.ceil(Math.log2(Math.max(CAPACITY_MIN, 3 * this.all.size)));
+    this.hashes = new Int32Array(capacity);
+    this.places = Array<null>(capacity).fill(null);
+    this.usedPlaces = 0;
+    for (const account of this.all) this.put(account);
+  }
+
+  private hashOf({ prefix }: Account): number {
+    let state = this.seed;
+    for (let i = 0; i < prefix.length; i++) state = Math.imul(state ^ prefix.charCodeAt(i), FNV_PRIME);
+    return state | 1;
+  }
+
+  /** The last byte has not reached the highest bits of such a hash, and the lowest ones are weak. */
+  private homeOf(hash: number): number {
+    return (Math.imul(hash, 0x9e3779b1) >>> 12) & (this.hashes.length - 1);
+  }
+}
+
+function isText(text: string, buffer: Uint8Array, start: number, end: number): boolean {
+  if (text.length !== end - start) return false;
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== buffer[start + i]) return false;
+  return true;
 }

@@ -45,8 +45,8 @@ export class Ledger {
   }
 
   /** The table of all keys of an account, if its prefix has a hash tag. Else it is null. */
-  tableOf({ hasTag, prefix }: Account): number | null {
-    return hasTag ? this.keyspace.slots.of(prefix, 0, prefix.length) : null;
+  tableOf({ tagged }: Account): number | null {
+    return tagged && this.keyspace.slots.of(tagged, 0, tagged.length);
   }
 
   accountOf(record: Address): Account | null {
@@ -155,6 +155,7 @@ export class Ledger {
     account.bytes += bytes;
     account.changedIn = this.round;
     if (isHidden) account.movedBytes += bytes;
+    if (account.bytes > account.watchedBytes || isHidden) account.nearsLimit();
     if (account.recount === null || !isCounted) return;
     account.recount.keys += keys;
     account.recount.bytes += bytes;

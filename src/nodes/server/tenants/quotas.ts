@@ -10,16 +10,18 @@
  * Above the ceiling, keys of the tenant are evicted, or else its writes are refused. A command that has begun may go on until
  * the *hard* bound, which is higher by a share of the limit.
  */
-import { asBuffer, Bytes, LimitReached, MIB, MINUTE_MS } from '../../../base';
-import { findKeys, FLAG_DENYOOM, KeyPositions, type CommandSpec } from '../../../commands';
+import { Bytes, KIB, LimitReached, MIB, MINUTE_MS } from '../../../base';
+import { findKeys, FLAG_DENYOOM, KeyPositions, replyBulk, type CommandSpec } from '../../../commands';
 import { IDLE, ONLY_COUNTED, overLimit, REMOVED } from '../../../parts/tenants';
 import type { ReceivedCommand, ReplyWriter } from '../../../resp';
-import { Account, Ledger } from '../../../storage';
+import { Account, Accounts, Ledger } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 import { storeTenants } from './tenant-file';
 
 const HARD_SHARE = 1 / 8;
+/** A write that is no longer than this need not find its tenant, unless that has less room. */
+const TIGHT_BYTES = 16 * KIB;
 /** How long one write may evict keys. The periodic work continues. */
 const EVICTION_MS_MAX = 0.5;
 /** A reply may be longer than the stored values, which are packed or compressed. */
@@ -50,6 +52,22 @@ class Quota extends Account {
   removals = 0;
   namedMs = 0;
 
+  /** @param tight has all tenants with less than TIGHT_BYTES of room, and perhaps others */
+  constructor(
+    prefix: string,
+    private readonly tight: Accounts,
+  ) {
+    super(prefix);
+  }
+
+  /** Must be called when its room may have changed. */
+  nearsLimit(): void {
+    const isTight = this.roomBytes < TIGHT_BYTES;
+    this.watchedBytes = isTight ? Infinity : this.bytes + this.roomBytes - TIGHT_BYTES;
+    if (isTight) this.tight.add(this);
+    else this.tight.delete(this);
+  }
+
   /** It is negative above the ceiling. */
   get roomBytes(): number {
     return this.claim.ceiling + this.movedBytes - this.bytes;
@@ -62,6 +80,7 @@ class Quota extends Account {
   chooseClaim(): void {
     const given = [...this.claims.values()].filter(({ limit }) => limit !== ONLY_COUNTED);
     this.claim = given.sort((a, b) => b.limit - a.limit || b.ceiling - a.ceiling).at(0) ?? NO_CLAIM;
+    this.nearsLimit();
   }
 }
 
@@ -69,6 +88,7 @@ export class Quotas {
   readonly ledger: Ledger;
   /** By prefix, with one character per byte. */
   private readonly byPrefix = new Map<string, Quota>();
+  private readonly tight: Accounts;
   private readonly gateways = new Set<Session>();
   /** The tenants that may be above their ceilings. */
   private readonly over = new Set<Quota>();
@@ -83,6 +103,7 @@ export class Quotas {
 
   constructor(private readonly node: DataNode) {
     this.ledger = node.keyspace.ledger = new Ledger(node.keyspace, (bytes) => this.refusalOfGrowth(bytes));
+    this.tight = new Accounts(node.world.random.uint32() | 0);
     this.recount = { atMs: this.nowMs + RECOUNT_EVERY_MS, round: 0 };
   }
 
@@ -97,9 +118,9 @@ export class Quotas {
     const known = this.byPrefix.get(prefix);
     if (known !== undefined) return known;
     if (prefix === '' || prefix.length > PREFIX_BYTES_MAX || this.byPrefix.size >= TENANTS_MAX) return null;
-    const quota = new Quota(asBuffer(new Uint8Array(Buffer.from(prefix, 'latin1'))));
+    const quota = new Quota(prefix, this.tight);
     quota.namedMs = this.nowMs;
-    this.byPrefix.set(prefix, quota);
+    this.byPrefix.set(quota.prefix, quota);
     this.ledger.accounts.add(quota);
     this.ledger.census.request(quota);
     this.isFileDue = true;
@@ -129,7 +150,7 @@ export class Quotas {
     reply.integer(++this.ledger.round);
     reply.integer(Number(this.node.keyspace.hidden !== null));
     for (const { bytes, evictedKeys, keys, movedBytes, prefix, removals } of changed) {
-      reply.bulkAt(prefix, 0, prefix.length);
+      replyBulk(reply, prefix);
       for (const number of [Math.max(0, keys), Math.max(0, bytes), movedBytes, evictedKeys, removals])
         reply.integer(number);
     }
@@ -139,9 +160,9 @@ export class Quotas {
 
   /** Evicts keys if necessary. Returns the error reply to a write that needs memory, or null if it may run. */
   refusal(spec: CommandSpec, args: ReceivedCommand): string | null {
-    const quota = this.quotaOf(spec, args);
-    if (quota === null) return null;
     const bytes = args.commandEnd - args.commandStart;
+    const quota = this.quotaOf(spec, args, bytes);
+    if (quota === null) return null;
     if (bytes > quota.claim.limit) return noRoomIn(quota);
     if (bytes > quota.roomBytes) this.evictNow(quota, bytes);
     return this.reasonAgainst(quota, bytes, true);
@@ -155,8 +176,9 @@ export class Quotas {
 
   /** The same as `refusal` within a script or a transaction. @param isFirst nothing is written so far */
   refusalWithin(spec: CommandSpec, args: ReceivedCommand, isFirst: boolean): string | null {
-    const quota = (spec.flags & FLAG_DENYOOM) === 0 ? null : this.quotaOf(spec, args);
-    return quota && this.reasonAgainst(quota, args.commandEnd - args.commandStart, isFirst);
+    const bytes = args.commandEnd - args.commandStart;
+    const quota = (spec.flags & FLAG_DENYOOM) === 0 ? null : this.quotaOf(spec, args, bytes);
+    return quota && this.reasonAgainst(quota, bytes, isFirst);
   }
 
   /** Stops a command whose result is larger than all that its tenant may store. @throws LimitReached */
@@ -186,12 +208,14 @@ export class Quotas {
     return isFull || bytes > roomBytes + slackBytes ? noRoomIn(quota) : null;
   }
 
-  /** Returns null unless the first key belongs to a tenant with a limit. */
-  private quotaOf(spec: CommandSpec, args: ReceivedCommand): Quota | null {
+  /** Returns null unless the first key belongs to a tenant with a limit, which may lack room for so many bytes. */
+  private quotaOf(spec: CommandSpec, args: ReceivedCommand, bytes = Infinity): Quota | null {
     const { key, positions } = this;
+    const accounts = bytes > TIGHT_BYTES ? this.ledger.accounts : this.tight;
+    if (accounts.all.size === 0) return null;
     const at = spec.movableKeys ? (findKeys(spec, args, positions) > 0 ? positions.positions[0] : 0) : spec.firstKey;
     if (at === 0) return null;
-    const quota = this.ledger.accounts.of(key.set(args.buffer, args.starts[at], args.ends[at])) as Quota | null;
+    const quota = accounts.of(key.set(args.buffer, args.starts[at], args.ends[at])) as Quota | null;
     return quota === null || quota.claim === NO_CLAIM ? null : quota;
   }
 
@@ -252,6 +276,7 @@ export class Quotas {
       ledger.accounts.delete(quota);
       this.isFileDue = true;
     }
+    for (const quota of this.tight.all) quota.nearsLimit();
     for (const gateway of lost) this.gateways.delete(gateway);
     if (isRecountDue) this.recount = { atMs: nowMs + RECOUNT_EVERY_MS, round: ledger.round++ };
     if (this.isFileDue) this.isFileDue = !storeTenants(node, this.byPrefix.keys());

@@ -68,7 +68,7 @@ test('strings and packed collections are counted exactly, under random commands'
     );
     if (!accounts.every(({ isComplete }) => isComplete))
       await until(() => accounts.every(({ isComplete }) => isComplete));
-    for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(String(account.prefix)));
+    for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(account.prefix));
   }
 });
 
@@ -88,7 +88,7 @@ test('a census gives the totals of its end, while keys come and go around it', a
   const { census } = node.ensureQuotas().ledger;
   const accounts = ['a:', '{b}:'].map((prefix) => node.quotas!.count(prefix)!);
   for (census.begin(); census.isRunning; census.run(() => true)) await change(20);
-  for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(String(account.prefix)));
+  for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(account.prefix));
 });
 
 test('large collections are charged to their tenant, and give it all back, also during saves', async () => {
