@@ -100,6 +100,21 @@ export class Dispatch {
     return this.isInHandler && !this.call.isReplay ? this.call : null;
   }
 
+  /** From now on this step runs before and after each handler. A node that needs none pays nothing for it. */
+  surroundHandlers(step: () => void): void {
+    for (const [id, handler] of this.handlerOf.entries()) {
+      if (handler === null) continue;
+      this.handlerOf[id] = (call) => {
+        step();
+        try {
+          handler(call);
+        } finally {
+          step();
+        }
+      };
+    }
+  }
+
   /** Finds the command and checks its arity. Returns null after an error reply. */
   resolve(session: Session, args: CommandArguments): CommandSpec | null {
     let root = commands.find(args.buffer, args.starts[0], args.ends[0]);
@@ -187,7 +202,8 @@ export class Dispatch {
     const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
     const shortage = needsMemory ? (node.quotas?.refusal(spec, args) ?? node.memory.refusal(args)) : null;
     if (shortage !== null) return this.reject(session, spec, shortage);
-    if (session.scriptLimit !== null && this.isOutOfTurn(session, spec)) return;
+    if ((spec.flags & FLAG_RUNS_SCRIPT) !== 0 && session.scriptLimit !== null && this.isOutOfTurn(session, spec))
+      return;
     const handler = this.handlerOf[spec.id];
     if (handler === null) {
       this.reject(session, spec, wrongArity(replyName(spec)));
@@ -357,7 +373,7 @@ export class Dispatch {
     const { reply } = session;
     const errorsBefore = reply.errors;
     const changesBefore = node.changes;
-    const { journal, downgrader, quorum, quotas } = node;
+    const { journal, downgrader, quorum } = node;
     const { isActive } = journal;
     const journalBefore = isActive ? journal.offset : 0;
     const { lastWriteOffset } = session;
@@ -368,11 +384,9 @@ export class Dispatch {
       this.call.propagatesItself = true;
     }
     this.call.begin(session, spec, args);
-    quotas?.ledger.settle();
     if (node.tracing.isActive) this.runTraced(session, spec, handler, args);
     else if (args.argc <= spec.briefArgcMax) this.runBrief(session, spec, handler, args);
     else this.runTimed(session, spec, handler, args);
-    quotas?.ledger.settle();
     if (node.controlPlane !== null && (spec.flags & FLAG_WRITE) !== 0) session.holdReplies().awaitsLease = true;
     if (reply.errors !== errorsBefore) {
       node.statistics.failedCalls[spec.id]++;

@@ -103,6 +103,7 @@ export class Quotas {
 
   constructor(private readonly node: DataNode) {
     this.ledger = node.keyspace.ledger = new Ledger(node.keyspace, (bytes) => this.refusalOfGrowth(bytes));
+    node.dispatch.surroundHandlers(() => this.ledger.settle());
     this.tight = new Accounts(node.world.random.uint32() | 0);
     this.recount = { atMs: this.nowMs + RECOUNT_EVERY_MS, round: 0 };
   }
