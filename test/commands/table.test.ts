@@ -168,7 +168,16 @@ describe('declarations', () => {
     );
     const spread = ['KEYS', 'LASTSAVE', 'DBSIZE', 'FLUSHALL', 'FLUSHDB', 'INFO', 'SWAPDB'];
     const payloads = ['MIGRATE', 'RESTORE', 'RESTORE-ASKING'];
-    const proxy = ['PROXY CARD', 'PROXY DRAIN', 'PROXY HOTKEYS', 'PROXY READY', 'PROXY SLOTSTATS', 'PROXY SLOWLOG'];
+    const proxy = [
+      'PROXY CARD',
+      'PROXY DRAIN',
+      'PROXY HOTKEYS',
+      'PROXY READY',
+      'PROXY REMOVE-TENANT',
+      'PROXY TENANTS',
+      'PROXY SLOTSTATS',
+      'PROXY SLOWLOG',
+    ];
     expect(
       others('categories', ...spread, ...proxy, 'SORT', 'SORT_RO', ...payloads, 'WAIT', 'WAITAOF', 'ROLE'),
     ).toEqual([]);

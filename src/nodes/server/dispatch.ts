@@ -200,7 +200,9 @@ export class Dispatch {
     }
     if (node.slotGate !== null && node.slotGate.hasObstacle && this.isMisplaced(session, spec, args)) return;
     const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
-    const shortage = needsMemory ? (node.quotas?.refusal(spec, args) ?? node.memory.refusal(args)) : null;
+    const shortage = needsMemory
+      ? (node.quotas?.refusal(session.database, spec, args) ?? node.memory.refusal(args))
+      : null;
     if (shortage !== null) return this.reject(session, spec, shortage);
     if ((spec.flags & FLAG_RUNS_SCRIPT) !== 0 && session.scriptLimit !== null && this.isOutOfTurn(session, spec))
       return;

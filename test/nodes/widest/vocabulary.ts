@@ -63,7 +63,7 @@ export const VALUES: Readonly<Record<string, Value>> = {
     '0',
   ),
   ...each('increment decrement rank weight ms frequency index2 destination-db entries-read version size', '1'),
-  ...each('longitude latitude epoch attempt hold number bits timeout', '1'),
+  ...each('longitude latitude epoch round ceiling attempt hold number bits timeout', '1'),
   ...each('seconds milliseconds radius width height maxage entries-added', '10000000'),
   ...each('by-pattern get-pattern library-name-pattern', '*'),
   ...each('last-id lastid', '9999999-1'),

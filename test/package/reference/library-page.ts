@@ -25,7 +25,7 @@ export const LIBRARY_PAGES: readonly LibraryPage[] = [
     file: 'nodes.md',
     entries: ['slotcache', 'slotcache/server', 'slotcache/proxy', 'slotcache/config'],
     main: `createCache CacheOptions Cache startServer RunningServer startGateway GatewayOptions Middleware Command
-      keyPrefix rateLimit readThrough GatewayCommand RunningGateway connect DataNode DataNodeEvents
+      keyPrefix rateLimit readThrough GatewayCommand RunningGateway TenantLimits TenantUsage connect DataNode DataNodeEvents
       ProxyNode ProxyNodeEvents ConfigNode ConfigNodeEvents Client realWorld World CacheError CacheErrorCode`,
   },
   {

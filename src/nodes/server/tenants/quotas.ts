@@ -14,7 +14,7 @@ import { Bytes, KIB, LimitReached, MIB, MINUTE_MS } from '../../../base';
 import { findKeys, FLAG_DENYOOM, KeyPositions, replyBulk, type CommandSpec } from '../../../commands';
 import { IDLE, ONLY_COUNTED, overLimit, REMOVED } from '../../../parts/tenants';
 import type { ReceivedCommand, ReplyWriter } from '../../../resp';
-import { Account, Accounts, Ledger } from '../../../storage';
+import { Account, Accounts, Ledger, memoryUsage, type Database } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 import { storeTenants } from './tenant-file';
@@ -35,6 +35,7 @@ const KEPT_MS = MINUTE_MS;
 const RECOUNT_EVERY_MS = 10 * MINUTE_MS;
 /** After a census, the next one waits so many times as long, in case new tenants keep coming. */
 const CENSUS_PAUSE_FACTOR = 2;
+const REPLACES = /^(?:SET|P?SETEX|GETSET|MSET|RESTORE)$/;
 const ONE_STEP = (): boolean => true;
 
 interface Claim {
@@ -160,13 +161,18 @@ export class Quotas {
   // ── commands ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Evicts keys if necessary. Returns the error reply to a write that needs memory, or null if it may run. */
-  refusal(spec: CommandSpec, args: ReceivedCommand): string | null {
+  refusal(database: Database, spec: CommandSpec, args: ReceivedCommand): string | null {
     const bytes = args.commandEnd - args.commandStart;
     const quota = this.quotaOf(spec, args, bytes);
     if (quota === null) return null;
     if (bytes > quota.claim.limit) return noRoomIn(quota);
-    if (bytes > quota.roomBytes) this.evictNow(quota, bytes);
-    return this.reasonAgainst(quota, bytes, true);
+    if (bytes <= quota.roomBytes) return null;
+    // The command may only replace what is there. So keys go in advance only if it could pass the hard bound.
+    const old = REPLACES.test(spec.name) ? database.peek(this.key) : 0;
+    const addedBytes = bytes - (old === 0 ? 0 : memoryUsage(this.node, database, old, 1));
+    const neededBytes = Math.max(0, addedBytes - quota.slackBytes / 2);
+    if (neededBytes > quota.roomBytes) this.evictNow(quota, neededBytes);
+    return this.reasonAgainst(quota, addedBytes, true);
   }
 
   /** Must be called before a script or a transaction of a tenant, because no key is evicted during one. */
@@ -201,7 +207,7 @@ export class Quotas {
 
   private reasonAgainst(quota: Quota, bytes: number, isFirst: boolean): string | null {
     const { roomBytes, slackBytes } = quota;
-    if (bytes <= roomBytes) return null;
+    if (Math.max(0, bytes) <= roomBytes) return null;
     this.over.add(quota);
     const evicts = this.node.settings.values['maxmemory-policy'] !== 'noeviction';
     // A script must find room for its later writes.
@@ -209,7 +215,7 @@ export class Quotas {
     return isFull || bytes > roomBytes + slackBytes ? noRoomIn(quota) : null;
   }
 
-  /** Returns null unless the first key belongs to a tenant with a limit, which may lack room for so many bytes. */
+  /** Returns null unless the first key belongs to a tenant with a limit, which may lack room for so many bytes. It sets `key`. */
   private quotaOf(spec: CommandSpec, args: ReceivedCommand, bytes = Infinity): Quota | null {
     const { key, positions } = this;
     const accounts = bytes > TIGHT_BYTES ? this.ledger.accounts : this.tight;
@@ -235,9 +241,9 @@ export class Quotas {
       // No key must go for memory that is about to come back.
       if (keyspace.lazyFrees.pending > 0) keyspace.reclaim(ONE_STEP);
       else if (!keyspace.eviction.evictFrom(quota, isUrgent)) break;
-      // A write that would be refused may take longer, in proportion to what it adds.
-      if (isTimeUp() && !(bytes > quota.roomBytes + quota.slackBytes && quota.roomBytes > -quota.slackBytes))
-        return false;
+      // A write that would be refused may take longer, unless its tenant is far beyond a limit that was just lowered.
+      const mayGoOn = bytes > quota.roomBytes + quota.slackBytes / 2 && quota.roomBytes > -quota.slackBytes;
+      if (!mayGoOn && isTimeUp()) return false;
     }
     return true;
   }

@@ -36,7 +36,10 @@ async function open(form: string) {
 test.for(['{$}:', '$:'])('a heavy tenant stays at its limit, and a nearly full one loses nothing: %s', async (form) => {
   const { as, cluster, moveAllTo, usageOf } = await open(form);
   const [bob, ...adas] = [await as('bob'), await as('ada', 0), await as('ada', 1)];
-  await bob.pipeline(sets(0, 1950));
+  const fields = Array.from({ length: 5000 }, (_, i) => [`f${i}`, 'v'.repeat(80)]).flat();
+  await bob.pipeline([...sets(0, 1500), ['HSET', 'large', ...fields]]);
+  const { bytes } = await usageOf('bob');
+  expect(bytes / LIMIT).toBeGreaterThan(0.9);
   const errors: unknown[] = [];
   let isOver = false;
   const writing = adas.map(async (ada, i) => {
@@ -50,8 +53,9 @@ test.for(['{$}:', '$:'])('a heavy tenant stays at its limit, and a nearly full o
     await sleep(1500);
     expect((await usageOf('ada')).bytes / LIMIT).toBeLessThan(1.25);
     expect(await adas[0].command('DBSIZE')).toBeLessThan(2048 * 1.25);
-    expect(await bob.command('DBSIZE')).toBe(1950);
-    expect(await usageOf('bob')).toMatchObject({ keys: 1950, evictedKeys: 0 });
+    expect(await bob.command('DBSIZE')).toBe(1501);
+    expect(await usageOf('bob')).toMatchObject({ keys: 1501, evictedKeys: 0 });
+    expect((await usageOf('bob')).bytes / bytes).toBeCloseTo(1, 1);
   };
   try {
     await adas[0].pipeline(sets(5e6, 2000));

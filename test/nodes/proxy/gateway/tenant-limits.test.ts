@@ -75,6 +75,21 @@ test.for(FORMS.flatMap((form) => [0, 30_000].map((others) => [form, others] as c
   },
 );
 
+test.for(['noeviction', 'allkeys-lru'])(
+  'a tenant within its limit can replace a large value, with %s',
+  async (policy) => {
+    const { as } = await open({ bytes: MIB }, { policy });
+    const ada = await as('ada');
+    const writes = [
+      ...sets(300, 1000),
+      ['SET', 'large', 'v'.repeat(600 * KIB)],
+      ['HSET', 'hash', 'f', 'v'.repeat(50 * KIB)],
+    ];
+    for (let i = 0; i < 3; i++) expect(errorsIn(await ada.pipeline(writes))).toEqual([]);
+    expect(await ada.command('DBSIZE')).toBe(302);
+  },
+);
+
 test('a volatile policy keeps the keys without an expiry', async () => {
   const { as } = await open({ bytes: 256 * KIB }, { policy: 'volatile-lru' });
   const ada = await as('ada');

@@ -86,9 +86,14 @@ export class TenantState {
     };
   }
 
+  get hasKeys(): boolean {
+    for (const { keys } of this.byGroup.values()) if (keys > 0) return true;
+    return false;
+  }
+
   /** The newest login decides for all connections of the tenant. */
   loggedIn(limits: TenantLimits | null): void {
-    if (limits === null) return;
+    if (limits === null && this.ofLogin === null) return;
     this.ofLogin = limits;
     this.limitsMs = -Infinity;
   }

@@ -120,7 +120,7 @@ export class Tenants {
       const idleMs = nowMs - tenant.activeMs;
       isNeeded ||= tenant.sessions.size > 0;
       if (idleMs >= ACTIVE_MS && this.active.delete(tenant)) this.links.changed(tenant);
-      if (idleMs >= KEPT_MS && tenant.sessions.size === 0 && tenant.bytes === 0) this.forget(tenant);
+      if (idleMs >= KEPT_MS && tenant.sessions.size === 0 && !tenant.hasKeys) this.forget(tenant);
     }
     this.isWatched = false;
     if (isNeeded) void this.links.sync();
