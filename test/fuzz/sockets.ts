@@ -77,6 +77,8 @@ export class SocketTrial {
       const result: unknown = Reflect.apply(this.addon[name], null, args);
       if (name === 'adopt' || name === 'accept') own.push(result as number);
       if (i % 10 === 0) assert.ok(Reflect.apply(this.memory.dropPages, null, next('b')) <= 0);
+      if (i % 100 === 0)
+        assert.ok(Reflect.apply(this.memory.populateLater, null, [...next('b'), pick([() => 0, 0])]) <= 0);
       if (name !== 'address') assert.ok(Number.isInteger(result), `${name} returned ${String(result)}`);
     }
     for (const fd of own) this.addon.close(fd);
