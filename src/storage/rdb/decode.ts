@@ -183,7 +183,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   private readUnknown(form: number, reader: RdbReader): void {
     if (this.skipsUnknown && form === RDB_MODULE) skipModuleFields(reader);
     else if (this.skipsUnknown && form === RDB_ARRAY) skipArray(reader);
-    else reader.fail('the type is unknown');
+    else reader.fail('the type is unknown, so the data are damaged, or of a newer server');
     this.isEmpty = true;
   }
 

@@ -113,6 +113,8 @@ export class BlockFile implements ByteSink {
   /** Cancels the file. It is removed as soon as no other thread uses it. */
   abandon(): void {
     this.end();
+    // The process may end before the write does. The final save of a shutdown may also need the room.
+    if (this.isWriting || this.isSyncing) this.files.removeLater(this.path, () => undefined);
     this.removeIfFree();
   }
 

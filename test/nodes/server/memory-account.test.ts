@@ -119,6 +119,17 @@ test('the backlog of a walk lets writers wait, and readers pass', async () => {
   await writer.until(':999 :1000');
 });
 
+test('of writes that will be refused anyway, only the first waits', async () => {
+  const { client, fill, node } = await start();
+  await client.command('CONFIG', 'SET', 'maxmemory', '1mb');
+  await fill(20);
+  let progress = 0;
+  node.throttle.add({ part: 'snapshots', read: () => ({ bytes: 90, bytesMax: 100, progress: progress++ }) });
+  node.throttle.review();
+  expect((await fill(5)).map(String)).toEqual(Array(5).fill(expect.stringContaining('OOM')));
+  expect(node.throttle.waits).toBe(1);
+});
+
 test('a replica that falls behind slows the writer, and needs no second full synchronisation', async () => {
   const [master, replica] = [await start(), await start()];
   await master.client.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);

@@ -11,7 +11,14 @@
  * not waited for: its backlog then reaches the limit, and the walk fails.
  */
 import { KIB, MIB } from '../../../base';
-import { FLAG_MAY_REPLICATE, FLAG_READONLY, FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandSpec } from '../../../commands';
+import {
+  FLAG_DENYOOM,
+  FLAG_MAY_REPLICATE,
+  FLAG_READONLY,
+  FLAG_RUNS_SCRIPT,
+  FLAG_WRITE,
+  type CommandSpec,
+} from '../../../commands';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 import { MessageFlow } from './message-flow';
@@ -48,6 +55,8 @@ export class Throttle {
   private countedBytes = 0;
   private reviewedBytes = 0;
   private isWakePlanned = false;
+  /** When a write has last waited in vain. */
+  private gaveUpMs = -Infinity;
 
   constructor(private readonly node: DataNode) {
     this.messages = new MessageFlow(node);
@@ -74,7 +83,7 @@ export class Throttle {
     const sinceMs = this.waiting.get(session);
     // A command that waits is copied.
     const mayWait = isConcerned && (commandBytes < MIB || this.node.memory.account.hasRoom(commandBytes));
-    if (!mayWait || nowMs - (sinceMs ?? nowMs) >= WAIT_MS_MAX) {
+    if (!mayWait || this.isInVain(flags, nowMs - (sinceMs ?? nowMs), nowMs)) {
       if (sinceMs !== undefined) this.waiting.delete(session);
       return false;
     }
@@ -133,6 +142,15 @@ export class Throttle {
   /** A replica cannot refuse a write. So it falls behind if the data of its master do not fit. */
   private get holdsMaster(): boolean {
     return this.node.isReplica && (this.level === 'writers' || this.node.memory.isExhaustedByMaster);
+  }
+
+  /** After one wait that has brought no room, a write that would be refused is refused at once. A pipeline would wait for each. */
+  private isInVain(flags: number, waitedMs: number, nowMs: number): boolean {
+    const isOver = waitedMs >= WAIT_MS_MAX;
+    if ((!isOver && nowMs - this.gaveUpMs >= WAIT_MS_MAX) || (flags & FLAG_DENYOOM) === 0) return isOver;
+    const isRefused = this.node.memory.refusal() !== null;
+    if (isOver && isRefused) this.gaveUpMs = nowMs;
+    return isOver || isRefused;
   }
 
   private bytesOf(session: Session): number {
