@@ -1,7 +1,7 @@
 /**
- * `cachectl tenants`: PROXY TENANTS and PROXY REMOVE-TENANT, at a proxy that it finds and logs in to as a restore does.
+ * `cachectl tenants`: PROXY TENANTS and PROXY REMOVE-TENANT, at proxies that it finds and logs in to as a restore does.
  */
-import { CacheError, within } from '../../base';
+import { CacheError, groupBy, sum, within } from '../../base';
 import { bytesText, printable } from '../../parts/documents';
 import type { CommandArgument, Reply } from '../../resp';
 import { EXIT, Failure } from './failure';
@@ -21,24 +21,48 @@ export const TENANTS_VERB: Verb = read('tenants', '', 'the tenants of keyPrefix 
   options: [
     ['--remove <prefix>', 'instead: close the clients of that tenant, and delete its keys'],
     ['-y, --yes', 'do not ask'],
-    ['--proxy <address>', 'the proxy whose connections and commands are shown (default: a registered one)'],
+    ['--proxy <address>', 'ask only this proxy (default: all that are registered)'],
     ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
   ],
   async steps(context, _words, options) {
     if (context.login === null) throw new Failure(EXIT.usage, 'send PROXY TENANTS to a proxy of this cluster');
     const { remove } = valuesOf(options);
-    const all = (await ask(context, options, context.timeoutMs, 'TENANTS')) as Reply[][];
-    const rows = all.map(rowOf);
+    const { answered, rows } = await listAtAllProxies(context, options);
     if (remove === undefined) return context.show(rows, rows.length === 0 ? 'no tenants' : textOf(rows.map(shown)));
     const row = rows.find(({ prefix }) => prefix === remove);
     if (row === undefined)
       throw new Failure(EXIT.refused, `no tenant has the prefix '${printable(remove)}'; see 'cachectl tenants'`);
     const question = `Delete the ${countText(row.keys)} keys of this tenant?`;
     await context.confirm(options, { question, yesDoes: 'deletes its keys', declined: 'nothing was deleted' });
-    const keys = (await ask(context, options, REMOVAL_MS_MAX, 'REMOVE-TENANT', remove)) as number;
+    const keys = (await ask(context, answered, REMOVAL_MS_MAX, 'REMOVE-TENANT', remove)) as number;
     context.show({ keys }, `deleted ${countText(keys)} keys`);
   },
 });
+
+/** Each proxy has its own connections and commands. `answered` are the options that name one which has answered. */
+async function listAtAllProxies(
+  context: VerbContext,
+  options: VerbOptions,
+): Promise<{ answered: VerbOptions; rows: Row[] }> {
+  const { registeredProxies } = await import('./dump/steps');
+  const isNamed = options.proxy !== undefined || context.login!.proxy !== undefined;
+  const all = isNamed ? [options] : (await registeredProxies(context)).map((proxy) => ({ ...options, proxy }));
+  const results = await Promise.allSettled(all.map((each) => ask(context, each, context.timeoutMs, 'TENANTS')));
+  const answered = all.find((_, i) => results[i].status === 'fulfilled');
+  if (answered === undefined) throw (results[0] as PromiseRejectedResult).reason;
+  for (const [i, result] of results.entries())
+    if (result.status === 'rejected')
+      context.say(`the clients of ${String(all[i].proxy)} are not counted: ${(result.reason as Error).message}`);
+  const rows = results.flatMap((each) => (each.status === 'fulfilled' ? (each.value as Reply[][]).map(rowOf) : []));
+  return { answered, rows: Array.from(groupBy(rows, ({ prefix }) => prefix).values(), merged) };
+}
+
+function merged(rows: readonly Row[]): Row {
+  const all = rows as readonly unknown[] as readonly Record<string, number>[];
+  const counts = all.flatMap(Object.keys).filter((name) => /^(?:connections|commands|refused_)/.test(name));
+  const sums = counts.map((name) => [name, sum(all, (row) => row[name] ?? 0)]);
+  return Object.assign({}, ...rows, Object.fromEntries(sums)) as Row;
+}
 
 async function ask(
   context: VerbContext,

@@ -3,17 +3,18 @@
  *
  * One pass serves all accounts that have asked before it began. It reads only their tables, if their prefixes have hash tags.
  * The ledger adds each change of a key that the pass has passed, so the result is that of the moment at which it ends.
+ *
+ * A large collection is read whole, in one step. An estimate from some elements can be twenty times too high, and the keys of a
+ * tenant that is well within its limit would be evicted for it.
  */
 import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import { memoryUsage } from '../memory-usage';
+import type { Address } from '../memory/arena';
 import { HASH_LIMIT } from '../tables/tables';
 import type { Account } from './account';
 import type { Ledger } from './ledger';
-
-/** A collection with more elements or nodes is estimated from so many. */
-const SAMPLES = 2048;
 
 export class Census {
   private readonly waiting = new Set<Account>();
@@ -65,7 +66,7 @@ export class Census {
     while (this.isRunning) {
       const database = this.nextTable();
       if (database === null) return this.finish();
-      this.readPage(database);
+      this.readPage(database, isTimeUp);
       if (isTimeUp()) return;
     }
   }
@@ -89,24 +90,37 @@ export class Census {
     return null;
   }
 
-  private readPage(database: Database): void {
-    const { found, hashes, keyspace, ledger, slot } = this;
-    const page = database.keys.pageOf(slot, this.hash);
+  /** It may stop after a large collection. */
+  private readPage(database: Database, isTimeUp: () => boolean): void {
+    const { found, hashes } = this;
+    const { records } = this.keyspace;
+    const page = database.keys.pageOf(this.slot, this.hash);
     const count = database.keys.pages.read(page, hashes, found);
-    for (let i = 0; i < count; i++) {
-      // The page may have been merged with one that is read already.
-      const account = hashes[i] < this.hash ? null : ledger.accountOf(found[i]);
-      if (account === null || account.recount === null) continue;
-      const { recount } = account;
-      recount.keys++;
-      recount.bytes += memoryUsage({ keyspace }, database, found[i], SAMPLES);
-      account.positions?.add(database.index, slot, hashes[i]);
-      if (account.isComplete || recount.bytes <= account.bytes) continue;
-      account.set(recount.keys, recount.bytes);
-      account.changedIn = ledger.round;
+    // The page may have been merged with one that is read already.
+    const unread = Array.from({ length: count }, (_, i) => i).filter((i) => hashes[i] >= this.hash);
+    if (unread.some((i) => records.hasRoot(found[i]))) unread.sort((a, b) => hashes[a] - hashes[b]);
+    for (const [at, i] of unread.entries()) {
+      this.count(database, hashes[i], found[i]);
+      const hasNext = at + 1 < unread.length && hashes[unread[at + 1]] > hashes[i];
+      if (!hasNext || !records.hasRoot(found[i]) || !isTimeUp()) continue;
+      this.hash = hashes[i] + 1;
+      return;
     }
     this.hash = database.keys.pageEnd(page, this.hash) % HASH_LIMIT;
     if (this.hash === 0) this.slot++;
+  }
+
+  private count(database: Database, hash: number, record: Address): void {
+    const { keyspace, ledger } = this;
+    const account = ledger.accountOf(record);
+    if (account === null || account.recount === null) return;
+    const { recount } = account;
+    recount.keys++;
+    recount.bytes += memoryUsage({ keyspace }, database, record, Infinity);
+    account.positions?.add(database.index, this.slot, hash);
+    if (account.isComplete || recount.bytes <= account.bytes) return;
+    account.set(recount.keys, recount.bytes);
+    account.changedIn = ledger.round;
   }
 
   private finish(): void {

@@ -88,7 +88,7 @@ export class Ledger {
     if (this.open !== null) this.settle();
     const account = this.noteRecord(database, record, -1, -this.bytesOf(record));
     account?.positions?.remove(database.index, database.slot, database.hash);
-    // This ends the error of the estimates that a census has made.
+    // A census takes average sizes for the tables of collections, so a small rest may be left.
     if (account?.keys === 0 && account.isComplete && account.bytes !== 0) account.set(0, 0);
   }
 

@@ -44,6 +44,7 @@ import { TenantClient } from './tenants/tenant-client';
 
 const RUNNING_MAX = 64;
 const RUNNING_BYTES_MAX = 2 * MIB;
+const TURNED_AWAY_MS = 500;
 const LOG_AGAIN_MS = 1000;
 const QUEUED = Buffer.from('+QUEUED\r\n');
 const NOT_EXECUTED = errorLine('EXECABORT the transaction has not run');
@@ -75,6 +76,8 @@ export class GatewayClient {
   private isProceeding = false;
   /** When its login expires, in monotonic ms. */
   private expiryMs = Infinity;
+  /** When the connection ends, unless it finds room with a later login. */
+  private turnedAwayMs = Infinity;
   /** Whether the connection ends after the next result. */
   private isDismissed = false;
   private hasSentCommands = false;
@@ -235,11 +238,21 @@ export class GatewayClient {
     try {
       const owner = this.skipsMiddleware ? null : this.ownerOfLogin();
       const refusal = owner && tenantClient.join(owner);
-      return refusal && this.dismissal(refusal).message;
+      if (refusal === null) this.turnedAwayMs = Infinity;
+      else this.turnAway();
+      return refusal;
     } catch {
       // The first command that needs a tenant meets the same error, and has a place for it.
       return null;
     }
+  }
+
+  /** The connection stays for a moment, because ioredis tries AUTH after a refused HELLO, and shows only that error. */
+  private turnAway(): void {
+    const { node, session } = this;
+    session.reset();
+    session.setAuthenticated(false);
+    this.expiryMs = this.turnedAwayMs = Math.min(this.turnedAwayMs, node.beginTurn() + TURNED_AWAY_MS);
   }
 
   private loggedOut(): void {

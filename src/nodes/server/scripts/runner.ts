@@ -237,7 +237,11 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
     environment.execution.error = null;
     this.encoder.writer.out.clear();
     this.bridge.releaseBuffers();
-    replyError(reply, `${errorTextOf(value)}${remedy} script: ${name}, on ${site.chunk}:${site.line}.`);
+    // A tenant cannot change settings.
+    replyError(
+      reply,
+      `${errorTextOf(value)}${this.limit === null ? remedy : ''} script: ${name}, on ${site.chunk}:${site.line}.`,
+    );
     // Counted here and not by Dispatch, which does not see the end of a suspended script.
     reply.errors--;
     statistics.failedCalls[this.spec.id]++;

@@ -10,7 +10,7 @@
  * Above the ceiling, keys of the tenant are evicted, or else its writes are refused. A command that has begun may go on until
  * the *hard* bound, which is higher by a share of the limit.
  */
-import { Bytes, KIB, LimitReached, MIB, MINUTE_MS } from '../../../base';
+import { Bytes, HOUR_MS, KIB, LimitReached, MIB, MINUTE_MS } from '../../../base';
 import { findKeys, FLAG_DENYOOM, KeyPositions, replyBulk, type CommandSpec } from '../../../commands';
 import { IDLE, ONLY_COUNTED, overLimit, REMOVED } from '../../../parts/tenants';
 import type { ReceivedCommand, ReplyWriter } from '../../../resp';
@@ -31,8 +31,8 @@ const TENANTS_MAX = 100_000;
 const PREFIX_BYTES_MAX = 1024;
 /** A tenant without keys is forgotten when no gateway has named it for so long. */
 const KEPT_MS = MINUTE_MS;
-/** The bytes of large collections can drift, so tenants that write are counted again from time to time. */
-const RECOUNT_EVERY_MS = 10 * MINUTE_MS;
+/** The bytes of large collections can drift, so tenants that write and are half full are counted again from time to time. */
+const RECOUNT_EVERY_MS = HOUR_MS;
 /** After a census, the next one waits so many times as long, in case new tenants keep coming. */
 const CENSUS_PAUSE_FACTOR = 2;
 const REPLACES = /^(?:SET|P?SETEX|GETSET|MSET|RESTORE)$/;
@@ -276,7 +276,8 @@ export class Quotas {
     for (const [prefix, quota] of this.byPrefix) {
       for (const gateway of lost) if (quota.claims.delete(gateway)) quota.chooseClaim();
       if (quota.roomBytes < 0) this.over.add(quota);
-      if (isRecountDue && quota.changedIn > recount.round) ledger.census.request(quota);
+      if (isRecountDue && quota.changedIn > recount.round && quota.roomBytes < quota.bytes)
+        ledger.census.request(quota);
       if (quota.claims.size > 0) quota.namedMs = nowMs;
       if (quota.keys > 0 || !quota.isComplete || nowMs - quota.namedMs < KEPT_MS) continue;
       this.byPrefix.delete(prefix);

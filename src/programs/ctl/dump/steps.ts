@@ -340,7 +340,7 @@ async function peek(stream: AsyncIterable<Uint8Array>): Promise<{ magic: string;
   return { magic: head.toString('latin1', 0, MAGIC_BYTES), all: all() };
 }
 
-async function registeredProxies({ control }: VerbContext): Promise<string[]> {
+export async function registeredProxies({ control }: VerbContext): Promise<string[]> {
   const proxies = (await control.read('PROXY LIST')).filter((each) => each['lease-left-ms'] > 0);
   if (proxies.length === 0) throw new Failure(EXIT.refused, 'no proxy is running');
   return proxies.map(({ id }) => id.split('/')[0]);

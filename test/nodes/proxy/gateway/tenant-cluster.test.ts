@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { connect, keyPrefix, startGateway } from 'slotcache';
 import { startCluster } from 'slotcache/testing';
 import { sleep, until } from '../../../harness/until';
+import { ctlOf } from '../../mirror/stage';
 
 const LIMIT = 2 ** 21;
 const sets = (from: number, count: number) =>
@@ -74,4 +75,13 @@ test.for(['{$}:', '$:'])('a heavy tenant stays at its limit, and a nearly full o
     await Promise.all(writing);
   }
   expect(errors).toEqual([]);
+});
+
+test('cachectl lists the tenants at the proxies that let it in, and removes one', async () => {
+  const { as, cluster } = await open('{$}:');
+  await (await as('ada')).pipeline(sets(0, 3));
+  const ctl = ctlOf(`127.0.0.1:${cluster.node('config leader').port}`);
+  await expect.poll(() => ctl('tenants')).toMatch(/^0 the clients of 127.0.0.1:\d+ are not counted[^]*\{ada\}: +3 /);
+  expect(await ctl('tenants --remove {ad --yes')).toContain("no tenant has the prefix '{ad'");
+  expect(await ctl('tenants --remove {ada}: --yes')).toContain('deleted 3 keys');
 });

@@ -1,6 +1,8 @@
 /**
  * One tenant cannot hurt another: each limit holds, names itself, and spares the neighbours.
  */
+import { once } from 'node:events';
+import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, keyPrefix, readThrough, startGateway, type TenantLimits } from 'slotcache';
 import { proxyMetrics, type GatewayOptions } from 'slotcache/proxy';
@@ -153,6 +155,14 @@ test('the highest limit counts while gateways disagree, and none without a gatew
   });
 });
 
+test('a new plan applies although the tenant sends nothing', async () => {
+  const limits = { bytes: 4 * MIB };
+  const { as, usageOf } = await open(limits, { policy: 'allkeys-lru' });
+  await (await as('ada')).pipeline(sets(2000, 1000));
+  limits.bytes = MIB;
+  await expect.poll(async () => (await usageOf('ada')).bytes, { timeout: 8000 }).toBeLessThanOrEqual(MIB);
+});
+
 test.for([true, false])('a script ends at its limit, and its writes stay; transparent: %s', async (transparent) => {
   const { as, server, usageOf } = await open({ scriptMs: 50 }, { transparent });
   const replica = await startServer({ replicaof: `127.0.0.1 ${server.port}` });
@@ -208,6 +218,9 @@ test('connections count from the login on, and one too many is closed', async ()
   await expect(as('ada')).rejects.toThrow("OVERLIMIT the limit 'connections' of this tenant is 2");
   const stubborn = new TextClient(gateway.port);
   await stubborn.ask('AUTH ada x', 'OVERLIMIT');
+  await stubborn.ask('GET k', 'NOAUTH');
+  const ioredis = new Redis({ port: gateway.port, username: 'ada', password: 'x', retryStrategy: null });
+  expect(String(await once(ioredis, 'error'))).toContain('OVERLIMIT');
   await until(() => gateway.node.sessions.size === 2);
   await as('bob');
   await first.command('AUTH', 'bob', 'x');

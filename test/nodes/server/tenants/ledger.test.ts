@@ -123,6 +123,21 @@ test('large collections are charged to their tenant, and give it all back, also 
   expect(neighbour.bytes).toBe(startBytes);
 });
 
+test('a census is not misled by uneven elements, and may stop between collections', async () => {
+  const { client, node, trueTotalsOf } = await open();
+  const members = Array.from({ length: 30_000 }, (_, i) => [i, String(i).padEnd(i < 2500 ? 2000 : 5)]);
+  await client.command('ZADD', '{t}:z', ...members.flat());
+  await client.pipeline(Array.from({ length: 50 }, (_, i) => ['HSET', `{t}:${i}`, 'f', 'v'.repeat(100)]));
+  node.periodicWork.stop();
+  const account = node.ensureQuotas().count('{t}:')!;
+  const { census } = node.quotas!.ledger;
+  let steps = 0;
+  for (census.begin(); census.isRunning; census.run(() => true)) steps++;
+  expect(steps).toBeGreaterThan(50);
+  expect(account).toMatchObject(trueTotalsOf('{t}:'));
+  expect(account.bytes / node.keyspace.arena.usedBytes).toBeCloseTo(1, 1);
+});
+
 test('a node that keeps files knows its tenants after a restart', async () => {
   const dir = makeFolder();
   const first = await open({ appendonly: true }, dir);

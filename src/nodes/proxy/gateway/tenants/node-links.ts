@@ -200,8 +200,7 @@ export class NodeLinks {
       const tenant = this.tenants.stateOf(String(rows[at]));
       if (tenant === null) continue;
       const [keys, bytes, movedBytes, evictedKeys, removals] = rows.slice(at + 1, at + 6);
-      if (removals > (tenant.byGroup.get(link.group)?.removals ?? Infinity))
-        for (const session of tenant.sessions) session.kill();
+      if (removals > (tenant.byGroup.get(link.group)?.removals ?? Infinity)) tenant.removed();
       tenant.setStored(link.group, { keys, bytes, movedBytes, evictedKeys, removals }, follows);
       this.reported.push(tenant);
     }

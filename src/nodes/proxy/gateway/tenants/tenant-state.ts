@@ -3,7 +3,7 @@
  * has reported of its keys.
  */
 import { SECOND_MS, sum } from '../../../../base';
-import { limitIn, overLimit, ScriptLimit, type LimitName } from '../../../../parts/tenants';
+import { LIMIT_NAMES, limitIn, overLimit, ScriptLimit, type LimitName } from '../../../../parts/tenants';
 import type { Session } from '../../clients/session';
 import { checkedLimits, type Owner, type TenantLimits } from './limits';
 
@@ -64,6 +64,9 @@ export class TenantState {
 
   private ofLogin: TenantLimits | null = null;
   private limitsMs = -Infinity;
+  /** With what the program is asked for the limits. */
+  private limitsOf: Owner['limitsOf'] = null;
+  private user = '';
   /** When its token bucket will be full again. */
   private fullAtMs = 0;
 
@@ -98,11 +101,25 @@ export class TenantState {
     this.limitsMs = -Infinity;
   }
 
+  /** Must be called before each command. */
+  noteUse({ limitsOf }: Owner, user: string, nowMs: number): void {
+    this.limitsOf = limitsOf;
+    this.user = user;
+    this.activeMs = nowMs;
+  }
+
+  /** An operator has removed the tenant, at this gateway or at another. */
+  removed(): void {
+    for (const session of this.sessions) session.kill();
+    this.commands = 0;
+    for (const name of LIMIT_NAMES) this.refusals[name] = 0;
+  }
+
   /** Asks the program again if the limits are old. Returns whether that of bytes has changed. It throws what the program throws. */
-  renewLimits({ limitsOf }: Owner, user: string, nowMs: number): boolean {
+  renewLimits(nowMs: number): boolean {
     if (nowMs - this.limitsMs < LIMITS_KEPT_MS) return false;
     const { bytes } = this.limits;
-    const given = limitsOf?.({ user, prefix: this.prefix }) ?? null;
+    const given = this.limitsOf?.({ user: this.user, prefix: this.prefix }) ?? null;
     const hasLimits = given !== null || this.ofLogin !== null;
     this.limits = { ...checkedLimits('the result of limits()', given ?? {}), ...this.ofLogin };
     this.limitsMs = nowMs;

@@ -43,12 +43,14 @@ export class Tenants {
 
   /** Must be called before each command of a tenant. It throws what the program's function for the limits throws. */
   use(tenant: TenantState, owner: Owner, user: string, nowMs: number): void {
-    const hasOtherBytes = tenant.renewLimits(owner, user, nowMs);
     const wasActive = nowMs - tenant.activeMs < ACTIVE_MS;
-    tenant.activeMs = nowMs;
-    if (wasActive && !hasOtherBytes) return;
-    this.active.add(tenant);
-    this.links.changed(tenant);
+    tenant.noteUse(owner, user, nowMs);
+    if (!wasActive) {
+      this.active.add(tenant);
+      this.links.changed(tenant);
+    }
+    if (tenant.renewLimits(nowMs)) this.links.changed(tenant);
+    else if (wasActive) return;
     if (tenant.limits.bytes === undefined && tenant.limits.scriptMs === undefined) return;
     const announced = (tenant.announced = this.links.sync().then(() => {
       if (tenant.announced === announced) tenant.announced = null;
@@ -92,7 +94,7 @@ export class Tenants {
         'BAD_SETTING',
         `no tenant has the prefix ${JSON.stringify(prefix)}; give it as it is listed`,
       );
-    for (const session of tenant.sessions) session.kill();
+    tenant.removed();
     links.announceRemoval(tenant);
     // The other gateways hear of it in their next round, and their clients may write until then.
     await sleep(node.world.timers, 1.5 * ROUND_EVERY_MS);
@@ -122,8 +124,18 @@ export class Tenants {
       if (idleMs >= ACTIVE_MS && this.active.delete(tenant)) this.links.changed(tenant);
       if (idleMs >= KEPT_MS && tenant.sessions.size === 0 && !tenant.hasKeys) this.forget(tenant);
     }
+    for (const tenant of this.active) this.renewLimitsOf(tenant, nowMs);
     this.isWatched = false;
     if (isNeeded) void this.links.sync();
+  }
+
+  /** The highest limit of all gateways counts. So one at which the tenant is silent must learn of a lower plan too. */
+  private renewLimitsOf(tenant: TenantState, nowMs: number): void {
+    try {
+      if (tenant.renewLimits(nowMs)) this.links.changed(tenant);
+    } catch {
+      // The next command of the tenant meets the same error, and has a place for it.
+    }
   }
 
   private forget(tenant: TenantState): void {
