@@ -70,6 +70,7 @@ const CALLS = {
       'a small record': (id) => ({ id, name: `User ${id}`, mail: `${id}@example.com`, age: 36, roles: ['reader'] }),
       'a document': load,
       'a document with `frozen`': load,
+      'a row with Dates and `frozen`': (id) => ({ id, name: `User ${id}`, created: new Date(0), seen: new Date(1) }),
     };
     const rows = [];
     for (const [name, valueOf] of Object.entries(shapes)) {

@@ -37,6 +37,8 @@ export class Link {
   private isTracking = false;
   private isClosed = false;
   private confirmedMs = -Infinity;
+  private ping: { readonly sentMs: number; readonly reply: Promise<unknown> } | null = null;
+  private leftMs = -Infinity;
   private awaited = 0;
   private isWatched = false;
 
@@ -61,7 +63,16 @@ export class Link {
 
   /** Whether the copies of this process may be used at this wall time, which unlike the monotonic one passes during a suspend. */
   isCurrent(nowMs: number): boolean {
-    return this.isTracking && nowMs >= this.confirmedMs && nowMs < this.confirmedMs + STALE_MS_MAX;
+    return this.isTracking && isRecent(this.confirmedMs, nowMs);
+  }
+
+  /** Resolves with whether the copies that remain afterwards may be used. One PING serves all who ask at about the same time. */
+  async confirm(nowMs: number): Promise<boolean> {
+    const { client } = this;
+    if (!this.isTracking) return false;
+    if (this.ping === null || !isRecent(this.ping.sentMs, nowMs))
+      this.ping = { sentMs: nowMs, reply: this.send('PING').catch(() => null) };
+    return (await this.ping.reply) !== null && this.client === client;
   }
 
   /** Rejects for a mistake in the setup. An application must be able to start during an outage, so that is only reported. */
@@ -86,6 +97,10 @@ export class Link {
       const reply = await client.command(...words);
       this.confirmedMs = sentMs;
       return reply;
+    } catch (error) {
+      // After a failover, the same name may lead to the new master, but this connection stays at the former one.
+      if ((error as Error).message.startsWith('READONLY') && client === this.client) this.leave(error as Error);
+      throw error;
     } finally {
       this.awaited--;
       if (this.awaited === 0) this.socket?.unref();
@@ -191,8 +206,18 @@ export class Link {
     });
   }
 
+  /** If the name still leads to a replica, writes must fail for a while, and not each open a connection. */
+  private leave(cause: Error): void {
+    const { socket } = this;
+    const nowMs = realClock.monotonicMs();
+    if (nowMs < this.leftMs + RETRY_MS.max) return;
+    this.leftMs = nowMs;
+    this.lost(cause);
+    socket!.destroy();
+  }
+
   private lost(cause: Error | null): void {
-    this.client = null;
+    this.client = this.ping = null;
     this.loss = new CacheError('CLOSED', `the connection to its server is lost${cause ? `: ${cause.message}` : ''}`, {
       cause,
     });
@@ -214,6 +239,11 @@ export class Link {
     realTimers.after(Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** this.failures), () => this.reconnect());
     this.events.failed(error);
   }
+}
+
+/** Whether the reply to a request of that time is new enough for a reader. */
+export function isRecent(sentMs: number, nowMs: number): boolean {
+  return nowMs >= sentMs && nowMs < sentMs + STALE_MS_MAX;
 }
 
 function keepingAlive(work: Promise<void>): Promise<void> {

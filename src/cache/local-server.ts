@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { CacheError, demand, MIB, realClock, realTimers, sleep, packagePath } from '../base';
+import { CacheError, demand, KIB, MIB, packagePath, realClock, realTimers, sleep } from '../base';
 import type { Client } from '../net';
 import type { Checked } from './options';
 
@@ -39,7 +39,7 @@ export class LocalServer {
       `${name.slice(0, 16)}-${createHash('sha256').update(`${name} ${project}`).digest('hex').slice(0, 16)}`,
     );
     this.path = join(this.folder, 'socket');
-    this.settings = { maxmemory: String(DEFAULT_BYTES), ...this.given };
+    this.settings = { ...settingsFor(DEFAULT_BYTES), ...this.given };
     demand(Buffer.byteLength(this.path) <= SOCKET_PATH_BYTES_MAX, 'SLOTCACHE_DIR is too long for the path of a socket');
   }
 
@@ -69,14 +69,20 @@ export class LocalServer {
   }
 
   async readSettings(client: Client): Promise<void> {
-    const present = (await client.command('CONFIG', 'GET', 'maxmemory', 'value-compression')) as Map<Buffer, Buffer>;
+    const present = (await client.command(
+      'CONFIG',
+      'GET',
+      'maxmemory',
+      'value-compression',
+      'tracking-table-max-keys',
+    )) as Map<Buffer, Buffer>;
     this.settings = Object.fromEntries(Array.from(present, ([name, value]) => [String(name), String(value)]));
   }
 
   private get given(): Record<string, string> {
     const { compression, maxmemory } = this.options;
     return {
-      ...(maxmemory !== undefined && { maxmemory: String(maxmemory) }),
+      ...(maxmemory !== undefined && settingsFor(maxmemory)),
       ...(compression !== undefined && { 'value-compression': compression ? 'yes' : 'no' }),
     };
   }
@@ -136,6 +142,11 @@ export class LocalServer {
       rmSync(join(folder, 'starting'), { force: true });
     }
   }
+}
+
+/** The server remembers each key that a process has read, also a missing one, outside of `maxmemory`. That takes about 175 bytes. */
+function settingsFor(bytes: number): Record<string, string> {
+  return { maxmemory: String(bytes), 'tracking-table-max-keys': String(Math.ceil(bytes / KIB)) };
 }
 
 function programPath(): string {

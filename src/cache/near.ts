@@ -11,6 +11,9 @@ export interface Entry {
   untilMs: number;
   bytes: number;
   isRead: boolean;
+  reads: number;
+  /** The request for its value that is on its way. */
+  request: { readonly sentMs: number; readonly value: Promise<Stored | null> } | null;
 }
 
 /**
@@ -18,7 +21,9 @@ export interface Entry {
  * nothing of one master cannot keep a copy alive.
  */
 const AGE_MS_MAX = 5000;
-const ENTRY_BYTES = 200;
+const ENTRY_BYTES = 250;
+/** A value that is read so often is worth the memory of its objects. */
+const HOT_READS = 16;
 
 export class Near {
   bytes = 0;
@@ -29,25 +34,40 @@ export class Near {
   get(key: string, nowMs: number): Stored | null {
     const entry = this.entries.get(key);
     if (entry === undefined || nowMs >= entry.untilMs) return null;
+    const { value } = entry;
     entry.isRead = true;
-    return entry.value;
+    entry.reads++;
+    if (entry.reads === HOT_READS) {
+      value?.keepDecoded(false, this.bytesMax / 4 - ENTRY_BYTES - key.length);
+      this.count(key, entry);
+    }
+    return value;
+  }
+
+  /** Whether `get` would return a value. */
+  has(key: string, nowMs: number): boolean {
+    return nowMs < (this.entries.get(key)?.untilMs ?? 0);
   }
 
   reserve(key: string): Entry {
-    const entry = this.entries.get(key) ?? { value: null, untilMs: 0, bytes: 0, isRead: false };
+    const entry = this.entries.get(key) ?? {
+      value: null,
+      untilMs: 0,
+      bytes: 0,
+      isRead: false,
+      reads: 0,
+      request: null,
+    };
     this.entries.set(key, entry);
     return entry;
   }
 
   fill(key: string, entry: Entry, value: Stored | null, askedMs: number): void {
     if (this.entries.get(key) !== entry) return;
-    const bytes = ENTRY_BYTES + key.length + (value?.bytes ?? Infinity);
-    if (value === null || bytes > this.bytesMax / 4) return this.drop(key);
-    this.bytes += bytes - entry.bytes;
     entry.value = value;
-    entry.bytes = bytes;
-    entry.untilMs = Math.min(value.expiresAtMs, askedMs + AGE_MS_MAX);
-    if (this.bytes > this.bytesMax) this.evict();
+    entry.reads = 0;
+    entry.untilMs = Math.min(value?.expiresAtMs ?? 0, askedMs + AGE_MS_MAX);
+    this.count(key, entry);
   }
 
   drop(key: string): void {
@@ -58,6 +78,14 @@ export class Near {
   clear(): void {
     this.entries.clear();
     this.bytes = 0;
+  }
+
+  private count(key: string, entry: Entry): void {
+    const bytes = ENTRY_BYTES + key.length + (entry.value?.bytes ?? Infinity);
+    if (bytes > this.bytesMax / 4) return this.drop(key);
+    this.bytes += bytes - entry.bytes;
+    entry.bytes = bytes;
+    if (this.bytes > this.bytesMax) this.evict();
   }
 
   /** It frees some room in advance, because each pass begins with the holes that the last one has left in the map. */

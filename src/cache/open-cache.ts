@@ -10,7 +10,7 @@ import { ASYNC_DISPOSE, CacheError, demand, escapeGlob, realClock } from '../bas
 import { LEASE_SUFFIX, Miss } from '../parts/loading';
 import type { CommandArgument, Reply } from '../resp';
 import { Doubts } from './doubts';
-import { Link, STALE_MS_MAX } from './link';
+import { isRecent, Link, STALE_MS_MAX } from './link';
 import { Near } from './near';
 import { checked, ttlOf, type Checked, type Expiry, type SharedCacheOptions } from './options';
 import { encode, isText, Stored } from './values';
@@ -40,7 +40,7 @@ export interface SharedCache<Value> extends AsyncDisposable {
   get(key: Key): Promise<Value | undefined>;
   getMany(keys: readonly Key[]): Promise<(Value | undefined)[]>;
   has(key: Key): Promise<boolean>;
-  /** Returns the value, or loads and stores it. Only one process loads it. An error or `undefined` of the loader is not stored. */
+  /** Returns the value, or loads and stores it. Only one process loads it. An error or `undefined` of the loader is not stored, and neither is a value that `set` would refuse. */
   fetch<Loaded extends Value | undefined>(
     key: Key,
     load: () => Loaded | Promise<Loaded>,
@@ -60,10 +60,13 @@ export interface SharedCache<Value> extends AsyncDisposable {
 }
 
 const SCAN_COUNT = 1000;
-/** A loader that takes longer may hang, so its lease is left to expire. */
-const LOAD_MS_MAX = 30_000;
+/** A loader that takes longer may hang, so its lease is no longer renewed, and another one begins beside it. */
+const LOAD_MS_MAX = 60_000;
 /** Some of so many keys belong to another node, if the server is one of a Redis Cluster. */
 const PROBES = 8;
+
+/** A loader has returned a value that cannot be stored. */
+class NotStored extends Error {}
 
 /**
  * Opens the cache of this name, and starts its local server if there is no `url` and it does not run yet.
@@ -120,7 +123,7 @@ class OpenCache<Value> implements SharedCache<Value> {
 
   async get(given: Key): Promise<Value | undefined> {
     const key = this.textOf(given);
-    return (this.copyOf(key) ?? (await this.read(key)))?.read(this.options.frozen) as Value | undefined;
+    return (this.copyOf(key) ?? (await this.read(key)))?.read() as Value | undefined;
   }
 
   async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
@@ -139,7 +142,7 @@ class OpenCache<Value> implements SharedCache<Value> {
     const ttlMs = ttlOf(expiry) ?? this.options.ttlMs;
     demand(typeof load === 'function', 'fetch() takes a key, and a function that loads its value');
     // A function without `await` is faster.
-    const value = this.copyOf(key)?.read(this.options.frozen);
+    const value = this.copyOf(key)?.read();
     return (value === undefined ? this.readOrLoad(key, load, ttlMs) : value) as Value;
   }
 
@@ -199,21 +202,51 @@ class OpenCache<Value> implements SharedCache<Value> {
   }
 
   private async read(key: string): Promise<Stored | null> {
-    const name = this.nameOf(key);
-    const askedMs = realClock.wallMs();
-    const entry = this.near.reserve(key);
-    const stored = this.doubts.has(key) ? null : Stored.of(await this.link.send('GET', name).catch(this.report));
-    this.near.fill(key, entry, stored, askedMs);
+    const { link, near } = this;
+    const nowMs = realClock.wallMs();
+    // A copy that nobody has invalidated needs only the proof of that.
+    const copy = near.has(key, nowMs) && (await link.confirm(nowMs)) ? near.get(key, nowMs) : null;
+    const stored = copy ?? (await this.ask(key));
     this.counts[stored === null ? 'misses' : 'hits']++;
     return stored;
   }
 
+  /** Reads of one key share a request. A write of this process removes the entry, so no later read joins an earlier one. */
+  private ask(key: string): Promise<Stored | null> {
+    const name = this.nameOf(key);
+    const sentMs = realClock.wallMs();
+    const entry = this.near.reserve(key);
+    if (entry.request !== null && isRecent(entry.request.sentMs, sentMs) && this.options.nearBytes > 0)
+      return entry.request.value;
+    const reply = this.doubts.has(key) ? Promise.resolve(null) : this.link.send('GET', name).catch(this.report);
+    const value = reply.then((bytes) => {
+      const stored = this.storedOf(bytes);
+      entry.request = null;
+      this.near.fill(key, entry, stored, sentMs);
+      return stored;
+    });
+    entry.request = { sentMs, value };
+    return value;
+  }
+
+  private storedOf(reply: unknown): Stored | null {
+    const stored = Stored.of(reply);
+    if (this.options.frozen === true) stored?.keepDecoded(true, Infinity);
+    return stored;
+  }
+
   private async readOrLoad(key: string, load: () => unknown, ttlMs: number | undefined): Promise<unknown> {
-    const { frozen } = this.options;
     let loaded: unknown;
-    const stored = (await this.read(key)) ?? (await this.join(key, async () => (loaded = await load()), ttlMs));
+    let stored: Stored | null;
+    try {
+      stored = (await this.read(key)) ?? (await this.join(key, async () => (loaded = await load()), ttlMs));
+    } catch (error) {
+      if (!(error instanceof NotStored)) throw error;
+      // Without the bytes there is no copy, so each caller needs a load of its own.
+      return loaded === undefined ? load() : loaded;
+    }
     // The caller whose loader has run needs no copy.
-    const value = loaded === undefined || frozen ? stored?.read(frozen) : loaded;
+    const value = loaded === undefined || this.options.frozen ? stored?.read() : loaded;
     if (value !== undefined || stored === null) return value;
     // These bytes cannot be read, and would keep every load from being stored.
     await this.delete(key).catch(this.report);
@@ -240,7 +273,12 @@ class OpenCache<Value> implements SharedCache<Value> {
         this.counts.loads++;
         endMs = realClock.monotonicMs() + LOAD_MS_MAX;
         const value = await load();
-        return value === undefined ? null : bytesOf(value, ttlMs);
+        try {
+          return value === undefined ? null : bytesOf(value, ttlMs);
+        } catch (error) {
+          this.report(error as Error);
+          throw new NotStored();
+        }
       },
     };
     const send = async (...words: CommandArgument[]): Promise<Reply> => {
@@ -251,8 +289,8 @@ class OpenCache<Value> implements SharedCache<Value> {
         throw new CacheError('REPLY', 'the cache cannot be used');
       });
     };
-    if (this.doubts.has(key) || !this.link.isConnected) return Stored.of(await loader.load());
-    return Stored.of(
+    if (this.doubts.has(key) || !this.link.isConnected) return this.storedOf(await loader.load());
+    return this.storedOf(
       await new Miss({ ttlMs, isOneSlot: true }, this.loads, loader, Buffer.from(this.nameOf(key)), send).value(),
     );
   }

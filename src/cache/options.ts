@@ -1,4 +1,5 @@
 /** The options of `openCache`, and their checks. */
+import { randomUUID } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { checkOptions, demand, MIB, MINUTE_MS, parseMemory } from '../base';
 
@@ -17,10 +18,12 @@ export interface SharedCacheOptions {
   readonly tls?: SecureContextOptions | undefined;
   /** How many bytes of hot values this process keeps for itself; 0 for none. The default is 16 MiB. */
   readonly nearMemory?: number | string | undefined;
-  /** Whether readers share one deeply frozen object, which is faster than a copy. Values that are not plain JSON are still copied. */
+  /** Whether readers share one deeply frozen object, which is faster than a copy. Its Dates cannot be changed either. A value with a Map, a Set or a Buffer is still copied. */
   readonly frozen?: boolean | undefined;
   /** Keeps local caches of the same name apart. The default is the folder with the package.json of the running program. */
   readonly project?: string | undefined;
+  /** For tests: a local cache that only this process sees, and that ends with it. `url`, `project` and `lingerMs` have no effect then. */
+  readonly private?: boolean | undefined;
   /** How long a local server that this process starts outlives its last user. The default is two minutes. */
   readonly lingerMs?: number | undefined;
   /** After so long without an answer, the server counts as lost. The default is 2 s. */
@@ -31,17 +34,20 @@ export interface SharedCacheOptions {
 
 export type Checked = ReturnType<typeof checked>;
 
-const NAMES = 'name maxmemory ttlMs compression url tls nearMemory frozen project lingerMs timeoutMs onError'.split(
-  ' ',
-);
+const NAMES =
+  'name maxmemory ttlMs compression url tls nearMemory frozen private project lingerMs timeoutMs onError'.split(' ');
 const TYPES = {
   compression: 'boolean',
   frozen: 'boolean',
+  private: 'boolean',
   url: 'string',
   tls: 'object',
   project: 'string',
   onError: 'function',
 } as const;
+
+/** A test runner loads this module anew for each test file, which then has its own caches. */
+let privateProject: string | undefined;
 
 /** @throws CacheError BAD_SETTING */
 export function checked(options: SharedCacheOptions) {
@@ -68,6 +74,7 @@ export function checked(options: SharedCacheOptions) {
     lingerMs: checkedMs('lingerMs', lingerMs),
     timeoutMs: checkedMs('timeoutMs', timeoutMs),
     onError: options.onError ?? warningsOf(name),
+    ...(options.private === true && { url: undefined, project: (privateProject ??= randomUUID()), lingerMs: 1 }),
   };
 }
 

@@ -6,17 +6,15 @@
  * an expired key late.
  */
 import { types } from 'node:util';
-import { deserialize, serialize } from 'node:v8';
+import { DefaultDeserializer, serialize } from 'node:v8';
 import { CacheError } from '../base';
-
-type Json = Record<string, unknown>;
+import { copyOf, copyOfView, freeze, heapBytesOf, isPlain, isTree, type Json } from './objects';
 
 const HEAD = /^([sjv])(\d*):/;
 const HEAD_BYTES_MAX = 20;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 /** Only deeper values are searched for cycles, which costs time. */
 const USUAL_DEPTH_MAX = 32;
-const HOT_READS = 16;
 
 export function isText(value: unknown): value is string {
   return typeof value === 'string' && !LONE_SURROGATE.test(value);
@@ -72,86 +70,72 @@ class Inspection {
   }
 }
 
-/** A value that has come from the server. Each reader gets a copy of its own, or one that cannot be changed. */
+/**
+ * A value that has come from the server. Each reader gets a copy of its own, or one that cannot be changed.
+ * It is kept either as text or as objects, never as both.
+ */
 export class Stored {
-  private reads = 0;
-  private copy: (() => unknown) | null = null;
+  /** An estimate of what it takes on the heap. */
+  bytes: number;
+  private form: 'text' | 'template' | 'shared' = 'text';
 
   private constructor(
     private readonly format: string,
-    private readonly data: string,
+    private data: unknown,
     readonly expiresAtMs: number,
-    readonly bytes: number,
-  ) {}
+  ) {
+    this.bytes = heapBytesOf(data);
+  }
 
   static of(reply: unknown): Stored | null {
     if (!Buffer.isBuffer(reply)) return null;
     const [head = '', format = '', expiry] = HEAD.exec(reply.toString('latin1', 0, HEAD_BYTES_MAX)) ?? [];
     // A small Buffer would keep its whole slab alive.
-    return new Stored(
-      format,
-      reply.toString(format === 'v' ? 'latin1' : 'utf8', head.length),
-      Number(expiry || Infinity),
-      reply.length,
-    );
+    const text = reply.toString(format === 'v' ? 'latin1' : 'utf8', head.length);
+    return new Stored(format, text, Number(expiry || Infinity));
   }
 
   /** Returns undefined if the data come from another program or a newer V8. */
-  read(isFrozen = false): unknown {
-    if (this.copy !== null) return this.copy();
-    const value = this.decode();
-    if (isFrozen && this.format === 'j') {
-      freeze(value);
-      this.copy = () => value;
-    } else if (++this.reads === HOT_READS && isTree(value, new Set())) {
-      this.copy = copierOf(value);
-      return this.copy();
-    }
-    return value;
+  read(): unknown {
+    return this.form === 'shared' ? this.data : this.form === 'template' ? copyOf(this.data) : this.decode();
+  }
+
+  /**
+   * Keeps the value as objects from now on, which makes reads faster and takes more memory. A value that `copyOf` does not
+   * know stays text, and so does one that would take more than `bytesMax`.
+   */
+  keepDecoded(isFrozen: boolean, bytesMax: number): void {
+    const value = this.form === 'text' && this.format !== 's' ? this.decode() : undefined;
+    if (value === undefined || (this.format === 'v' && !isTree(value, new Set()))) return;
+    const bytes = heapBytesOf(value);
+    if (bytes > bytesMax) return;
+    this.data = value;
+    this.bytes = bytes;
+    this.form = isFrozen && freeze(value) ? 'shared' : 'template';
   }
 
   private decode(): unknown {
+    const text = this.data as string;
     try {
-      if (this.format === 'j') return JSON.parse(this.data);
-      if (this.format === 'v') return deserialize(Buffer.from(this.data, 'latin1'));
-      return this.format === 's' ? this.data : undefined;
+      if (this.format === 'j') return JSON.parse(text);
+      if (this.format === 'v') return new OwningDeserializer(Buffer.from(text, 'latin1')).value();
+      return this.format === 's' ? text : undefined;
     } catch {
       return undefined;
     }
   }
 }
 
-function isObject(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null;
-}
+/** Node's own deserializer gives typed arrays as views of its input, whose other bytes a reader would see. */
+class OwningDeserializer extends DefaultDeserializer {
+  value(): unknown {
+    this.readHeader();
+    return this.readValue();
+  }
 
-/** A test runner has its own `Object`, so the prototype is not compared with ours. */
-function isPlain(value: object): boolean {
-  return Array.isArray(value) || Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
-}
-
-function freeze(value: unknown): void {
-  if (isObject(value)) Object.values(Object.freeze(value)).forEach(freeze);
-}
-
-/** Whether `copierOf` knows all parts of this value. */
-function isTree(value: unknown, seen: Set<object>): boolean {
-  if (!isObject(value) || types.isDate(value)) return true;
-  if (seen.has(value) || !isPlain(value)) return false;
-  seen.add(value);
-  const parts = Object.values(value);
-  return (!Array.isArray(value) || parts.length === value.length) && parts.every((part) => isTree(part, seen));
-}
-
-/** Copying is several times faster than parsing, once it is known where the nested objects are. */
-function copierOf(value: unknown): () => unknown {
-  if (!isObject(value)) return () => value;
-  if (types.isDate(value)) return () => new Date(value.getTime());
-  const names = Object.keys(value).filter((name) => isObject(value[name]));
-  const copiers = names.map((name) => copierOf(value[name]));
-  return () => {
-    const copy = (Array.isArray(value) ? value.slice() : { ...value }) as Json;
-    for (let i = 0; i < names.length; i++) copy[names[i]] = copiers[i]();
-    return copy;
-  };
+  _readHostObject(): unknown {
+    return copyOfView(
+      (DefaultDeserializer.prototype as OwningDeserializer)._readHostObject.call(this) as ArrayBufferView,
+    );
+  }
 }

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { openCache, type SharedCacheOptions } from 'slotcache/cache';
-import { MIB } from '../../src/base';
+import { MIB, realTimers } from '../../src/base';
+import { Client } from '../../src/net';
 import { Child } from '../harness/child';
 import { build } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
@@ -87,6 +88,25 @@ test('projects do not meet', async () => {
   const [a, b] = [await open(), await open({ project: 'other' })];
   await a.set('k', 1);
   expect(await b.get('k')).toBeUndefined();
+});
+
+test('a private cache is that of one process, ignores the URL, and leaves nothing', async () => {
+  const options = { private: true, url: 'redis://127.0.0.1:1', lingerMs: 60_000 };
+  const [usual, mine, again] = [await open(), await open(options), await open(options)];
+  await mine.set('k', 'mock');
+  expect([await usual.get('k'), await again.get('k')]).toEqual([undefined, 'mock']);
+  await Promise.all([mine.close(), again.close()]);
+  await until(() => readdirSync(root).length === 1 && serversIn(folder).length === 1);
+});
+
+test('misses do not grow a small server without a bound', async () => {
+  const cache = await open({ maxmemory: '1mb' });
+  await cache.getMany(Array.from({ length: 20_000 }, (_, i) => i));
+  const server = await Client.connect({ path: (await cache.stats()).address }, realTimers);
+  onTestFinished(() => server.close());
+  const tracked = async () =>
+    Number(/tracking_total_keys:(\d+)/.exec(String(await server.command('INFO', 'stats')))![1]);
+  await expect.poll(tracked).toBeLessThanOrEqual(1024);
 });
 
 test('a folder that others can enter is refused', async () => {

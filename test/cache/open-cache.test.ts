@@ -1,3 +1,5 @@
+import { connect, createServer, type AddressInfo } from 'node:net';
+import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openCache, type SharedCacheOptions } from 'slotcache/cache';
 import { startCluster, startServer } from 'slotcache/testing';
@@ -86,6 +88,24 @@ for (const [title, start] of Object.entries(SERVERS))
       expect([loads, new Set(values).size, new Set(values.flat())]).toEqual([1, 40, new Set([1])]);
     });
 
+    test('those who wait learn that there is no value, and load at once after an error', async () => {
+      const name = `c${names++}`;
+      const caches = await Promise.all([0, 1, 2, 3].map(() => open({ name, url })));
+      const seen = { loads: 0, running: 0, together: 0 };
+      const load = async () => {
+        seen.loads++;
+        seen.together = Math.max(seen.together, ++seen.running);
+        await sleep(400);
+        seen.running--;
+      };
+      await Promise.all(caches.map((cache) => cache.fetch('absent', load)));
+      expect(seen.loads).toBe(1);
+      const failing = (i: number) => load().then(() => Promise.reject(new Error(`own ${i}`)));
+      const errors = await Promise.all(caches.map((cache, i) => cache.fetch('k', () => failing(i)).catch(String)));
+      expect([errors, seen.together]).toEqual([[0, 1, 2, 3].map((i) => `Error: own ${i}`), 3]);
+      expect(await listed(caches[0].keys())).toEqual([]);
+    });
+
     test.each(['set', 'delete', 'clear'] as const)('a load does not undo a %s', async (method) => {
       const [a, b] = await two(url);
       expect(await a.fetch('k', () => b[method]('k', 'new').then(() => 'old'))).toBe('old');
@@ -128,6 +148,60 @@ test.runIf(rounds(0, 1) > 0)('a waiter of the same process takes over from a loa
   await new Promise((begun) => void cache.fetch('k', () => new Promise(begun)));
   await sleep(2 * STALE_MS_MAX);
   expect(await cache.fetch('k', () => 'second')).toBe('second');
+});
+
+test('a load that seems dead is joined and not voided, so its result is stored', async () => {
+  await using server = await startServer();
+  const [a, b] = await two(server.url);
+  const ends: ((value: string) => void)[] = [];
+  const load = () => new Promise<string>((end) => ends.push(end));
+  const first = a.fetch('k', load);
+  await until(() => ends.length === 1);
+  const second = b.fetch('k', load);
+  const [lease] = server.command('KEYS', '*') as string[];
+  await until(() => server.command('PEXPIRE', lease, 10_000) === 1 && ends.length === 2);
+  ends[0]('first');
+  expect([await first, await b.get('k')]).toEqual(['first', 'first']);
+  ends[1]('second');
+  expect([await second, await b.get('k')]).toEqual(['second', 'first']);
+});
+
+test('an unchanged value is transferred once, however it is read', async () => {
+  await using server = await startServer();
+  const [a, b] = await two(server.url);
+  await a.set('k', { text: 'v' });
+  const values = await Promise.all(Array.from({ length: 300 }, () => b.fetch('k', () => 'unused')));
+  await sleep(STALE_MS_MAX + 50);
+  expect([new Set(values).size, await b.get('k')]).toEqual([300, { text: 'v' }]);
+  expect(String(server.command('INFO', 'commandstats'))).toContain('cmdstat_get:calls=1,');
+  await a.set('k', 'new');
+  await sleep(STALE_MS_MAX + 50);
+  expect(await b.get('k')).toBe('new');
+});
+
+test('a loaded value that cannot be stored is returned, and reported', async () => {
+  await using server = await startServer();
+  const errors: string[] = [];
+  const [cache] = await two(server.url, { onError: ({ message }) => errors.push(message) });
+  const load = () => ({ home: new URL('http://a') });
+  expect(await Promise.all([cache.fetch('k', load), cache.fetch('k', load)])).toEqual([load(), load()]);
+  expect([errors, await cache.has('k')]).toEqual([[expect.stringContaining('instance of URL')], false]);
+});
+
+test('a cache leaves a former master, if its address leads to the new one', async () => {
+  await using former = await startServer();
+  await using next = await startServer();
+  let { port } = former;
+  const relay = createServer((socket) => pipeline(socket, connect(port, '127.0.0.1'), socket, () => undefined)).listen(
+    0,
+  );
+  onTestFinished(() => void relay.close());
+  const [cache] = await two(`redis://127.0.0.1:${(relay.address() as AddressInfo).port}`);
+  next.command('SET', 'other', 1);
+  port = next.port;
+  former.command('REPLICAOF', '127.0.0.1', next.port);
+  await cache.set('k', 1);
+  expect(next.command('DBSIZE')).toBe(2);
 });
 
 test('an application starts during an outage', async () => {

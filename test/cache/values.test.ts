@@ -18,6 +18,7 @@ function spoil(value: unknown): void {
 function expectSame(value: unknown): void {
   const stored = storedOf(value);
   for (let i = 0; i < READS; i++) {
+    if (i === READS / 2) stored.keepDecoded(false, Infinity);
     const copy = stored.read();
     if (i < 2 || i === READS - 1) expect(copy).toEqual(value);
     spoil(copy);
@@ -53,17 +54,39 @@ test('any data come back as they went in, whatever earlier readers did with thei
     expectSame(value);
 });
 
-test('a frozen value is shared, unless a part of it could still be changed', () => {
-  const [json, dated] = [storedOf({ a: [{ b: 1 }] }), storedOf([new Date(7)])];
-  expect(() => ((json.read(true) as any).a[0].b = 2)).toThrow('read only');
-  spoil(dated.read(true));
-  expect([json.read(true) === json.read(true), dated.read(true)]).toEqual([true, [new Date(7)]]);
+test('a frozen value is shared with its Dates, unless a part of it could still be changed', () => {
+  const row = { a: [{ b: 1, at: new Date(7) }] };
+  const [shared, binary] = [storedOf(row), storedOf([Buffer.from('a'), row])];
+  for (const stored of [shared, binary]) stored.keepDecoded(true, Infinity);
+  const [part] = (shared.read() as typeof row).a;
+  expect(() => (part.b = 2)).toThrow('read only');
+  expect(() => part.at.setUTCHours(1)).toThrow('frozen value');
+  expect(shared.read()).toBe(shared.read());
+  expect([shared.read(), structuredClone(shared.read())]).toStrictEqual([row, row]);
+  spoil(binary.read());
+  expect(binary.read()).toEqual([Buffer.from('a'), row]);
+});
+
+test('a typed array has a buffer of its own', () => {
+  const views = [new Float32Array([1, 2]), Buffer.from('abc'), new DataView(new ArrayBuffer(5))];
+  const copies = storedOf(views).read() as typeof views;
+  expect(copies).toEqual(views);
+  expect(copies.map(({ buffer }) => buffer.byteLength)).toEqual([8, 3, 5]);
+});
+
+test('a hot copy counts with the memory of its objects', () => {
+  const near = new Near(1_000_000);
+  near.fill('k', near.reserve('k'), storedOf(Array.from({ length: 1000 }, () => ({}))), 0);
+  const textBytes = near.bytes;
+  for (let i = 0; i < READS; i++) near.get('k', 0);
+  expect(near.bytes).toBeGreaterThan(10 * textBytes);
 });
 
 test('a cycle is kept', () => {
   const value: Record<string, unknown> = {};
   Object.assign(value, { left: value, right: value });
   const stored = storedOf(value);
+  stored.keepDecoded(false, Infinity);
   const copy = Array.from({ length: READS }, () => stored.read()).at(-1) as typeof value;
   expect(copy['right']).toBe(copy);
 });

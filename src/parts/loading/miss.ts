@@ -7,6 +7,9 @@
  * A loaded value may be older than a write that came during the load. SET NX keeps a newer value. A DEL of the missing key
  * leaves no trace, so every write must also delete the lease, and a value is stored only while its lease exists.
  * A remembered absence is a lease with the token ABSENT, so each write ends that too.
+ *
+ * A waiter never deletes a lease. It loads under the same token if the holder seems dead, and the first result is stored.
+ * A load without a value leaves its *outcome* in a key that those who wait have made. Otherwise they would load one after another.
  */
 import { randomUUID } from 'node:crypto';
 import { realTimers, type CacheError } from '../../base';
@@ -33,11 +36,15 @@ export interface Loader {
 const ABSENT = 'absent';
 const LEASE_MS = 3000;
 /**
- * With scripts, a lease stays for this time, and only a waiter ends it when it was not renewed for LEASE_MS. So a loader that
+ * With scripts, a lease stays for this time, and one waiter joins it when it was not renewed for LEASE_MS. So a loader that
  * blocks its process can still store its value.
  */
 const KEPT_LEASE_MS = 60_000;
-const EXPIRE_SCRIPT = `if redis.call('PTTL', KEYS[1]) < ${KEPT_LEASE_MS - LEASE_MS} then redis.call('DEL', KEYS[1]) end`;
+const JOIN_SCRIPT =
+  `if redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('PTTL', KEYS[1]) < ${KEPT_LEASE_MS - LEASE_MS} then ` +
+  `return redis.call('PEXPIRE', KEYS[1], ${KEPT_LEASE_MS}) end`;
+const FAILED = 'failed';
+const OUTCOME_MS = 2000;
 const RENEW_EVERY_MS = 500;
 const POLL_MS = 20;
 const POLLS_PER_EXPIRY = 10;
@@ -45,10 +52,12 @@ const STORE_SCRIPT =
   "if redis.call('GET', KEYS[2]) == ARGV[1] then redis.call('SET', KEYS[1], unpack(ARGV, 2)) redis.call('DEL', KEYS[2]) end";
 
 export class Miss {
-  private readonly token = randomUUID();
+  private token: string = randomUUID();
   private readonly lease: Buffer;
   private readonly leaseMs: number;
-  private isAbsent = false;
+  private outcome: typeof ABSENT | typeof FAILED | null = null;
+  /** Whether the lease is that of another process, whose load goes on. */
+  private isGuest = false;
   private isLeaseEnded = false;
 
   /** @param loads those that run in this process, by the tokens of their leases. One that hangs resolves with undefined. */
@@ -69,6 +78,7 @@ export class Miss {
 
   private async find(): Promise<Reply> {
     const { key, lease, send, token } = this;
+    let awaited = '';
     for (let polls = 0; ; polls++) {
       const taking = send('SET', lease, token, 'NX', 'PX', this.leaseMs).catch(ignoreOutage);
       const early = this.options.isOneSlot ? this.readAgain() : null;
@@ -77,17 +87,49 @@ export class Miss {
       if (taken === undefined) return this.load();
       const holder = taken === null ? await this.holder() : token;
       if (holder === ABSENT) return null;
+      const outcome = awaited === '' || holder === awaited ? null : await this.outcomeOf(awaited);
+      if (outcome === ABSENT && holder === token) await send('DEL', lease).catch(ignoreOutage);
+      if (outcome === ABSENT) return null;
+      // An error cannot be passed on as it is, so each process that has waited now gets its own.
+      if (outcome === FAILED && holder !== token && holder !== '' && !this.loads.has(holder))
+        return this.loadBeside(holder, true);
+      const isNews = holder !== awaited;
+      awaited = holder || awaited;
       // Two batches could otherwise wait for each other.
       if (holder !== token) this.loader.goOnWithout?.(this);
       const value = await (holder === token ? this.loadUnderLease(early) : this.loads.get(holder));
       // Middleware may change its reply in place, so each client gets a copy.
       if (value !== undefined) return Buffer.isBuffer(value) ? Buffer.from(value) : value;
+      if (holder !== '' && (isNews || polls % POLLS_PER_EXPIRY === 0))
+        await send('SET', this.outcomeKeyOf(awaited), '', 'NX', 'PX', OUTCOME_MS).catch(ignoreOutage);
       await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve, true));
       const stored = await send('GET', key).catch(ignoreOutage);
-      if (stored != null) return stored;
-      if (this.options.isOneSlot && polls % POLLS_PER_EXPIRY === 0)
-        await send('EVAL', EXPIRE_SCRIPT, 1, lease).catch(ignoreOutage);
+      if (stored != null)
+        return send('DEL', this.outcomeKeyOf(awaited)).then(
+          () => stored,
+          () => stored,
+        );
+      const mayJoin = this.options.isOneSlot && polls % POLLS_PER_EXPIRY === 0;
+      if (mayJoin && (await send('EVAL', JOIN_SCRIPT, 1, lease, holder).catch(ignoreOutage)) === 1)
+        return this.loadBeside(holder, false);
     }
+  }
+
+  private loadBeside(holder: string, isAlive: boolean): Promise<Reply> {
+    this.token = holder;
+    this.isGuest = isAlive;
+    return this.loadUnderLease(null);
+  }
+
+  /** Its name ends like that of a lease, so that it is hidden too. */
+  private outcomeKeyOf(token: string): Buffer {
+    return leaseOf(Buffer.concat([this.key, Buffer.from(`:${token}`)]));
+  }
+
+  private async outcomeOf(token: string): Promise<string | undefined> {
+    return (
+      (await this.send('GET', this.outcomeKeyOf(token)).catch(ignoreOutage)) as Buffer | null | undefined
+    )?.toString();
   }
 
   private loadUnderLease(early: Promise<Reply | undefined> | null): Promise<Reply> {
@@ -110,7 +152,8 @@ export class Miss {
     );
     const loading = this.loadAndStore(early).finally(async () => {
       stopRenewing();
-      if (!this.isLeaseEnded && (await this.holder().catch(ignore)) === token) await this.endLease().catch(ignore);
+      const mayEnd = !this.isLeaseEnded && !(this.isGuest && this.outcome === FAILED);
+      if (mayEnd && (await this.holder().catch(ignore)) === token) await this.endLease().catch(ignore);
       end();
     });
     const shared = new Promise<Reply | undefined>((resolve, reject) => {
@@ -124,12 +167,13 @@ export class Miss {
   }
 
   private async endLease(): Promise<void> {
-    const { isAbsent, lease, options, send, token } = this;
-    if (isAbsent && options.missingTtlMs !== undefined) {
+    const { lease, options, outcome, send, token } = this;
+    if (outcome === ABSENT && options.missingTtlMs !== undefined) {
       // A write may have ended this lease since the check, and another miss may have taken a new one.
       const before = await send('SET', lease, ABSENT, 'XX', 'GET', 'PX', options.missingTtlMs).catch(ignore);
       if (Buffer.isBuffer(before) && before.toString() === token) return;
     }
+    if (outcome !== null) await send('SET', this.outcomeKeyOf(token), outcome, 'XX', 'PX', OUTCOME_MS).catch(ignore);
     await send('DEL', lease);
   }
 
@@ -168,8 +212,9 @@ export class Miss {
   }
 
   private async load(): Promise<Buffer | null> {
+    this.outcome = FAILED;
     const value = await this.loader.load(this, this.key);
-    this.isAbsent = value === null;
+    this.outcome = value === null ? ABSENT : null;
     return value;
   }
 
