@@ -274,7 +274,8 @@ export class Quotas {
     const lost = [...this.gateways].filter(({ id }) => !node.sessions.has(id));
     const isRecountDue = nowMs >= recount.atMs;
     for (const [prefix, quota] of this.byPrefix) {
-      for (const gateway of lost) if (quota.claims.delete(gateway)) quota.chooseClaim();
+      for (const gateway of lost) quota.claims.delete(gateway);
+      if (lost.length > 0) quota.chooseClaim();
       if (quota.roomBytes < 0) this.over.add(quota);
       if (isRecountDue && quota.changedIn > recount.round && quota.roomBytes < quota.bytes)
         ledger.census.request(quota);

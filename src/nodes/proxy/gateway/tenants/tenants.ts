@@ -121,7 +121,7 @@ export class Tenants {
     for (const tenant of this.all.values()) {
       const idleMs = nowMs - tenant.activeMs;
       isNeeded ||= tenant.sessions.size > 0;
-      if (idleMs >= ACTIVE_MS && this.active.delete(tenant)) this.links.changed(tenant);
+      if (idleMs >= ACTIVE_MS) this.deactivate(tenant);
       if (idleMs >= KEPT_MS && tenant.sessions.size === 0 && !tenant.hasKeys) this.forget(tenant);
     }
     for (const tenant of this.active) this.renewLimitsOf(tenant, nowMs);
@@ -140,7 +140,12 @@ export class Tenants {
 
   private forget(tenant: TenantState): void {
     this.all.delete(tenant.prefix);
-    if (this.active.delete(tenant)) this.links.changed(tenant);
+    this.deactivate(tenant);
+  }
+
+  private deactivate(tenant: TenantState): void {
+    if (this.active.has(tenant)) this.links.changed(tenant);
+    this.active.delete(tenant);
   }
 }
 
