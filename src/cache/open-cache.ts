@@ -7,13 +7,23 @@
  * server may return with the former value. Such a key misses in this process until it has been deleted there.
  */
 import { ASYNC_DISPOSE, CacheError, demand, escapeGlob, realClock } from '../base';
-import { LEASE_SUFFIX, Miss } from '../parts/loading';
+import { LEASE_SUFFIX } from '../parts/loading';
 import type { CommandArgument, Reply } from '../resp';
 import { Doubts } from './doubts';
-import { isRecent, Link, STALE_MS_MAX } from './link';
+import { isRecent, Link } from './link';
+import { callWithin, encodedWith, Loads, NotStored, type Load } from './loads';
 import { Near } from './near';
-import { checked, ttlOf, type Checked, type Expiry, type SharedCacheOptions } from './options';
-import { encode, isText, Stored } from './values';
+import {
+  checked,
+  timesOfFetch,
+  ttlOf,
+  type Checked,
+  type Expiry,
+  type FetchOptions,
+  type SharedCacheOptions,
+  type Times,
+} from './options';
+import { HEAD_BYTES_MAX, isText, Stored } from './values';
 
 /** A number is the same key as its text. */
 type Key = string | number;
@@ -43,8 +53,8 @@ export interface SharedCache<Value> extends AsyncDisposable {
   /** Returns the value, or loads and stores it. Only one process loads it. An error or `undefined` of the loader is not stored, and neither is a value that `set` would refuse. */
   fetch<Loaded extends Value | undefined>(
     key: Key,
-    load: () => Loaded | Promise<Loaded>,
-    expiry?: Expiry,
+    load: (signal?: AbortSignal) => Loaded | Promise<Loaded>,
+    options?: number | FetchOptions<Exclude<Loaded, undefined>>,
   ): Promise<Value | Loaded>;
   /** Resolves when the server has the value. `expiry` is `{ ttlMs }`, or that number. */
   set(key: Key, value: Value, expiry?: Expiry): Promise<void>;
@@ -60,13 +70,8 @@ export interface SharedCache<Value> extends AsyncDisposable {
 }
 
 const SCAN_COUNT = 1000;
-/** A loader that takes longer may hang, so its lease is no longer renewed, and another one begins beside it. */
-const LOAD_MS_MAX = 60_000;
 /** Some of so many keys belong to another node, if the server is one of a Redis Cluster. */
 const PROBES = 8;
-
-/** A loader has returned a value that cannot be stored. */
-class NotStored extends Error {}
 
 /**
  * Opens the cache of this name, and starts its local server if there is no `url` and it does not run yet.
@@ -85,10 +90,8 @@ class OpenCache<Value> implements SharedCache<Value> {
   private readonly link: Link;
   private readonly near: Near;
   private readonly head: string;
-  private readonly counts = { hits: 0, nearHits: 0, misses: 0, loads: 0, errors: 0 };
-  private readonly loads = new Map<string, Promise<Reply | undefined>>();
-  /** The fetches that others may join, by their keys. */
-  private readonly flights = new Map<string, { readonly sinceMs: number; readonly value: Promise<Stored | null> }>();
+  private readonly counts = { hits: 0, nearHits: 0, misses: 0, errors: 0 };
+  private readonly loads: Loads;
   private readonly doubts = new Doubts({
     keys: (key) => this.remove(this.nameOf(key)),
     prefixes: (prefix) => this.removeAll(prefix),
@@ -102,6 +105,14 @@ class OpenCache<Value> implements SharedCache<Value> {
       invalidated: (keys) =>
         keys === null ? this.near.clear() : keys.forEach((name) => this.near.drop(this.keyOf(name))),
       failed: this.report,
+    });
+    this.loads = new Loads({
+      ttlMs: options.ttlMs,
+      nameOf: (key) => this.nameOf(key),
+      isUsable: (key) => !this.doubts.has(key) && this.link.isConnected,
+      send: (...words) => this.send(...words),
+      storedOf: (reply) => this.storedOf(reply),
+      report: this.report,
     });
   }
 
@@ -134,23 +145,31 @@ class OpenCache<Value> implements SharedCache<Value> {
   async has(given: Key): Promise<boolean> {
     const key = this.textOf(given);
     const name = this.nameOf(key);
-    return !this.doubts.has(key) && (await this.link.send('EXISTS', name).catch(this.report)) === 1;
+    if (this.doubts.has(key)) return false;
+    const head = await this.link
+      .send('GETRANGE', name, 0, HEAD_BYTES_MAX)
+      // A user whose commands are listed one by one may lack this one.
+      .catch((error: Error) =>
+        error.message.startsWith('NOPERM') ? this.link.send('GET', name) : Promise.reject(error),
+      )
+      .catch(this.report);
+    return Buffer.isBuffer(head) && head.length > 0 && !Stored.hasExpired(head, realClock.wallMs());
   }
 
-  async fetch<Loaded>(given: Key, load: () => Loaded | Promise<Loaded>, expiry?: Expiry): Promise<Value | Loaded> {
+  async fetch<Loaded>(given: Key, load: Load, options?: number | FetchOptions<never>): Promise<Value | Loaded> {
     const key = this.textOf(given);
-    const ttlMs = ttlOf(expiry) ?? this.options.ttlMs;
+    const times = timesOfFetch(options, this.options);
     demand(typeof load === 'function', 'fetch() takes a key, and a function that loads its value');
     // A function without `await` is faster.
     const value = this.copyOf(key)?.read();
-    return (value === undefined ? this.readOrLoad(key, load, ttlMs) : value) as Value;
+    return (value === undefined ? this.readOrLoad(key, load, times) : value) as Value;
   }
 
   async set(given: Key, value: Value, expiry?: Expiry): Promise<void> {
     const key = this.textOf(given);
     const name = this.nameOf(key);
-    const ttlMs = ttlOf(expiry) ?? this.options.ttlMs;
-    const words = ['SET', name, bytesOf(value, ttlMs), ...(ttlMs === undefined ? [] : ['PX', ttlMs])];
+    const { bytes, keptMs } = encodedWith(value, ttlOf(expiry) ?? this.options.ttlMs, this.options);
+    const words = ['SET', name, bytes, ...(keptMs === undefined ? [] : ['PX', keptMs])];
     await this.change(key, () => Promise.all([this.send('UNLINK', name + LEASE_SUFFIX), this.send(...words)]));
   }
 
@@ -178,7 +197,7 @@ class OpenCache<Value> implements SharedCache<Value> {
     const info = await this.link.send('INFO', 'memory').then(String, () => null);
     const field = (name: string): number => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info!)?.[1] ?? 0);
     const server = info === null ? null : { usedBytes: field('used_memory_dataset'), maxBytes: field('maxmemory') };
-    return { ...this.counts, nearBytes: this.near.bytes, address: this.link.address, server };
+    return { ...this.counts, loads: this.loads.count, nearBytes: this.near.bytes, address: this.link.address, server };
   }
 
   async close(): Promise<void> {
@@ -201,12 +220,14 @@ class OpenCache<Value> implements SharedCache<Value> {
     return stored;
   }
 
-  private async read(key: string): Promise<Stored | null> {
+  /** @param staleMs a value that has expired less than so long ago counts too */
+  private async read(key: string, staleMs = 0): Promise<Stored | null> {
     const { link, near } = this;
     const nowMs = realClock.wallMs();
     // A copy that nobody has invalidated needs only the proof of that.
     const copy = near.has(key, nowMs) && (await link.confirm(nowMs)) ? near.get(key, nowMs) : null;
-    const stored = copy ?? (await this.ask(key));
+    const found = copy ?? (await this.ask(key));
+    const stored = found !== null && found.overdueMs(realClock.wallMs()) < staleMs ? found : null;
     this.counts[stored === null ? 'misses' : 'hits']++;
     return stored;
   }
@@ -235,64 +256,40 @@ class OpenCache<Value> implements SharedCache<Value> {
     return stored;
   }
 
-  private async readOrLoad(key: string, load: () => unknown, ttlMs: number | undefined): Promise<unknown> {
-    let loaded: unknown;
-    let stored: Stored | null;
-    try {
-      stored = (await this.read(key)) ?? (await this.join(key, async () => (loaded = await load()), ttlMs));
-    } catch (error) {
-      if (!(error instanceof NotStored)) throw error;
-      // Without the bytes there is no copy, so each caller needs a load of its own.
-      return loaded === undefined ? load() : loaded;
-    }
-    // The caller whose loader has run needs no copy.
-    const value = loaded === undefined || this.options.frozen ? stored?.read() : loaded;
-    if (value !== undefined || stored === null) return value;
-    // These bytes cannot be read, and would keep every load from being stored.
-    await this.delete(key).catch(this.report);
-    return load();
-  }
-
-  /** A later fetch asks for the lease itself, which tells whether the running load is still of use. */
-  private join(key: string, load: () => unknown, ttlMs: number | undefined): Promise<Stored | null> {
-    const { flights } = this;
-    const sinceMs = realClock.monotonicMs();
-    const running = flights.get(key);
-    if (running !== undefined && sinceMs - running.sinceMs < STALE_MS_MAX) return running.value;
-    const value: Promise<Stored | null> = this.load(key, load, ttlMs).finally(
-      () => flights.get(key)?.value === value && flights.delete(key),
-    );
-    flights.set(key, { sinceMs, value });
+  private async readOrLoad(key: string, load: Load, times: Times): Promise<unknown> {
+    const found = await this.read(key, times.staleMs);
+    if (found === null) return this.loadOrServeExpired(key, load, times);
+    const value = found.read();
+    if (value === undefined) return this.replaceUnreadable(key, load, times);
+    if (found.overdueMs(realClock.wallMs()) >= 0) this.loads.reload(key, load, times);
     return value;
   }
 
-  private async load(key: string, load: () => unknown, ttlMs: number | undefined): Promise<Stored | null> {
-    let endMs = Infinity;
-    const loader = {
-      load: async () => {
-        this.counts.loads++;
-        endMs = realClock.monotonicMs() + LOAD_MS_MAX;
-        const value = await load();
-        try {
-          return value === undefined ? null : bytesOf(value, ttlMs);
-        } catch (error) {
-          this.report(error as Error);
-          throw new NotStored();
-        }
-      },
-    };
-    const send = async (...words: CommandArgument[]): Promise<Reply> => {
-      if (words[0] === 'PEXPIRE' && realClock.monotonicMs() > endMs)
-        throw new CacheError('TIMEOUT', 'the loader may hang');
-      return this.send(...words).catch((error: Error) => {
-        this.report(error);
-        throw new CacheError('REPLY', 'the cache cannot be used');
-      });
-    };
-    if (this.doubts.has(key) || !this.link.isConnected) return this.storedOf(await loader.load());
-    return this.storedOf(
-      await new Miss({ ttlMs, isOneSlot: true }, this.loads, loader, Buffer.from(this.nameOf(key)), send).value(),
-    );
+  private async loadOrServeExpired(key: string, load: Load, times: Times): Promise<unknown> {
+    let loaded: unknown;
+    let stored: Stored | null;
+    try {
+      stored = await this.loads.join(key, async (...signal) => (loaded = await load(...signal)), times);
+    } catch (error) {
+      // Without the bytes there is no copy, so each caller needs a load of its own.
+      if (error instanceof NotStored) return loaded === undefined ? callWithin(times.loadTimeoutMs, load) : loaded;
+      // It is read only now, because it may have been deleted during the load.
+      const expired = times.staleIfErrorMs > 0 ? await this.ask(key) : null;
+      const value =
+        expired !== null && expired.overdueMs(realClock.wallMs()) < times.staleIfErrorMs ? expired.read() : undefined;
+      if (value === undefined) throw error;
+      this.report(error as Error);
+      return value;
+    }
+    // The caller whose loader has run needs no copy.
+    const value = loaded === undefined || this.options.frozen ? stored?.read() : loaded;
+    return value !== undefined || stored === null ? value : this.replaceUnreadable(key, load, times);
+  }
+
+  /** Bytes that cannot be read would keep every load from being stored. */
+  private async replaceUnreadable(key: string, load: Load, { loadTimeoutMs }: Times): Promise<unknown> {
+    await this.delete(key).catch(this.report);
+    return callWithin(loadTimeoutMs, load);
   }
 
   private async change<Result>(key: string, work: () => Promise<Result>): Promise<Result> {
@@ -313,7 +310,7 @@ class OpenCache<Value> implements SharedCache<Value> {
 
   private forget(key: string): void {
     this.near.drop(key);
-    this.flights.delete(key);
+    this.loads.forget(key);
   }
 
   private async remove(name: string): Promise<boolean> {
@@ -330,7 +327,7 @@ class OpenCache<Value> implements SharedCache<Value> {
           await Promise.all(names.map((name) => this.send('UNLINK', name)));
     } finally {
       this.near.clear();
-      this.flights.clear();
+      this.loads.forget(null);
     }
   }
 
@@ -380,8 +377,4 @@ class OpenCache<Value> implements SharedCache<Value> {
     this.counts.errors++;
     this.options.onError(error);
   };
-}
-
-function bytesOf(value: unknown, ttlMs: number | undefined): Buffer {
-  return encode(value, ttlMs === undefined ? '' : Math.floor(realClock.wallMs()) + ttlMs);
 }

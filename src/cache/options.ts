@@ -10,6 +10,12 @@ export interface SharedCacheOptions {
   readonly maxmemory?: number | string | undefined;
   /** The expiry of values that are stored without one. By default they stay until they are evicted. */
   readonly ttlMs?: number | undefined;
+  /** For so long after its expiry, `fetch` returns a value at once, while one process reloads it. */
+  readonly staleMs?: number | undefined;
+  /** For so long after its expiry, `fetch` returns a value if the loader throws. */
+  readonly staleIfErrorMs?: number | undefined;
+  /** After this time a load fails with TIMEOUT. Only with this option does the loader get an AbortSignal. */
+  readonly loadTimeoutMs?: number | undefined;
   /** Whether a local cache compresses its values. It follows each open that says so. */
   readonly compression?: boolean | undefined;
   /** A cluster or a Redis in place of the local server. Its own settings then decide on size and compression. */
@@ -35,7 +41,9 @@ export interface SharedCacheOptions {
 export type Checked = ReturnType<typeof checked>;
 
 const NAMES =
-  'name maxmemory ttlMs compression url tls nearMemory frozen private project lingerMs timeoutMs onError'.split(' ');
+  'name maxmemory ttlMs staleMs staleIfErrorMs loadTimeoutMs compression url tls nearMemory frozen private project lingerMs timeoutMs onError'.split(
+    ' ',
+  );
 const TYPES = {
   compression: 'boolean',
   frozen: 'boolean',
@@ -52,7 +60,7 @@ let privateProject: string | undefined;
 /** @throws CacheError BAD_SETTING */
 export function checked(options: SharedCacheOptions) {
   checkOptions('openCache()', options, NAMES);
-  const { lingerMs = 2 * MINUTE_MS, maxmemory, name, nearMemory = 16 * MIB, timeoutMs = 2000, ttlMs } = options;
+  const { lingerMs = 2 * MINUTE_MS, maxmemory, name, nearMemory = 16 * MIB, timeoutMs = 2000 } = options;
   demand(
     typeof name === 'string' && /^[\w.-]{1,64}$/.test(name),
     "openCache() needs a name of up to 64 letters, digits, '.', '_' and '-'",
@@ -68,7 +76,8 @@ export function checked(options: SharedCacheOptions) {
   );
   return {
     ...options,
-    ttlMs: ttlOf({ ttlMs }),
+    ...timesOf(options, {}),
+    ttlMs: ttlOf({ ttlMs: options.ttlMs }),
     maxmemory: maxmemory === undefined ? undefined : bytesOf('maxmemory', maxmemory, MIB),
     nearBytes: bytesOf('nearMemory', nearMemory, 0),
     lingerMs: checkedMs('lingerMs', lingerMs),
@@ -81,12 +90,52 @@ export function checked(options: SharedCacheOptions) {
 /** A number is the form in which Keyv gives an expiry. */
 export type Expiry = number | { readonly ttlMs?: number | undefined };
 
+/** The options of one `fetch`. They replace those of the cache, and 0 turns one of the last three off. */
+export interface FetchOptions<Loaded = unknown> {
+  /** A function gets the loaded value. If it returns 0, the value is not stored. */
+  readonly ttlMs?: number | ((value: Loaded) => number | undefined) | undefined;
+  readonly staleMs?: number | undefined;
+  readonly staleIfErrorMs?: number | undefined;
+  readonly loadTimeoutMs?: number | undefined;
+}
+
+/** The options of the cache and of a call together. */
+export interface Times {
+  readonly ttlMs: FetchOptions['ttlMs'];
+  readonly staleMs: number;
+  readonly staleIfErrorMs: number;
+  readonly loadTimeoutMs: number;
+}
+
+const FETCH_NAMES = ['ttlMs', 'staleMs', 'staleIfErrorMs', 'loadTimeoutMs'];
+
 /** @throws CacheError BAD_SETTING */
 export function ttlOf(expiry: Expiry | undefined): number | undefined {
   if (expiry === undefined) return undefined;
   if (typeof expiry === 'number') return checkedMs('ttlMs', expiry);
   checkOptions('this method', expiry, ['ttlMs']);
   return expiry.ttlMs === undefined ? undefined : checkedMs('ttlMs', expiry.ttlMs);
+}
+
+/** @throws CacheError BAD_SETTING */
+export function timesOfFetch(given: number | FetchOptions<never> | undefined, defaults: Times): Times {
+  if (given === undefined) return defaults;
+  if (typeof given === 'number') return timesOf({ ttlMs: given }, defaults);
+  checkOptions('this method', given, FETCH_NAMES);
+  return timesOf(given as FetchOptions, defaults);
+}
+
+function timesOf({ loadTimeoutMs, staleIfErrorMs, staleMs, ttlMs }: FetchOptions, defaults: Partial<Times>): Times {
+  return {
+    ttlMs: typeof ttlMs === 'function' ? ttlMs : ttlMs === undefined ? defaults.ttlMs : checkedMs('ttlMs', ttlMs),
+    staleMs: spanMs('staleMs', staleMs, defaults.staleMs),
+    staleIfErrorMs: spanMs('staleIfErrorMs', staleIfErrorMs, defaults.staleIfErrorMs),
+    loadTimeoutMs: spanMs('loadTimeoutMs', loadTimeoutMs, defaults.loadTimeoutMs),
+  };
+}
+
+function spanMs(option: string, ms: number | undefined, defaultMs = 0): number {
+  return ms === undefined ? defaultMs : ms === 0 ? 0 : checkedMs(option, ms);
 }
 
 function checkedMs(option: string, ms: number): number {

@@ -3,7 +3,8 @@
  * colon, and the data. `s` is a string in UTF-8, `j` is JSON, and `v` is V8's serialisation, for what JSON would change.
  *
  * The server enforces the expiry. The time in the value only ends the copies that processes keep, because a server may remove
- * an expired key late.
+ * an expired key late. But if a 0 precedes the time, the server keeps the value longer, so that it can be served while it is
+ * reloaded. The time then says when it has expired. Version 0.4.0 reads that as the same number.
  */
 import { types } from 'node:util';
 import { DefaultDeserializer, serialize } from 'node:v8';
@@ -11,7 +12,7 @@ import { CacheError } from '../base';
 import { copyOf, copyOfView, freeze, heapBytesOf, isPlain, isTree, type Json } from './objects';
 
 const HEAD = /^([sjv])(\d*):/;
-const HEAD_BYTES_MAX = 20;
+export const HEAD_BYTES_MAX = 20;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 /** Only deeper values are searched for cycles, which costs time. */
 const USUAL_DEPTH_MAX = 32;
@@ -21,7 +22,8 @@ export function isText(value: unknown): value is string {
 }
 
 /** @throws CacheError BAD_VALUE */
-export function encode(value: unknown, expiresAtMs: number | ''): Buffer {
+export function encode(value: unknown, atMs: number | '', staysLonger = false): Buffer {
+  const expiresAtMs = staysLonger && atMs !== '' ? `0${atMs}` : atMs;
   if (value === undefined)
     throw new CacheError('BAD_VALUE', 'undefined cannot be stored: store null, or delete the key');
   if (isText(value)) return Buffer.from(`s${expiresAtMs}:${value}`);
@@ -83,6 +85,7 @@ export class Stored {
     private readonly format: string,
     private data: unknown,
     readonly expiresAtMs: number,
+    private readonly staysLonger: boolean,
   ) {
     this.bytes = heapBytesOf(data);
   }
@@ -92,7 +95,18 @@ export class Stored {
     const [head = '', format = '', expiry] = HEAD.exec(reply.toString('latin1', 0, HEAD_BYTES_MAX)) ?? [];
     // A small Buffer would keep its whole slab alive.
     const text = reply.toString(format === 'v' ? 'latin1' : 'utf8', head.length);
-    return new Stored(format, text, Number(expiry || Infinity));
+    return new Stored(format, text, Number(expiry || Infinity), expiry?.startsWith('0') === true);
+  }
+
+  /** Whether these bytes are a value that has expired, and stays only to be served while it is reloaded. */
+  static hasExpired(bytes: Buffer, nowMs: number): boolean {
+    const expiry = HEAD.exec(bytes.toString('latin1', 0, HEAD_BYTES_MAX))?.[2] ?? '';
+    return expiry.startsWith('0') && nowMs >= Number(expiry);
+  }
+
+  /** For how long it has been expired; it is negative if it has not. */
+  overdueMs(nowMs: number): number {
+    return this.staysLonger ? nowMs - this.expiresAtMs : -1;
   }
 
   /** Returns undefined if the data come from another program or a newer V8. */

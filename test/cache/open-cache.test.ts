@@ -106,6 +106,56 @@ for (const [title, start] of Object.entries(SERVERS))
       expect(await listed(caches[0].keys())).toEqual([]);
     });
 
+    test('an expired value is served while one process reloads it, but a deleted one is not', async () => {
+      const [a, b] = await two(url, { ttlMs: 30, staleMs: 60_000 });
+      const ends: ((value: string | undefined) => void)[] = [];
+      const load = () => new Promise<string | undefined>((end) => ends.push(end));
+      const fetchBoth = () => Promise.all([a, b].map((cache) => cache.fetch('k', load, 60_000)));
+      await a.set('k', 'old');
+      await sleep(40);
+      expect([await b.get('k'), await b.has('k')]).toEqual([undefined, false]);
+      for (let i = 0; i < 30; i++) expect(await sleep(10).then(fetchBoth)).toEqual(['old', 'old']);
+      expect(ends).toHaveLength(1);
+      ends.pop()!('new');
+      await expect.poll(() => b.get('k')).toBe('new');
+      for (const end of [async () => ends.pop()!(undefined), () => b.delete('k').then(() => ends.pop()!('voided'))]) {
+        await a.set('k', 'old');
+        await sleep(40);
+        await until(async () => (await a.fetch('k', load)) === 'old' && ends.length === 1);
+        await end();
+        await expect.poll(() => listed(b.keys())).toEqual([]);
+      }
+      expect(await b.fetch('k', () => 'fresh')).toBe('fresh');
+    });
+
+    test('an expired value stands in for a loader that fails or hangs, unless it is deleted meanwhile', async () => {
+      const errors: string[] = [];
+      const [a, b] = await two(url, {
+        ttlMs: 30,
+        staleIfErrorMs: 60_000,
+        onError: (error) => errors.push(error.message),
+      });
+      await a.set('k', 'old');
+      await sleep(40);
+      const fail = () => Promise.reject(new Error('down'));
+      expect(await b.fetch('k', fail)).toBe('old');
+      const aborted: unknown[] = [];
+      const hang = (signal?: AbortSignal) =>
+        new Promise(() => signal!.addEventListener('abort', () => aborted.push(1)));
+      expect(await b.fetch('k', hang, { loadTimeoutMs: 50 })).toBe('old');
+      expect([errors, aborted]).toEqual([['down', 'the loader has not answered within 50 ms'], [1]]);
+      await expect(b.fetch('k', fail, { staleIfErrorMs: 0 })).rejects.toThrow('down');
+      await expect(b.fetch('k', () => a.delete('k').then(fail))).rejects.toThrow('down');
+    });
+
+    test('a value may choose its expiry, and a loader gets no argument that it has not asked for', async () => {
+      const [a] = await two(url);
+      for (const ms of [-5, 0, 30, 60_000])
+        expect(await a.fetch(ms, (...args) => ms + args.length, { ttlMs: (value) => value })).toBe(ms);
+      await sleep(50);
+      expect(await listed(a.keys())).toEqual(['60000']);
+    });
+
     test.each(['set', 'delete', 'clear'] as const)('a load does not undo a %s', async (method) => {
       const [a, b] = await two(url);
       expect(await a.fetch('k', () => b[method]('k', 'new').then(() => 'old'))).toBe('old');

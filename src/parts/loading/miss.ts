@@ -20,10 +20,15 @@ import { leaseOf } from './leases';
 type Send = (...words: CommandArgument[]) => Promise<Reply>;
 
 interface Options {
+  /** It is read after the load. */
   readonly ttlMs?: number | undefined;
   readonly missingTtlMs?: number;
   /** Whether the key has a hash tag, and scripts may run. Commands on key and lease then keep their order, and need fewer round trips. */
   readonly isOneSlot?: boolean;
+  /** Such a stored value counts as missing, and is replaced. It needs `isOneSlot`. */
+  readonly hasExpired?: (value: Buffer) => boolean;
+  /** Whether the result is null at once if another load is running. */
+  readonly neverWaits?: boolean;
 }
 
 export interface Loader {
@@ -48,8 +53,11 @@ const OUTCOME_MS = 2000;
 const RENEW_EVERY_MS = 500;
 const POLL_MS = 20;
 const POLLS_PER_EXPIRY = 10;
-const STORE_SCRIPT =
-  "if redis.call('GET', KEYS[2]) == ARGV[1] then redis.call('SET', KEYS[1], unpack(ARGV, 2)) redis.call('DEL', KEYS[2]) end";
+/** An expired value is known by its beginning, which has the time of its expiry. */
+const HEAD_BYTES = 20;
+const REMOVE_EXPIRED = `if ARGV[2] ~= '' and redis.call('GETRANGE', KEYS[1], 0, ${HEAD_BYTES - 1}) == ARGV[2] then redis.call('DEL', KEYS[1]) end`;
+const STORE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} redis.call('SET', KEYS[1], unpack(ARGV, 3)) redis.call('DEL', KEYS[2]) end`;
+const GONE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} end`;
 
 export class Miss {
   private token: string = randomUUID();
@@ -59,6 +67,7 @@ export class Miss {
   /** Whether the lease is that of another process, whose load goes on. */
   private isGuest = false;
   private isLeaseEnded = false;
+  private expiredHead: Buffer | '' = '';
 
   /** @param loads those that run in this process, by the tokens of their leases. One that hangs resolves with undefined. */
   constructor(
@@ -85,6 +94,7 @@ export class Miss {
       const [taken] = await Promise.all([taking, early]);
       // A full or unreachable group cannot store anything, but the client can still have its value.
       if (taken === undefined) return this.load();
+      if (taken === null && this.options.neverWaits) return null;
       const holder = taken === null ? await this.holder() : token;
       if (holder === ABSENT) return null;
       const outcome = awaited === '' || holder === awaited ? null : await this.outcomeOf(awaited);
@@ -103,7 +113,7 @@ export class Miss {
       if (holder !== '' && (isNews || polls % POLLS_PER_EXPIRY === 0))
         await send('SET', this.outcomeKeyOf(awaited), '', 'NX', 'PX', OUTCOME_MS).catch(ignoreOutage);
       await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve, true));
-      const stored = await send('GET', key).catch(ignoreOutage);
+      const stored = this.unlessExpired(await send('GET', key).catch(ignoreOutage));
       if (stored != null)
         return send('DEL', this.outcomeKeyOf(awaited)).then(
           () => stored,
@@ -179,9 +189,16 @@ export class Miss {
 
   /** The last holder may have stored the value just now. A key of another type is missing only for MGET. */
   private readAgain(): Promise<Reply | undefined> {
-    return this.send('GET', this.key).catch((error: Error) =>
-      error.message.startsWith('WRONGTYPE') ? false : ignoreOutage(error),
+    return this.send('GET', this.key).then(
+      (stored) => this.unlessExpired(stored),
+      (error: Error) => (error.message.startsWith('WRONGTYPE') ? false : ignoreOutage(error)),
     );
+  }
+
+  private unlessExpired(stored: Reply | undefined): Reply | undefined {
+    if (!Buffer.isBuffer(stored) || this.options.hasExpired?.(stored) !== true) return stored;
+    this.expiredHead = Buffer.from(stored.subarray(0, HEAD_BYTES));
+    return null;
   }
 
   private async loadAndStore(early: Promise<Reply | undefined> | null): Promise<Reply> {
@@ -189,10 +206,13 @@ export class Miss {
     const stored = await (early ?? this.readAgain());
     if (stored != null) return stored || null;
     const value = await this.load();
+    // The source no longer has the value, so the expired one must not be served any longer.
+    if (value === null && this.expiredHead !== '')
+      await send('EVAL', GONE_SCRIPT, 2, key, this.lease, token, this.expiredHead).catch(ignoreOutage);
     if (value === null) return null;
     const expiry = options.ttlMs === undefined ? [] : ['PX', options.ttlMs];
     if (options.isOneSlot) {
-      const storing = send('EVAL', STORE_SCRIPT, 2, key, this.lease, token, value, 'NX', ...expiry);
+      const storing = send('EVAL', STORE_SCRIPT, 2, key, this.lease, token, this.expiredHead, value, 'NX', ...expiry);
       this.isLeaseEnded = (await storing.catch(ignoreOutage)) !== undefined;
       return value;
     }

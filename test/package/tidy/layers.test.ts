@@ -81,7 +81,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/nodes/server/watchdog/thread.ts': 'runs in a thread that has no World',
   'src/platform/agent/processes.ts': 'signals other processes',
   'src/cache/local-server.ts': 'finds the project and the user of this process, and starts another',
-  'src/cache/values.ts': 'copies the Dates of a value',
+  'src/cache/objects.ts': 'copies and freezes the Dates of a value',
   'src/cache/options.ts': 'emits a warning of the process',
   'src/net/native/addon.ts': 'loads the addon for this platform',
   'src/net/native/tls-addon.ts': 'checks the version of OpenSSL',
