@@ -26,6 +26,18 @@ test('a node that restarts from a file from before a move refuses the slot, and 
     expect(keysAt(stage, 1)).toBe(0);
   }));
 
+test('the new owner of a slot does not count its keys for a proxy that the former owner may have answered', () =>
+  play({}, async (stage) => {
+    const target = stage.masterOf(2);
+    const routed = (): string => `SLOTCACHE ROUTED ${stage.view.version}`;
+    await stage.move(0, 2);
+    const before = routed();
+    await stage.viaProxy('SET {t}a 1');
+    await stage.move(SLOT, 2);
+    expect(await stage.tell(target, before, 'DBSIZE', 'KEYS *', 'PING')).toEqual(['OK', FOREIGN, FOREIGN, 'PONG']);
+    expect(await stage.tell(target, routed(), 'DBSIZE')).toEqual(['OK', 1]);
+  }));
+
 slowTest('a node that has skipped the view in which a slot left counts its keys for a proxy with that view', () =>
   play({}, async (stage) => {
     const source = stage.masterOf(1);

@@ -130,9 +130,16 @@ export class GateKeeper implements Patience {
     const isSame = layoutOf(view, this.owned) === layoutOf(before, ownedBefore);
     if (view.databases.signature !== before.databases.signature) this.touchRehomed(before, group);
     if (!isSame || view.cluster !== before.cluster) gate.ownersVersion = view.version;
-    if (view.cluster !== before.cluster) gate.loss = { version: 0, slot: 0 };
+    if (view.cluster !== before.cluster) gate.loss = gate.gain = { version: 0, slot: 0 };
     const lost = ownedBefore.filter((slot) => view.ownerOf(slot)?.id !== group);
-    if (lost.length > 0) gate.loss = { version: versionOfLoss(before, view, group, lost), slot: lost[0] };
+    if (lost.length > 0)
+      gate.loss = { version: versionOfDeparture(before, view, lost, (id) => id === group), slot: lost[0] };
+    // No proxy with an older view asks a group that had no slots.
+    const hadSlots = ownedBefore.length > 0 && view.cluster === before.cluster;
+    const gained =
+      hadSlots && !isSame ? this.owned.filter((slot) => (before.ownerOf(slot)?.id ?? group) !== group) : [];
+    if (gained.length > 0)
+      gate.gain = { version: versionOfDeparture(before, view, gained, (id) => id !== group), slot: gained[0] };
     if (ownedBefore.length > 0) return;
     // This process has not seen the slots leave.
     for (const { group: id, slots, version } of view.departures)
@@ -181,8 +188,13 @@ function layoutOf({ databases, rules }: ClusterView, owned: readonly SlotId[]): 
 }
 
 /** This node may have skipped the view in which the slots left. A proxy that has that view knows their owners. */
-function versionOfLoss(before: ClusterView, view: ClusterView, group: number, lost: readonly SlotId[]): number {
-  const recent = view.departures.filter((each) => each.group === group && each.version > before.version);
+function versionOfDeparture(
+  before: ClusterView,
+  view: ClusterView,
+  left: readonly SlotId[],
+  isSource: (group: number) => boolean,
+): number {
+  const recent = view.departures.filter((each) => isSource(each.group) && each.version > before.version);
   const departed = new Set(recent.flatMap(({ slots }) => parseSlots(slots)));
-  return lost.every((slot) => departed.has(slot)) ? Math.max(...recent.map(({ version }) => version)) : view.version;
+  return left.every((slot) => departed.has(slot)) ? Math.max(...recent.map(({ version }) => version)) : view.version;
 }

@@ -30,6 +30,7 @@ export const CLOSED = 5;
 const CHANGING = 6;
 
 const HAS_ONE_KEY = Uint8Array.from(REACHES, (reach) => Number(reach === 'key'));
+const COUNTS_KEYS: ReadonlySet<string> = new Set(['DBSIZE', 'KEYS']);
 const NO_SLOT = -1;
 
 /** Decides whether a command that cannot run waits. */
@@ -46,6 +47,8 @@ export class SlotGate implements SlotTest {
   ownersVersion = 0;
   /** The last loss of slots. A proxy with an older view may not know all groups that have keys. */
   loss = { version: 0, slot: 0 };
+  /** The last gain of slots. Their former owner may have counted their keys already for a proxy with an older view. */
+  gain = { version: 0, slot: 0 };
   private readonly states = new Uint8Array(SLOT_COUNT);
   private view = ClusterView.empty;
   private highestState = OPEN;
@@ -110,7 +113,8 @@ export class SlotGate implements SlotTest {
       if (slot !== NO_SLOT && this.states[this.view.databases.slotOf(session.database.index, slot)] === OPEN)
         return false;
     }
-    return this.limitOf(session) <= this.highestState && this.waits(session, spec, args);
+    const mayStop = this.limitOf(session) <= this.highestState || this.precedesGain(session.routedVersion ?? -1);
+    return mayStop && this.waits(session, spec, args);
   }
 
   /** The error reply for a command that does not wait; null if it may run. EXEC is judged by its queue. */
@@ -241,7 +245,13 @@ export class SlotGate implements SlotTest {
     search.limit = limit;
     search.limitOfAll = scatters ? limit : CLOSED;
     search.version = version;
-    return this.slots.some(database, spec, args);
+    if (this.slots.some(database, spec, args)) return true;
+    const countsTwice = this.precedesGain(version) && COUNTS_KEYS.has(spec.name) && !this.isWhole(database);
+    return countsTwice && this.found(this.gain.slot, FOREIGN);
+  }
+
+  private precedesGain(version: number): boolean {
+    return version >= 0 && version < this.gain.version;
   }
 
   private found(slot: number, state: number): true {
