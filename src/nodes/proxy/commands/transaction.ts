@@ -49,6 +49,8 @@ export class Transaction {
   /** It is null until the servers have run their commands and others remain. */
   rest: TransactionRest | null = null;
   private heapBytes = 0;
+  /** The heap had no room for its commands. */
+  private isDropped = false;
   private readonly queued: Step[] = [];
   private readonly checker: StepChecker;
   /** The version of the view at MULTI. */
@@ -75,6 +77,8 @@ export class Transaction {
   /** Queues the current command of the session, or refuses it. */
   queue(spec: CommandSpec): void {
     const { checker, node, session } = this;
+    // V8 has learnt by now that steps live long, so further ones would fill the old generation with garbage.
+    if (this.isDropped) return this.acknowledge();
     const args = BatchedCommand.copyOf(session.command);
     const database = this.database ?? session.database;
     const places = placesOf(node.route.rules, database, spec, session.command, args);
@@ -90,9 +94,7 @@ export class Transaction {
     if (!this.isFailed) this.queued.push(step);
     this.memoryBytes += args.buffer.length + (this.isFailed ? 0 : heapBytes);
     if (this.memoryBytes > node.limits.queryBytesMax) return session.closeForInput();
-    session.beginReply();
-    session.reply.queued();
-    session.endReply();
+    this.acknowledge();
   }
 
   execute(): void {
@@ -123,12 +125,20 @@ export class Transaction {
     if (session.parkedCommand === null && !(hasRest && session.hasTask)) session.endTransaction();
   }
 
+  private acknowledge(): void {
+    const { session } = this;
+    session.beginReply();
+    session.reply.queued();
+    session.endReply();
+  }
+
   /** Returns an error if the heap has no room. To divide or repeat the commands takes as much again as they have. */
   private growBy(bytes: number): string | null {
     const isDue = (this.heapBytes % HEAP_STEP_BYTES) + bytes >= HEAP_STEP_BYTES;
     this.heapBytes += bytes;
     if (this.isFailed || !isDue || HEAP.hasRoom(this.heapBytes)) return null;
     this.queued.length = 0;
+    this.isDropped = true;
     this.checker.lesson = noHeapRoomFor('this transaction');
     return this.checker.lesson;
   }
