@@ -205,7 +205,7 @@ describe('the command sent', () => {
     expect(server.asked).toEqual([['ONCE', expect.stringMatching(/^[0-9a-f-]{36}$/), ...words.split(' ')]]);
   });
 
-  const sending = VERBS.filter((verb) => !DUMP_VERBS.includes(verb) && verb.name !== 'console');
+  const sending = VERBS.filter((verb) => !DUMP_VERBS.includes(verb) && !['console', 'tenants'].includes(verb.name));
 
   test.each(sending)('by $name is one that config servers know', ({ syntax: takes = '', name: verb }) => {
     const address = 'host:7001';

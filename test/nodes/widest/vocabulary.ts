@@ -187,6 +187,7 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
     /^SLOTCACHE/,
     { values: { id: '1000000000', group: '1', milliseconds: '1' }, refusal: /config servers|Only a proxy/ },
   ],
+  [/^PROXY REMOVE-TENANT$/, { refusal: /no tenant has the prefix/ }],
   [/^(EXEC|DISCARD)$/, { refusal: /without MULTI/ }],
   [/^(EVALSHA|SCRIPT SHOW)/, { before: [['SCRIPT', 'LOAD', SCRIPT]] }],
   [/^(FCALL|FUNCTION)/, { before: [['FUNCTION', 'LOAD', 'REPLACE', LIBRARY]] }],

@@ -21,7 +21,7 @@ const MEASURES: readonly ((usage: TenantUsage) => number)[] = [
 
 export const tenantCommands: LocalCommands = {
   'PROXY REMOVE-TENANT': afterBarrier((call) =>
-    answerWith(call.session, call.node.ensureTenants().remove(call.textsFrom(2)[0])),
+    answerWith(call.session, call.node.ensureTenants().remove(call.shortText(2))),
   ),
   'PROXY TENANTS': afterBarrier(({ node, session }) =>
     answerWith(
