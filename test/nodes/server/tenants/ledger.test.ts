@@ -116,8 +116,12 @@ test('large collections are charged to their tenant, and give it all back, also 
     await until(() => !node.keyspace.walks.isAny && !node.keyspace.needsReclaim);
   }
   expect(account.bytes / (node.keyspace.arena.usedBytes - arenaBytes)).toBeCloseTo(1, 1);
-  const keys = (await client.command('KEYS', 't:*')) as string[];
-  await client.command('DEL', ...keys.filter((key) => key !== 't:anchor'));
+  // MOVE and COPY have reached other databases.
+  for (let database = 0; database < 16; database++) {
+    await client.command('SELECT', database);
+    const keys = (await client.command('KEYS', 't:*')) as string[];
+    await client.command('DEL', 't:none', ...keys.filter((key) => key !== 't:anchor'));
+  }
   await until(() => !node.keyspace.needsReclaim);
   expect(Math.abs(account.bytes - startBytes)).toBeLessThan(8192);
   expect(neighbour.bytes).toBe(startBytes);
