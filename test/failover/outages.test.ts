@@ -30,6 +30,8 @@ async function strand(stage: VirtualStage): Promise<Server[]> {
 async function goBack(stage: VirtualStage, prepare: (master: Server) => void = () => undefined): Promise<Server> {
   const [master, replica] = await strand(stage);
   await stage.ask('GROUP', 'FAILOVER', 1, 'TO', replica.address, 'FORCE');
+  // With its backlog, it would save only the writes that the new master lacks, and need no snapshot.
+  master.disk.remove(`${master.node.settings.values['dir']}/slotcache-backlog`);
   prepare(master);
   await stage.recover();
   return master;
