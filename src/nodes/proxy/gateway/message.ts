@@ -45,6 +45,8 @@ export interface Limits {
   readonly isOfGateway: boolean;
 }
 
+/** A data node must know whose scripts these load. */
+export const LOADS_SCRIPTS: ReadonlySet<string> = new Set(['SCRIPT LOAD', 'SCRIPT EXISTS']);
 const NO_RULES: Limits = { rules: '', tenant: null, owner: null, isOfGateway: false };
 /** If a change of these were ignored like that of any other field, the command would reach other data than its author means. */
 const FIXED = ['database', 'user'] as const;
@@ -85,7 +87,7 @@ export class Message {
   /** See `ClientState.scriptLimits`. @param ownerLine that of the tenant's ScriptLimit */
   scriptLimitsWith(ownerLine: string): string {
     const { limits, spec } = this;
-    const mayLoad = spec !== null && (isScript(spec) || spec.name === 'SCRIPT LOAD' || spec.name === 'SCRIPT EXISTS');
+    const mayLoad = spec !== null && (isScript(spec) || LOADS_SCRIPTS.has(spec.name));
     return limits.rules + (mayLoad && limits.owner !== null ? (limits.tenant?.callerLine ?? '') + ownerLine : '');
   }
 

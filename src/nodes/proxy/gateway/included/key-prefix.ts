@@ -5,6 +5,7 @@ import { CacheError, checkOptions } from '../../../../base';
 import { CATEGORY_READ, CATEGORY_WRITE, commands } from '../../../../commands';
 import { confine, isHarmless, replyChangeOf, type Tenant } from '../../../../parts/tenants';
 import { ReplyError, type Reply } from '../../../../resp';
+import { LOADS_SCRIPTS } from '../message';
 import {
   CLIENT_BY_ID,
   TENANT,
@@ -25,8 +26,6 @@ const SCRIPT_COMMANDS = [
     .map(({ lowerCaseName }) => `-${lowerCaseName.replace(' ', '|')}`),
 ];
 
-/** A data node must know whose scripts these load. */
-const LOADS_SCRIPTS: ReadonlySet<string> = new Set(['SCRIPT LOAD', 'SCRIPT EXISTS']);
 const WITH_USAGE = /^(?:tenant|default|all|everything)$/i;
 
 const scriptRules = new WeakMap<Tenant, readonly string[]>();
