@@ -114,11 +114,10 @@ export class Miss {
         await send('SET', this.outcomeKeyOf(awaited), '', 'NX', 'PX', OUTCOME_MS).catch(ignoreOutage);
       await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve, true));
       const stored = this.unlessExpired(await send('GET', key).catch(ignoreOutage));
-      if (stored != null)
-        return send('DEL', this.outcomeKeyOf(awaited)).then(
-          () => stored,
-          () => stored,
-        );
+      if (stored != null) {
+        await send('DEL', this.outcomeKeyOf(awaited)).catch(ignore);
+        return stored;
+      }
       const mayJoin = this.options.isOneSlot && polls % POLLS_PER_EXPIRY === 0;
       if (mayJoin && (await send('EVAL', JOIN_SCRIPT, 1, lease, holder).catch(ignoreOutage)) === 1)
         return this.loadBeside(holder, false);
