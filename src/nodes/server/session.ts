@@ -106,6 +106,8 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   readonly reply = new ReplyWriter(this.out);
   /** Pushes that must follow the current reply; see Pushes. */
   heldPushes: Output | null = null;
+  /** @internal See `pushProtocolOf`. */
+  ownProtocol: 2 | 3 | null = null;
   readonly parser: CommandParser;
 
   database: Database;

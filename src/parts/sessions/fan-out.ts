@@ -17,7 +17,18 @@ const SHARED_BYTES_MIN = 512;
 const COPIES_BYTES_MAX = 128 * KIB;
 const LINE_END = new SharedBytes(ascii('\r\n'), 0, 2);
 
-export abstract class FanOut<Client extends { readonly reply: ReplyWriter }> implements Flushable {
+interface Receiver {
+  readonly reply: ReplyWriter;
+  /** @internal The protocol of the client while its script has replaced that of `reply`. */
+  readonly ownProtocol?: 2 | 3 | null;
+}
+
+/** A command of a script can cause a push to the client that runs the script. */
+export function pushProtocolOf(client: Receiver): 2 | 3 {
+  return client.ownProtocol ?? client.reply.protocol;
+}
+
+export abstract class FanOut<Client extends Receiver> implements Flushable {
   inTurn = false;
   private readonly collected = new ReplyWriter(new Output());
   /** The position of each collected message. */
@@ -81,7 +92,7 @@ export abstract class FanOut<Client extends { readonly reply: ReplyWriter }> imp
     for (const client of receivers) {
       const out = this.outputOf(client, newBytes);
       if (out === null) continue;
-      const type = client.reply.protocol === 3 ? replyTypes.PUSH : replyTypes.ARRAY;
+      const type = pushProtocolOf(client) === 3 ? replyTypes.PUSH : replyTypes.ARRAY;
       if (bytes[0] !== type) for (const start of this.starts) bytes[start] = type;
       if (byProtocol === null) {
         out.bytes(bytes, 0, length);

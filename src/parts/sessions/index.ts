@@ -32,5 +32,5 @@ export { TrackingTable, type Tracker } from './tracking-table';
 export { trackingHandlers } from './tracking-handlers';
 export { waitHandlers } from './wait-handlers';
 export { ClientMemory, clientParts, UNREAD_BYTES_MAX } from './client-memory';
-export { FanOut } from './fan-out';
+export { FanOut, pushProtocolOf } from './fan-out';
 export { Rehearsal } from './rehearsal';

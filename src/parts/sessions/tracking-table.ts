@@ -29,6 +29,7 @@ import {
 } from '../../commands';
 import type { Flushable, Turn } from '../../net';
 import type { ReplyWriter } from '../../resp';
+import { pushProtocolOf } from './fan-out';
 
 /** The table is on the V8 heap, so its size is limited whatever `tracking-table-max-keys` says. */
 const TABLE_BYTES_MAX = 128 * 1024 * 1024;
@@ -267,7 +268,7 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
   /** @param keys null for all */
   private send(session: Client, keys: readonly string[] | null): void {
     const tracker = session.tracker!;
-    const isResp3 = session.reply.protocol === 3;
+    const isResp3 = pushProtocolOf(session) === 3;
     if (tracker.redirect === NO_CLIENT && !isResp3) return;
     if (this.deliver(tracker.redirect || session.id, keys)) return;
     tracker.isRedirectBroken = true;
@@ -283,7 +284,7 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
   deliver(id: number, keys: readonly string[] | null): boolean {
     const receiver = this.host.sessions.get(id);
     if (receiver === undefined || receiver.closing) return false;
-    const isResp3 = receiver.reply.protocol === 3;
+    const isResp3 = pushProtocolOf(receiver) === 3;
     // RESP2 has pushes only as messages to a subscriber.
     if (!isResp3 && receiver.isSubscriber !== true) return true;
     const words = isResp3 ? ['invalidate'] : ['message', '__redis__:invalidate'];

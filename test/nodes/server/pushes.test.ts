@@ -3,6 +3,9 @@
  */
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
+import { realTimers } from '../../../src/base';
+import { Client } from '../../../src/net';
+import type { PushReply } from '../../../src/resp';
 import { TextClient } from '../../net/text-client';
 import { entriesOf, JournaledNode } from './journaled';
 import { follow, OwnPeer, stopAll, stopLater } from './replicas';
@@ -23,6 +26,23 @@ test('a pipeline of messages keeps its order in both protocols, also among the r
   expect(await b.until('x 4')).toBe('>3 message x 1 >3 message x 2 >3 message x 4');
   expect(await b.ask('PUBLISH x 5; PING', 'PONG')).toBe(':2 >3 message x 5 +PONG');
   expect(await c.ask('PUBLISH x 6; SUBSCRIBE x; PING', 'pong')).not.toContain('message');
+});
+
+test.each([2, 3])('a script with RESP%i causes pushes to its own client in the protocol of that', async (protocol) => {
+  const { peer } = await start();
+  const pushes: string[] = [];
+  const push = ({ values }: PushReply) => pushes.push(values.join(' '));
+  const client = await Client.connect({ host: '127.0.0.1', port: peer.port }, realTimers, { push });
+  await client.pipeline([
+    ['HELLO', 3],
+    ['CLIENT', 'TRACKING', 'ON'],
+    ['GET', 'k'],
+  ]);
+  await client.command('SUBSCRIBE', 'x');
+  const script = `redis.setresp(${protocol}) redis.call('SET', 'k', 1) redis.call('PUBLISH', 'x', 'hi') return 7`;
+  expect([await client.command('EVAL', script, 0), await client.command('PING')]).toEqual([7, 'PONG']);
+  expect(pushes.slice(-2)).toEqual(['invalidate k', 'message x hi']);
+  await client.close();
 });
 
 test('a message reaches the subscribers of a replica, but not the append-only file', async () => {

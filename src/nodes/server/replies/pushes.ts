@@ -6,7 +6,7 @@
  */
 import { Output } from '../../../base';
 import type { Turn } from '../../../net';
-import { FanOut, type ClientMemory } from '../../../parts/sessions';
+import { FanOut, pushProtocolOf, type ClientMemory } from '../../../parts/sessions';
 import { ReplyWriter } from '../../../resp';
 import type { MessageFlow } from '../memory/message-flow';
 import { TURN_OUTPUT_BYTES_UNCHECKED, type Session } from '../session';
@@ -43,7 +43,7 @@ export class Pushes extends FanOut<Session> {
     if (session.closing || !node.memory.clients.admitPush(session, bytes)) return null;
     node.turn.join(session);
     writer.out = out;
-    writer.protocol = session.reply.protocol;
+    writer.protocol = pushProtocolOf(session);
     return writer;
   }
 

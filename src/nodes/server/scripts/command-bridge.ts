@@ -226,6 +226,7 @@ export class CommandBridge {
     if (this.out.length > 0) this.out.clear();
     reply.out = this.out;
     reply.protocol = this.protocol;
+    session.ownProtocol = protocol;
     if (index !== this.databaseIndex) session.database = keyspace.database(this.databaseIndex);
     this.isInCommand = true;
     dispatch.executeForScript(session, spec, command);
@@ -234,6 +235,7 @@ export class CommandBridge {
     if (index !== this.databaseIndex) session.database = keyspace.database(index);
     reply.out = out;
     reply.protocol = protocol;
+    session.ownProtocol = null;
     reply.errors = errors;
     reply.lastError = lastError;
     journal.isActive = isActive;
