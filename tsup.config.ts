@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, relative } from 'node:path';
 import { transform } from 'esbuild';
@@ -20,6 +20,7 @@ const programs = {
   'bin/cluster/reaper': 'src/programs/local/reaper.ts',
   'bin/cluster/backup-taker': 'src/programs/machine/backup-taker.ts',
   'bin/cache/server': 'src/programs/daemon/shared-cache.ts',
+  'bin/cache/next-handler': 'src/cache/next/handler.ts',
   'bin/server/job': 'src/programs/daemon/job-thread.ts',
   'bin/admin/loader': 'src/programs/daemon/backup-loader.ts',
   'bin/agent/balancer': 'src/programs/daemon/balancer/balancer.ts',
@@ -74,6 +75,18 @@ const dropComments: typeof foldConstants = {
 /** These dependencies are CommonJS, and every node needs them. */
 const REQUIRED = ['denque', 'eventemitter3'];
 const REQUIRING_FILE = 'dist/required.cjs';
+/**
+ * Tools such as the standalone build of Next.js copy only the files that a program refers to. This function is never called. It
+ * names the program of a local cache and the addons, in forms that bundlers leave alone. Turbopack follows the first, and
+ * @vercel/nft the others.
+ */
+const TRACED_FILES = `exports.traced = () => {
+  require("child_process").fork("./bin/cache/server.js");
+  require("child_process").fork(require("path").join(__dirname, "bin/cache/server.js"));
+${readdirSync('native')
+  .filter((name) => name.endsWith('.node'))
+  .map((name) => `  require("fs").statSync(require("path").join(__dirname, "../native/${name}"));\n`)
+  .join('')}};\n`;
 /** Node 21 to 22.2 lack `getBuiltinModule`, and bundlers do not understand every use of `createRequire`. */
 const GET_BUILTIN = `import $module from "module";
 const $builtin = process.getBuiltinModule ?? $module.createRequire(process.execPath);\n`;
@@ -104,7 +117,7 @@ const cheapenImports: typeof foldConstants = {
       const source = line.split('"')[1];
       if (clause === undefined) return '';
       // The `createRequire` of Jest must find ioredis, so that the kit and the test share it.
-      if (this.format === 'cjs' && (!isBuiltin(source) || source === 'module')) return line;
+      if (this.format === 'cjs' && source === 'module') return line;
       if (isBuiltin(source)) {
         heads.add(GET_BUILTIN);
         return declarationsOf(clause, `$builtin("${source}")`);
@@ -116,8 +129,8 @@ const cheapenImports: typeof foldConstants = {
     return { code: [...heads, body].join('') };
   },
   buildEnd() {
-    if (this.options.outDir === 'dist')
-      writeFileSync(REQUIRING_FILE, REQUIRED.map((name) => `exports["${name}"] = require("${name}");\n`).join(''));
+    const lines = REQUIRED.map((name) => `exports["${name}"] = require("${name}");\n`);
+    if (this.options.outDir === 'dist') writeFileSync(REQUIRING_FILE, lines.join('') + TRACED_FILES);
   },
 };
 

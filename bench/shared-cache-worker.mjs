@@ -2,6 +2,7 @@
  * A worker of shared-cache.ts. It is not bundled, so that it imports the packages as an application does.
  */
 import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 const AT_ONCE = 8;
 const HOT = { keys: 1000, reads: 300_000, rounds: 9 };
@@ -61,6 +62,45 @@ const CALLS = {
     const importedMs = performance.now();
     await openCache({ name });
     return [importedMs - startMs, performance.now() - importedMs];
+  },
+  /** Fetches one key every 20 ms. Returns the calls of the loader, and the slowest answer in ms. */
+  async steady(name, { forMs, loadMs, options, throws }) {
+    const cache = await openCache({ name, onError() {} });
+    const slowly = async () => {
+      await sleep(loadMs);
+      if (throws) throw new Error('down');
+      return 'loaded';
+    };
+    const timed = async () => {
+      const startMs = performance.now();
+      await cache.fetch('k', slowly, options).catch(String);
+      return performance.now() - startMs;
+    };
+    const waits = [];
+    for (const endMs = performance.now() + forMs; performance.now() < endMs; await sleep(20)) waits.push(timed());
+    const slowestMs = Math.max(...(await Promise.all(waits)));
+    return [(await cache.stats()).loads, slowestMs];
+  },
+  async store(name, options) {
+    await (await openCache({ name })).fetch('k', () => 'stored', options);
+    return null;
+  },
+  /** Returns the microseconds to invalidate a tag with each of these numbers of values. */
+  async tags(counts) {
+    const cache = await openCache({ name: 'tags' });
+    const micros = counts.map(() => []);
+    for (let round = 0; round < HOT.rounds; round++)
+      for (const [i, count] of counts.entries()) {
+        // Both kinds of tag are invalidated after the same work.
+        const tagOf = (key) => (key < count ? 'measured' : 'other');
+        for (let key = 0; key < Math.max(...counts); key += 1000)
+          await Promise.all(Array.from({ length: 1000 }, (_, j) => cache.set(key + j, j, { tags: [tagOf(key + j)] })));
+        const startMs = performance.now();
+        await cache.invalidate('measured');
+        micros[i].push(1000 * (performance.now() - startMs));
+        if (await cache.has(count - 1)) throw new Error('a value has outlived its tag');
+      }
+    return micros.map((each) => each.sort((a, b) => a - b)[HOT.rounds >> 1]);
   },
   async hot() {
     const { LRUCache } = await import('lru-cache');

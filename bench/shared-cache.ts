@@ -62,7 +62,12 @@ export async function benchShared(options: Options): Promise<Report> {
   const [importMs, firstMs, laterMs] = medians(starts);
   const reader = HelperProcess.start(WORKER, []);
   const hot = await ask<[string, number, number][]>(reader, 'hot');
+  const [fewMicros, manyMicros] = await ask<number[]>(reader, 'tags', [10, 100_000]);
   await reader.stop();
+  const slowMs = options.quick ? 4000 : 40_000;
+  const slow = await steady({ forMs: slowMs + 1000, loadMs: slowMs });
+  const failing = await steady({ forMs: 5000, loadMs: 500, throws: true });
+  const stale = await steady({ forMs: 8000, loadMs: 2000, options: { ttlMs: 1000, staleMs: 60_000 } });
 
   return {
     name: 'shared',
@@ -70,7 +75,7 @@ export async function benchShared(options: Options): Promise<Report> {
     method: [
       `The accesses of a trace (up to 300,000) go to the workers in turn, from an empty cache on. Each worker has 8 at a time. Values are JSON documents of ${figure(sum(values.map(({ length }) => length)) / values.length)} bytes on average, and the loader only parses one. The first two cases are medians of ${rounds} runs.`,
       `All have the same memory for data. lru-cache counts only the length of the JSON. openCache gives ${100 * NEAR_SHARE} % to the copies in the workers. Redis has LRU. CPU and resident memory are those of workers and server together, with 21 MB of documents in each worker.`,
-      'The ratios for traces are geometric means of the first two cases. A hot read is `await cache.fetch()` of one of 1,000 keys; openCache returns a copy, unless it has `frozen`.',
+      'The ratios for traces are geometric means of the first two cases. A hot read is `await cache.fetch()` of one of 1,000 keys; openCache returns a copy, unless it has `frozen`. For slow loaders, four processes fetch one key every 20 ms.',
       'The traces are by Jens Wilke, headissue GmbH (CC BY 4.0). The documents are from the U.S. Geological Survey and MDN.',
       ...(await circumstances([CACHE_SERVER, newestPeers()[0]], options)),
     ],
@@ -79,6 +84,13 @@ export async function benchShared(options: Options): Promise<Report> {
       row('calls of the loader ÷ four lru-caches', ratio(0, 1), { must: 0.75, aim: 0.5 }),
       row('CPU ÷ Keyv with Redis', ratio(1, 2), { must: 0.7, aim: 0.3 }),
       ...hot.map(([name, ours, peer]) => row(`hot read of ${name} ÷ lru-cache`, ours / peer, { must: 2, aim: 1 })),
+      row(`loads while a loader takes ${slowMs / 1000} s`, slow.loads, { must: 1, aim: 1 }),
+      row('slowest answer while a loader of 500 ms throws, ms', failing.slowestMs, { must: 1100, aim: 1000 }),
+      row('slowest answer at an expiry, with `staleMs` and a loader of 2 s, ms', stale.slowestMs, {
+        must: 50,
+        aim: 10,
+      }),
+      row('invalidating a tag of 100,000 values ÷ one of 10', manyMicros / fewMicros, { must: 3, aim: 1 }),
       row('import, ms', importMs, { must: 50, aim: 50 }),
       row('first open, ms', firstMs, { must: 1500, aim: 1500 }),
       row('open in a later process, ms', laterMs, { must: 50, aim: 50 }),
@@ -143,6 +155,17 @@ async function replay(
   const figures = [(100 * loads) / accesses, (micros() - before) / accesses, sum(pids.map(proportionalBytesOf)) / 1e6];
   await Promise.all([...workers, ...(redis ? [redis] : [])].map((each) => each.stop()));
   return figures;
+}
+
+/** With options, the key has a value at the start. */
+async function steady(load: { forMs: number; loadMs: number; throws?: boolean; options?: object }) {
+  const name = `steady${caches++}`;
+  const workers = Array.from({ length: 4 }, () => HelperProcess.start(WORKER, []));
+  await Promise.all(workers.map((worker) => ask(worker, 'start', name)));
+  if (load.options) await ask(workers[0], 'store', name, load.options);
+  const results = await Promise.all(workers.map((worker) => ask<number[]>(worker, 'steady', name, load)));
+  await Promise.all(workers.map((worker) => worker.stop()));
+  return { loads: sum(results.map(([loads]) => loads)), slowestMs: Math.max(...results.map(([, ms]) => ms)) };
 }
 
 async function timeStart(): Promise<number[]> {

@@ -5,13 +5,24 @@ import { CacheError, realClock, realTimers } from '../base';
 import { Miss } from '../parts/loading';
 import type { CommandArgument, Reply } from '../resp';
 import { STALE_MS_MAX } from './link';
-import { ttlOf, type Times } from './options';
-import { encode, Stored } from './values';
+import { checkedTags, checkedTtl, type Policy } from './options';
+import type { Tagging, Tags } from './tags';
+import { encode, Stored, taggingOf, withTags } from './values';
 
 export type Load = (signal?: AbortSignal) => unknown;
 
 /** A loader has returned a value that is not stored. */
 export class NotStored extends Error {}
+
+/** A tag of a value may have been invalidated during its load. Only those who asked before the load began may have the value. */
+export class Overlapped extends NotStored {
+  constructor(
+    readonly beganMs: number,
+    readonly bytes: Buffer,
+  ) {
+    super();
+  }
+}
 
 /** A loader that takes longer may hang, so its lease is no longer renewed, and another one begins beside it. */
 const LOAD_MS_MAX = 60_000;
@@ -26,6 +37,9 @@ interface LoadHost {
   isUsable(key: string): boolean;
   send(...words: CommandArgument[]): Promise<Reply>;
   storedOf(reply: unknown): Stored | null;
+  readonly tags: Tags;
+  /** Whether a value with this tagging may be served under this policy. */
+  isValid(tagging: Tagging | null, policy: Policy): boolean | Promise<boolean>;
   report(error: Error): void;
 }
 
@@ -43,12 +57,12 @@ export class Loads {
    * A later fetch asks for the lease itself, which tells whether the running load is still of use.
    * @throws NotStored, and what the loader throws (rejects)
    */
-  join(key: string, load: Load, times: Times): Promise<Stored | null> {
+  join(key: string, load: Load, policy: Policy): Promise<Stored | null> {
     const { flights } = this;
     const sinceMs = realClock.monotonicMs();
     const running = flights.get(key);
     if (running !== undefined && sinceMs - running.sinceMs < STALE_MS_MAX) return running.value;
-    const value: Promise<Stored | null> = this.run(key, load, times, false)
+    const value: Promise<Stored | null> = this.run(key, load, policy, false)
       .then((bytes) => this.host.storedOf(bytes))
       .finally(() => flights.get(key)?.value === value && flights.delete(key));
     flights.set(key, { sinceMs, value });
@@ -56,11 +70,11 @@ export class Loads {
   }
 
   /** Loads an expired value in the background, unless some process does so already. */
-  reload(key: string, load: Load, times: Times): void {
+  reload(key: string, load: Load, policy: Policy): void {
     if (this.reloading.has(key)) return;
     const endAfter = (ms: number): void => void realTimers.after(ms, () => this.reloading.delete(key));
     this.reloading.add(key);
-    this.run(key, load, times, true).then(
+    this.run(key, load, policy, true).then(
       (bytes) => (bytes === null ? endAfter(STALE_MS_MAX) : this.reloading.delete(key)),
       (error: Error) => {
         if (!(error instanceof NotStored)) this.host.report(error);
@@ -75,41 +89,46 @@ export class Loads {
     else this.flights.delete(key);
   }
 
-  private async run(key: string, load: Load, times: Times, neverWaits: boolean): Promise<Reply> {
+  private async run(key: string, load: Load, policy: Policy, neverWaits: boolean): Promise<Reply> {
     const { host } = this;
-    const hasExpired = (bytes: Buffer): boolean => Stored.hasExpired(bytes, realClock.wallMs());
-    const options = { ttlMs: undefined as number | undefined, isOneSlot: true, hasExpired, neverWaits };
+    const hasExpired = async (bytes: Buffer): Promise<boolean> =>
+      Stored.hasExpired(bytes, realClock.wallMs()) || !(await host.isValid(taggingOf(bytes), policy));
+    const isUsable = host.isUsable(key);
     let endMs = Infinity;
+    const isOverdue = (): boolean => realClock.monotonicMs() > endMs;
+    const options = { ttlMs: undefined as number | undefined, isOneSlot: true, hasExpired, isOverdue, neverWaits };
     const loader = {
       load: async () => {
         this.count++;
-        endMs = realClock.monotonicMs() + Math.max(LOAD_MS_MAX, times.loadTimeoutMs);
-        const value = await callWithin(times.loadTimeoutMs, load);
+        const beganMs = realClock.monotonicMs();
+        endMs = beganMs + Math.max(LOAD_MS_MAX, policy.loadTimeoutMs);
+        const since = hasTags(policy) && isUsable ? await host.tags.begin(policy.tags) : null;
+        const value = await callWithin(policy.loadTimeoutMs, load);
         if (value === undefined) return null;
-        const { bytes, keptMs } = this.encoded(value, times);
+        const { bytes, keptMs, tags } = this.encoded(value, policy);
         options.ttlMs = keptMs;
-        return bytes;
+        if (!hasTags(policy) || !isUsable) return bytes;
+        if (since === null || !(await host.tags.end({ since, tags }, keptMs))) throw new Overlapped(beganMs, bytes);
+        return withTags(bytes, { since, tags });
       },
     };
-    const send = async (...words: CommandArgument[]): Promise<Reply> => {
-      if (words[0] === 'PEXPIRE' && realClock.monotonicMs() > endMs)
-        throw new CacheError('TIMEOUT', 'the loader may hang');
-      return host.send(...words).catch((error: Error) => {
+    const send = (...words: CommandArgument[]): Promise<Reply> =>
+      host.send(...words).catch((error: Error) => {
         host.report(error);
         throw new CacheError('REPLY', 'the cache cannot be used');
       });
-    };
-    if (!host.isUsable(key)) return loader.load();
+    if (!isUsable) return loader.load();
     return new Miss(options, this.byToken, loader, Buffer.from(host.nameOf(key)), send).value();
   }
 
   /** @throws NotStored */
-  private encoded(value: unknown, times: Times): ReturnType<typeof encodedWith> {
-    const ttlMs = typeof times.ttlMs === 'function' ? (times.ttlMs(value) ?? this.host.ttlMs) : times.ttlMs;
+  private encoded(value: unknown, policy: Policy) {
+    const ttlMs = typeof policy.ttlMs === 'function' ? (policy.ttlMs(value) ?? this.host.ttlMs) : policy.ttlMs;
     // An expiry that is computed from a date may have passed.
     if (ttlMs !== undefined && ttlMs <= 0) throw new NotStored();
+    const tags = policy.tagsOf === null ? policy.tags : policy.tagsOf(value);
     try {
-      return encodedWith(value, ttlOf(ttlMs), times);
+      return { ...encodedWith(value, checkedTtl(ttlMs), policy), tags: checkedTags(tags) };
     } catch (error) {
       this.host.report(error as Error);
       throw new NotStored();
@@ -117,8 +136,12 @@ export class Loads {
   }
 }
 
+export function hasTags({ tags, tagsOf }: Policy): boolean {
+  return tags.length > 0 || tagsOf !== null;
+}
+
 /** Returns the bytes of a value, and how long the server must keep them. @throws CacheError BAD_VALUE */
-export function encodedWith(value: unknown, ttlMs: number | undefined, { staleIfErrorMs, staleMs }: Times) {
+export function encodedWith(value: unknown, ttlMs: number | undefined, { staleIfErrorMs, staleMs }: Policy) {
   if (ttlMs === undefined) return { bytes: encode(value, ''), keptMs: undefined };
   const graceMs = Math.max(staleMs, staleIfErrorMs);
   return { bytes: encode(value, Math.floor(realClock.wallMs()) + ttlMs, graceMs > 0), keptMs: ttlMs + graceMs };

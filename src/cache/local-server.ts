@@ -13,6 +13,7 @@ import { CacheError, demand, KIB, MIB, packagePath, realClock, realTimers, sleep
 import type { Client } from '../net';
 import type { Checked } from './options';
 
+const PROGRAM = 'dist/bin/cache/server.js';
 const DEFAULT_BYTES = 256 * MIB;
 const SOCKET_PATH_BYTES_MAX = 103;
 /** A message there says that the settings have changed. */
@@ -134,7 +135,10 @@ export class LocalServer {
       });
       const [code] = (await once(child, 'exit')) as [number | null];
       if (code)
-        throw new CacheError('CONNECT_FAILED', `the server of the cache does not start; see ${join(folder, 'log')}`);
+        throw new CacheError(
+          'CONNECT_FAILED',
+          `the server of the cache does not start: ${reasonIn(join(folder, 'log'))}`,
+        );
     } catch (error) {
       // A server that was just ending has removed the folder.
       if (existsSync(folder)) throw error;
@@ -151,14 +155,22 @@ function settingsFor(bytes: number): Record<string, string> {
 
 function programPath(): string {
   try {
-    return packagePath('dist/bin/cache/server.js');
+    return realpathSync(packagePath(PROGRAM));
   } catch (cause) {
-    throw new CacheError(
-      'FILE_FAILED',
-      'a local cache needs the installed package: keep slotcache out of your bundle',
-      { cause },
-    );
+    const remedy = 'keep slotcache out of your bundle, and deploy its whole package';
+    throw new CacheError('FILE_FAILED', `a local cache needs the file node_modules/slotcache/${PROGRAM}: ${remedy}`, {
+      cause,
+    });
   }
+}
+
+/** The log tells of each start, so the last error counts. */
+function reasonIn(log: string): string {
+  if (!existsSync(log)) return `${programPath()} cannot be run. Deploy the whole package, with its dependencies`;
+  const error = readFileSync(log, 'utf8')
+    .match(/^\w*Error.*/gm)
+    ?.at(-1);
+  return `${error === undefined ? '' : `${error}; `}see ${log}`;
 }
 
 /** If a tool such as a framework or a test runner is the program, the project is where that was started. */

@@ -11,19 +11,21 @@ import { LEASE_SUFFIX } from '../parts/loading';
 import type { CommandArgument, Reply } from '../resp';
 import { Doubts } from './doubts';
 import { isRecent, Link } from './link';
-import { callWithin, encodedWith, Loads, NotStored, type Load } from './loads';
+import { callWithin, encodedWith, hasTags, Loads, NotStored, Overlapped, type Load } from './loads';
 import { Near } from './near';
 import {
   checked,
-  timesOfFetch,
-  ttlOf,
+  policyOfFetch,
+  checkedTags,
+  optionsOfSet,
   type Checked,
-  type Expiry,
+  type SetOptions,
   type FetchOptions,
   type SharedCacheOptions,
-  type Times,
+  type Policy,
 } from './options';
-import { HEAD_BYTES_MAX, isText, Stored } from './values';
+import { isOfTags, markOf, Tags, type Tagging } from './tags';
+import { HEAD_BYTES_MAX, isText, Stored, withTags } from './values';
 
 /** A number is the same key as its text. */
 type Key = string | number;
@@ -56,10 +58,12 @@ export interface SharedCache<Value> extends AsyncDisposable {
     load: (signal?: AbortSignal) => Loaded | Promise<Loaded>,
     options?: number | FetchOptions<Exclude<Loaded, undefined>>,
   ): Promise<Value | Loaded>;
-  /** Resolves when the server has the value. `expiry` is `{ ttlMs }`, or that number. */
-  set(key: Key, value: Value, expiry?: Expiry): Promise<void>;
+  /** Resolves when the server has the value. A number as `options` is `ttlMs`. */
+  set(key: Key, value: Value, options?: number | SetOptions): Promise<void>;
   /** Resolves with whether the key has existed. */
   delete(key: Key): Promise<boolean>;
+  /** Ends all values that have one of these tags, in all processes. The time does not depend on their number. */
+  invalidate(tags: string | readonly string[]): Promise<void>;
   /** Deletes all keys of this cache, or those that begin with a prefix. */
   clear(prefix?: string): Promise<void>;
   /** Lists all keys, or those that begin with a prefix. A key may come twice. It rejects without the server. */
@@ -86,19 +90,25 @@ export async function openCache<Value = unknown>(options: SharedCacheOptions): P
   return cache;
 }
 
-class OpenCache<Value> implements SharedCache<Value> {
+export class OpenCache<Value> implements SharedCache<Value> {
+  readonly tags: Tags;
   private readonly link: Link;
   private readonly near: Near;
   private readonly head: string;
   private readonly counts = { hits: 0, nearHits: 0, misses: 0, errors: 0 };
   private readonly loads: Loads;
+  /** The writes that wait for their stamp. A later write of the key removes the entry, and so cannot be overtaken. */
+  private readonly stamping = new Map<string, Promise<unknown>>();
   private readonly doubts = new Doubts({
-    keys: (key) => this.remove(this.nameOf(key)),
+    keys: (key) => (isOfTags(key) ? this.tags.removeMark(key) : this.remove(this.nameOf(key))),
     prefixes: (prefix) => this.removeAll(prefix),
   });
   private isClosed = false;
 
-  constructor(private readonly options: Checked) {
+  constructor(
+    private readonly options: Checked,
+    markMsMin?: number,
+  ) {
     this.head = `{${options.name}:`;
     this.near = new Near(options.nearBytes);
     this.link = new Link(options, {
@@ -106,13 +116,27 @@ class OpenCache<Value> implements SharedCache<Value> {
         keys === null ? this.near.clear() : keys.forEach((name) => this.near.drop(this.keyOf(name))),
       failed: this.report,
     });
-    this.loads = new Loads({
-      ttlMs: options.ttlMs,
-      nameOf: (key) => this.nameOf(key),
-      isUsable: (key) => !this.doubts.has(key) && this.link.isConnected,
-      send: (...words) => this.send(...words),
-      storedOf: (reply) => this.storedOf(reply),
+    const host = {
+      nameOf: (key: string) => this.nameOf(key),
+      send: (...words: CommandArgument[]) => this.send(...words),
       report: this.report,
+    };
+    this.tags = new Tags(
+      {
+        ...host,
+        copyOf: (key, nowMs) => this.near.get(key, nowMs),
+        read: (key) => this.find(key),
+        isInDoubt: (key) => this.doubts.has(key),
+      },
+      markMsMin,
+    );
+    this.loads = new Loads({
+      ...host,
+      ttlMs: options.ttlMs,
+      tags: this.tags,
+      isUsable: (key) => !this.doubts.has(key) && this.link.isConnected,
+      isValid: (tagging, policy) => this.isValid(tagging, policy),
+      storedOf: (reply) => this.storedOf(reply),
     });
   }
 
@@ -134,7 +158,7 @@ class OpenCache<Value> implements SharedCache<Value> {
 
   async get(given: Key): Promise<Value | undefined> {
     const key = this.textOf(given);
-    return (this.copyOf(key) ?? (await this.read(key)))?.read() as Value | undefined;
+    return (this.copyOf(key, this.options) ?? (await this.read(key, this.options, 0)))?.read() as Value | undefined;
   }
 
   async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
@@ -153,24 +177,43 @@ class OpenCache<Value> implements SharedCache<Value> {
         error.message.startsWith('NOPERM') ? this.link.send('GET', name) : Promise.reject(error),
       )
       .catch(this.report);
-    return Buffer.isBuffer(head) && head.length > 0 && !Stored.hasExpired(head, realClock.wallMs());
+    if (!Buffer.isBuffer(head) || head.length === 0 || Stored.hasExpired(head, realClock.wallMs())) return false;
+    return !Stored.hasTags(head) || (await this.validOf(await this.find(key), this.options)) !== null;
   }
 
   async fetch<Loaded>(given: Key, load: Load, options?: number | FetchOptions<never>): Promise<Value | Loaded> {
     const key = this.textOf(given);
-    const times = timesOfFetch(options, this.options);
+    const policy = policyOfFetch(options, this.options);
     demand(typeof load === 'function', 'fetch() takes a key, and a function that loads its value');
     // A function without `await` is faster.
-    const value = this.copyOf(key)?.read();
-    return (value === undefined ? this.readOrLoad(key, load, times) : value) as Value;
+    const value = this.copyOf(key, policy)?.read();
+    return (value === undefined ? this.readOrLoad(key, load, policy) : value) as Value;
   }
 
-  async set(given: Key, value: Value, expiry?: Expiry): Promise<void> {
+  async set(given: Key, value: Value, options?: number | SetOptions): Promise<void> {
     const key = this.textOf(given);
     const name = this.nameOf(key);
-    const { bytes, keptMs } = encodedWith(value, ttlOf(expiry) ?? this.options.ttlMs, this.options);
-    const words = ['SET', name, bytes, ...(keptMs === undefined ? [] : ['PX', keptMs])];
-    await this.change(key, () => Promise.all([this.send('UNLINK', name + LEASE_SUFFIX), this.send(...words)]));
+    const { tags, ttlMs = this.options.ttlMs } = optionsOfSet(options);
+    const { bytes, keptMs } = encodedWith(value, ttlMs, this.options);
+    const expiry = keptMs === undefined ? [] : ['PX', keptMs];
+    const store = (stored: Buffer) =>
+      Promise.all([this.send('UNLINK', name + LEASE_SUFFIX), this.send('SET', name, stored, ...expiry)]);
+    await this.change(key, async () => {
+      if (tags.length === 0) return store(bytes);
+      const stamps = this.tags.keep(tags, keptMs);
+      this.stamping.set(key, stamps);
+      try {
+        const [since] = await stamps;
+        return this.stamping.get(key) === stamps && store(withTags(bytes, { since, tags }));
+      } finally {
+        if (this.stamping.get(key) === stamps) this.stamping.delete(key);
+      }
+    });
+  }
+
+  async invalidate(tags: string | readonly string[]): Promise<void> {
+    const keys = checkedTags(typeof tags === 'string' ? [tags] : (tags ?? null)).map((tag) => this.textOf(markOf(tag)));
+    await Promise.all(keys.map((key) => this.change(key, () => this.tags.removeMark(key))));
   }
 
   async delete(given: Key): Promise<boolean> {
@@ -190,7 +233,8 @@ class OpenCache<Value> implements SharedCache<Value> {
   }
 
   async *keys(prefix = ''): AsyncIterable<string> {
-    for await (const names of this.scan(this.textOf(prefix), '}')) for (const name of names) yield this.keyOf(name);
+    for await (const names of this.scan(this.textOf(prefix), '}'))
+      yield* names.map((name) => this.keyOf(name)).filter((key) => !isOfTags(key));
   }
 
   async stats(): Promise<SharedCacheStats> {
@@ -203,6 +247,7 @@ class OpenCache<Value> implements SharedCache<Value> {
   async close(): Promise<void> {
     this.isClosed = true;
     this.doubts.stop();
+    await Promise.allSettled(this.stamping.values());
     await this.link.insist(() => this.link.send('PING')).catch(() => undefined);
     this.link.close();
   }
@@ -211,25 +256,41 @@ class OpenCache<Value> implements SharedCache<Value> {
     return this.close();
   }
 
-  private copyOf(key: string): Stored | null {
+  private copyOf(key: string, policy: Policy): Stored | null {
     const nowMs = realClock.wallMs();
     const stored = this.link.isCurrent(nowMs) ? this.near.get(key, nowMs) : null;
     if (stored === null) return null;
+    const tagging = taggingUnder(policy, stored.tagging);
+    if (tagging === null ? hasTags(policy) : !this.tags.areKnownUnchanged(tagging, nowMs)) return null;
     this.counts.hits++;
     this.counts.nearHits++;
     return stored;
   }
 
   /** @param staleMs a value that has expired less than so long ago counts too */
-  private async read(key: string, staleMs = 0): Promise<Stored | null> {
-    const { link, near } = this;
-    const nowMs = realClock.wallMs();
-    // A copy that nobody has invalidated needs only the proof of that.
-    const copy = near.has(key, nowMs) && (await link.confirm(nowMs)) ? near.get(key, nowMs) : null;
-    const found = copy ?? (await this.ask(key));
+  private async read(key: string, policy: Policy, staleMs: number): Promise<Stored | null> {
+    const found = await this.validOf(await this.find(key), policy);
     const stored = found !== null && found.overdueMs(realClock.wallMs()) < staleMs ? found : null;
     this.counts[stored === null ? 'misses' : 'hits']++;
     return stored;
+  }
+
+  private async find(key: string): Promise<Stored | null> {
+    const { link, near } = this;
+    const nowMs = realClock.wallMs();
+    // A copy that nobody has invalidated needs only the proof of that.
+    const mayUseCopy = near.has(key, nowMs) && (link.isCurrent(nowMs) || (await link.confirm(nowMs)));
+    return (mayUseCopy ? near.get(key, nowMs) : null) ?? this.ask(key);
+  }
+
+  private async validOf(stored: Stored | null, policy: Policy): Promise<Stored | null> {
+    return stored !== null && (await this.isValid(stored.tagging, policy)) ? stored : null;
+  }
+
+  /** A value that was stored without tags would escape their invalidation, so it is missing for a fetch that has some. */
+  private async isValid(stored: Tagging | null, policy: Policy): Promise<boolean> {
+    const tagging = taggingUnder(policy, stored);
+    return tagging === null ? !hasTags(policy) : (await this.tags.changed(tagging)).length === 0;
   }
 
   /** Reads of one key share a request. A write of this process removes the entry, so no later read joins an earlier one. */
@@ -256,38 +317,44 @@ class OpenCache<Value> implements SharedCache<Value> {
     return stored;
   }
 
-  private async readOrLoad(key: string, load: Load, times: Times): Promise<unknown> {
-    const found = await this.read(key, times.staleMs);
-    if (found === null) return this.loadOrServeExpired(key, load, times);
+  private async readOrLoad(key: string, load: Load, policy: Policy): Promise<unknown> {
+    const found = await this.read(key, policy, policy.staleMs);
+    if (found === null) return this.loadOrServeExpired(key, load, policy, realClock.monotonicMs());
     const value = found.read();
-    if (value === undefined) return this.replaceUnreadable(key, load, times);
-    if (found.overdueMs(realClock.wallMs()) >= 0) this.loads.reload(key, load, times);
+    if (value === undefined) return this.replaceUnreadable(key, load, policy);
+    if (found.overdueMs(realClock.wallMs()) >= 0) this.loads.reload(key, load, policy);
     return value;
   }
 
-  private async loadOrServeExpired(key: string, load: Load, times: Times): Promise<unknown> {
+  private async loadOrServeExpired(key: string, load: Load, policy: Policy, askedMs: number): Promise<unknown> {
     let loaded: unknown;
     let stored: Stored | null;
     try {
-      stored = await this.loads.join(key, async (...signal) => (loaded = await load(...signal)), times);
+      stored = await this.loads.join(key, async (...signal) => (loaded = await load(...signal)), policy);
     } catch (error) {
+      if (error instanceof Overlapped)
+        return askedMs <= error.beganMs
+          ? this.storedOf(error.bytes)!.read()
+          : this.loadOrServeExpired(key, load, policy, askedMs);
       // Without the bytes there is no copy, so each caller needs a load of its own.
-      if (error instanceof NotStored) return loaded === undefined ? callWithin(times.loadTimeoutMs, load) : loaded;
+      if (error instanceof NotStored) return loaded === undefined ? callWithin(policy.loadTimeoutMs, load) : loaded;
       // It is read only now, because it may have been deleted during the load.
-      const expired = times.staleIfErrorMs > 0 ? await this.ask(key) : null;
+      const expired = policy.staleIfErrorMs > 0 ? await this.validOf(await this.ask(key), policy) : null;
       const value =
-        expired !== null && expired.overdueMs(realClock.wallMs()) < times.staleIfErrorMs ? expired.read() : undefined;
+        expired !== null && expired.overdueMs(realClock.wallMs()) < policy.staleIfErrorMs ? expired.read() : undefined;
       if (value === undefined) throw error;
       this.report(error as Error);
       return value;
     }
+    // The invalidation of the copy that this load has replaced may still be on its way.
+    this.near.drop(key);
     // The caller whose loader has run needs no copy.
     const value = loaded === undefined || this.options.frozen ? stored?.read() : loaded;
-    return value !== undefined || stored === null ? value : this.replaceUnreadable(key, load, times);
+    return value !== undefined || stored === null ? value : this.replaceUnreadable(key, load, policy);
   }
 
   /** Bytes that cannot be read would keep every load from being stored. */
-  private async replaceUnreadable(key: string, load: Load, { loadTimeoutMs }: Times): Promise<unknown> {
+  private async replaceUnreadable(key: string, load: Load, { loadTimeoutMs }: Policy): Promise<unknown> {
     await this.delete(key).catch(this.report);
     return callWithin(loadTimeoutMs, load);
   }
@@ -295,6 +362,7 @@ class OpenCache<Value> implements SharedCache<Value> {
   private async change<Result>(key: string, work: () => Promise<Result>): Promise<Result> {
     try {
       const result = await this.link.insist(() => {
+        this.stamping.delete(key);
         this.forget(key);
         return work();
       });
@@ -310,7 +378,7 @@ class OpenCache<Value> implements SharedCache<Value> {
 
   private forget(key: string): void {
     this.near.drop(key);
-    this.loads.forget(key);
+    this.loads.forget(isOfTags(key) ? null : key);
   }
 
   private async remove(name: string): Promise<boolean> {
@@ -372,9 +440,15 @@ class OpenCache<Value> implements SharedCache<Value> {
     return name.toString('utf8', this.head.length, name.length - 1);
   }
 
-  private readonly report = (error: Error): void => {
+  readonly report = (error: Error): void => {
     if (this.isClosed) return;
     this.counts.errors++;
     this.options.onError(error);
   };
+}
+
+/** A fetch may name tags that the value was not stored with. They count too. */
+function taggingUnder({ tags }: Policy, stored: Tagging | null): Tagging | null {
+  if (stored === null || tags.every((tag) => stored.tags.includes(tag))) return stored;
+  return { since: stored.since, tags: [...new Set([...stored.tags, ...tags])] };
 }

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { checkOptions, demand, MIB, MINUTE_MS, parseMemory } from '../base';
+import { isText } from './values';
 
 export interface SharedCacheOptions {
   /** Processes that open the same name share one cache. It has up to 64 letters, digits, '.', '_' and '-'. */
@@ -76,8 +77,8 @@ export function checked(options: SharedCacheOptions) {
   );
   return {
     ...options,
-    ...timesOf(options, {}),
-    ttlMs: ttlOf({ ttlMs: options.ttlMs }),
+    ...policyOf(options, {}),
+    ttlMs: checkedTtl(options.ttlMs),
     maxmemory: maxmemory === undefined ? undefined : bytesOf('maxmemory', maxmemory, MIB),
     nearBytes: bytesOf('nearMemory', nearMemory, 0),
     lingerMs: checkedMs('lingerMs', lingerMs),
@@ -87,50 +88,75 @@ export function checked(options: SharedCacheOptions) {
   };
 }
 
-/** A number is the form in which Keyv gives an expiry. */
-export type Expiry = number | { readonly ttlMs?: number | undefined };
+/** The options of one `set`. */
+export interface SetOptions {
+  readonly ttlMs?: number | undefined;
+  /** `invalidate` with one of them ends the value. */
+  readonly tags?: readonly string[] | undefined;
+}
 
-/** The options of one `fetch`. They replace those of the cache, and 0 turns one of the last three off. */
+/** The options of one `fetch`. They replace those of the cache, and 0 turns `staleMs`, `staleIfErrorMs` or `loadTimeoutMs` off. */
 export interface FetchOptions<Loaded = unknown> {
   /** A function gets the loaded value. If it returns 0, the value is not stored. */
   readonly ttlMs?: number | ((value: Loaded) => number | undefined) | undefined;
   readonly staleMs?: number | undefined;
   readonly staleIfErrorMs?: number | undefined;
   readonly loadTimeoutMs?: number | undefined;
+  /** `invalidate` with one of them ends the value. A function gets the loaded value. */
+  readonly tags?: readonly string[] | ((value: Loaded) => readonly string[]) | undefined;
 }
 
 /** The options of the cache and of a call together. */
-export interface Times {
+export interface Policy {
   readonly ttlMs: FetchOptions['ttlMs'];
   readonly staleMs: number;
   readonly staleIfErrorMs: number;
   readonly loadTimeoutMs: number;
+  /** The tags that are known before the load. */
+  readonly tags: readonly string[];
+  readonly tagsOf: ((value: unknown) => readonly string[]) | null;
 }
 
-const FETCH_NAMES = ['ttlMs', 'staleMs', 'staleIfErrorMs', 'loadTimeoutMs'];
+const FETCH_NAMES = ['ttlMs', 'staleMs', 'staleIfErrorMs', 'loadTimeoutMs', 'tags'];
+const NO_TAGS: readonly string[] = [];
 
 /** @throws CacheError BAD_SETTING */
-export function ttlOf(expiry: Expiry | undefined): number | undefined {
-  if (expiry === undefined) return undefined;
-  if (typeof expiry === 'number') return checkedMs('ttlMs', expiry);
-  checkOptions('this method', expiry, ['ttlMs']);
-  return expiry.ttlMs === undefined ? undefined : checkedMs('ttlMs', expiry.ttlMs);
+export function checkedTtl(ttlMs: number | undefined): number | undefined {
+  return ttlMs === undefined ? undefined : checkedMs('ttlMs', ttlMs);
 }
 
 /** @throws CacheError BAD_SETTING */
-export function timesOfFetch(given: number | FetchOptions<never> | undefined, defaults: Times): Times {
+export function checkedTags(tags: readonly string[] = NO_TAGS): readonly string[] {
+  demand(Array.isArray(tags as unknown) && tags.every(isText), "tags must be an array of strings, such as ['team:7']");
+  return tags;
+}
+
+/** A number is the form in which Keyv gives an expiry. @throws CacheError BAD_SETTING */
+export function optionsOfSet(given: number | SetOptions = {}) {
+  const options = typeof given === 'number' ? { ttlMs: given } : given;
+  checkOptions('this method', options, ['ttlMs', 'tags']);
+  return { ttlMs: checkedTtl(options.ttlMs), tags: [...checkedTags(options.tags)] };
+}
+
+/** @throws CacheError BAD_SETTING */
+export function policyOfFetch(given: number | FetchOptions<never> | undefined, defaults: Policy): Policy {
   if (given === undefined) return defaults;
-  if (typeof given === 'number') return timesOf({ ttlMs: given }, defaults);
+  if (typeof given === 'number') return policyOf({ ttlMs: given }, defaults);
   checkOptions('this method', given, FETCH_NAMES);
-  return timesOf(given as FetchOptions, defaults);
+  return policyOf(given as FetchOptions, defaults);
 }
 
-function timesOf({ loadTimeoutMs, staleIfErrorMs, staleMs, ttlMs }: FetchOptions, defaults: Partial<Times>): Times {
+function policyOf(
+  { loadTimeoutMs, staleIfErrorMs, staleMs, tags, ttlMs }: FetchOptions,
+  defaults: Partial<Policy>,
+): Policy {
   return {
-    ttlMs: typeof ttlMs === 'function' ? ttlMs : ttlMs === undefined ? defaults.ttlMs : checkedMs('ttlMs', ttlMs),
+    ttlMs: typeof ttlMs === 'function' ? ttlMs : (checkedTtl(ttlMs) ?? defaults.ttlMs),
     staleMs: spanMs('staleMs', staleMs, defaults.staleMs),
     staleIfErrorMs: spanMs('staleIfErrorMs', staleIfErrorMs, defaults.staleIfErrorMs),
     loadTimeoutMs: spanMs('loadTimeoutMs', loadTimeoutMs, defaults.loadTimeoutMs),
+    tags: typeof tags === 'function' ? NO_TAGS : checkedTags(tags),
+    tagsOf: typeof tags === 'function' ? tags : null,
   };
 }
 

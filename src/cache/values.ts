@@ -5,14 +5,19 @@
  * The server enforces the expiry. The time in the value only ends the copies that processes keep, because a server may remove
  * an expired key late. But if a 0 precedes the time, the server keeps the value longer, so that it can be served while it is
  * reloaded. The time then says when it has expired. Version 0.4.0 reads that as the same number.
+ *
+ * A value with tags has the letter `t`. After its colon come its stamp (tags.ts), its tags in JSON, a line feed, and the letter
+ * and the data as above. Version 0.4.0 cannot check tags, and takes such a value for a miss.
  */
 import { types } from 'node:util';
 import { DefaultDeserializer, serialize } from 'node:v8';
 import { CacheError } from '../base';
 import { copyOf, copyOfView, freeze, heapBytesOf, isPlain, isTree, type Json } from './objects';
+import { STAMP_LENGTH, type Tagging } from './tags';
 
-const HEAD = /^([sjv])(\d*):/;
+const HEAD = /^([sjvt])(\d*):/;
 export const HEAD_BYTES_MAX = 20;
+const TAGGED = 't'.charCodeAt(0);
 const LONE_SURROGATE = /\p{Surrogate}/u;
 /** Only deeper values are searched for cycles, which costs time. */
 const USUAL_DEPTH_MAX = 32;
@@ -29,6 +34,30 @@ export function encode(value: unknown, atMs: number | '', staysLonger = false): 
   if (isText(value)) return Buffer.from(`s${expiresAtMs}:${value}`);
   if (new Inspection().isJson(value)) return Buffer.from(`j${expiresAtMs}:${JSON.stringify(value)}`);
   return Buffer.concat([Buffer.from(`v${expiresAtMs}:`), serialize(value)]);
+}
+
+/** Adds tags to the result of `encode`. */
+export function withTags(bytes: Buffer, { since, tags }: Tagging): Buffer {
+  const [head, format, expiry] = headOf(bytes);
+  const tagged = `t${expiry}:${since}${JSON.stringify(tags)}\n${format}`;
+  return Buffer.concat([Buffer.from(tagged), bytes.subarray(head.length)]);
+}
+
+/** Null for a value without tags, and for bytes that only begin like one with tags. */
+export function taggingOf(bytes: Buffer): Tagging | null {
+  if (!Stored.hasTags(bytes)) return null;
+  const text = bytes.toString('utf8', headOf(bytes)[0].length, bytes.indexOf('\n'));
+  try {
+    const tags: unknown = JSON.parse(text.slice(STAMP_LENGTH));
+    return Array.isArray(tags) && tags.every(isText) ? { since: text.slice(0, STAMP_LENGTH), tags } : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns all up to the colon, the letter, and the expiry. They are empty for the bytes of another program. */
+function headOf(bytes: Buffer): readonly string[] {
+  return HEAD.exec(bytes.toString('latin1', 0, HEAD_BYTES_MAX)) ?? ['', '', ''];
 }
 
 class Inspection {
@@ -86,21 +115,29 @@ export class Stored {
     private data: unknown,
     readonly expiresAtMs: number,
     private readonly staysLonger: boolean,
+    readonly tagging: Tagging | null,
   ) {
-    this.bytes = heapBytesOf(data);
+    this.bytes = heapBytesOf(data) + heapBytesOf(tagging);
   }
 
   static of(reply: unknown): Stored | null {
     if (!Buffer.isBuffer(reply)) return null;
-    const [head = '', format = '', expiry] = HEAD.exec(reply.toString('latin1', 0, HEAD_BYTES_MAX)) ?? [];
+    const [head, letter, expiry] = headOf(reply);
+    const tagging = taggingOf(reply);
+    const start = tagging === null ? head.length : reply.indexOf('\n') + 2;
+    const format = tagging === null ? letter : String.fromCharCode(reply[start - 1]);
     // A small Buffer would keep its whole slab alive.
-    const text = reply.toString(format === 'v' ? 'latin1' : 'utf8', head.length);
-    return new Stored(format, text, Number(expiry || Infinity), expiry?.startsWith('0') === true);
+    const text = reply.toString(format === 'v' ? 'latin1' : 'utf8', start);
+    return new Stored(format, text, Number(expiry || Infinity), expiry.startsWith('0'), tagging);
+  }
+
+  static hasTags(bytes: Buffer): boolean {
+    return bytes[0] === TAGGED;
   }
 
   /** Whether these bytes are a value that has expired, and stays only to be served while it is reloaded. */
   static hasExpired(bytes: Buffer, nowMs: number): boolean {
-    const expiry = HEAD.exec(bytes.toString('latin1', 0, HEAD_BYTES_MAX))?.[2] ?? '';
+    const [, , expiry] = headOf(bytes);
     return expiry.startsWith('0') && nowMs >= Number(expiry);
   }
 
@@ -121,7 +158,7 @@ export class Stored {
   keepDecoded(isFrozen: boolean, bytesMax: number): void {
     const value = this.form === 'text' && this.format !== 's' ? this.decode() : undefined;
     if (value === undefined || (this.format === 'v' && !isTree(value, new Set()))) return;
-    const bytes = heapBytesOf(value);
+    const bytes = heapBytesOf(value) + heapBytesOf(this.tagging);
     if (bytes > bytesMax) return;
     this.data = value;
     this.bytes = bytes;

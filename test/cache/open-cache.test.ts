@@ -1,6 +1,7 @@
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import fc from 'fast-check';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { openCache, type SharedCacheOptions } from 'slotcache/cache';
 import { startCluster, startServer } from 'slotcache/testing';
 import { STALE_MS_MAX } from '../../src/cache/link';
@@ -156,12 +157,131 @@ for (const [title, start] of Object.entries(SERVERS))
       expect(await listed(a.keys())).toEqual(['60000']);
     });
 
+    test('an invalidation ends the values of its tags in all processes, also expired and hot ones', async () => {
+      const [a, b] = await two(url, { staleMs: 60_000, staleIfErrorMs: 60_000 });
+      await a.set('set', new Date(1), { tags: ['x', 'line\n"é'] });
+      await a.set('expired', 2, { tags: ['x'], ttlMs: 1 });
+      await a.fetch('loaded', () => ({ team: 'x' }), { tags: ({ team }) => [team] });
+      await a.fetch('other', () => 'stays', { tags: ['y'] });
+      await a.set('plain', 'stays');
+      const keys = ['set', 'loaded', 'other', 'plain'];
+      for (let i = 0; i < 30; i++)
+        for (const cache of [a, b])
+          expect(await cache.getMany(keys)).toEqual([new Date(1), { team: 'x' }, 'stays', 'stays']);
+      expect([await b.has('set'), (await b.stats()).nearHits > 60]).toEqual([true, true]);
+      await a.invalidate(['x', 'unused']);
+      expect(await a.getMany(keys)).toEqual([undefined, undefined, 'stays', 'stays']);
+      await sleep(STALE_MS_MAX);
+      expect([await b.getMany(keys), await b.has('set')]).toEqual([[undefined, undefined, 'stays', 'stays'], false]);
+      await expect(b.fetch('expired', () => Promise.reject(new Error('down')))).rejects.toThrow('down');
+      expect(await b.fetch('set', () => 'new', { tags: ['x'] })).toBe('new');
+      await expect.poll(() => a.get('set')).toBe('new');
+      expect(await listed(a.keys())).toEqual(['expired', 'loaded', 'other', 'plain', 'set']);
+    });
+
+    test.each([{ tags: ['x'] }, { tags: () => ['x'] }])(
+      'a load that overlaps an invalidation is neither stored nor given to a later caller',
+      async (options) => {
+        const [a, b] = await two(url);
+        const ends: ((value: string) => void)[] = [];
+        const early = a.fetch('k', () => new Promise<string>((end) => ends.push(end)), options);
+        await until(() => ends.length === 1);
+        await a.invalidate('x');
+        let loads = 0;
+        const later = [a, a, a].map((cache) => cache.fetch('k', () => `new ${++loads}`, options));
+        await sleep(50);
+        ends[0]('old');
+        expect(await Promise.all([early, ...later])).toEqual(['old', 'new 1', 'new 1', 'new 1']);
+        expect(await b.get('k')).toBe('new 1');
+      },
+    );
+
+    test('another tag voids no load, and the tags of a fetch count for a value that was stored without them', async () => {
+      const [a, b] = await two(url);
+      await a.fetch('k', () => b.invalidate('other').then(() => 1), { tags: ['x'] });
+      expect(await b.fetch('k', () => 2, { tags: ['x'] })).toBe(1);
+      await b.invalidate('y');
+      expect(await b.fetch('k', () => 3, { tags: ['y'] })).toBe(3);
+      await b.set('k', 4);
+      expect([await b.fetch('k', () => 5, { tags: ['y'] }), await b.fetch('k', () => 6)]).toEqual([5, 5]);
+    });
+
+    test('a write with tags keeps its place among the writes that are not awaited', async () => {
+      const [a, b] = await two(url);
+      const tagged = (key: string) => a.set(key, 'first', { tags: [key] });
+      await Promise.all([
+        tagged('k'),
+        a.delete('k'),
+        tagged('l'),
+        a.set('l', 'second'),
+        tagged('m'),
+        a.invalidate('m'),
+      ]);
+      await Promise.all([tagged('n'), a.close()]);
+      expect(await b.getMany(['k', 'l', 'm', 'n'])).toEqual([undefined, 'second', undefined, 'first']);
+    });
+
     test.each(['set', 'delete', 'clear'] as const)('a load does not undo a %s', async (method) => {
       const [a, b] = await two(url);
       expect(await a.fetch('k', () => b[method]('k', 'new').then(() => 'old'))).toBe('old');
       expect(await a.get('k')).toBe(method === 'set' ? 'new' : undefined);
     });
   });
+
+test('no eviction and no wrong clock brings an invalidated value back', async () => {
+  await using server = await startServer();
+  const [cache] = await two(server.url, { nearMemory: 0 });
+  const steps = fc.array(fc.tuple(fc.constantFrom('set', 'invalidate', 'evict', 'clock', 'get'), fc.nat(2)), {
+    size: 'medium',
+  });
+  onTestFinished(() => void vi.useRealTimers());
+  const check = fc.asyncProperty(steps, async (all) => {
+    const valid = new Set<number>();
+    await cache.clear();
+    expect(server.command('DBSIZE')).toBe(0);
+    for (const [step, i] of all) {
+      const ofTags = (server.command('KEYS', '*slotcache-tags*') as string[]).sort()[i];
+      if (step === 'set') await cache.set(i, i, { tags: [String(i)] }).then(() => valid.add(i));
+      if (step === 'invalidate') await cache.invalidate(String(i)).then(() => valid.delete(i));
+      if (step === 'evict' && ofTags !== undefined) server.command('DEL', ofTags);
+      if (step === 'clock') vi.setSystemTime(i * 1e12);
+      if (step === 'get' && !valid.has(i)) expect(await cache.get(i)).toBeUndefined();
+    }
+  });
+  await fc.assert(check, { numRuns: rounds(30, 500) });
+});
+
+test('an invalidation is one command, and a mark lives as long as its values', async () => {
+  await using server = await startServer();
+  const [cache] = await two(server.url);
+  const markTtl = () => server.command('TTL', (server.command('KEYS', '*tags:x}') as string[])[0]);
+  await cache.set('short', 1, { tags: ['x'], ttlMs: 10 });
+  expect(markTtl()).toBeGreaterThan(0);
+  await cache.fetch('long', () => 1, { tags: ['x'], ttlMs: 1e9 });
+  expect(markTtl()).toBeGreaterThanOrEqual(1e6);
+  await Promise.all(Array.from({ length: 1000 }, (_, i) => cache.set(i, i, { tags: ['x'] })));
+  expect(markTtl()).toBe(-1);
+  server.command('CONFIG', 'RESETSTAT');
+  server.command('CONFIG', 'SET', 'maxmemory', 1);
+  await cache.invalidate('x');
+  expect(
+    String(server.command('INFO', 'commandstats'))
+      .match(/(?<=calls=)[1-9]\d*(?=,usec=)/g)!
+      .map(Number),
+  ).toSatisfy((calls: number[]) => Math.max(...calls) <= 2);
+  expect([await cache.get(7), await cache.fetch(8, () => 'new', { tags: ['x'] })]).toEqual([undefined, 'new']);
+});
+
+test('an invalidation that has failed is repeated, and its values miss meanwhile', async () => {
+  await using server = await startServer();
+  const [a, b] = await two(server.url, { timeoutMs: 2000 });
+  await a.set('k', 'old', { tags: ['x'] });
+  server.command('ACL', 'SETUSER', 'default', '-eval');
+  await expect(a.invalidate('x')).rejects.toThrow('NOPERM');
+  expect([await a.get('k'), await b.get('k')]).toEqual([undefined, 'old']);
+  server.command('ACL', 'SETUSER', 'default', '+eval');
+  await until(async () => (await b.get('k')) === undefined);
+});
 
 test('after a failover, copies follow the new master', async () => {
   await using cluster = await startCluster({ groups: 1, replicas: 1 });
@@ -273,8 +393,14 @@ test('mistakes are named', async () => {
   const cache = await open({ name: 'a', url });
   await expect(cache.get(undefined as never)).rejects.toThrow('not undefined');
   await expect(cache.set('k', 1, { ttlMs: 0 })).rejects.toThrow('above 0');
-  server.command('SET', '{a:k}', 'of another program');
-  expect([await cache.get('k'), await cache.fetch('k', () => 1)]).toEqual([undefined, 1]);
+  for (const tags of ['x', [7], null])
+    await expect(cache.set('k', 1, { tags } as never)).rejects.toThrow('array of strings');
+  await expect(cache.invalidate(undefined as never)).rejects.toThrow('array of strings');
+  for (const bytes of ['of another program', 't:', 't:\n', `t:${'0'.repeat(23)}[1]\nj1`]) {
+    server.command('SET', '{a:k}', bytes);
+    expect([await cache.get('k'), await cache.fetch('k', () => 1)]).toEqual([undefined, 1]);
+    await cache.delete('k');
+  }
   await cache.close();
   await expect(cache.get('k')).rejects.toThrow('closed');
 });

@@ -8,11 +8,11 @@
  * leaves no trace, so every write must also delete the lease, and a value is stored only while its lease exists.
  * A remembered absence is a lease with the token ABSENT, so each write ends that too.
  *
- * A waiter never deletes a lease. It loads under the same token if the holder seems dead, and the first result is stored.
+ * A waiter never deletes a lease. It loads under the same token if the holder seems dead or hung, and the first result is stored.
  * A load without a value leaves its *outcome* in a key that those who wait have made. Otherwise they would load one after another.
  */
 import { randomUUID } from 'node:crypto';
-import { realTimers, type CacheError } from '../../base';
+import { CacheError, realTimers } from '../../base';
 import type { CommandArgument, Reply } from '../../resp';
 import { leaseOf } from './leases';
 
@@ -26,7 +26,9 @@ interface Options {
   /** Whether the key has a hash tag, and scripts may run. Commands on key and lease then keep their order, and need fewer round trips. */
   readonly isOneSlot?: boolean;
   /** Such a stored value counts as missing, and is replaced. It needs `isOneSlot`. */
-  readonly hasExpired?: (value: Buffer) => boolean;
+  readonly hasExpired?: (value: Buffer) => boolean | Promise<boolean>;
+  /** Whether this miss has taken too long. It then stops waiting. Its load may hang, so one waiter begins another beside it. */
+  readonly isOverdue: () => boolean;
   /** Whether the result is null at once if another load is running. */
   readonly neverWaits?: boolean;
 }
@@ -53,8 +55,8 @@ const OUTCOME_MS = 2000;
 const RENEW_EVERY_MS = 500;
 const POLL_MS = 20;
 const POLLS_PER_EXPIRY = 10;
-/** An expired value is known by its beginning, which has the time of its expiry. */
-const HEAD_BYTES = 20;
+/** An expired value is known by its beginning, which has the time of its expiry and the stamp of its tags. */
+const HEAD_BYTES = 40;
 const REMOVE_EXPIRED = `if ARGV[2] ~= '' and redis.call('GETRANGE', KEYS[1], 0, ${HEAD_BYTES - 1}) == ARGV[2] then redis.call('DEL', KEYS[1]) end`;
 const STORE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} redis.call('SET', KEYS[1], unpack(ARGV, 3)) redis.call('DEL', KEYS[2]) end`;
 const GONE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} end`;
@@ -67,6 +69,7 @@ export class Miss {
   /** Whether the lease is that of another process, whose load goes on. */
   private isGuest = false;
   private isLeaseEnded = false;
+  private hasInvited = false;
   private expiredHead: Buffer | '' = '';
 
   /** @param loads those that run in this process, by the tokens of their leases. One that hangs resolves with undefined. */
@@ -89,6 +92,7 @@ export class Miss {
     const { key, lease, send, token } = this;
     let awaited = '';
     for (let polls = 0; ; polls++) {
+      if (this.options.isOverdue()) throw new CacheError('TIMEOUT', 'another load of this key takes too long');
       const taking = send('SET', lease, token, 'NX', 'PX', this.leaseMs).catch(ignoreOutage);
       const early = this.options.isOneSlot ? this.readAgain() : null;
       const [taken] = await Promise.all([taking, early]);
@@ -113,15 +117,37 @@ export class Miss {
       if (holder !== '' && (isNews || polls % POLLS_PER_EXPIRY === 0))
         await send('SET', this.outcomeKeyOf(awaited), '', 'NX', 'PX', OUTCOME_MS).catch(ignoreOutage);
       await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve, true));
-      const stored = this.unlessExpired(await send('GET', key).catch(ignoreOutage));
+      const stored = await this.unlessExpired(await send('GET', key).catch(ignoreOutage));
       if (stored != null) {
         await send('DEL', this.outcomeKeyOf(awaited)).catch(ignore);
         return stored;
       }
-      const mayJoin = this.options.isOneSlot && polls % POLLS_PER_EXPIRY === 0;
-      if (mayJoin && (await send('EVAL', JOIN_SCRIPT, 1, lease, holder).catch(ignoreOutage)) === 1)
-        return this.loadBeside(holder, false);
+      if (polls % POLLS_PER_EXPIRY === 0 && (await this.join(holder))) return this.loadBeside(holder, false);
     }
+  }
+
+  /** Of all who wait for a load that seems dead or hung, one gets true. */
+  private async join(holder: string): Promise<boolean> {
+    if (holder === '' || this.options.isOverdue()) return false;
+    const words = this.options.isOneSlot
+      ? ['EVAL', JOIN_SCRIPT, 1, this.lease, holder]
+      : ['DEL', this.vacancyOf(holder)];
+    return (await this.send(...words).catch(ignoreOutage)) === 1;
+  }
+
+  /** Without scripts, a lease that nobody renews would end, and void its load. So it is prolonged, and a key invites one waiter. */
+  private async invite(): Promise<void> {
+    const { lease, send, token } = this;
+    if (this.options.isOneSlot || (await this.holder()) !== token) return;
+    this.hasInvited = true;
+    await Promise.all([
+      send('PEXPIRE', lease, KEPT_LEASE_MS),
+      send('SET', this.vacancyOf(token), '', 'PX', KEPT_LEASE_MS),
+    ]);
+  }
+
+  private vacancyOf(token: string): Buffer {
+    return this.outcomeKeyOf(`${token}:vacancy`);
   }
 
   private loadBeside(holder: string, isAlive: boolean): Promise<Reply> {
@@ -146,23 +172,22 @@ export class Miss {
     let release = ignore as (value: undefined) => void;
     const end = (): void => {
       stopRenewing();
-      loads.delete(token);
+      if (loads.get(token) === shared) loads.delete(token);
     };
-    // `send` fails when the command has timed out, so the lease of a load that hangs expires.
-    const stopRenewing = realTimers.every(
-      RENEW_EVERY_MS,
-      () =>
-        void send('PEXPIRE', lease, this.leaseMs)
-          .catch(ignoreOutage)
-          .catch(() => {
-            end();
-            release(undefined);
-          }),
-    );
+    const giveWay = (): void => {
+      end();
+      release(undefined);
+      this.invite().catch(ignore);
+    };
+    const stopRenewing = realTimers.every(RENEW_EVERY_MS, () => {
+      if (this.options.isOverdue()) giveWay();
+      else send('PEXPIRE', lease, this.leaseMs).catch(ignoreOutage).catch(giveWay);
+    });
     const loading = this.loadAndStore(early).finally(async () => {
       stopRenewing();
       const mayEnd = !this.isLeaseEnded && !(this.isGuest && this.outcome === FAILED);
       if (mayEnd && (await this.holder().catch(ignore)) === token) await this.endLease().catch(ignore);
+      if (this.hasInvited) await send('DEL', this.vacancyOf(token)).catch(ignore);
       end();
     });
     const shared = new Promise<Reply | undefined>((resolve, reject) => {
@@ -194,8 +219,8 @@ export class Miss {
     );
   }
 
-  private unlessExpired(stored: Reply | undefined): Reply | undefined {
-    if (!Buffer.isBuffer(stored) || this.options.hasExpired?.(stored) !== true) return stored;
+  private async unlessExpired(stored: Reply | undefined): Promise<Reply | undefined> {
+    if (!Buffer.isBuffer(stored) || (await this.options.hasExpired?.(stored)) !== true) return stored;
     this.expiredHead = Buffer.from(stored.subarray(0, HEAD_BYTES));
     return null;
   }

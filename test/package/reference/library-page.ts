@@ -19,7 +19,7 @@ export const LIBRARY_PAGES: readonly LibraryPage[] = [
   {
     file: 'cache.md',
     entries: ['slotcache/cache'],
-    main: 'openCache SharedCacheOptions SharedCache FetchOptions SharedCacheStats keyvStore',
+    main: 'openCache SharedCacheOptions SharedCache FetchOptions SetOptions SharedCacheStats keyvStore withSharedCache',
   },
   {
     file: 'nodes.md',

@@ -7,6 +7,7 @@ import type { Command, Middleware } from './middleware';
 
 /** Where commands go after the last middleware. */
 export interface ChainEnd {
+  readonly hasTimedOut: boolean;
   /** Takes the command of the client. */
   pass(message: Message): Promise<Reply>;
   /** Takes a command that a middleware has added. */
@@ -47,6 +48,7 @@ export class Chain {
     const send = (...words: CommandArgument[]): Promise<Reply> => this.add(position, Message.of(words, message.limits));
     send.asGateway = (...words: CommandArgument[]): Promise<Reply> =>
       this.add(position, Message.of(words, { ...message.limits, isOfGateway: true }));
+    send.exchange = this.end;
     const reply = await this.middleware[position](
       command,
       (change = command) => {

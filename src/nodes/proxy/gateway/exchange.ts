@@ -61,7 +61,7 @@ export class Exchange implements ChainEnd, Request {
   private settle: ((reply: Buffer | null) => void) | null = null;
   /** Since when the middleware has the turn. */
   private sinceMs = 0;
-  private hasTimedOut = false;
+  hasTimedOut = false;
   /** What the login hook has decided about this AUTH or HELLO. */
   private admission: Admission | null = null;
   /** The user before a command that may log in; null for any other command. */
@@ -213,7 +213,7 @@ export class Exchange implements ChainEnd, Request {
   }
 
   async send(message: Message): Promise<Reply> {
-    if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
+    if (this.hasTimedOut && !message.limits.isOfGateway) throw new CacheError('TIMEOUT', TIMED_OUT);
     if (message.usesConnection) throw new Error(`send() cannot run ${message.spec!.name}, which needs a connection`);
     if (isSweep(message, false)) return this.sweep(message, false);
     const reply = this.sendAs(message.limits.isOfGateway ? GATEWAY_USER : this.user, this.caller!.database, message);

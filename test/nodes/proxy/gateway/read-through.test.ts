@@ -75,9 +75,39 @@ test('a load that fails, hangs or finds nothing leaves nothing behind, and a ful
   gateway.node.settings.assign({ 'middleware-timeout': 1 });
   await expect(hanging).rejects.toThrow('has not answered');
   gateway.node.settings.assign({ 'middleware-timeout': 60_000 });
-  await server.advance(4000);
+  await until(() => server.command('DBSIZE') === 2);
+  await server.advance(61_000);
   server.command('CONFIG', 'SET', 'maxmemory', 1);
   expect([await client.command('GET', 'a'), server.command('DBSIZE')]).toEqual(['7', 0]);
+});
+
+test.each([
+  ['stored', 0, 'PING', 'first'],
+  ['replaced by a later one that ends', 1, 'PING', 'second'],
+  ['voided by a write', 0, 'DEL user', null],
+])('a load that outlasts its command is %s, and one waiter loads beside it', async (_, ending, write, stored) => {
+  const ends: ((value: string) => void)[] = [];
+  const use = () => readThrough({ load: () => new Promise<string>((end) => ends.push(end)) });
+  const first = await gatewayWith([use()]);
+  const { server } = first;
+  const second = await gatewayWith([use()], { 'middleware-timeout': 60_000 }, server);
+  const slow = first.client.command('GET', 'user');
+  await until(() => ends.length === 1);
+  const waiters = await Promise.all([0, 1, 2].map(() => connect(second.gateway.url)));
+  const replies = Promise.all(waiters.map((client) => client.command('GET', 'user')));
+  first.gateway.node.settings.assign({ 'middleware-timeout': 1 });
+  await expect(slow).rejects.toThrow('has not answered');
+  await first.client.close();
+  await until(() => ends.length === 2);
+  await sleep(300);
+  expect(ends).toHaveLength(2);
+  await second.client.command(...write.split(' '));
+  ends[ending](['first', 'second'][ending]);
+  await until(() => server.command('GET', 'user') === stored);
+  ends[1 - ending](['second', 'first'][ending]);
+  await replies;
+  await expect.poll(() => server.command('KEYS', '*'), { timeout: 10_000 }).toEqual(stored === null ? [] : ['user']);
+  expect(server.command('GET', 'user')).toBe(stored);
 });
 
 test('the loads of a pipeline overlap, its order holds, and nobody sees the leases', async () => {

@@ -60,12 +60,13 @@ export function readThrough(options: Options): Middleware {
   async function fill(command: Command, values: Reply[], send: Send): Promise<Reply[]> {
     const { client, keys } = command;
     const missing = [...keys.keys()].filter((i) => values[i] === null && isLoaded(keys[i], command));
+    const rules = { ...options, isOverdue: () => send.exchange?.hasTimedOut === true };
     while (missing.length > 0) {
       const part = missing.splice(0, options.loadMany === undefined ? LOADS_PER_COMMAND_MAX : BATCH_KEYS_MAX);
       const batch = new Batch(options, command, part.length);
       loading.set(client, (loading.get(client) ?? 0) + 1);
       await Promise.all(
-        part.map(async (i) => (values[i] = await new Miss(options, loads, batch, keys[i], asGateway(send)).value())),
+        part.map(async (i) => (values[i] = await new Miss(rules, loads, batch, keys[i], asGateway(send)).value())),
       ).finally(() => loading.set(client, loading.get(client)! - 1));
     }
     return values;

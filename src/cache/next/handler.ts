@@ -1,0 +1,134 @@
+/**
+ * The module that Next.js loads as its cache handler. It has two interfaces: the instances of the class are the `cacheHandler`
+ * for pages, `fetch` and images, and the class itself is one of the `cacheHandlers` for 'use cache'.
+ *
+ * Next.js also bundles this file for the edge runtime, which has no sockets. So it imports the store only in Node.
+ */
+import type { Store } from './store';
+
+interface Context {
+  readonly kind?: string;
+  readonly tags?: readonly string[];
+  readonly softTags?: readonly string[];
+  readonly cacheControl?: { readonly revalidate: number | false; readonly expire?: number | undefined };
+}
+
+interface Value {
+  readonly kind: string;
+  readonly headers?: Readonly<Record<string, unknown>>;
+  readonly pageData?: unknown;
+}
+
+interface Page {
+  readonly value: Value | null;
+  readonly lastModified: number;
+  readonly cacheControl: Context['cacheControl'];
+}
+
+/** The result of a function with 'use cache'. Its times are in seconds, except for `timestamp`. */
+interface Result<Bytes> {
+  readonly value: Bytes;
+  readonly tags: readonly string[];
+  readonly timestamp: number;
+  readonly expire: number;
+  readonly revalidate: number;
+}
+
+/** On Windows a build can have no local cache, and must not use that of production. */
+const storeModule =
+  process.env['NEXT_RUNTIME'] === 'edge'
+    ? null
+    : process.platform === 'win32' && process.env['NEXT_PHASE'] === 'phase-production-build'
+      ? null
+      : import('./store');
+const pendingResults = new Map<string, Promise<unknown>>();
+
+async function withStore<Answer>(work: (store: Store) => Promise<Answer>): Promise<Answer | undefined> {
+  return (await storeModule)?.withStore(work);
+}
+
+/** Next.js makes an instance for each request. */
+export default class SlotcacheHandler {
+  /** The stamps from before this request has begun to make each entry. */
+  private readonly stamps = new Map<string, string | null>();
+
+  constructor(private readonly options: { readonly serverDistDir: string }) {}
+
+  async get(key: string, { kind, softTags = [], tags = [] }: Context): Promise<Page | null> {
+    const found = await withStore(async (store) => {
+      const page = await store.read<Page>(store.buildOf(this.options.serverDistDir) + key, [...tags, ...softTags]);
+      // Images have no tags, and their instance lives as long as the process.
+      if (kind !== 'IMAGE' && (page === null || !this.stamps.has(key))) this.stamps.set(key, await store.stamp());
+      return page;
+    });
+    return found?.isStale ? overdue(found.data) : (found?.data ?? null);
+  }
+
+  async set(key: string, given: Value | null, { cacheControl, tags: ofFetch = [] }: Context): Promise<void> {
+    const ofPage = given?.headers?.['x-next-cache-tags'];
+    const tags = typeof ofPage === 'string' ? ofPage.split(',') : ofFetch;
+    // The props of a page reach the browser as JSON, whatever classes they have.
+    const value = given?.pageData ? { ...given, pageData: JSON.parse(JSON.stringify(given.pageData)) } : given;
+    await withStore(async (store) => {
+      const since = this.stamps.has(key) ? this.stamps.get(key)! : await store.stamp();
+      this.stamps.delete(key);
+      if (since === null) return;
+      const data: Page = { value, lastModified: performance.timeOrigin + performance.now(), cacheControl };
+      await store.write(store.buildOf(this.options.serverDistDir) + key, { since, tags, data }, cacheControl?.expire);
+    });
+  }
+
+  async revalidateTag(tags: string | readonly string[], durations?: { readonly expire?: number }): Promise<void> {
+    const graceSeconds = durations === undefined ? 0 : durations.expire;
+    await withStore((store) => Promise.all([tags].flat().map((tag) => store.revalidate(tag, graceSeconds))));
+  }
+
+  resetRequestCache(): void {}
+
+  /** These keys name the code of their function, so a result may outlive its build. */
+  static async get(key: string, softTags: readonly string[]): Promise<Result<ReadableStream> | undefined> {
+    await pendingResults.get(key);
+    const found = await withStore(async (store) => {
+      const result = await store.read<Result<Uint8Array>>(key, softTags);
+      await store.stamp();
+      return result;
+    });
+    if (!found) return undefined;
+    const { data, isStale } = found;
+    return { ...data, value: new Response(data.value).body!, revalidate: isStale ? -1 : data.revalidate };
+  }
+
+  static async set(key: string, pending: Promise<Result<ReadableStream>>): Promise<void> {
+    const storing = storeResult(key, pending).catch(() => undefined);
+    pendingResults.set(key, storing);
+    await storing;
+    if (pendingResults.get(key) === storing) pendingResults.delete(key);
+  }
+
+  /** Infinity says that `get` checks the tags of the path. */
+  static async getExpiration(): Promise<number> {
+    return Infinity;
+  }
+
+  static async refreshTags(): Promise<void> {}
+
+  /** Next.js gives the same tags to `revalidateTag`. */
+  static async updateTags(): Promise<void> {}
+}
+
+/** It rejects if the function has thrown, which Next.js reports itself. */
+async function storeResult(key: string, pending: Promise<Result<ReadableStream>>): Promise<void> {
+  const result = await pending;
+  const data = { ...result, value: new Uint8Array(await new Response(result.value).arrayBuffer()) };
+  await withStore(async (store) => {
+    const since = await store.stampAt(result.timestamp);
+    if (since !== null) await store.write(key, { since, tags: result.tags, data }, result.expire);
+  });
+}
+
+/** This interface has no word for a stale entry. Next.js serves one whose time is up, and makes it anew in the background. */
+function overdue(page: Page): Page {
+  if (page.value?.kind === 'FETCH') return { ...page, lastModified: -Number.MAX_SAFE_INTEGER };
+  const lastModified = Math.min(page.lastModified, performance.timeOrigin + performance.now() - 2000);
+  return { ...page, lastModified, cacheControl: { revalidate: 1, expire: page.cacheControl?.expire } };
+}

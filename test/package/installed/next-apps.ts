@@ -1,0 +1,94 @@
+/**
+ * The files of two Next.js applications. Each page shows what the test's source has for its name, in an element `<i>`.
+ */
+const COMMON = {
+  'source.js': `
+    export async function ask(name, options) {
+      return (await fetch(process.env.SOURCE + '/' + name, options)).text();
+    }`,
+  'app/layout.js': 'export default ({ children }) => <html><body>{children}</body></html>;',
+  'app/revalidate/route.js': `
+    import { revalidatePath, revalidateTag } from 'next/cache';
+    export async function POST(request) {
+      const { path, profile, tag } = await request.json();
+      if (path) revalidatePath(path);
+      else revalidateTag(tag, profile ?? { expire: 0 });
+      return new Response('done');
+    }`,
+};
+
+const configOf = (options: string) => `
+  import { withSharedCache } from 'slotcache/cache';
+  export default withSharedCache({ output: 'standalone', outputFileTracingRoot: import.meta.dirname + '/..', ${options} });`;
+
+export const CLASSIC = {
+  ...COMMON,
+  'next.config.mjs': configOf(''),
+  'middleware.js': 'export function middleware() {}',
+  'app/static/[name]/page.js': `
+    import { ask } from '../../../source';
+    export const generateStaticParams = () => [{ name: 'built' }];
+    export default async function Page({ params }) {
+      const { name } = await params;
+      return <i>{await ask(name, { cache: 'force-cache', next: { tags: [name] } })}</i>;
+    }`,
+  'app/dynamic/[name]/page.js': `
+    import { unstable_cache } from 'next/cache';
+    import { connection } from 'next/server';
+    import { ask } from '../../../source';
+    export default async function Page({ params }) {
+      const { name } = await params;
+      await connection();
+      return <i>{await unstable_cache(() => ask(name), [name], { tags: [name] })()}</i>;
+    }`,
+  'app/listed/[name]/page.js': `
+    export const dynamicParams = false;
+    export const generateStaticParams = () => [{ name: 'one' }];
+    export default async ({ params }) => <i>{(await params).name}</i>;`,
+  'app/edge/route.js': `
+    export const runtime = 'edge';
+    export const GET = () => new Response('<i>edge</i>');`,
+  'app/own/route.js': `
+    import { openCache } from 'slotcache/cache';
+    import { ask } from '../../source';
+    export const dynamic = 'force-dynamic';
+    let cache;
+    export async function GET() {
+      cache ??= openCache({ name: 'own', lingerMs: 1 });
+      return new Response('<i>' + (await (await cache).fetch('k', () => ask('own'))) + '</i>');
+    }`,
+  'pages/props/[name].js': `
+    import { ask } from '../../source';
+    export const getStaticPaths = () => ({ paths: ['/props/listed'], fallback: false });
+    export const getStaticProps = async ({ params }) => ({ props: { text: await ask(params.name) } });
+    export default ({ text }) => <i>{text}</i>;`,
+  'pages/api/renew.js': `
+    export default async (request, response) => response.revalidate('/props/listed').then(() => response.end());`,
+};
+
+export const COMPONENTS = {
+  ...COMMON,
+  'next.config.mjs': configOf('cacheComponents: true'),
+  'cached.js': `
+    import { cacheLife, cacheTag } from 'next/cache';
+    import { ask } from './source';
+    export async function cached(name) {
+      'use cache';
+      cacheLife('max');
+      cacheTag(name);
+      return ask(name);
+    }`,
+  'app/static/[name]/page.js': `
+    import { cached } from '../../../cached';
+    export const generateStaticParams = () => [{ name: 'built' }];
+    export default async ({ params }) => <i>{await cached((await params).name)}</i>;`,
+  'app/dynamic/[name]/page.js': `
+    import { connection } from 'next/server';
+    import { Suspense } from 'react';
+    import { cached } from '../../../cached';
+    async function Text({ params }) {
+      await connection();
+      return <i>{await cached((await params).name)}</i>;
+    }
+    export default ({ params }) => <Suspense><Text params={params} /></Suspense>;`,
+};
