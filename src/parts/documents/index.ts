@@ -3,6 +3,7 @@
  */
 export { csvOf, csvOfTable } from './csv';
 export type { Cell, Column, Document, Fact, Section } from './document';
+export { eventSentence } from './event-sentences';
 export { htmlOf } from './html';
 export { tableOf, type ColumnOf } from './table';
 export { parseTime, timeText } from './time-text';

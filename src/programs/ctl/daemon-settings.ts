@@ -9,6 +9,10 @@ import { mayBeCommon } from '../../parts/views';
 export const MACHINE_SETTINGS =
   /^(port|bind|dir|daemonize|logfile|supervised|metrics-(port|bind)|groups?|id|join|peers|peer-port|replicas|zone|admin-user|cluster-clients|config-servers|(replica|slave)of|(primary|master)user|server-username|announce(-host)?|(replica|slave)-announce-.*|tls-(config|servers|peers|replication|ca-cert-.*)|(requirepass|(primary|master)auth|cluster-secret|config-password|server-password).*)$/;
 
+/** The kinds under which the cluster keeps the settings of each daemon. */
+export const KINDS = { server: 'setting', proxy: 'proxy-setting' } as const;
+export type Daemon = keyof typeof KINDS;
+
 type Table = Promise<{ settings: Settings; directives: Directives }>;
 
 const tableOf = (settings: unknown, directives: Directives = {}) => ({ settings: settings as Settings, directives });

@@ -10,15 +10,13 @@ import { awaitDaemons, whyNoRoom, type ConfigClient, type SettingChanges } from 
 import { needsRestart, REPORT_EVERY_MS, riskOf, type FindingKind } from '../../parts/views';
 import { api } from '../../platform/api';
 import type { ClusterView } from '../../slots';
-import { isKeepable, TABLES } from './daemon-settings';
+import { isKeepable, KINDS, TABLES, type Daemon } from './daemon-settings';
 import { EXIT, Failure } from './failure';
 import { problemText } from './health-verbs';
 import { planAndRun } from './platform/tasks';
 import { textOf } from './present';
 import { change, read, type Verb, type VerbContext, type VerbOptions } from './verb';
 
-const KINDS = { server: 'setting', proxy: 'proxy-setting' } as const;
-type Daemon = keyof typeof KINDS;
 const UNMET: readonly string[] = ['setting-refused', 'restart-pending'] satisfies FindingKind[];
 const SYNC_DELAY_SECONDS_MAX = 3600;
 

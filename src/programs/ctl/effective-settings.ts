@@ -1,0 +1,107 @@
+/**
+ * The values that the settings have now, and where each comes from.
+ *
+ * The config servers know the settings of the cluster, and the values that it keeps for its daemons. A daemon may have another
+ * value from its flags or its file, so each one is asked. Only the settings that the cluster could keep are read: none is a secret.
+ */
+import { decodeUtf8, groupBy, realTimers, within } from '../../base';
+import { CLUSTER_SETTINGS } from '../../nodes/config';
+import { logIn, type ConfigClient, type NodeLogin } from '../../operations';
+import { isKeepable, KINDS, TABLES, type Daemon } from './daemon-settings';
+import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from './login';
+
+export type EffectiveSetting = Readonly<{
+  name: string;
+  value: string;
+  of: 'cluster' | 'data nodes' | 'proxies';
+  /** `unconfirmed default` says that no daemon has answered. */
+  source: 'default' | 'unconfirmed default' | 'settings set' | 'settings set or former default' | 'flags or file';
+  /** The daemons that have this value. It is empty if all have it that have answered. */
+  only: readonly string[];
+}>;
+
+const OWNERS = { server: 'data nodes', proxy: 'proxies' } as const;
+/** An operator looks for these even if they have their defaults. */
+const ALWAYS_SHOWN = ['maxmemory', 'maxmemory-policy', 'appendonly', 'value-compression'];
+const ANSWER_MS_MAX = 2000;
+
+/**
+ * Without a name, it leaves out most settings of daemons that have their defaults.
+ * @param login null if the daemons cannot be asked
+ */
+export async function effectiveSettings(
+  control: ConfigClient,
+  login: ConfigLogin | null,
+  name?: string,
+): Promise<EffectiveSetting[]> {
+  const own = Object.entries(await control.read('SETTINGS')).map(([each, value]) => ofCluster(each, value));
+  const found = own.filter((each) => each.name === name?.toLowerCase());
+  if (found.length > 0) return found;
+  const ofDaemons = await Promise.all(
+    (['server', 'proxy'] as const).map((each) => settingsOf(each, control, login, name)),
+  );
+  return [...ofDaemons.flat(), ...(name === undefined ? own : [])];
+}
+
+/** A cluster keeps the defaults of the version that has formed it, and its state does not tell those from a choice. */
+function ofCluster(name: string, value: number): EffectiveSetting {
+  const table: Partial<Record<string, { initial: number; ofNew?: number }>> = CLUSTER_SETTINGS;
+  const { initial, ofNew = initial } = table[name] ?? {};
+  const source = value === ofNew ? 'default' : value === initial ? 'settings set or former default' : 'settings set';
+  return { name, value: String(value), of: 'cluster', source, only: [] };
+}
+
+async function settingsOf(
+  daemon: Daemon,
+  control: ConfigClient,
+  login: ConfigLogin | null,
+  wanted: string | undefined,
+): Promise<EffectiveSetting[]> {
+  const { settings } = await TABLES[daemon]();
+  const names = (wanted === undefined ? Object.keys(settings.table) : [settings.canonicalName(wanted)])
+    .flatMap((name) => name ?? [])
+    .filter((name) => isKeepable(name) && settings.table[name].traits.inert !== true);
+  if (names.length === 0) return [];
+  const kept = (await control.read('COMMON LIST')).filter(({ kind }) => kind === KINDS[daemon]);
+  const logins = login === null ? [] : await loginsOf(daemon, control, login);
+  const answers = await Promise.all(logins.map(valuesAt));
+  const of = OWNERS[daemon];
+  return names.flatMap((name) => {
+    const initial = settings.getText(name)!;
+    const keptValue = kept
+      .filter((row) => row.name === name)
+      .map(({ value }) => decodeUtf8(value))
+      .at(0);
+    const holders = answers.filter(({ values }) => values.has(name));
+    const byValue = groupBy(holders, ({ values }) => values.get(name)!);
+    const rows = Array.from(byValue, ([value, daemons]): EffectiveSetting => {
+      const source = value === keptValue ? 'settings set' : value === initial ? 'default' : 'flags or file';
+      return { name, value, of, source, only: byValue.size > 1 ? daemons.map(({ id }) => id) : [] };
+    });
+    const source = keptValue === undefined ? 'unconfirmed default' : 'settings set';
+    if (rows.length === 0) rows.push({ name, value: keptValue ?? initial, of, source, only: [] });
+    const isAsked = wanted !== undefined || (daemon === 'server' && ALWAYS_SHOWN.includes(name));
+    return isAsked || rows.some((row) => !row.source.endsWith('default')) ? rows : [];
+  });
+}
+
+/** A machine has the password of its own proxy only over a local socket, and all its proxies have the same settings. */
+async function loginsOf(daemon: Daemon, control: ConfigClient, login: ConfigLogin): Promise<NodeLogin[]> {
+  if (daemon === 'proxy' && login.proxy !== undefined) return [login.proxy];
+  const access =
+    daemon === 'proxy' ? proxyAccessOf(login, {}) : serverAccessOf(login, {}, await control.read('DUALWRITE FACTS'));
+  const rows = await control.read(daemon === 'proxy' ? 'PROXY LIST' : 'NODE LIST');
+  // The workers of a proxy have its address, a slash and their number.
+  const addresses = new Set(rows.map(({ id }) => id.split('/')[0]));
+  return Array.from(addresses, (address) => ({ ...checkedAddress(address), ...access }));
+}
+
+/** A daemon that does not answer has no values. */
+async function valuesAt(login: NodeLogin): Promise<{ id: string; values: ReadonlyMap<string, string> }> {
+  const id = `${login.host}:${login.port}`;
+  const client = await logIn(realTimers, login, { limitMs: ANSWER_MS_MAX }).catch(() => null);
+  if (client === null) return { id, values: new Map() };
+  const reply = await within(realTimers, ANSWER_MS_MAX, id, client.command('CONFIG', 'GET', '*')).catch(() => null);
+  await client.close();
+  return { id, values: reply instanceof Map ? (reply as Map<string, string>) : new Map() };
+}
