@@ -1,7 +1,5 @@
 #!/usr/bin/env node
-/**
- * slotcache: a whole cluster on this machine, one machine of a cluster, or one of the other programs by a short name.
- */
+/** slotcache: a verb for a cluster, a whole cluster on this machine, one machine of a cluster, or another program by a short name. */
 import { fileURLToPath } from 'node:url';
 
 const PROGRAMS = new Map([
@@ -9,9 +7,16 @@ const PROGRAMS = new Map([
   ['ctl', 'cachectl'],
 ]);
 
-const program = PROGRAMS.get(process.argv[2]);
-if (process.argv[2] === 'node') {
+/** Only a verb can follow the options of verbs. All other options are those of a cluster on this machine. */
+const OF_VERBS =
+  /^(?!-|try$)|^(-h|--(help|servers|password(-file)?|node-dir|admin|token|cluster|json|wide|timeout|tls|cacert|cert|key))(=|$)/;
+
+const first = process.argv.at(2);
+const program = PROGRAMS.get(first ?? '');
+if (first === 'node') {
   await (await import('../src/programs/machine/program')).runMachine(process.argv.slice(3));
+} else if (program === undefined && first !== undefined && OF_VERBS.test(first)) {
+  await (await import('../src/programs/ctl/main')).runCommandLine('slotcache');
 } else if (program === undefined) {
   const options = (await import('../src/programs/local/options')).readOptions();
   if (options.platform) await (await import('../src/programs/local/platform')).runPlatform(options);

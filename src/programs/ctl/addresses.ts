@@ -32,7 +32,7 @@ export function joinOptionAddresses(words: readonly string[], options = optionsI
 
 /** In the verbs of settings, `--proxy` has no value, and a name and a number may follow it. */
 function optionsIn(words: readonly string[]): readonly string[] {
-  const isOfSettings = words.some((word, i) => /^settings [gs]et$/.test(`${word} ${words[i + 1]}`));
+  const isOfSettings = words.some((word, i) => /^settings (get|set|unset)$/.test(`${word} ${words[i + 1]}`));
   return OPTIONS.filter((option) => !isOfSettings || option !== '--proxy');
 }
 

@@ -11,6 +11,7 @@ export const MACHINE_SETTINGS =
 
 /** The kinds under which the cluster keeps the settings of each daemon. */
 export const KINDS = { server: 'setting', proxy: 'proxy-setting' } as const;
+export const OWNERS = { server: 'data nodes', proxy: 'proxies' } as const;
 export type Daemon = keyof typeof KINDS;
 
 type Table = Promise<{ settings: Settings; directives: Directives }>;

@@ -7,7 +7,7 @@
 import { decodeUtf8, groupBy, realTimers, within } from '../../base';
 import { CLUSTER_SETTINGS } from '../../nodes/config';
 import { logIn, type ConfigClient, type NodeLogin } from '../../operations';
-import { isKeepable, KINDS, TABLES, type Daemon } from './daemon-settings';
+import { isKeepable, KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
 import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from './login';
 
 export type EffectiveSetting = Readonly<{
@@ -20,7 +20,6 @@ export type EffectiveSetting = Readonly<{
   only: readonly string[];
 }>;
 
-const OWNERS = { server: 'data nodes', proxy: 'proxies' } as const;
 /** An operator looks for these even if they have their defaults. */
 const ALWAYS_SHOWN = ['maxmemory', 'maxmemory-policy', 'appendonly', 'value-compression'];
 const ANSWER_MS_MAX = 2000;

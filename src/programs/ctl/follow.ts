@@ -9,12 +9,19 @@
 import { realTimers, sleep } from '../../base';
 import type { EventRow } from '../../nodes/config';
 import { Caller, type CallerOptions } from '../../operations/control/caller';
-import { plainOf, type ConfigClient, type Plain } from '../../operations/control/client';
+import { plainOf, type ConfigClient } from '../../operations/control/client';
+import { cellText, eventSentence, printable } from '../../parts/documents';
 import { textOf } from './present';
 
 const POLL_MS = 250;
 const ADMIN_POLL_MS = 1000;
 const HISTORY_MAX = 1000;
+
+export function eventsText(events: readonly EventRow[]): string {
+  const lineOf = ({ 'at-ms': atMs, by, text }: EventRow): string =>
+    `${cellText(atMs, 'time')}  ${eventSentence(text)} (${printable(by)})`;
+  return events.map(lineOf).join('\n');
+}
 
 /**
  * Shows the last `count` events, then every new one, without end. Rejects if no config server can be reached
@@ -23,7 +30,7 @@ const HISTORY_MAX = 1000;
 export async function followEvents(
   options: CallerOptions,
   count: number,
-  show: (event: Plain) => void,
+  show: (event: EventRow) => void,
 ): Promise<never> {
   let shown = -1;
   const take = (event: EventRow): void => {
@@ -52,7 +59,11 @@ export async function followEvents(
 }
 
 /** Like `followEvents`, through the admin, which passes on no subscription. */
-export async function pollEvents(control: ConfigClient, count: number, show: (event: Plain) => void): Promise<never> {
+export async function pollEvents(
+  control: ConfigClient,
+  count: number,
+  show: (event: EventRow) => void,
+): Promise<never> {
   for (let shown = -1; ; await sleep(realTimers, ADMIN_POLL_MS)) {
     const history = await control.read('EVENTS', HISTORY_MAX);
     const fresh = shown < 0 ? history.slice(0, count) : history.filter(({ version }) => version > shown);

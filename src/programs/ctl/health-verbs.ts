@@ -6,6 +6,7 @@ import { CAPABILITY_LEVELS } from '../../slots';
 import { printable } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
 import { findMachineLogin, type MachineLogin } from './machine-login';
+import { factsText, machinesText, overviewOf } from './overview';
 import { textOf, wrapped } from './present';
 import { read, type Verb, type VerbContext } from './verb';
 
@@ -14,12 +15,20 @@ const INDENT = '    ';
 const NEWEST_LEVEL = Math.max(...Object.values(CAPABILITY_LEVELS));
 
 export const STATUS_VERB: Verb = read('status', '', 'a verdict, each problem with its remedy, and the leader', {
-  async steps({ control, login, show }) {
+  async steps(context) {
+    const { control, isFront, isWide, login, show } = context;
     const status = withOldLeader(withLostCluster(await control.read('STATUS'), machineOf(login)));
     const { notes = [], problems = [], verdict = NO_VERDICT, ...rest } = status;
     const isBrief = problems.length + notes.length === 0;
     const advice =
       notes.length === 0 ? '' : `\n\nnotes\n${notes.map((note) => wrapped(printable(note), '  ')).join('\n')}`;
+    if (isFront === true) {
+      const overview = await overviewOf(context, status['cluster-id']);
+      const [head, ...ofProblems] = healthText(status).split('\n');
+      const details = isWide === true ? [textOf(rest)] : [];
+      const first = [head, factsText(overview, status), ...ofProblems].join('\n') + advice;
+      return show({ ...status, overview }, [first, machinesText(overview), ...details].join('\n\n'));
+    }
     show(status, isBrief ? textOf({ verdict, ...status }) : `${healthText(status)}${advice}\n\n${textOf(rest)}`);
   },
 });

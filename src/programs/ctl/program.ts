@@ -1,5 +1,5 @@
 /**
- * The program behind `cachectl`: its options, the tree of commands built from the table of verbs, and how a
+ * The program behind `slotcache <verb>` and `cachectl`: its options, the tree of commands built from the table of verbs, and how a
  * call runs.
  *
  * Replies go to standard output. Everything else (errors, progress, help that was not requested) goes to
@@ -7,6 +7,8 @@
  * config server or admin could answer, 4 not finished in time; and from `check`, 5 degraded, 6 failing.
  */
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { addressText } from '../../net';
+import type { EventRow } from '../../nodes/config';
 import { Caller, type CallerOptions } from '../../operations/control/caller';
 import { ConfigClient, type Plain } from '../../operations/control/client';
 import { isRefusal, Refusal } from '../../operations/control/refusal';
@@ -15,7 +17,8 @@ import { decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } fr
 import { joinAddresses, joinOptionAddresses } from './addresses';
 import { completionScript, SHELLS, type Shell } from './completion';
 import { EXIT, Failure, failureOf } from './failure';
-import { followEvents, pollEvents, showProgress } from './follow';
+import { eventsText, followEvents, pollEvents, showProgress } from './follow';
+import { dressAsFront, frontVerbs, namesAdmin } from './front';
 import { COMPRESSION_VERB } from './import/verbs';
 import { callerOptions, type ConfigLogin, type TcpAddress } from './login';
 import { findMachineLogin } from './machine-login';
@@ -26,11 +29,14 @@ import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
 import { fitTables, textOf, withChoicesListed } from './present';
 import type { Terminal } from './terminal';
 import type { Wishes } from './url';
-import type { VerbContext, Verb, VerbOptions } from './verb';
+import { sayingWhy, type NamedVerb, type VerbContext, type VerbOptions } from './verb';
 import { VERBS } from './verbs';
+
+export type ProgramName = 'slotcache' | 'cachectl';
 
 /** The options of every command. */
 interface CommonOptions extends ConfigLogin {
+  readonly isFront?: boolean;
   readonly admin: URL;
   readonly token: string;
   /** A managed cluster, whose config servers are reached through the admin. */
@@ -67,10 +73,14 @@ const PARENTS: Readonly<Record<string, string>> = {
 };
 
 /** Runs one call. Resolves with the exit code; rejects only because of a bug. */
-export async function runProgram(args: readonly string[], terminal: Terminal): Promise<number> {
-  const program = makeProgram(terminal, args);
+export async function runProgram(
+  args: readonly string[],
+  terminal: Terminal,
+  name: ProgramName = 'cachectl',
+): Promise<number> {
+  const program = makeProgram(terminal, args, name);
   try {
-    await program.parseAsync(joinTlsField(joinOptionAddresses(args.map(trimFileMarks))), { from: 'user' });
+    await parse(program, args);
     return EXIT.done;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
@@ -78,6 +88,12 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
     terminal.err(`${program.name()}: ${withChoicesListed(message)}\n`);
     return exitCode;
   }
+}
+
+export async function parse(program: Command, args: readonly string[]): Promise<void> {
+  const words = joinTlsField(joinOptionAddresses(args.map(trimFileMarks)));
+  const isFullHelp = program.name() === 'slotcache' && words.join(' ') === 'help --all';
+  await program.parseAsync(isFullHelp ? ['help'] : words, { from: 'user' });
 }
 
 /**
@@ -92,10 +108,12 @@ function joinTlsField(args: readonly string[]): readonly string[] {
   return [...args.slice(0, at), `--tls=${hasValue ? args[at + 1] : 'yes'}`, ...args.slice(at + (hasValue ? 2 : 1))];
 }
 
-export function makeProgram(terminal: Terminal, args: readonly string[] = []): Command {
-  const program = new Command('cachectl')
+export function makeProgram(terminal: Terminal, args: readonly string[] = [], name: ProgramName = 'cachectl'): Command {
+  const isFront = name === 'slotcache';
+  const usesAdmin = !isFront || namesAdmin(args, process.env);
+  const program = new Command(name)
     .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
-    .version(`cachectl v=${VERSION}`, '-v, --version')
+    .version(`${name} v=${VERSION}`, '-v, --version')
     .hook('preAction', completeLogin)
     .hook('preAction', (command) =>
       fitTables(terminal.redraw !== undefined && command.opts<CommonOptions>().wide !== true),
@@ -106,14 +124,15 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
       writeErr: terminal.err,
       outputError: (text, write) => write(withoutPasswords(text, args)),
     })
-    .showHelpAfterError('(cachectl --help says more)');
+    .showHelpAfterError(`(${name} --help says more)`);
   addCommonOptions(program);
-  for (const verb of VERBS)
+  const verbs = VERBS.map((verb): NamedVerb => ({ ...verb, standsFor: verb.name }));
+  for (const verb of [...verbs, ...(isFront ? frontVerbs(usesAdmin) : [])])
     addCommand(program, verb, (args, options, given) => {
-      const common = options['standalone'] === undefined ? withMachineLogin(given) : given;
+      const common = { ...(options['standalone'] === undefined ? withMachineLogin(given) : given), isFront };
       return perform(terminal, verb, args, options, common).catch((error: unknown) => explainOutage(error, common));
     });
-  for (const verb of PLATFORM_VERBS)
+  for (const verb of PLATFORM_VERBS.filter(({ name }) => usesAdmin || !name.startsWith('backups ')))
     addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
   addCommand(program, COMPRESSION_VERB, async ([source], options, common) =>
     (await import('./import/estimate')).showEstimate({ ...outputOf(terminal, common), login: common }, source, options),
@@ -152,6 +171,7 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = []): C
     .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(SHELLS))
     .description('print the completion script of a shell')
     .action((shell: Shell) => terminal.out(completionScript(shell, program)));
+  if (isFront) dressAsFront(program, args, usesAdmin);
   return program;
 }
 
@@ -255,7 +275,7 @@ function withoutPasswords(error: string, args: readonly string[]): string {
 
 function addCommand(
   program: Command,
-  verb: Verb | PlatformVerb | typeof COMPRESSION_VERB,
+  verb: NamedVerb | PlatformVerb | typeof COMPRESSION_VERB,
   run: (args: readonly string[], options: VerbOptions, common: CommonOptions) => Promise<void>,
 ): void {
   const { syntax = '' } = verb;
@@ -268,7 +288,7 @@ function addCommand(
     if (choices !== undefined) argument.choices(choices);
   }
   if (syntax.includes('<rules...>'))
-    command.showHelpAfterError(`(rules come after --, as in: cachectl ${verb.name} app -- on +@all -@admin)`);
+    command.showHelpAfterError(`(rules come after --, as in: ${program.name()} ${verb.name} app -- on +@all -@admin)`);
   // The port of an address may be a word of its own.
   command.allowExcessArguments(syntax.includes('address>'));
   command.action(() =>
@@ -290,24 +310,31 @@ function parentOf(program: Command, name: string): Command {
 
 async function perform(
   terminal: Terminal,
-  verb: Verb,
+  verb: NamedVerb,
   args: readonly string[],
   options: VerbOptions,
   common: CommonOptions,
 ): Promise<void> {
   const { timeout = verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS } = common;
   const calling = callerOptions(common, timeout * 1000);
-  const control = new ConfigClient(routeOf(common, calling));
+  const output = { ...outputOf(terminal, common), isFront: common.isFront === true, isWide: common.wide === true };
+  const send = routeOf(common, calling);
+  const peers = common.cluster ? common.admin.host : common.servers.map(addressText).join(', ');
+  const control = new ConfigClient((words, retry) =>
+    sayingWhy(output, `${peers} to answer ${words[0]}`, send(words, retry)),
+  );
+  const showEvents = (value: Plain, events: readonly EventRow[]): void =>
+    output.isFront ? output.show(value, eventsText(events)) : show(terminal, value, common);
   if (options.follow === true) {
     const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
-    const showEvent = (event: Plain): void => show(terminal, event, common);
+    const showEvent = (event: EventRow): void => showEvents(event, [event]);
     await (common.cluster ? pollEvents(control, count, showEvent) : followEvents(calling, count, showEvent));
   }
-  const words = CONTROL_WORDS[verb.name](args, options);
+  const words = verb.standsFor === undefined ? [] : CONTROL_WORDS[verb.standsFor](args, options);
   if (verb.steps !== undefined)
     return verb.steps(
       {
-        ...outputOf(terminal, common),
+        ...output,
         args,
         control,
         pipes: terminal.pipes,
@@ -326,7 +353,8 @@ async function perform(
       : null;
   try {
     const answer = await control.send(words, verb.kind === 'read' ? 'always' : 'with-id');
-    show(terminal, answer, common, verb);
+    if (verb.name === 'events') showEvents(answer, answer as EventRow[]);
+    else show(terminal, answer, common, verb);
   } finally {
     endProgress?.();
   }
@@ -382,7 +410,7 @@ function routeOf(common: CommonOptions, calling: CallerOptions): ConfigClient['s
   };
 }
 
-function show(terminal: Terminal, answer: Plain, { json }: CommonOptions, verb?: Verb): void {
+function show(terminal: Terminal, answer: Plain, { json }: CommonOptions, verb?: NamedVerb): void {
   // A change without further results replies with the version of the view that it made.
   const isVersion = verb !== undefined && verb.kind !== 'read' && typeof answer === 'number';
   const text = json === true ? JSON.stringify(answer) : isVersion ? `done: version ${answer}` : textOf(answer);

@@ -4,18 +4,20 @@
  * A value for daemons is checked here, with their own tables. The config servers keep it, and each daemon gets it at once
  * and after each start. The platform has such values in the spec of a cluster, so there this verb changes the spec.
  */
-import { decodeUtf8, encodeUtf8, realTimers, sleep } from '../../base';
+import { decodeUtf8, encodeUtf8, realTimers, shownWord, sleep } from '../../base';
 import type { DaemonRow } from '../../nodes/config';
 import { awaitDaemons, whyNoRoom, type ConfigClient, type SettingChanges } from '../../operations';
+import { printable } from '../../parts/documents';
 import { needsRestart, REPORT_EVERY_MS, riskOf, type FindingKind } from '../../parts/views';
-import { api } from '../../platform/api';
+import { api, CONTROL_WORDS } from '../../platform/api';
 import type { ClusterView } from '../../slots';
-import { isKeepable, KINDS, TABLES, type Daemon } from './daemon-settings';
+import { isKeepable, KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
+import type { EffectiveSetting } from './effective-settings';
 import { EXIT, Failure } from './failure';
 import { problemText } from './health-verbs';
 import { planAndRun } from './platform/tasks';
 import { textOf } from './present';
-import { change, read, type Verb, type VerbContext, type VerbOptions } from './verb';
+import { change, read, sayingWhy, type NamedVerb, type Verb, type VerbContext, type VerbOptions } from './verb';
 
 const UNMET: readonly string[] = ['setting-refused', 'restart-pending'] satisfies FindingKind[];
 const SYNC_DELAY_SECONDS_MAX = 3600;
@@ -34,10 +36,13 @@ const CHOICES = [
 export const SETTING_VERBS: readonly Verb[] = [
   read('settings get', '[name]', 'settings of the cluster; by its name also one that it keeps for its daemons', {
     options: CHOICES,
-    async steps({ args, control, show }, _words, options) {
+    async steps(context, _words, options) {
+      const { args, control, isFront, show } = context;
       const all = await control.read('SETTINGS');
       const name = args.at(0);
-      if (name === undefined) return show(all, textOf(all));
+      if (name === undefined)
+        return show(all, isFront === true ? settingsText(await settingsOf(context)) : textOf(all));
+      if (isFront === true) return showSetting(context, name, options);
       if (Object.hasOwn(all, name)) return show(all[name], String(all[name]));
       const kinds: string[] = chosen(options).map((daemon) => KINDS[daemon]);
       const kept = (await control.read('COMMON LIST')).find((row) => row.name === name && kinds.includes(row.kind));
@@ -65,6 +70,73 @@ export const SETTING_VERBS: readonly Verb[] = [
     },
   ),
 ];
+
+export const LIST_SETTINGS: NamedVerb = {
+  kind: 'read',
+  name: 'settings list',
+  description: 'the settings of the cluster, and those of its daemons that are not defaults, each with its source',
+  async steps(context) {
+    const rows = await settingsOf(context);
+    context.show(rows, settingsText(rows));
+  },
+};
+
+export const UNSET_SETTING: NamedVerb = {
+  kind: 'change',
+  name: 'settings unset',
+  syntax: '<name>',
+  description: 'forget the value that the cluster keeps for its daemons; they have it until they restart',
+  options: CHOICES,
+  async steps(context, _words, options) {
+    const kinds: string[] = chosen(options).map((daemon) => KINDS[daemon]);
+    const names = await Promise.all(
+      chosen(options).map(async (daemon) => (await TABLES[daemon]()).settings.canonicalName(context.args[0])),
+    );
+    const rows = await context.control.read('COMMON LIST');
+    const [kept, other] = rows.filter(({ kind, name }) => names.includes(name) && kinds.includes(kind));
+    if (kept === undefined)
+      throw new Failure(EXIT.refused, `the cluster keeps no ${shownWord(context.args[0])} for its daemons`);
+    if (other !== undefined) throw ofBoth(kept.name);
+    const args = [kept.kind, kept.name];
+    return unsetCommon({ ...context, args }, CONTROL_WORDS['common unset'](args, {}), {});
+  },
+};
+
+async function settingsOf({ control, login }: VerbContext, name?: string): Promise<EffectiveSetting[]> {
+  return (await import('./effective-settings')).effectiveSettings(control, login, name);
+}
+
+function settingsText(rows: readonly EffectiveSetting[]): string {
+  const differ = rows.some(({ only }) => only.length > 0);
+  return textOf(
+    rows.map(({ only, value, ...row }) => ({
+      name: row.name,
+      value: printable(value),
+      of: row.of,
+      source: row.source,
+      ...(differ && { only }),
+    })),
+  );
+}
+
+/** A pipe gets only the value. */
+async function showSetting(context: VerbContext, name: string, options: VerbOptions): Promise<void> {
+  const owners: string[] = ['cluster', ...chosen(options).map((daemon) => OWNERS[daemon])];
+  const rows = (await settingsOf(context, name)).filter(({ of }) => owners.includes(of));
+  if (rows.length === 0)
+    throw new Failure(
+      EXIT.refused,
+      `there is no setting ${shownWord(name)} that 'slotcache settings set' could change`,
+    );
+  if (rows.length > 1) return context.show(rows, settingsText(rows));
+  const [{ of, source, value }] = rows;
+  context.show(of === 'cluster' ? Number(value) : value, printable(value));
+  context.say(`of the ${of}; source: ${source}`);
+}
+
+function ofBoth(name: string): Failure {
+  return new Failure(EXIT.usage, `data nodes and proxies both have ${name}; add either --server or --proxy`);
+}
 
 /** The daemons do not return to their own values at once, because that could evict keys or end an append-only file unasked. */
 export const unsetCommon: NonNullable<Verb['steps']> = async (context, words) => {
@@ -102,8 +174,7 @@ export async function daemonSettingOf(
       EXIT.refused,
       `${name} is a secret, or belongs to one machine or its files; give it by flags or files`,
     );
-  if (other !== undefined)
-    throw new Failure(EXIT.usage, `data nodes and proxies both have ${name}; add either --server or --proxy`);
+  if (other !== undefined) throw ofBoth(name);
   if (settings.table[name].traits.inert === true) throw new Failure(EXIT.refused, `${name} has no effect in slotcache`);
   const reason = settings.set(name, [text], 'line');
   if (reason !== null) throw new Failure(EXIT.refused, `${name}: ${reason}`);
@@ -172,7 +243,7 @@ async function keepAndConfirm(context: VerbContext, setting: DaemonSetting): Pro
   const { daemon, name } = setting;
   const former = (await control.read('COMMON LIST')).find((row) => row.kind === KINDS[daemon] && row.name === name);
   const version = await keepSetting(control, setting);
-  const outcomes = await outcomesOf(context, setting);
+  const outcomes = await sayingWhy(context, `the ${OWNERS[daemon]} to confirm ${name}`, outcomesOf(context, setting));
   const running = outcomes.filter(({ isRunning }) => isRunning);
   const failed = running.filter(({ lack }) => lack !== null && !needsRestart(lack));
   const lines = failed.map(({ id, lack }) => `\n  ${id}: ${lack}`).join('');

@@ -8,14 +8,13 @@ import { cellText, printable } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
 import { healthText } from './health-verbs';
 import { textOf } from './present';
+import { ratesOf, type Rates } from './rates';
 import { read, valuesOf, type Verb, type VerbContext } from './verb';
 
 const INTERVAL_SECONDS = 2;
 /** Of all groups together, so many hot keys and slow commands are shown. */
 const LISTED_MAX = 5;
 const KEY_CHARS_MAX = 70;
-
-type Rates = ReturnType<typeof ratesOf>;
 
 export const TOP_VERB: Verb = read('top', '', 'a live view: requests, hits, memory, lag, hot keys, slow commands', {
   options: [
@@ -51,33 +50,6 @@ async function readTop({ control }: VerbContext): Promise<TopRow[]> {
   const rows = await unlessUnknown(control.read('TOP'));
   if (rows === null) throw new Failure(EXIT.refused, 'the config servers are too old for this; upgrade them');
   return rows;
-}
-
-/** A figure is null if the master does not answer, has changed since `before`, or has had nothing to measure. */
-function ratesOf({ counters: now, group, master, ...lists }: TopRow, before: readonly TopRow[]) {
-  const then = before.find(({ counters }) => counters !== null && counters['run-id'] === now?.['run-id'])?.counters;
-  type Counter = 'at-us' | 'requests' | 'command-us' | 'hits' | 'misses' | 'evictions' | 'compression-us';
-  const rise = (name: Counter): number => {
-    const difference = (now?.[name] ?? NaN) - (then?.[name] ?? NaN);
-    return difference >= 0 ? difference : NaN;
-  };
-  const ratio = (part: number, whole: number): number | null => (Number.isFinite(part / whole) ? part / whole : null);
-  return {
-    group,
-    master,
-    'requests-per-second': ratio(rise('requests'), rise('at-us') / 1e6),
-    'hit-ratio': ratio(rise('hits'), rise('hits') + rise('misses')),
-    'evictions-per-second': ratio(rise('evictions'), rise('at-us') / 1e6),
-    keys: now?.keys ?? null,
-    'used-bytes': now?.['used-bytes'] ?? null,
-    'max-bytes': now?.['max-bytes'] ?? null,
-    'saved-bytes': now?.['saved-bytes'] ?? null,
-    'compression-cpu-share': ratio(rise('compression-us'), rise('at-us')),
-    'lag-bytes': now?.['lag-bytes'] ?? null,
-    'command-ms': ratio(rise('command-us') / 1000, rise('requests')),
-    'round-trip-ms': ratio(now?.['round-trip-us'] ?? NaN, 1000),
-    ...lists,
-  };
 }
 
 function viewText(groups: readonly Rates[], status: StatusReply): string {

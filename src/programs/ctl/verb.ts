@@ -1,7 +1,7 @@
 /**
  * Verb: the declaration of one command of cachectl. verbs.ts has the table.
  */
-import { realWorld } from '../../base';
+import { realTimers, realWorld } from '../../base';
 import type { ConfigClient, OperationContext } from '../../operations';
 import type { ControlVerb } from '../../platform/api';
 import type { ConfigLogin } from './login';
@@ -28,6 +28,12 @@ export interface Verb {
   readonly kind: 'read' | 'change' | 'long';
   /** For a verb that does more than send its words and show the reply. */
   readonly steps?: (context: VerbContext, words: readonly string[], options: VerbOptions) => Promise<void>;
+}
+
+/** A verb with a name of its own. It uses the words of the verb that it stands for, if there is one. */
+export interface NamedVerb extends Omit<Verb, 'name'> {
+  readonly name: string;
+  readonly standsFor?: ControlVerb;
 }
 
 const ofKind =
@@ -73,6 +79,9 @@ export interface VerbContext {
   readonly pipes?: Terminal['pipes'];
   readonly redraw?: Terminal['redraw'];
   readonly isJson: boolean;
+  /** Whether the program is `slotcache`. Scripts may read the texts of `cachectl`, so those stay as they are. */
+  readonly isFront?: boolean;
+  readonly isWide?: boolean;
   /** It is null if the config servers are reached through the admin. */
   readonly login: ConfigLogin | null;
   readonly managed?: ManagedCluster;
@@ -87,6 +96,7 @@ export interface ManagedCluster {
 }
 
 const SAY_EVERY_MS = 1000;
+const SILENT_MS_MAX = 2000;
 
 /** Returns a function that prints a line of progress if it is new, and the last one is not too recent. */
 export function progressOf(context: Pick<VerbContext, 'say'>, nowMs = () => performance.now()): (line: string) => void {
@@ -96,6 +106,15 @@ export function progressOf(context: Pick<VerbContext, 'say'>, nowMs = () => perf
     [saidMs, said] = [nowMs(), line];
     context.say(line);
   };
+}
+
+/** Says what a command waits for, if that takes long. */
+export function sayingWhy<Result>(
+  { isFront, say }: Pick<VerbContext, 'isFront' | 'say'>,
+  awaited: string,
+  work: Promise<Result>,
+): Promise<Result> {
+  return isFront === true ? work.finally(realTimers.after(SILENT_MS_MAX, () => say(`waiting for ${awaited}`))) : work;
 }
 
 /** A verb is interrupted only by the end of the process. */

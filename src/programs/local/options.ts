@@ -4,9 +4,9 @@
 import { parseArgs } from 'node:util';
 import { VERSION } from '../../base';
 
-const USAGE = `Usage: slotcache [options]                                    a whole cluster on this machine
-       slotcache node --peers a,b,c --secret-file F           one machine of a production cluster
-       slotcache <program> [arguments]                        server, proxy, config, mirror, agent, admin or ctl
+const USAGE = `Usage: slotcache [try] [options]
+
+Runs a whole cluster on this machine. 'slotcache --help' has the verbs for a cluster that runs.
 
   --platform          with cache-admin and simulated hosts, which deploy and scale clusters
   --cluster-clients   clients of Redis Cluster can go straight to the data nodes
@@ -50,7 +50,7 @@ export function readOptions(): Options {
 }
 
 function parseOptions() {
-  const { values } = parseArgs({ options: OPTIONS });
+  const { values } = parseArgs({ options: OPTIONS, args: process.argv.slice(process.argv[2] === 'try' ? 3 : 2) });
   if (values.help === true || values.version === true) {
     console.log(values.help === true ? USAGE : `slotcache v=${VERSION}`);
     process.exit(0);

@@ -65,7 +65,7 @@ export const DUMP_VERBS: readonly Verb[] = [
 ];
 
 /** Errors of nodes and of files are neither bugs nor wrong usage. */
-function fail(error: Error): never {
+export function fail(error: Error): never {
   if (error instanceof Refusal) throw error;
   throw error instanceof CacheError || 'syscall' in error ? new Failure(EXIT.refused, error.message) : error;
 }

@@ -91,7 +91,7 @@ function rowOf({ cluster, createdAtMs, createdBy, error, id, isPartial, state, t
   return { id, cluster, state, keys, memory, by: createdBy, began, note: error || (isPartial ? 'partial' : '') };
 }
 
-function optionsOf(options: VerbOptions) {
+export function optionsOf(options: VerbOptions) {
   const { delimiters, depth, prefix, top } = valuesOf(options);
   // The check refuses 0, and names the range.
   const count = (text?: string): number | undefined =>

@@ -1,0 +1,145 @@
+/**
+ * The front: the program `slotcache` has all verbs of cachectl, with the same handlers. It shows only the daily ones, and gives
+ * each thing one word. The former words still work, but its help leaves them out.
+ *
+ * `backups` means those of the platform if an admin is named, and otherwise those of one cluster.
+ */
+import { existsSync } from 'node:fs';
+import type { Command } from 'commander';
+import { DUMP_VERBS, fail } from './dump/verbs';
+import { EXIT, Failure } from './failure';
+import { RECOVER_VERB } from './recover';
+import { LIST_SETTINGS, UNSET_SETTING } from './setting-verbs';
+import type { NamedVerb, Verb } from './verb';
+
+const FRONT_HELP = `Usage: slotcache <verb> [options]
+
+Start
+  try         run a whole cluster here, as without a verb: --groups 2, --platform
+  node        run one machine of a cluster: --peers a,b,c --secret-file FILE
+  url         print the address for applications
+  import      copy the data of a Redis into the cluster, while it serves
+
+Look
+  status      is it well, how full and how busy, its machines, its last backup
+  top         a live view of requests, hits, hot keys and slow commands
+  keys        find the largest keys and prefixes: keys largest
+  events      what has changed lately
+  console     all this in a browser
+
+Change
+  settings    show them, or change one: settings set maxmemory-policy allkeys-lru
+  shape       add or remove groups, which are the shards: shape --groups 3
+  machines    list, drain and remove machines, and ask whether one may stop
+  users       the logins of applications
+  databases   keep a database in one group, as job queues need it
+  backups     list, create and restore backups
+
+On a machine of the cluster, these need no login. Elsewhere, give --servers.
+'slotcache <verb> --help' explains a verb, and 'slotcache help --all' lists all.
+`;
+
+/** bin/slotcache.ts starts these. */
+const OTHER_PROGRAMS_HELP = `
+Further verbs, each with its own --help:
+  try                                 a whole cluster on this machine
+  node                                one machine of a cluster
+  server, proxy, config, mirror       one daemon
+  admin, agent                        one daemon of the platform
+  ctl                                 the same as cachectl
+`;
+
+const FORMER_WORDS = ['dump', 'dumps', 'restore', 'recover'];
+const [DUMP, DUMPS, RESTORE] = DUMP_VERBS;
+const without = ({ options = [] }: Verb, flag: string) => options.filter(([flags]) => !flags.startsWith(flag));
+
+const COMMON_VERBS: readonly NamedVerb[] = [
+  UNSET_SETTING,
+  LIST_SETTINGS,
+  { ...RECOVER_VERB, name: 'configs recover', standsFor: 'recover' },
+  {
+    kind: 'read',
+    name: 'keys largest',
+    description: 'the largest keys and prefixes of a cluster, from a snapshot of its replicas',
+    options: [
+      ['--top <count>', 'how many are listed (20; at most 1000)'],
+      ['--prefix <text>', 'only keys that begin so'],
+      [
+        '--server-password-file <file>',
+        'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
+      ],
+    ],
+    steps: async (context, _words, options) =>
+      (await import('./largest-keys')).showLargestKeys(context, options).catch(fail),
+  },
+];
+
+const BACKUP_VERBS: readonly NamedVerb[] = [
+  { ...DUMPS, name: 'backups list', options: [] },
+  { ...DUMP, name: 'backups create', standsFor: 'dump' },
+  {
+    ...RESTORE,
+    name: 'backups restore',
+    syntax: '[backups...]',
+    description:
+      "load a scheduled backup by its name or 'latest'; or files, standard input, or data that were set aside",
+    options: without(RESTORE, '--backup '),
+    steps(context, _words, options) {
+      const { args, login } = context;
+      const isName = args.length === 1 && login?.backups !== undefined && !args[0].includes('/');
+      if (!isName || !existsSync(args[0]))
+        return RESTORE.steps!(context, isName ? [] : args, isName ? { ...options, backup: args[0] } : options);
+      // An old download with that name must not take the place of the latest backup.
+      if (args[0] !== 'latest') return RESTORE.steps!(context, args, options);
+      throw new Failure(EXIT.usage, "there is a file 'latest' here. Write ./latest for it, or go to another folder");
+    },
+  },
+  {
+    kind: 'read',
+    name: 'backups delete',
+    syntax: '<name>',
+    description: 'delete a scheduled backup',
+    steps: (context) => DUMPS.steps!(context, [], { delete: context.args[0] }),
+  },
+  {
+    kind: 'read',
+    name: 'backups accept-drop',
+    description: 'accept that the backups have become much smaller, so that the larger ones expire',
+    steps: (context) => DUMPS.steps!(context, [], { acceptDrop: true }),
+  },
+];
+
+/** The verbs that only the front has. */
+export function frontVerbs(usesAdmin: boolean): readonly NamedVerb[] {
+  return usesAdmin ? COMMON_VERBS : [...COMMON_VERBS, ...BACKUP_VERBS];
+}
+
+/** Options count before the environment. */
+export function namesAdmin(args: readonly string[], environment: NodeJS.ProcessEnv): boolean {
+  if (args.some((word) => /^--(admin|token|cluster)(=|$)/.test(word))) return true;
+  if (args.some((word) => /^--(servers|node-dir|standalone|survivor)(=|$)/.test(word))) return false;
+  return ['ADMIN', 'TOKEN', 'CLUSTER'].some((name) => environment[`CACHECTL_${name}`]);
+}
+
+/** Must be called when the program has all its verbs. */
+export function dressAsFront(program: Command, args: readonly string[], usesAdmin: boolean): void {
+  const describe = (name: string, text: string) =>
+    program.commands.find((each) => each.name() === name)!.description(text);
+  describe(
+    'status',
+    "is it well, how full and how busy, its machines and its last backup; --wide adds the config servers' view",
+  );
+  describe('settings', 'settings of the cluster and of its daemons');
+  describe('keys', 'the largest keys; on the platform also single keys');
+  if (!usesAdmin)
+    describe('backups', 'backups of the cluster; with --admin, --token or --cluster those of the platform');
+  const full = program.createHelp();
+  program.configureHelp({ visibleCommands: (command) => full.visibleCommands(command).filter(isCurrent) });
+  program.helpCommand(true);
+  if (args.includes('--all')) program.addHelpText('after', OTHER_PROGRAMS_HELP);
+  else program.helpInformation = () => FRONT_HELP;
+}
+
+export function isCurrent(command: Command): boolean {
+  return command.parent?.parent !== null || !FORMER_WORDS.includes(command.name());
+}

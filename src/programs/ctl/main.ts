@@ -1,0 +1,19 @@
+/**
+ * Runs the command line of this process as `slotcache <verb>` or as cachectl, and ends the process.
+ */
+import { realTimers } from '../../base';
+import { useNameCache } from '../../net';
+import { runProgram, type ProgramName } from './program';
+import { processTerminal } from './terminal';
+
+export async function runCommandLine(name: ProgramName): Promise<void> {
+  const args = process.argv.slice(2);
+  // The title replaces the arguments in the list of processes, where a password would stand during a whole import.
+  if (args.some((word) => /^--(password|token)|:\/\/.*[@?]/s.test(word))) process.title = name;
+  // The first process of a container ignores the signals for which it has no handler.
+  if (process.pid === 1) process.on('SIGTERM', () => process.exit(143)).on('SIGINT', () => process.exit(130));
+  useNameCache(realTimers, true);
+  const exitCode = await runProgram(args, processTerminal(), name);
+  // Abandoned connection attempts would keep the process alive until the operating system gives them up too.
+  process.stdout.write('', () => process.exit(exitCode));
+}

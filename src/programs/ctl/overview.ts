@@ -1,0 +1,110 @@
+/**
+ * The overview of `slotcache status`: how full and how busy a cluster is, its machines, and its last backup.
+ *
+ * An operator needs it most while something fails. So each part is asked for on its own, and one without an answer says why.
+ */
+import { realClock, realTimers, sleep, sum, within } from '../../base';
+import type { MachineListRow, StatusReply } from '../../nodes/config';
+import { bytesText, cellText, countText, durationText, percentText, printable } from '../../parts/documents';
+import { api } from '../../platform/api';
+import { aligned, textOf } from './present';
+import { ratesOf, type Rates } from './rates';
+import type { VerbContext } from './verb';
+
+const SAMPLE_MS = 500;
+const PART_MS_MAX = 3000;
+
+type Backup = { readonly name: string; readonly 'at-ms': number; readonly keys: number | null };
+/** A text in place of a part says why it is missing. */
+export interface Overview {
+  readonly groups: readonly Rates[] | string;
+  readonly machines: readonly MachineListRow[] | string;
+  readonly 'last-backup': Backup | string;
+}
+
+export async function overviewOf(context: VerbContext, cluster: string): Promise<Overview> {
+  const { control } = context;
+  const part = <Part>(what: string, work: Promise<Part>): Promise<Part | string> =>
+    within(realTimers, PART_MS_MAX, what, work).catch((error: Error) => `unknown: ${printable(error.message)}`);
+  const rates = async (): Promise<Rates[]> => {
+    const before = await control.read('TOP');
+    await sleep(realTimers, SAMPLE_MS);
+    return (await control.read('TOP')).map((row) => ratesOf(row, before));
+  };
+  const [groups, machines, backup] = await Promise.all([
+    part('the masters', rates()),
+    part('the config servers', control.read('MACHINE LIST')),
+    part('the destination', lastBackupOf(context, cluster)),
+  ]);
+  return { groups, machines, 'last-backup': backup };
+}
+
+async function lastBackupOf(context: VerbContext, cluster: string): Promise<Backup | string> {
+  const { login, managed } = context;
+  if (managed !== undefined) {
+    const all = await managed.admin.send(api('GET /backups'));
+    const own = all.filter(({ fault, spec }) => spec.name === managed.name && !fault);
+    const last = own.sort((a, b) => b.createdAtMs - a.createdAtMs).at(0);
+    return last === undefined ? 'none yet' : { name: last.id, 'at-ms': last.createdAtMs, keys: last.keys ?? null };
+  }
+  if (login?.directory === undefined) return "not known here: only the machines of 'slotcache node' list their backups";
+  if (login.backups === undefined) return "none: give 'slotcache node' a --backup-destination";
+  const last = (await (await import('./dump/steps')).dumpsOf(context).history(cluster)).at(0);
+  return last === undefined ? 'none yet' : { name: last.name, 'at-ms': last.atMs, keys: last.keys ?? null };
+}
+
+/** The lines that follow the verdict. */
+export function factsText({ groups, 'last-backup': backup }: Overview, status: StatusReply): string {
+  const answering = typeof groups === 'string' ? [] : groups.filter((group) => group['used-bytes'] !== null);
+  const reason = typeof groups === 'string' ? groups : answering.length === 0 ? 'unknown: no master answers' : null;
+  const silent = reason === null && answering.length < groups.length ? '; some groups do not answer' : '';
+  return aligned([
+    ['memory', reason ?? memoryText(answering) + silent],
+    ['load', reason ?? loadText(answering) + silent],
+    ['groups', `${status.groups}, of which ${status.serving} serve`],
+    ['backup ', typeof backup === 'string' ? backup : backupText(backup)],
+  ]);
+}
+
+export function machinesText({ machines }: Overview): string {
+  if (typeof machines === 'string') return `machines  ${machines}`;
+  const rows = machines.map((row) => ({
+    host: row.host,
+    zone: row.zone,
+    health: row.health + (row.state === '' || row.state === 'active' ? '' : `, ${row.state}`),
+    'master-of': row.masters,
+    'replica-of': row.groups.filter((group) => !row.masters.includes(group)),
+    'memory-for-data': row['data-bytes'] && bytesText(row['data-bytes']),
+    release: row.release,
+  }));
+  return rows.length === 0 ? 'machines  none' : textOf({ machines: rows });
+}
+
+/** A cache is full when one of its groups is. */
+function memoryText(groups: readonly Rates[]): string {
+  const used = sum(groups, (group) => group['used-bytes']!);
+  const keys = `${countText(sum(groups, (group) => group.keys!))} keys`;
+  if (groups.some((group) => !group['max-bytes'])) return `${bytesText(used)} used for ${keys}, without a limit`;
+  const max = sum(groups, (group) => group['max-bytes']!);
+  const shareOf = (group: Rates): number => group['used-bytes']! / group['max-bytes']!;
+  const fullest = groups.reduce((one, other) => (shareOf(other) > shareOf(one) ? other : one));
+  const worst =
+    groups.length > 1 ? `; the fullest is group ${fullest.group}, with ${percentText(shareOf(fullest))}` : '';
+  const free = bytesText(Math.max(0, max - used));
+  return `${bytesText(used)} of ${bytesText(max)} used for ${keys} (${percentText(used / max)}), ${free} free${worst}`;
+}
+
+function loadText(groups: readonly Rates[]): string {
+  const total = (name: 'requests-per-second' | 'evictions-per-second'): string =>
+    countText(Math.round(sum(groups, (group) => group[name] ?? 0)));
+  const reading = groups.filter((group) => group['hit-ratio'] !== null);
+  const weightOf = (group: Rates): number => group['requests-per-second'] ?? 0;
+  const hits = sum(reading, (group) => group['hit-ratio']! * weightOf(group)) / sum(reading, weightOf);
+  const ofHits = Number.isFinite(hits) ? `, ${percentText(hits)} hits` : '';
+  return `${total('requests-per-second')} requests/s${ofHits}, ${total('evictions-per-second')} evictions/s`;
+}
+
+function backupText({ 'at-ms': atMs, keys, name }: Backup): string {
+  const age = durationText(Math.max(1000, realClock.wallMs() - atMs));
+  return `${age} ago, at ${cellText(atMs, 'time')}${keys === null ? '' : `, with ${countText(keys)} keys`}: ${name}`;
+}
