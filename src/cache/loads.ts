@@ -36,7 +36,6 @@ interface LoadHost {
   /** Whether the server can be asked about this key. */
   isUsable(key: string): boolean;
   send(...words: CommandArgument[]): Promise<Reply>;
-  storedOf(reply: unknown): Stored | null;
   readonly tags: Tags;
   /** Whether a value with this tagging may be served under this policy. */
   isValid(tagging: Tagging | null, policy: Policy): boolean | Promise<boolean>;
@@ -48,7 +47,7 @@ export class Loads {
   count = 0;
   private readonly byToken = new Map<string, Promise<Reply | undefined>>();
   /** The fetches that others may join, by their keys. */
-  private readonly flights = new Map<string, { readonly sinceMs: number; readonly value: Promise<Stored | null> }>();
+  private readonly flights = new Map<string, { readonly sinceMs: number; readonly value: Promise<Reply> }>();
   private readonly reloading = new Set<string>();
 
   constructor(private readonly host: LoadHost) {}
@@ -57,14 +56,14 @@ export class Loads {
    * A later fetch asks for the lease itself, which tells whether the running load is still of use.
    * @throws NotStored, and what the loader throws (rejects)
    */
-  join(key: string, load: Load, policy: Policy): Promise<Stored | null> {
+  join(key: string, load: Load, policy: Policy): Promise<Reply> {
     const { flights } = this;
     const sinceMs = realClock.monotonicMs();
     const running = flights.get(key);
     if (running !== undefined && sinceMs - running.sinceMs < STALE_MS_MAX) return running.value;
-    const value: Promise<Stored | null> = this.run(key, load, policy, false)
-      .then((bytes) => this.host.storedOf(bytes))
-      .finally(() => flights.get(key)?.value === value && flights.delete(key));
+    const value: Promise<Reply> = this.run(key, load, policy, false).finally(
+      () => flights.get(key)?.value === value && flights.delete(key),
+    );
     flights.set(key, { sinceMs, value });
     return value;
   }

@@ -179,12 +179,14 @@ function projectFolder(): string {
   // Node also finds `server.js` by the name `server`.
   const found = [given, `${given}.js`].find((each) => isAbsolute(each) && existsSync(each));
   const program = found === undefined ? null : realpathSync(found);
-  const start =
+  const place =
     program === null || program.includes('/node_modules/')
       ? process.cwd()
       : statSync(program).isDirectory()
         ? program
         : dirname(program);
+  // A standalone build of Next.js has a copy of the package.json of its project.
+  const start = place.replace(/\/\.next\/standalone(\/.*)?$/, '');
   for (let folder = start; folder !== dirname(folder); folder = dirname(folder)) {
     const path = join(folder, 'package.json');
     // The output of a build often has a package.json with only a `type`.

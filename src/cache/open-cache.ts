@@ -105,10 +105,7 @@ export class OpenCache<Value> implements SharedCache<Value> {
   });
   private isClosed = false;
 
-  constructor(
-    private readonly options: Checked,
-    markMsMin?: number,
-  ) {
+  constructor(private readonly options: Checked) {
     this.head = `{${options.name}:`;
     this.near = new Near(options.nearBytes);
     this.link = new Link(options, {
@@ -121,22 +118,18 @@ export class OpenCache<Value> implements SharedCache<Value> {
       send: (...words: CommandArgument[]) => this.send(...words),
       report: this.report,
     };
-    this.tags = new Tags(
-      {
-        ...host,
-        copyOf: (key, nowMs) => this.near.get(key, nowMs),
-        read: (key) => this.find(key),
-        isInDoubt: (key) => this.doubts.has(key),
-      },
-      markMsMin,
-    );
+    this.tags = new Tags({
+      ...host,
+      copyOf: (key, nowMs) => this.near.get(key, nowMs),
+      read: (key) => this.find(key),
+      isInDoubt: (key) => this.doubts.has(key),
+    });
     this.loads = new Loads({
       ...host,
       ttlMs: options.ttlMs,
       tags: this.tags,
       isUsable: (key) => !this.doubts.has(key) && this.link.isConnected,
       isValid: (tagging, policy) => this.isValid(tagging, policy),
-      storedOf: (reply) => this.storedOf(reply),
     });
   }
 
@@ -269,18 +262,21 @@ export class OpenCache<Value> implements SharedCache<Value> {
 
   /** @param staleMs a value that has expired less than so long ago counts too */
   private async read(key: string, policy: Policy, staleMs: number): Promise<Stored | null> {
-    const found = await this.validOf(await this.find(key), policy);
+    let found = await this.find(key);
+    // Most values have no tags, and each `await` costs time.
+    if (found !== null && (found.tagging !== null || hasTags(policy))) found = await this.validOf(found, policy);
     const stored = found !== null && found.overdueMs(realClock.wallMs()) < staleMs ? found : null;
     this.counts[stored === null ? 'misses' : 'hits']++;
     return stored;
   }
 
-  private async find(key: string): Promise<Stored | null> {
+  private find(key: string): Promise<Stored | null> {
     const { link, near } = this;
     const nowMs = realClock.wallMs();
+    if (!near.has(key, nowMs)) return this.ask(key);
     // A copy that nobody has invalidated needs only the proof of that.
-    const mayUseCopy = near.has(key, nowMs) && (link.isCurrent(nowMs) || (await link.confirm(nowMs)));
-    return (mayUseCopy ? near.get(key, nowMs) : null) ?? this.ask(key);
+    const proof = link.isCurrent(nowMs) ? Promise.resolve(true) : link.confirm(nowMs);
+    return proof.then((isProven) => (isProven ? near.get(key, nowMs) : null) ?? this.ask(key));
   }
 
   private async validOf(stored: Stored | null, policy: Policy): Promise<Stored | null> {
@@ -328,9 +324,9 @@ export class OpenCache<Value> implements SharedCache<Value> {
 
   private async loadOrServeExpired(key: string, load: Load, policy: Policy, askedMs: number): Promise<unknown> {
     let loaded: unknown;
-    let stored: Stored | null;
+    let bytes: Reply;
     try {
-      stored = await this.loads.join(key, async (...signal) => (loaded = await load(...signal)), policy);
+      bytes = await this.loads.join(key, async (...signal) => (loaded = await load(...signal)), policy);
     } catch (error) {
       if (error instanceof Overlapped)
         return askedMs <= error.beganMs
@@ -349,8 +345,8 @@ export class OpenCache<Value> implements SharedCache<Value> {
     // The invalidation of the copy that this load has replaced may still be on its way.
     this.near.drop(key);
     // The caller whose loader has run needs no copy.
-    const value = loaded === undefined || this.options.frozen ? stored?.read() : loaded;
-    return value !== undefined || stored === null ? value : this.replaceUnreadable(key, load, policy);
+    const value = loaded === undefined || this.options.frozen ? this.storedOf(bytes)?.read() : loaded;
+    return value !== undefined || bytes === null ? value : this.replaceUnreadable(key, load, policy);
   }
 
   /** Bytes that cannot be read would keep every load from being stored. */

@@ -2,10 +2,13 @@
  * Tags: tells whether a tag has been invalidated since a value was loaded. Nothing lists the values of a tag.
  *
  * A cache has one *counter*, which each invalidation raises. A *stamp* is a reading of it. A value has the stamp from before its
- * load. Each tag in use has a *mark*, which is the stamp of its creation, and an invalidation deletes the mark. So a value is valid
- * while none of its tags has a mark that is later than its own stamp.
+ * load. Each tag in use has a *mark*: a stamp that is not earlier than its last invalidation. So a value is valid while none of its
+ * tags has a mark that is later than its own stamp.
  *
- * The server may evict any of these keys, which can only cause misses. A lost mark returns with the present stamp. A lost counter
+ * An invalidation deletes the mark, and writes the new count into one of 4,096 *cells*, which a hash of the tag chooses. A missing
+ * mark is made from its cell. So tags that nobody uses take no memory, and one that is new is seldom taken for invalidated.
+ *
+ * The server may evict any of these keys, which can only cause misses. Lost cells all return with the present count. A lost counter
  * returns with another random *epoch*, and stamps of different epochs never match. The counter also keeps up with the wall clock,
  * so that it does not repeat itself after a failover has undone its last steps.
  *
@@ -28,35 +31,47 @@ export interface Tagging {
 export const STAMP_LENGTH = 23;
 const EPOCH_LENGTH = 8;
 const COUNTER = '}slotcache-tags';
+const CELLS = `${COUNTER}-cells`;
 const MARK = `${COUNTER}:`;
-/** This is longer than any load. */
+/** A mark outlives each value that has its tag, and stays at least for this time, which is longer than a load. */
 const MARK_MS_MIN = 3_600_000;
 
-/** As values, stamps follow the two characters `s:`. */
+/** As values, stamps follow the two characters `s:`. The key of the cells begins with the stamp of its creation. */
 const EPOCH_END = 2 + EPOCH_LENGTH;
-/** KEYS are the counter and the marks. ARGV has a new counter, and how many ms the marks must stay, or 0 for ever. */
-const KEEP_SCRIPT = `
-local now = redis.call('GET', KEYS[1])
+const COUNT_LENGTH = STAMP_LENGTH - EPOCH_LENGTH;
+/** KEYS are the counter, the cells and marks. `first` is false unless the cells are of the present epoch. */
+const PRELUDE = `
+local function cellOf(mark) return ${2 + STAMP_LENGTH} + ${COUNT_LENGTH} * tonumber(redis.sha1hex(mark):sub(1, 3), 16) end
+local function countOf(stamp) return tonumber(stamp:sub(${EPOCH_END + 1})) end
+local function digitsOf(count) return string.format('%0${COUNT_LENGTH}.0f', count) end
+local now, first = redis.call('GET', KEYS[1]), redis.call('GETRANGE', KEYS[2], 0, ${1 + STAMP_LENGTH})
+local function isOfEpoch(stamp) return now and stamp and stamp:sub(1, ${EPOCH_END}) == now:sub(1, ${EPOCH_END}) end
+first = isOfEpoch(first) and first`;
+/** ARGV has a new counter, and how many ms the marks must stay, or 0 for ever. */
+const KEEP_SCRIPT = `${PRELUDE}
 if not now then now = ARGV[1] redis.call('SET', KEYS[1], now) end
+if not first then first = now redis.call('SET', KEYS[2], first) end
 local stamps, ms = {now}, tonumber(ARGV[2])
-for i = 2, #KEYS do
+for i = 3, #KEYS do
   local mark, left = redis.call('GET', KEYS[i]), redis.call('PTTL', KEYS[i])
-  if not mark or mark:sub(1, ${EPOCH_END}) ~= now:sub(1, ${EPOCH_END}) then
-    mark, left = now, 0
+  if not isOfEpoch(mark) then
+    local at = cellOf(KEYS[i])
+    local cell = tonumber(redis.call('GETRANGE', KEYS[2], at, at + ${COUNT_LENGTH - 1})) or 0
+    mark, left = now:sub(1, ${EPOCH_END}) .. digitsOf(math.max(cell, countOf(first))), 0
     redis.call('SET', KEYS[i], mark)
   end
   if left >= 0 and ms == 0 then redis.call('PERSIST', KEYS[i]) end
   if left >= 0 and left < ms then redis.call('PEXPIRE', KEYS[i], string.format('%.0f', 2 * ms)) end
-  stamps[i] = mark
+  stamps[i - 1] = mark
 end
 return stamps`;
-/** The deletion comes first, because a full server lets a script write if it has written already. */
-const INVALIDATE_SCRIPT = `
-redis.call('DEL', KEYS[2])
-local now = redis.call('GET', KEYS[1])
+/** ARGV has the wall time. The deletion is the first write, because a full server lets a script go on after that. */
+const INVALIDATE_SCRIPT = `${PRELUDE}
+redis.call('DEL', KEYS[3])
 if not now then return end
-local count = math.max(tonumber(now:sub(${EPOCH_END + 1})) + 1, tonumber(ARGV[1]))
-redis.call('SET', KEYS[1], now:sub(1, ${EPOCH_END}) .. string.format('%015.0f', count))`;
+local digits = digitsOf(math.max(countOf(now) + 1, tonumber(ARGV[1])))
+redis.call('SET', KEYS[1], now:sub(1, ${EPOCH_END}) .. digits)
+if first then redis.call('SETRANGE', KEYS[2], cellOf(KEYS[3]), digits) end`;
 
 interface TagHost {
   nameOf(key: string): string;
@@ -69,11 +84,7 @@ interface TagHost {
 }
 
 export class Tags {
-  /** @param markMsMin a mark outlives each value that has its tag, and stays at least for this time */
-  constructor(
-    private readonly host: TagHost,
-    private readonly markMsMin = MARK_MS_MIN,
-  ) {}
+  constructor(private readonly host: TagHost) {}
 
   /** Whether the copies of this process prove that a value is valid. */
   areKnownUnchanged({ since, tags }: Tagging, nowMs: number): boolean {
@@ -97,12 +108,12 @@ export class Tags {
     const { host } = this;
     if (host.isInDoubt(markOf(tag))) return null;
     const mark = (await host.read(markOf(tag)))?.read() as Stamp | undefined;
-    return mark ?? (await this.keep([tag], this.markMsMin).catch(host.report))?.[1] ?? null;
+    return mark ?? (await this.keep([tag], MARK_MS_MIN).catch(host.report))?.[1] ?? null;
   }
 
-  /** Returns the stamp for a load. Its tags get their marks now, so that the invalidation of others cannot void it. */
+  /** Returns the stamp for a load. Its tags get their marks now, so that no other tag of their cells can void it. */
   async begin(tags: readonly string[]): Promise<Stamp | null> {
-    return (await this.keep(tags, this.markMsMin).catch(this.host.report))?.[0] ?? null;
+    return (await this.keep(tags, MARK_MS_MIN).catch(this.host.report))?.[0] ?? null;
   }
 
   /** Prepares the marks for a loaded value. Returns false if it must not be stored, because it has overlapped an invalidation. */
@@ -113,23 +124,16 @@ export class Tags {
 
   /** Makes the marks stay for this time, or for ever. Returns the present stamp, followed by the marks. */
   async keep(tags: readonly string[], keptMs: number | undefined): Promise<Stamp[]> {
-    const names = [COUNTER, ...tags.map(markOf)].map((key) => this.host.nameOf(key));
-    const counter = `s:${newEpoch()}${String(Math.floor(realClock.wallMs())).padStart(STAMP_LENGTH - EPOCH_LENGTH, '0')}`;
-    const ms = keptMs === undefined ? 0 : Math.max(keptMs, this.markMsMin);
+    const names = [COUNTER, CELLS, ...tags.map(markOf)].map((key) => this.host.nameOf(key));
+    const counter = `s:${newEpoch()}${String(Math.floor(realClock.wallMs())).padStart(COUNT_LENGTH, '0')}`;
+    const ms = keptMs === undefined ? 0 : Math.max(keptMs, MARK_MS_MIN);
     const stamps = (await this.host.send('EVAL', KEEP_SCRIPT, names.length, ...names, counter, ms)) as Buffer[];
     return stamps.map((stamp) => stamp.toString('latin1', 2));
   }
 
   async removeMark(key: string): Promise<void> {
-    const { host } = this;
-    await host.send(
-      'EVAL',
-      INVALIDATE_SCRIPT,
-      2,
-      host.nameOf(COUNTER),
-      host.nameOf(key),
-      Math.floor(realClock.wallMs()),
-    );
+    const names = [COUNTER, CELLS, key].map((each) => this.host.nameOf(each));
+    await this.host.send('EVAL', INVALIDATE_SCRIPT, names.length, ...names, Math.floor(realClock.wallMs()));
   }
 }
 
@@ -138,7 +142,7 @@ export function markOf(tag: string): string {
   return MARK + tag;
 }
 
-/** Whether this is the key of the counter or of a mark. */
+/** Whether this is the key of the counter, of the cells or of a mark. */
 export function isOfTags(key: string): boolean {
   return key.startsWith(COUNTER);
 }

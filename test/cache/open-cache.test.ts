@@ -200,6 +200,8 @@ for (const [title, start] of Object.entries(SERVERS))
       const [a, b] = await two(url);
       await a.fetch('k', () => b.invalidate('other').then(() => 1), { tags: ['x'] });
       expect(await b.fetch('k', () => 2, { tags: ['x'] })).toBe(1);
+      expect(await a.fetch('l', () => b.invalidate('other').then(() => 1), { tags: () => ['new'] })).toBe(1);
+      expect(await b.fetch('l', () => 2, { tags: ['newer'] })).toBe(1);
       await b.invalidate('y');
       expect(await b.fetch('k', () => 3, { tags: ['y'] })).toBe(3);
       await b.set('k', 4);
@@ -231,7 +233,7 @@ for (const [title, start] of Object.entries(SERVERS))
 test('no eviction and no wrong clock brings an invalidated value back', async () => {
   await using server = await startServer();
   const [cache] = await two(server.url, { nearMemory: 0 });
-  const steps = fc.array(fc.tuple(fc.constantFrom('set', 'invalidate', 'evict', 'clock', 'get'), fc.nat(2)), {
+  const steps = fc.array(fc.tuple(fc.constantFrom('set', 'invalidate', 'evict', 'clock', 'get'), fc.nat(3)), {
     size: 'medium',
   });
   onTestFinished(() => void vi.useRealTimers());

@@ -49,8 +49,8 @@ async function withStore<Answer>(work: (store: Store) => Promise<Answer>): Promi
 
 /** Next.js makes an instance for each request. */
 export default class SlotcacheHandler {
-  /** The stamps from before this request has begun to make each entry. */
-  private readonly stamps = new Map<string, string | null>();
+  /** When this request may have begun to make each entry. */
+  private readonly begunMs = new Map<string, number>();
 
   constructor(private readonly options: { readonly serverDistDir: string }) {}
 
@@ -58,7 +58,7 @@ export default class SlotcacheHandler {
     const found = await withStore(async (store) => {
       const page = await store.read<Page>(store.buildOf(this.options.serverDistDir) + key, [...tags, ...softTags]);
       // Images have no tags, and their instance lives as long as the process.
-      if (kind !== 'IMAGE' && (page === null || !this.stamps.has(key))) this.stamps.set(key, await store.stamp());
+      if (kind !== 'IMAGE' && (page === null || !this.begunMs.has(key))) this.begunMs.set(key, await store.begin());
       return page;
     });
     return found?.isStale ? overdue(found.data) : (found?.data ?? null);
@@ -70,11 +70,10 @@ export default class SlotcacheHandler {
     // The props of a page reach the browser as JSON, whatever classes they have.
     const value = given?.pageData ? { ...given, pageData: JSON.parse(JSON.stringify(given.pageData)) } : given;
     await withStore(async (store) => {
-      const since = this.stamps.has(key) ? this.stamps.get(key)! : await store.stamp();
-      this.stamps.delete(key);
-      if (since === null) return;
+      const beganMs = this.begunMs.get(key) ?? (await store.begin());
+      this.begunMs.delete(key);
       const data: Page = { value, lastModified: performance.timeOrigin + performance.now(), cacheControl };
-      await store.write(store.buildOf(this.options.serverDistDir) + key, { since, tags, data }, cacheControl?.expire);
+      await store.write(store.buildOf(this.options.serverDistDir) + key, { data, tags, beganMs }, cacheControl?.expire);
     });
   }
 
@@ -90,7 +89,7 @@ export default class SlotcacheHandler {
     await pendingResults.get(key);
     const found = await withStore(async (store) => {
       const result = await store.read<Result<Uint8Array>>(key, softTags);
-      await store.stamp();
+      await store.begin();
       return result;
     });
     if (!found) return undefined;
@@ -119,11 +118,10 @@ export default class SlotcacheHandler {
 /** It rejects if the function has thrown, which Next.js reports itself. */
 async function storeResult(key: string, pending: Promise<Result<ReadableStream>>): Promise<void> {
   const result = await pending;
+  const { expire, tags, timestamp: beganMs } = result;
+  await withStore(async (store) => store.noteRun(tags, beganMs));
   const data = { ...result, value: new Uint8Array(await new Response(result.value).arrayBuffer()) };
-  await withStore(async (store) => {
-    const since = await store.stampAt(result.timestamp);
-    if (since !== null) await store.write(key, { since, tags: result.tags, data }, result.expire);
-  });
+  await withStore((store) => store.write(key, { data, tags, beganMs }, expire));
 }
 
 /** This interface has no word for a stale entry. Next.js serves one whose time is up, and makes it anew in the background. */

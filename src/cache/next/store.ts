@@ -18,10 +18,17 @@ import { isAtOrBefore, type Stamp, type Tagging } from '../tags';
 
 /** Entries of former builds must leave a server that does not evict. */
 const KEPT_MS_MAX = 7 * 24 * 3_600_000;
-const READINGS_MAX = 1000;
+const REMEMBERED_MAX = 1000;
 
 interface Entry extends Tagging {
   readonly data: unknown;
+}
+
+interface Made {
+  readonly data: unknown;
+  readonly tags: readonly string[];
+  /** By the clock of Next.js. */
+  readonly beganMs: number;
 }
 
 /** Next.js fails a prerendering in whose context the clock is read, and a socket would keep the context of a request alive. */
@@ -42,6 +49,8 @@ export function withStore<Result>(work: (store: Store) => Promise<Result>): Prom
 export class Store {
   /** When this process first saw each of the latest stamps, by the clock of Next.js. The newest is first, and the oldest always stays. */
   private readonly readings: { readonly atMs: number; readonly stamp: Stamp }[] = [];
+  /** The latest runs of cached functions. */
+  private readonly runs: (Omit<Made, 'data'> & { readonly endedMs: number })[] = [];
   private readonly builds = new Map<string, string>();
 
   private constructor(
@@ -55,7 +64,7 @@ export class Store {
     const place = isBuilding
       ? { project: `the build ${process.ppid} in ${process.cwd()}`, lingerMs: 1 }
       : { url: process.env['SLOTCACHE_URL'] || undefined };
-    const cache = new OpenCache(checked({ name: 'next', ...place }), KEPT_MS_MAX);
+    const cache = new OpenCache(checked({ name: 'next', ...place }));
     await cache.open();
     return new Store(cache, isBuilding);
   }
@@ -73,25 +82,24 @@ export class Store {
     return build;
   }
 
-  /** The stamp for what is made from now on. Null if the server does not answer. */
-  async stamp(): Promise<Stamp | null> {
+  /** Reads the stamp for what is made from now on, and returns the time. */
+  async begin(): Promise<number> {
     const { readings } = this;
     const stamp = await this.cache.tags.stamp();
     if (stamp !== null && stamp !== readings[0]?.stamp) readings.unshift({ atMs: nextClockMs(), stamp });
-    if (readings.length > READINGS_MAX) readings.splice(-2, 1);
-    return stamp;
+    if (readings.length > REMEMBERED_MAX) readings.splice(-2, 1);
+    return nextClockMs();
   }
 
-  /** The stamp for what began to be made at this time. */
-  async stampAt(ms: number): Promise<Stamp | null> {
-    return (this.readings.find(({ atMs }) => atMs <= ms) ?? this.readings.at(-1))?.stamp ?? this.stamp();
+  /** Next.js lets a request join a cached function that runs already. What the request makes is then as old as that run. */
+  noteRun(tags: readonly string[], beganMs: number): void {
+    this.runs.unshift({ tags, beganMs, endedMs: nextClockMs() });
+    this.runs.splice(REMEMBERED_MAX);
   }
 
   async read<Data>(key: string, otherTags: readonly string[]): Promise<{ data: Data; isStale: boolean } | null> {
     const { cache } = this;
-    // The marks must be older than the entry that is made after a miss.
-    const marking = otherTags.map((tag) => cache.tags.markOf(tag));
-    const [entry] = await Promise.all([cache.get(keyOf(key)) as Promise<Entry | undefined>, ...marking]);
+    const entry = (await cache.get(keyOf(key))) as Entry | undefined;
     if (entry === undefined) return null;
     const changed = await cache.tags.changed({ since: entry.since, tags: [...entry.tags, ...otherTags] });
     const graces = await cache.getMany(changed.map(graceOf));
@@ -100,19 +108,35 @@ export class Store {
   }
 
   /** It never rejects, because a page can be served without being stored. */
-  async write(key: string, entry: Entry, expireSeconds: number | undefined): Promise<void> {
+  async write(key: string, made: Made, expireSeconds: number | undefined): Promise<void> {
     const { cache } = this;
+    const { data, tags } = made;
+    const joinable = this.runs.filter(
+      (run) => run.endedMs >= made.beganMs && run.tags.some((tag) => tags.includes(tag)),
+    );
+    const beganMs = Math.min(made.beganMs, ...joinable.map((run) => run.beganMs));
+    const since = this.readings.find(({ atMs }) => atMs <= beganMs)?.stamp;
     const ttlMs = keptMsOf(expireSeconds);
-    if (ttlMs > 0 && (await cache.tags.end(entry, ttlMs)))
-      await cache.set(keyOf(key), entry, ttlMs).catch(cache.report);
+    if (since === undefined || ttlMs <= 0 || !(await cache.tags.end({ since, tags }, ttlMs))) return;
+    await cache.set(keyOf(key), { since, tags, data }, ttlMs).catch(cache.report);
   }
 
+  /**
+   * It never rejects: the cache repeats a failed invalidation, and an action that has changed its database must get its answer.
+   */
   async revalidate(tag: string, graceSeconds: number | undefined): Promise<void> {
     const { cache } = this;
     const ttlMs = keptMsOf(graceSeconds);
     const from = ttlMs > 0 ? ((await cache.get(graceOf(tag))) ?? (await cache.tags.markOf(tag))) : null;
-    await cache.invalidate(tag);
-    if (from !== null) await cache.set(graceOf(tag), from, { ttlMs, tags: [tag] }).catch(cache.report);
+    try {
+      await cache.invalidate(tag);
+      if (from !== null) await cache.set(graceOf(tag), from, { ttlMs, tags: [tag] });
+    } catch (cause) {
+      process.emitWarning(
+        `The revalidation of '${tag}' waits for the cache: ${(cause as Error).message}`,
+        'SlotcacheWarning',
+      );
+    }
   }
 }
 

@@ -1,5 +1,6 @@
 /**
  * The files of two Next.js applications. Each page shows what the test's source has for its name, in an element `<i>`.
+ * Static pages whose names differ only after a `~` have the same data.
  */
 const COMMON = {
   'source.js': `
@@ -29,7 +30,7 @@ export const CLASSIC = {
     import { ask } from '../../../source';
     export const generateStaticParams = () => [{ name: 'built' }];
     export default async function Page({ params }) {
-      const { name } = await params;
+      const [name] = (await params).name.split('~');
       return <i>{await ask(name, { cache: 'force-cache', next: { tags: [name] } })}</i>;
     }`,
   'app/dynamic/[name]/page.js': `
@@ -81,7 +82,7 @@ export const COMPONENTS = {
   'app/static/[name]/page.js': `
     import { cached } from '../../../cached';
     export const generateStaticParams = () => [{ name: 'built' }];
-    export default async ({ params }) => <i>{await cached((await params).name)}</i>;`,
+    export default async ({ params }) => <i>{await cached((await params).name.split('~')[0])}</i>;`,
   'app/dynamic/[name]/page.js': `
     import { connection } from 'next/server';
     import { Suspense } from 'react';

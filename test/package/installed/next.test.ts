@@ -122,6 +122,23 @@ describe.each([
     for (const i of [1, 0]) expect(await shown(i, `/${kind}/${name}`)).toBe(`${name}-1`);
   });
 
+  test('a page that joins an older load is not kept, and a new path does not load its data again', async () => {
+    const name = `${app}-joined`;
+    let release = (): void => undefined;
+    holds.set(name, new Promise<void>((resolve) => (release = resolve)));
+    const first = shown(0, `/static/${name}~1`);
+    await until(() => loads.has(name));
+    change(name);
+    await revalidate(1, { tag: name });
+    await Promise.all([first, shown(0, `/static/${name}~2`), settle().then(release)]);
+    await settle();
+    expect(await shown(1, `/static/${name}~2`)).toBe(`${name}-1`);
+    await settle();
+    const before = loads.get(name);
+    await revalidate(1, { tag: 'another' });
+    expect([await shown(0, `/static/${name}~3`), loads.get(name)]).toEqual([`${name}-1`, before]);
+  });
+
   if (files === CLASSIC)
     test('listed pages, the pages router, the edge runtime and openCache work', async () => {
       const paths = ['/listed/one', '/listed/two', '/props/none', '/edge', '/own'];
