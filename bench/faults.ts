@@ -15,11 +15,12 @@ import { circumstances, figure, type Options, type Report } from './table';
 export type Drill = (...args: string[]) => Promise<Record<string, DrillReport>>;
 
 /** The drills' own defaults are larger, because they search for rare faults. With them, a run would take an hour longer. */
-const ROUNDS = { failover: 10, stock: 10, outages: 20, disturbances: 10 };
+const ROUNDS = { outages: 20, disturbances: 10 };
+export const FAILOVER_ROUNDS = 10;
 const DISTURBANCE_MINUTES = 2;
 
 const NEXT_WRITE = 'time until writes succeed';
-const TIME_COLUMNS = ['rounds', 'median', 'longest'];
+export const TIME_COLUMNS = ['rounds', 'median', 'longest'];
 
 /** The label of a row, the variant of the drill `control`, and its measurement. */
 const FAILOVERS = [
@@ -69,16 +70,6 @@ const KUBERNETES_STEPS = {
   standalone: { 'rollout restart': '`rollout restart` of a standalone node' },
 };
 
-export async function benchFailover(options: Options): Promise<Report> {
-  return {
-    name: 'failover',
-    title: 'cache-server as the data node',
-    method: [`\`down-after-ms\` is ${DOWN_AFTER_MS}, the default.`, ...(await circumstances([CACHE_SERVER], options))],
-    columns: ['ms', ...TIME_COLUMNS],
-    rows: await failoverRows(passedDrill, '', options.quick ? 1 : ROUNDS.failover),
-  };
-}
-
 export async function benchStock(options: Options): Promise<Report> {
   return {
     name: 'stock',
@@ -88,7 +79,7 @@ export async function benchStock(options: Options): Promise<Report> {
       ...(await circumstances([CACHE_SERVER, REDIS_SERVER], options)),
     ],
     columns: ['ms', ...TIME_COLUMNS],
-    rows: await failoverRows(passedDrill, '-redis', options.quick ? 1 : ROUNDS.stock),
+    rows: await failoverRows(passedDrill, '-redis', options.quick ? 1 : FAILOVER_ROUNDS),
   };
 }
 
@@ -172,7 +163,7 @@ export function kubernetesRows(reports: Record<string, DrillReport>): string[][]
   );
 }
 
-function timeRow(label: string, timesMs: readonly number[]): string[] {
+export function timeRow(label: string, timesMs: readonly number[]): string[] {
   return [label, figure(timesMs.length), figure(quantile(timesMs, 0.5)), figure(quantile(timesMs, 1))];
 }
 

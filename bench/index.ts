@@ -19,7 +19,8 @@ import { benchControl } from './control';
 import { benchDocuments } from './documents';
 import { benchDualWrite } from './dual-write';
 import { benchExpiry } from './expiry';
-import { benchAvailability, benchFailover, benchKubernetes, benchOutages, benchStock } from './faults';
+import { benchFailover } from './failover';
+import { benchAvailability, benchKubernetes, benchOutages, benchStock } from './faults';
 import { benchLarge } from './large';
 import { benchLibrary } from './library';
 import { benchShared } from './shared-cache';
@@ -31,8 +32,8 @@ import { benchModules } from './modules';
 import { benchMoves } from './moves';
 import { unmetNeeds } from './needs';
 import { Pages } from './pages';
+import { PUBLISHED } from './pages/published';
 import { type Section, TABLES_PAGE } from './pages/sections';
-import { HEADLINE_BENCHES } from './pages/summary';
 import { benchPlatform } from './platform';
 import { BenchError, stopAll } from './processes';
 import { benchRestore } from './restore';
@@ -58,6 +59,8 @@ import { benchTenants } from './tenants';
 import { benchTurns } from './turns';
 import { benchUnusual } from './unusual';
 import { benchWide } from './wide';
+
+const PUBLISHED_NAMES = [...PUBLISHED.keys()].join(', ');
 
 const USAGE = `npm run bench -- [question] [options]
 
@@ -100,8 +103,8 @@ Questions
   shared       openCache with four workers and a trace, beside lru-cache and Keyv with Redis
   testing      the test kit: time and memory to start servers and clusters
   sentinel     the time of a failover with Redis Sentinel
-  failover     the times of failovers and switches in three zones (root)
-  stock        the same with redis-server as the data node (root)
+  failover     the times of failovers and switches: slotcache node, daemons in three zones, and Sentinel (root)
+  stock        the daemons in three zones, with redis-server as the data node (root)
   outages      how long writers wait for a lost master, with default settings
   availability what writers notice of faults that need no failover
   limits       peak memory under hard work, and what a heavy client costs the others
@@ -112,10 +115,11 @@ Questions
   huge         one node with 16 GiB and over 100 million keys: save, restart, eviction (20 GB of memory)
   kubernetes   restarts, scaling and lost pods of the Helm chart (root on Debian)
   builds       CPU per operation of managed servers and of the proxy, and idle memory: this build and that of --against
-  readme       those from which README takes its figures
-  all          all of them except builds; the default with --renew
+  all          all of them except builds
 
 Otherwise the default leaves out the benches from failover on, which run drills.
+The documentation has the figures of ${PUBLISHED_NAMES}.
+The other benches only print their result.
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
@@ -124,9 +128,9 @@ Options
                for machines: reboot, crash, dump, move or restart
   --against D  for builds and documents: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
-  --write      put the tables into ${TABLES_PAGE}, and renew the summary, the charts and README
-  --renew      the same, but skip each bench whose tables are already from this source, Node and type of machine;
-               so it continues after an interruption. All benches take hours, and need a quiet machine
+  --write      put the tables of a published bench into ${TABLES_PAGE}; renew the summary and README
+  --renew      measure and write all published benches, in about an hour on a quiet machine. It skips those whose tables
+               are already from this source, Node and type of machine, so it continues after an interruption
   --dry-run    print which benches would run and what they lack, and measure nothing
   --help       this text
 
@@ -227,10 +231,10 @@ async function main(): Promise<void> {
     return;
   }
   if (process.platform !== 'linux') throw new BenchError('the benches read /proc: they run on Linux only');
-  const asked = benchesOf(positionals, values.renew);
   const writes = values.write || values.renew;
-  if (writes && (values.quick || values.calibrate || values.only || asked.includes('builds')))
-    throw new BenchError('the pages take only full measurements: leave out --quick, --calibrate, --only and builds');
+  const asked = benchesOf(positionals, writes);
+  if (writes && (values.quick || values.calibrate || values.only))
+    throw new BenchError('the pages take only full measurements: leave out --quick, --calibrate and --only');
   const pages = new Pages('.');
   const buildId = pages.buildId();
   const isCurrent = (section: Section): boolean => section.buildId === buildId && section.text.includes(machine());
@@ -255,12 +259,17 @@ async function main(): Promise<void> {
   if (values.renew) console.error(`Still to measure: ${asked.filter(isDue).join(', ') || 'nothing'}.`);
 }
 
-function benchesOf(words: readonly string[], renews: boolean): readonly string[] {
-  const unknown = words.find((word) => word !== 'all' && word !== 'readme' && !QUESTIONS.has(word));
+function benchesOf(words: readonly string[], writes: boolean): readonly string[] {
+  const unknown = words.find((word) => word !== 'all' && !QUESTIONS.has(word));
   if (unknown !== undefined) throw new BenchError(`there is no bench "${unknown}"\n\n${USAGE}`);
   const all = [...QUESTIONS.keys()].filter((name) => name !== 'builds');
-  if (words.length === 0) return all.filter((name) => renews || !DRILLS.has(name));
-  return words.includes('all') ? all : words.flatMap((word) => (word === 'readme' ? HEADLINE_BENCHES : word));
+  if (words.length === 0) return writes ? [...PUBLISHED.keys()] : all.filter((name) => !DRILLS.has(name));
+  const unpublished = words.find((word) => !PUBLISHED.has(word));
+  if (writes && unpublished !== undefined)
+    throw new BenchError(
+      `"${unpublished}" is not published, so it only prints its result: leave out --write and --renew.\nThe pages have ${PUBLISHED_NAMES}.`,
+    );
+  return words.includes('all') ? all : words;
 }
 
 /** Returns whether a bench has all that it needs. Otherwise it prints what is missing. */

@@ -1,4 +1,4 @@
-/** What the benches need for complete tables. `--renew` checks this first, so that nobody finds it out after hours. */
+/** What the benches need for complete tables. `--renew` checks this first, so that nobody finds it out late in a run. */
 import { existsSync } from 'node:fs';
 import { findProgram } from '../src/platform/agent/processes';
 import { testData } from '../test/data';

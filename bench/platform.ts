@@ -121,7 +121,8 @@ async function kills(
   return gaps;
 }
 
-async function machineKills(rounds: number): Promise<number[]> {
+/** Kills masters of three times `slotcache node`, and returns the longest gap of each round. */
+export async function machineKills(rounds: number): Promise<number[]> {
   const folder = makeFolder();
   const hosts = ['127.0.8.1', '127.0.8.2', '127.0.8.3'];
   writeFileSync(join(folder, 'secret'), randomUUID());

@@ -10,9 +10,10 @@ import { realTimers } from '../src/base';
 import { Client } from '../src/net';
 import { insist } from '../test/harness/until';
 import { REDIS_SENTINEL } from './control';
+import { TIME_COLUMNS, timeRow } from './faults';
 import { scratchDirectory, ServerProcess } from './processes';
 import { inDirectory, REDIS_SERVER } from './programs';
-import { circumstances, figure, median, type Options, type Report } from './table';
+import { circumstances, type Options, type Report } from './table';
 
 const ROUNDS = 10;
 const DOWN_AFTER_MS = 1000;
@@ -21,24 +22,26 @@ const FAULTS = [
   ['master frozen (SIGSTOP)', 'SIGSTOP'],
 ] as const;
 
+export const SENTINEL_METHOD = `Three servers and three Sentinels run with a quorum of 2 and \`down-after-milliseconds ${DOWN_AFTER_MS}\`. A client asks all Sentinels with pauses of up to 100 ms, and writes as soon as one names a new master.`;
+
 export async function benchSentinel(options: Options): Promise<Report> {
-  const rounds = options.quick ? 1 : ROUNDS;
-  const rows = [];
-  for (const [name, signal] of FAULTS) {
-    const times = [];
-    for (let round = 0; round < rounds; round++) times.push(await failoverMs(signal));
-    rows.push([name, figure(rounds), figure(median(times))]);
-  }
   return {
     name: 'sentinel',
     title: 'Redis with Sentinel',
-    method: [
-      `Three servers and three Sentinels run with a quorum of 2 and \`down-after-milliseconds ${DOWN_AFTER_MS}\`. A client asks all Sentinels with pauses of up to 100 ms, and writes as soon as one names a new master.`,
-      ...(await circumstances([REDIS_SERVER], options)),
-    ],
-    columns: ['until the next write, ms', 'rounds', 'median'],
-    rows,
+    method: [SENTINEL_METHOD, ...(await circumstances([REDIS_SERVER], options))],
+    columns: ['until the next write, ms', ...TIME_COLUMNS],
+    rows: await sentinelRows(options),
   };
+}
+
+export async function sentinelRows({ quick }: Options): Promise<string[][]> {
+  const rows = [];
+  for (const [name, signal] of FAULTS) {
+    const times = [];
+    for (let round = 0; round < (quick ? 1 : ROUNDS); round++) times.push(await failoverMs(signal));
+    rows.push(timeRow(name, times));
+  }
+  return rows;
 }
 
 async function failoverMs(signal: NodeJS.Signals): Promise<number> {

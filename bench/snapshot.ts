@@ -139,7 +139,8 @@ export async function benchSnapshot(options: Options): Promise<Report> {
     method: [
       `Keys: 11 bytes, with values of 64, half of which compresses. Elements, values, members: 18 bytes; fields and members of the large collections, and one small key.`,
       `Traffic from a second process: ${figure(OPERATIONS_PER_SECOND)} operations/s, half reads and half writes of random keys or elements over ${TRAFFIC_CONNECTIONS} connections, on a fixed schedule; latency counts from the scheduled time. Late: p99.9 of how late the process itself was to send.`,
-      `Before: ${periodsOf(options).beforeMs / 1000} s. During: from the command until INFO says that it is over, asked every 100 ms. Pause: the longest turn of the event loop, as the server measures it. Time to begin: latest_fork_usec.`,
+      `Before: ${periodsOf(options).beforeMs / 1000} s. During: from the command until INFO says that it is over, asked every 100 ms.`,
+      'Pause: the longest turn of the event loop, as the server measures it. Time to begin: latest_fork_usec.',
       'Extra memory: the highest growth of resident memory meanwhile, and for a child process the pages no longer shared (rdb_last_cow_size, aof_last_cow_size).',
       `Loading: both the file of ${figure(statSync(file).size / MIB)} MiB that redis-server wrote; by the servers' logs, median of ${roundsOf(options)}.`,
       `Append-only file: redis-benchmark SET, 50 clients, pipeline 16, 100,000 keys; a server with appendfsync everysec and one without the file in ${describeRounds(longRounds(options))}. CPU of all threads, from /proc.`,

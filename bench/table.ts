@@ -3,7 +3,7 @@
  *
  * Each bench returns a report: what was compared and how, then the rows of a Markdown table. A figure with a
  * target is marked with the result, and a figure that misses its target is printed like any other. The pages of the
- * documentation get the report without its targets; see pages/sections.ts.
+ * documentation get the report without its targets; see pages/published.ts.
  */
 import { cpus, release, totalmem } from 'node:os';
 import { sum } from '../src/base';

@@ -7,8 +7,7 @@
 import { figure } from '../table';
 import type { Measurements } from './sections';
 
-/** A line without a ratio is a heading. */
-type Line = readonly [label: string, ratio: number | null];
+type Line = readonly [label: string, ratio: number];
 
 const WIDTH = 760;
 const LABELS_RIGHT = 320;
@@ -24,27 +23,8 @@ text { font: 13px system-ui, Helvetica, Arial, sans-serif; fill: #20262e }
   .less { fill: #62a9f5 } .more { fill: #f2a04d }
 }`;
 
-export function pipelinesChart(measured: Measurements): string {
-  const group = (heading: string, ratioAt: (pipeline: number) => number[]): Line[] => [
-    [heading, null],
-    ...[1, 16, 64].map((size): Line => [size === 1 ? 'no pipeline' : `pipeline of ${size}`, ratioAt(size)[0]]),
-  ];
-  return draw('CPU per small SET or GET, divided by that of the peer', [
-    ...group('Server ÷ the better of Redis and Valkey', (size) =>
-      measured.figures('server', new RegExp(`^P=${size} ÷ (Redis|Valkey)`), /^mean$/),
-    ),
-    ...group('Proxy ÷ twemproxy', (size) => measured.figures('proxy', new RegExp(`^P=${size} `), /^mean$/)),
-    ...['SET', 'GET'].flatMap((command) =>
-      group(`Proxy and server ÷ Valkey alone, ${command}`, (size) =>
-        measured.figures('basket', new RegExp(`^${command}, P=${size}$`), /^ratio$/),
-      ),
-    ),
-  ]);
-}
-
 export function workloadsChart(measured: Measurements): string {
-  const { rows } = measured.section('basket').tables[1];
-  const lines = rows.map((cells) => [`${cells[0]} (P=${cells[1]})`, Number(cells.at(-1))] as const);
+  const lines = measured.workloads().map((cells) => [`${cells[0]} (P=${cells[1]})`, Number(cells.at(-1))] as const);
   return draw(
     'CPU of the server, divided by that of the better of Redis and Valkey (P: size of the pipeline)',
     lines.sort((a, b) => a[1] - b[1]),
@@ -52,7 +32,7 @@ export function workloadsChart(measured: Measurements): string {
 }
 
 function draw(title: string, lines: readonly Line[]): string {
-  const logs = lines.map(([, ratio]) => Math.log2(ratio ?? 1));
+  const logs = lines.map(([, ratio]) => Math.log2(ratio));
   const [low, high] = [Math.min(-1, ...logs), Math.max(1, ...logs)];
   const xOf = (ratio: number): number =>
     Math.round(PLOT.left + ((PLOT.right - PLOT.left) * (Math.log2(ratio) - low)) / (high - low));
@@ -62,7 +42,6 @@ function draw(title: string, lines: readonly Line[]): string {
   const shapes = lines.map(([label, ratio], i) => {
     const y = PLOT.top + i * LINE_HEIGHT;
     const stripe = i % 2 === 0 ? box(8, y, WIDTH - 16, LINE_HEIGHT, 'stripe') : '';
-    if (ratio === null) return stripe + text(LABELS_RIGHT, y + 14, label, 'end', 'bold');
     const x = xOf(ratio);
     return [
       stripe,

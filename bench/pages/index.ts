@@ -9,13 +9,13 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { realFiles, replaceFile } from '../../src/base';
 import type { Report } from '../table';
-import { pipelinesChart, workloadsChart } from './charts';
+import { workloadsChart } from './charts';
 import { losses } from './losses';
 import { Measurements, TABLES_PAGE, withReport, withSection } from './sections';
 import { headlines, highlights, origin } from './summary';
 
-const SUMMARY_PAGE = 'docs/reference/benchmarks.md';
-const README_LINK = `[The benchmarks](${SUMMARY_PAGE}) have charts, the method and the cases in which slotcache loses.`;
+export const SUMMARY_PAGE = 'docs/reference/benchmarks.md';
+const README_LINK = `[The benchmarks](${SUMMARY_PAGE}) have all figures, the method and the cases in which slotcache loses.`;
 /** The folders that make the product. A change of a bench, a test or a page does not make a new build. */
 const PRODUCT = ['bin', 'console', 'native', 'src'];
 
@@ -45,7 +45,6 @@ export class Pages {
     const summary = withSection(this.read(SUMMARY_PAGE), 'headlines', headlines(measured));
     return new Map([
       [SUMMARY_PAGE, withSection(summary, 'losses', losses(measured))],
-      ['docs/reference/benchmark-pipelines.svg', pipelinesChart(measured)],
       ['docs/reference/benchmark-workloads.svg', workloadsChart(measured)],
       ['README.md', withSection(this.read('README.md'), 'headlines', `${highlights(measured)}\n${README_LINK}`)],
       // This is written last, so that a bench counts as done only when all files have its figures.

@@ -1,11 +1,12 @@
 /**
  * The generated sections of a Markdown page, and the figures in them.
  *
- * A section lies between two markers with its name. The page of tables has one for each bench, and is the only record
+ * A section lies between two markers with its name. The page of tables has one for each published bench, and is the only record
  * of the measurements. All other pages take their figures from it, so they cannot disagree with it.
  */
 import { BenchError } from '../processes';
 import { renderReport, type Report, type Table } from '../table';
+import { publishedPart } from './published';
 
 export const TABLES_PAGE = 'docs/reference/benchmark-tables.md';
 
@@ -20,23 +21,11 @@ export function withSection(page: string, name: string, text: string): string {
   return `${page.slice(0, start)}${open}\n\n${text.trim()}\n\n${page.slice(end)}`;
 }
 
-/** Puts a report into the page of tables, without its targets. @throws BenchError if a program was missing */
+/** Puts the published part of a report into the page of tables. @throws BenchError if a program was missing */
 export function withReport(page: string, report: Report, buildId: string): string {
   if (report.method.some((line) => line.includes('(missing)')))
     throw new BenchError(`${report.name}: a program was missing, so the old table stays`);
-  const text = renderReport({
-    ...report,
-    ...withoutTargets(report),
-    details: (report.details ?? []).map(withoutTargets),
-  });
-  return withSection(page, report.name, `${text}\n<!-- build ${buildId} -->`);
-}
-
-/** Removes the three columns that `judge` fills. */
-function withoutTargets({ columns, rows }: Table): Table {
-  const at = columns.indexOf('must');
-  const kept = (cells: readonly string[]): string[] => cells.filter((_, i) => at === -1 || i < at || i > at + 2);
-  return { columns: kept(columns), rows: rows.map(kept) };
+  return withSection(page, report.name, `${renderReport(publishedPart(report))}\n<!-- build ${buildId} -->`);
 }
 
 /** What the page of tables says about one bench. */
@@ -46,6 +35,8 @@ export interface Section {
   readonly heading: string;
   readonly date: string;
   readonly processors: string;
+  /** The major and minor version of Node. */
+  readonly node: string;
   /** Identifies the source and the version of Node; null if they were not recorded. */
   readonly buildId: string | null;
   readonly text: string;
@@ -64,6 +55,7 @@ export class Measurements {
         heading: [...page.slice(0, index).matchAll(/^## (.*)$/gm)].at(-1)![1],
         date: origin[1],
         processors: origin[2].replace(/\((R|TM)\)| Processor| @.*/g, ''),
+        node: versionIn(name, text, 'Node'),
         buildId: /<!-- build (\w+) -->/.exec(text)?.[1] ?? null,
         text,
         tables: (text.match(/(^\|.*\n)+/gm) ?? []).map(parseTable),
@@ -96,10 +88,19 @@ export class Measurements {
 
   /** The major and minor version of a program that a bench has measured. */
   version(name: string, program: string): string {
-    const match = new RegExp(`${program} (\\d+\\.\\d+)\\.\\d`).exec(this.section(name).text);
-    if (match === null) throw new BenchError(`the tables of ${name} have no version of ${program}`);
-    return match[1];
+    return versionIn(name, this.section(name).text, program);
   }
+
+  /** The rows of the bench `basket`, without its totals, which have no pipeline. */
+  workloads(): Table['rows'] {
+    return this.section('basket').tables[0].rows.filter(([, pipeline]) => pipeline !== '');
+  }
+}
+
+function versionIn(name: string, text: string, program: string): string {
+  const match = new RegExp(`${program} (\\d+\\.\\d+)\\.\\d`).exec(text);
+  if (match === null) throw new BenchError(`the tables of ${name} have no version of ${program}`);
+  return match[1];
 }
 
 function parseTable(text: string): Table {

@@ -4,51 +4,54 @@ import type { Measurements, Section } from './sections';
 
 const LIST = new Intl.ListFormat('en-GB');
 
-/** The benches from which the headline figures are taken. */
-export const HEADLINE_BENCHES =
-  'production cluster basket server proxy memory compression misses snapshot platform sentinel failover'.split(' ');
+/** The benches from which README takes its figures. */
+const README_BENCHES = ['memory', 'failover', 'snapshot', 'basket', 'production'];
+
+/** The cells that README and the summary have in common. */
+function cellsOf(measured: Measurements) {
+  const of = measured.figures.bind(measured);
+  const waits = (column: RegExp): string => spanOf(of('snapshot', /: during, ms/, column), 0, ' ms');
+  return {
+    bytes: (column: RegExp) => figure(Math.min(...of('memory', /^RSS per key, 10 M/, column)), 0, ' bytes'),
+    failover: (row: RegExp) => spanOf(of('failover', row, /^median$/), 0, ' ms'),
+    loaded: (column: RegExp) => spanOf(of('production', /^4,000 requests.s: %/, column), 0, ' % of a core'),
+    saving: [
+      waits(/^cache-server/),
+      `${waits(/^redis-server/)} (Redis ${measured.version('snapshot', 'redis-server')})`,
+    ],
+  };
+}
 
 export function headlines(measured: Measurements): string {
   const of = measured.figures.bind(measured);
-  const each = (ratios: number[]): string => ratios.map((ratio) => figure(ratio, 2, ' ×')).join(', ');
-  const basket = (row: RegExp): string => each(of('basket', row, /best peer/));
-  const bytes = (column: RegExp): string =>
-    figure(Math.min(...of('memory', /^RSS per key, 10 M/, column)), 0, ' bytes');
-  const [waits, peerWaits] = [/^cache-server/, /^redis-server/].map((column) => of('snapshot', /: during, ms/, column));
-  const longer = waits.filter((ms, i) => ms > peerWaits[i]).length;
-  const killed = (name: string): string => spanOf(of(name, /^master killed/, /median|result/), 0, ' ms');
+  const { bytes, failover, loaded, saving } = cellsOf(measured);
+  const times = (name: string, row: RegExp, column: RegExp): string => spanOf(of(name, row, column), 2, ' ×');
   const idle = (column: RegExp): string =>
     `${spanOf(of('production', /^idle: %/, column), 1, ' % of a core')}; ${spanOf(of('production', /PSS/, column), 0, ' MB')}`;
-  const loaded = (column: RegExp): string =>
-    spanOf(of('production', /^4,000 requests.s: %/, column), 0, ' % of a core');
+  const latency = (column: RegExp): string =>
+    [/^4,000.*median latency/, /^4,000.*p99\.9/]
+      .map((row) => spanOf(of('production', row, column), 2, ' ms'))
+      .join('; ');
   const rows = [
     [
-      'CPU of three machines at 4,000 requests a second',
+      `CPU of one server in ${measured.workloads().length} application workloads`,
+      `geometric mean ${times('basket', /^geometric/, /best peer/)}; worst ${times('basket', /^worst/, /best peer/)}`,
+      'Redis or Valkey',
+    ],
+    [
+      'CPU of three machines at 4,000 requests a second, without a proxy',
       loaded(/^slotcache$/),
       `${loaded(/^Valkey/)} (Valkey with Sentinel)`,
     ],
+    ['the same through a proxy', loaded(/proxy$/), `${loaded(/HAProxy/)} (with HAProxy)`],
+    ['their latency without a proxy: median; p99.9', latency(/^slotcache$/), latency(/^Valkey/)],
     ['the same machines when idle', idle(/^slotcache$/), idle(/^Valkey/)],
     [
-      'CPU of a whole cluster per SET or GET at full speed',
-      spanOf(of('cluster', /pipeline(?!.*direct)/, /^ratio$/), 2, ' ×'),
+      'CPU of a cluster per SET or GET at full speed, through the proxy',
+      times('cluster', /pipeline(?!.*direct)/, /^ratio$/),
       'Valkey Cluster',
     ],
-    [
-      'the same with cluster clients',
-      spanOf(of('cluster', /direct cluster clients/, /^ratio$/), 2, ' ×'),
-      'Valkey Cluster',
-    ],
-    [
-      `server CPU in ${measured.section('basket').tables[1].rows.length} application workloads`,
-      `geometric mean ${basket(/^geometric/)}; worst ${basket(/^worst/)}`,
-      'Redis or Valkey',
-    ],
-    [
-      'server CPU per small SET or GET, pipelines of 1, 16 and 64',
-      each(of('server', /÷ (Redis|Valkey)/, /^mean$/)),
-      'Redis or Valkey',
-    ],
-    ['proxy CPU for the same commands', each(of('proxy', /÷/, /^mean$/)), 'twemproxy'],
+    ['the same with cluster clients', times('cluster', /direct cluster clients/, /^ratio$/), 'Valkey Cluster'],
     [
       'memory per small key',
       `${bytes(/^cache-server/)}; ${spanOf(of('memory', /s3fifo/, /^cache-server/), 0)} if full with S3-FIFO`,
@@ -56,50 +59,48 @@ export function headlines(measured: Measurements): string {
     ],
     [
       'resident memory for JSON documents, with compression',
-      spanOf(of('compression', /^strings: resident memory of the process/, /^result$/), 2, ' ×'),
+      times('compression', /^strings: resident memory of the process/, /^result$/),
       'Valkey',
     ],
-    ['misses of a full cache with equal memory', `${each(of('misses', /with LRU/, /result/))} (S3-FIFO)`, 'LRU'],
+    ['misses of a full cache with equal memory', `${times('misses', /with LRU/, /best peer/)} (S3-FIFO)`, 'LRU'],
+    ['longest wait while 10 million keys or elements are saved', ...saving],
     [
-      'longest wait while 10 million keys or elements are saved',
-      spanOf(waits, 0, ' ms') + (longer > 0 ? `; worse in ${longer} of ${waits.length} cases` : ''),
-      `${spanOf(peerWaits, 0, ' ms')} (Redis ${measured.version('snapshot', 'redis-server')})`,
+      'failover of `slotcache node` after `kill -9` of a master, median',
+      failover(/^`slotcache node`, master killed/),
+      `${failover(/^Sentinel, master killed/)} (Sentinel)`,
     ],
     [
-      'from `kill -9` of a master to the next write, median',
-      `${killed('failover')}; ${killed('platform')} on the platform`,
-      `${killed('sentinel')} (Sentinel)`,
+      'failover of separate daemons after a master freezes, median',
+      failover(/^daemons, master frozen/),
+      `${failover(/^Sentinel, master frozen/)} (Sentinel)`,
+    ],
+    [
+      'calls of the loader when four workers share a cache',
+      times('shared', /^calls of the loader ÷/, /^result$/),
+      'an lru-cache in each worker',
     ],
   ];
   const peers = ['Redis', 'Valkey'].map((name) => `${name} ${measured.version('basket', name)}`);
-  const together = spanOf(of('basket', /P=/, /^ratio$/), 2);
   return `${renderTable({ columns: ['less is better', 'slotcache', 'peer'], rows }, 'left')}
 
-Unless it is named, the peer is the better of ${LIST.format(peers)}. Proxy and server together need ${together} times the CPU of Valkey alone.
-${origin({ sections: HEADLINE_BENCHES.map((name) => measured.section(name)) })}`;
+Unless it is named, the peer is the better of ${LIST.format(peers)}.
+${origin(measured)}`;
 }
 
 /** The few figures of README, each with its unit. */
 export function highlights(measured: Measurements): string {
-  const of = measured.figures.bind(measured);
-  const bytes = (column: RegExp): string =>
-    figure(Math.min(...of('memory', /^RSS per key, 10 M/, column)), 0, ' bytes');
-  const waits = (column: RegExp): string => spanOf(of('snapshot', /: during, ms/, column), 0, ' ms');
-  const killed = (name: string): string => spanOf(of(name, /^master killed/, /median|result/), 0, ' ms');
-  const loaded = (column: RegExp): string =>
-    spanOf(of('production', /^4,000 requests.s: %/, column), 0, ' % of a core');
-  const workloads = measured.section('basket').tables[1].rows.length;
+  const { bytes, failover, loaded, saving } = cellsOf(measured);
   const rows = [
     ['Memory for a small key', bytes(/^cache-server/), `${bytes(/^(Redis|Valkey)/)} (the better of Redis and Valkey)`],
-    ['From `kill -9` of a master to the next write', killed('failover'), `${killed('sentinel')} (Redis with Sentinel)`],
     [
-      'Longest wait while 10 million keys or elements are saved',
-      waits(/^cache-server/),
-      `${waits(/^redis-server/)} (Redis ${measured.version('snapshot', 'redis-server')})`,
+      'Failover of `slotcache node` after `kill -9` of a master',
+      failover(/^`slotcache node`, master killed/),
+      `${failover(/^Sentinel, master killed/)} (Redis with Sentinel)`,
     ],
+    ['Longest wait while 10 million keys or elements are saved', ...saving],
     [
-      `CPU of one server, mean of ${workloads} workloads`,
-      spanOf(of('basket', /^geometric/, /best peer/), 2, ' times as much'),
+      `CPU of one server, mean of ${measured.workloads().length} workloads`,
+      spanOf(measured.figures('basket', /^geometric/, /best peer/), 2, ' times as much'),
       'the better of Redis and Valkey',
     ],
     [
@@ -108,19 +109,23 @@ export function highlights(measured: Measurements): string {
       `${loaded(/^Valkey/)} (Valkey with Sentinel)`,
     ],
   ];
-  return `${renderTable({ columns: ['Less is better', 'slotcache', 'Compared with'], rows }, 'left')}\n`;
+  return `${renderTable({ columns: ['Less is better', 'slotcache', 'Compared with'], rows }, 'left')}
+
+The figures were measured with ${nodeAndMachine(README_BENCHES.map((name) => measured.section(name)))}, which all processes shared.`;
 }
 
 /** Says whether all figures are from one build, and when and where they were measured. */
-export function origin({ sections }: Pick<Measurements, 'sections'>): string {
+export function origin({ sections }: Measurements): string {
   const [{ buildId }] = sections;
   const isOneBuild = buildId !== null && sections.every((each) => each.buildId === buildId);
-  return `${isOneBuild ? 'All figures are from one build' : 'The figures are from several builds'} ${whenAndWhere(sections)}.`;
-}
-
-function whenAndWhere(sections: readonly Section[]): string {
   const dates = sections.map(({ date }) => date).sort();
   const period = [...new Set([dates[0], dates.at(-1)])].join(' to ');
+  const builds = isOneBuild ? 'All figures are from one build' : 'The figures are from several builds';
+  return `${builds} (${period}; ${nodeAndMachine(sections)}).`;
+}
+
+function nodeAndMachine(sections: readonly Section[]): string {
+  const nodes = new Set(sections.map(({ node }) => node));
   const machines = new Set(sections.map(({ processors }) => processors.replace(' × ', ' cores of ')));
-  return `(${period}; ${LIST.format(machines)})`;
+  return `Node ${LIST.format(nodes)} on ${LIST.format(machines)}`;
 }

@@ -3,7 +3,8 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { disturbanceRows, failoverRows, kubernetesRows, outageRows } from '../../../bench/faults';
-import { Pages } from '../../../bench/pages';
+import { Pages, SUMMARY_PAGE } from '../../../bench/pages';
+import { PUBLISHED, publishedPart } from '../../../bench/pages/published';
 import { Measurements, TABLES_PAGE, withReport } from '../../../bench/pages/sections';
 import { origin } from '../../../bench/pages/summary';
 import { type Report, row } from '../../../bench/table';
@@ -16,8 +17,25 @@ import { skipped } from '../../harness/report';
 const ROOT = resolve(import.meta.dirname, '../../..');
 const committed = new Pages(ROOT);
 
-function reportOf(name: string, rows: string[][], origin = '2030-01-02, 4 × Chip, 8 GiB.'): Report {
-  return { name, title: name, method: [origin], columns: ['case', 'result', 'must', 'aim', ''], rows };
+/** A report with the figures that the page has of a bench. Its totals are a table of their own, as the bench has them. */
+function reportOf(name: string, origin = '2030-01-02, 4 × Chip, 8 GiB.'): Report {
+  const [first, ...details] = committed.measurements().section(name).tables;
+  const head = { name, title: name, method: ['Redis 9.0.0, Valkey 9.2.0, redis-server 7.0.15; Node 30.1.0.', origin] };
+  const totals = first.rows.filter((cells) => cells[1] === '');
+  if (totals.length === 0) return { ...head, ...first, details };
+  return {
+    ...head,
+    columns: ['total', 'result'],
+    rows: totals.map((cells) => [cells[0], cells.at(-1)!]),
+    details: [{ ...first, rows: first.rows.filter((cells) => !totals.includes(cells)) }],
+  };
+}
+
+/** Replaces a column in the matching rows of the first table. */
+function changed(report: Report, label: RegExp, column: string, cell: string): Report {
+  const at = report.columns.indexOf(column);
+  const rows = report.rows.map((cells) => cells.map((old, i) => (i === at && label.test(cells[0]) ? cell : old)));
+  return { ...report, rows };
 }
 
 function copyOfPages() {
@@ -26,41 +44,66 @@ function copyOfPages() {
   return { root, pages: new Pages(root), read: (path: string) => readFileSync(join(root, path), 'utf8') };
 }
 
-test('the summary, the losses, the charts and README have the figures of the tables', () => {
+test('the summary, the losses, the chart and README have the figures of the tables', () => {
   for (const [path, text] of committed.derived()) expectCurrent(path, text);
 });
 
-test('each table belongs to a bench', () => {
+test('the pages have at most fifteen tables', () => {
+  const text = [SUMMARY_PAGE, TABLES_PAGE].map((path) => readFileSync(join(ROOT, path), 'utf8')).join('\n');
+  expect(text.match(/(^\|.*\n)+/gm)!.length).toBeLessThanOrEqual(15);
+});
+
+test('each table belongs to a bench that --renew measures', () => {
+  const { sections } = committed.measurements();
+  expect(sections.map(({ name }) => name)).toEqual([...PUBLISHED.keys()]);
   let page = readFileSync(join(ROOT, TABLES_PAGE), 'utf8');
-  for (const { text } of committed.measurements().sections) page = page.replace(text, '');
+  for (const { text } of sections) page = page.replace(text, '');
   expect(page.match(/^\|.*/gm)).toBeNull();
 });
 
-test('a report reaches all pages without its targets, and an incomplete one reaches none', () => {
-  const { pages, read } = copyOfPages();
-  pages.write(reportOf('platform', [row('master killed', 4321, { must: 2, aim: 1 })]), 'first');
-  expect(() => pages.write(reportOf('platform', []), 'second')).toThrow('no figure');
-  expect(() => pages.write(reportOf('platform', [], 'Redis (missing)'), 'second')).toThrow('was missing');
-  expect(read('docs/reference/benchmarks.md')).toContain('4,321 ms on the platform');
-  expect(pages.measurements().section('platform')).toMatchObject({
-    buildId: 'first',
-    tables: [{ columns: ['case', 'result'], rows: [['master killed', '4,321']] }],
+test('a page gets only the chosen tables, rows and lines of a report, without targets', () => {
+  const cases = { columns: ['misses', 'ours', 'ratio'], rows: [['web07', '45 %', '0.96']] };
+  const report = {
+    name: 'misses',
+    title: '',
+    method: ['A replay', 'Estimates'],
+    columns: ['', 'result', 'must', 'aim', ''],
+    rows: [row('mean', 0.9, { must: 2, aim: 1 }), row('error of an estimate', 1, null)],
+    details: [cases, cases],
+  };
+  expect(publishedPart(report)).toMatchObject({
+    method: ['A replay'],
+    columns: cases.columns,
+    rows: [...cases.rows, ['mean', '', '0.90']],
+    details: [],
   });
+  expect(publishedPart({ ...report, name: 'cluster' })).toMatchObject({ columns: ['', 'result'], details: [] });
 });
 
-test('a loss is listed only while it is one', () => {
+test('a report reaches all pages with its Node, and an incomplete one reaches none', () => {
   const { pages, read } = copyOfPages();
-  for (const ratio of [1.5, 0.9]) {
-    pages.write({ ...reportOf('wide', [['CPU', String(ratio)]]), columns: ['', 'ratio'] }, 'first');
-    expect(read('docs/reference/benchmarks.md').includes('ZUNION of a million')).toBe(ratio > 1);
-  }
+  const report = changed(reportOf('failover'), /slotcache node/, 'median', '4,321');
+  pages.write(report, 'first');
+  expect(() => pages.write({ ...report, rows: [] }, 'second')).toThrow('no figure');
+  expect(() => pages.write(reportOf('failover', 'Redis (missing)'), 'second')).toThrow('was missing');
+  for (const path of [SUMMARY_PAGE, 'README.md']) expect(read(path)).toMatch(/4,321 ms.*Node [^\n]*30\.1 /s);
+  expect(pages.measurements().section('failover').buildId).toBe('first');
+});
+
+test.each([
+  ['1.11', true],
+  ['1.10', false],
+])('a loss is listed only while it exceeds the noise: %s', (ratio, isListed) => {
+  const { pages, read } = copyOfPages();
+  pages.write(changed(reportOf('production'), /^idle: %/, 'ratio', ratio), 'first');
+  expect(read(SUMMARY_PAGE).includes('[An idle cluster]')).toBe(isListed);
 });
 
 test('a run continues until the source changes', () => {
   const { root, pages } = copyOfPages();
   for (const folder of ['bin', 'console', 'native', 'src']) mkdirSync(join(root, folder));
   const buildId = pages.buildId();
-  pages.write(reportOf('restore', []), buildId);
+  pages.write(reportOf('memory'), buildId);
   expect(pages.buildId()).toBe(buildId);
   writeFileSync(join(root, 'src/new'), '');
   expect(pages.buildId()).not.toBe(buildId);
@@ -69,15 +112,17 @@ test('a run continues until the source changes', () => {
 test('the pages claim one build only if there was one', () => {
   let page = readFileSync(join(ROOT, TABLES_PAGE), 'utf8');
   const after = (names: string[], buildId: string, line?: string): string => {
-    for (const name of names) page = withReport(page, reportOf(name, [], line), buildId);
+    for (const name of names) page = withReport(page, reportOf(name, line), buildId);
     return origin(new Measurements(page));
   };
   const all = committed.measurements().sections.map(({ name }) => name);
-  expect(after(all, 'first')).toBe('All figures are from one build (2030-01-02; 4 cores of Chip).');
-  expect(after(['modules'], 'first', '2030-02-03, 2 × Other.')).toBe(
-    'All figures are from one build (2030-01-02 to 2030-02-03; 4 cores of Chip and 2 cores of Other).',
+  expect(after(all, 'first')).toBe('All figures are from one build (2030-01-02; Node 30.1 on 4 cores of Chip).');
+  expect(after(['shared'], 'first', '2030-02-03, 2 × Other.')).toBe(
+    'All figures are from one build (2030-01-02 to 2030-02-03; Node 30.1 on 4 cores of Chip and 2 cores of Other).',
   );
-  expect(after(['modules'], 'second')).toBe('The figures are from several builds (2030-01-02; 4 cores of Chip).');
+  expect(after(['shared'], 'second')).toBe(
+    'The figures are from several builds (2030-01-02; Node 30.1 on 4 cores of Chip).',
+  );
 });
 
 test('the figures of the drill `control` become rows', async () => {
