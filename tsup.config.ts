@@ -1,7 +1,8 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, relative } from 'node:path';
-import { transform } from 'esbuild';
+import { transform, type TransformOptions } from 'esbuild';
+import MagicString from 'magic-string';
 import { defineConfig, type Options } from 'tsup';
 import manifest from './package.json';
 
@@ -32,6 +33,31 @@ const small = { 'small/slot-of': 'src/slots/slot-of.ts', 'small/encode-command':
 const IMPORT = /^import (?:(.*) from )?".*";\n/gm;
 const EXPORT = /^export \{(.*)\};\n/m;
 
+type Plugin = NonNullable<Options['plugins']>[number];
+type Chunk = Parameters<NonNullable<Plugin['renderChunk']>>[1];
+
+/** Only the build of the package has source maps, because they take most of its time. */
+function resultOf(text: MagicString, { map, path }: Chunk) {
+  return {
+    code: text.toString(),
+    ...(map && { map: text.generateMap({ source: path, hires: 'boundary' }).toString() }),
+  };
+}
+
+/** esbuild continues the source map at the end of its input, so one result can pass through it again. */
+async function transformed(input: { code: string; map?: string }, { map, path }: Chunk, options: TransformOptions) {
+  const comment = input.map
+    ? `\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(input.map).toString('base64')}`
+    : '';
+  const output = await transform(input.code + comment, {
+    ...options,
+    sourcemap: Boolean(map),
+    sourcefile: path,
+    sourcesContent: false,
+  });
+  return { code: output.code, ...(map && { map: output.map }) };
+}
+
 /** Returns the local name of each binding in a clause such as `a, { b, c as d }`. */
 const importedNames = (clause = ''): string[] => clause.match(/[\w$]+(?=\s*(?:[,}]|$))/g) ?? [];
 
@@ -42,22 +68,22 @@ const importedNames = (clause = ''): string[] => clause.match(/[\w$]+(?=\s*(?:[,
  *
  * So a binding is copied once. That is correct, because chunks have no cycles and no module has an `export let`.
  */
-const foldConstants: NonNullable<Options['plugins']>[number] = {
+const foldConstants: Plugin = {
   name: 'fold-constants',
-  renderChunk(code, { entryPoint }) {
+  renderChunk(code, chunk) {
     const exported = EXPORT.exec(code)?.[1].split(',');
-    if (entryPoint !== undefined || exported === undefined) return null;
+    if (chunk.entryPoint !== undefined || exported === undefined) return null;
     const imports = [...code.matchAll(IMPORT)];
     const parameters = imports.flatMap(([, clause]) => importedNames(clause)).join(', ');
     const names = exported.map((each) => each.trim().split(' as '));
-    const lines = [
-      ...imports.map(([line]) => line),
-      `const [${names.map((_, i) => `$${i}`).join(', ')}] = (function (${parameters}) {\n`,
-      code.replace(IMPORT, '').replace(EXPORT, ''),
-      `return [${names.map(([local]) => local).join(', ')}];\n})(${parameters});\n`,
-      `export { ${names.map((name, i) => `$${i} as ${name.at(-1)}`).join(', ')} };\n`,
-    ];
-    return { code: lines.join('') };
+    const text = new MagicString(code)
+      .replace(IMPORT, '')
+      .replace(EXPORT, '')
+      .prepend(`const [${names.map((_, i) => `$${i}`).join(', ')}] = (function (${parameters}) {\n`)
+      .prepend(imports.map(([line]) => line).join(''))
+      .append(`return [${names.map(([local]) => local).join(', ')}];\n})(${parameters});\n`)
+      .append(`export { ${names.map((name, i) => `$${i} as ${name.at(-1)}`).join(', ')} };\n`);
+    return resultOf(text, chunk);
   },
 };
 
@@ -65,11 +91,10 @@ const foldConstants: NonNullable<Options['plugins']>[number] = {
  * Comments are a sixth of the code that Node must parse at each start, and their characters beyond ASCII make it keep
  * the whole text with two bytes each. The second pass restores the lines, which the other plugins read.
  */
-const dropComments: typeof foldConstants = {
+const dropComments: Plugin = {
   name: 'drop-comments',
-  renderChunk: async (code) => ({
-    code: (await transform((await transform(code, { minifyWhitespace: true })).code)).code,
-  }),
+  renderChunk: async (code, chunk) =>
+    transformed(await transformed({ code }, chunk, { minifyWhitespace: true }), chunk, {}),
 };
 
 /** These dependencies are CommonJS, and every node needs them. */
@@ -107,13 +132,14 @@ const declarationsOf = (clause: string, value: string): string =>
  *
  * Built-in modules are also taken past the `require` of a test runner, which may return mocks of them.
  */
-const cheapenImports: typeof foldConstants = {
+const cheapenImports: Plugin = {
   name: 'cheapen-imports',
-  renderChunk(code, { entryPoint, path }) {
+  renderChunk(code, chunk) {
+    const { entryPoint, path } = chunk;
     if (this.options.outDir !== 'dist' || (entryPoint !== undefined && !/^src\/(public|testing)\//.test(entryPoint)))
       return null;
     const heads = new Set<string>();
-    const body = code.replace(IMPORT, (line, clause?: string) => {
+    const body = new MagicString(code).replace(IMPORT, (line: string, clause?: string) => {
       const source = line.split('"')[1];
       if (clause === undefined) return '';
       // The `createRequire` of Jest must find ioredis, so that the kit and the test share it.
@@ -126,7 +152,7 @@ const cheapenImports: typeof foldConstants = {
       heads.add(`import $required from "./${relative(dirname(path), REQUIRING_FILE).replaceAll('\\', '/')}";\n`);
       return declarationsOf(clause, `$required["${source}"]`);
     });
-    return { code: [...heads, body].join('') };
+    return resultOf(body.prepend([...heads].join('')), chunk);
   },
   buildEnd() {
     const lines = REQUIRED.map((name) => `exports["${name}"] = require("${name}");\n`);
@@ -134,24 +160,27 @@ const cheapenImports: typeof foldConstants = {
   },
 };
 
-/** Blanks are a fifth of the code of a chunk. Its names stay, and its lines stay short, for stack traces. */
-const dropBlanks: typeof foldConstants = {
+/**
+ * Blanks are a fifth of the code of a chunk. Its names stay, and its lines stay short, for stack traces.
+ * CommonJS keeps them: the source map of tsup's conversion is right only for whole lines, so each statement needs its own.
+ */
+const dropBlanks: Plugin = {
   name: 'drop-blanks',
-  async renderChunk(code, { entryPoint }) {
-    if (entryPoint !== undefined) return null;
+  async renderChunk(code, chunk) {
+    if (chunk.entryPoint !== undefined || this.format === 'cjs') return null;
     // A limit on lines would also break the path of an import, which not every tool can read.
-    const imports = (code.match(IMPORT) ?? []).join('');
+    const imports = code.match(IMPORT) ?? [];
     const exported = EXPORT.exec(code)?.[0] ?? '';
-    const body = await transform(code.replace(IMPORT, '').replace(EXPORT, ''), {
-      minifyWhitespace: true,
-      lineLimit: 200,
-    });
-    return { code: imports + body.code + exported };
+    const bare = resultOf(new MagicString(code).replace(IMPORT, '').replace(EXPORT, ''), chunk);
+    const body = await transformed(bare, chunk, { minifyWhitespace: true, lineLimit: 200 });
+    // In a source map, a semicolon ends a line.
+    const map = body.map?.replace('"mappings": "', `$&${';'.repeat(imports.length)}`);
+    return { code: imports.join('') + body.code + exported, ...(map && { map }) };
   },
 };
 
 /** `require('ioredis')` returns a class, so its replacement must too. The class has the other exports as properties. */
-const exportClass: typeof foldConstants = {
+const exportClass: Plugin = {
   name: 'export-class',
   renderChunk(code, { entryPoint }) {
     const isReplacement = this.format === 'cjs' && entryPoint === library['testing/ioredis/index'];

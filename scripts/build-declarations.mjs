@@ -1,17 +1,20 @@
 /**
- * Writes the type declarations of the package: one file for each source file that a public name needs.
+ * Writes the type declarations of the package. tsgo emits one file for each source file, and Rollup joins what the public names
+ * need into a few files in dist/types.
  *
- * tsgo copies imports as the source has them, without an extension, and Node's module resolution rejects those. So each
- * file is written twice with complete imports: as .d.ts for `import`, and as .d.cts for `require`.
+ * Those are .d.cts files, which both formats can import. So each entry point has two short files that only export from them.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, posix } from 'node:path';
+import { isAbsolute, join, posix } from 'node:path';
 import { promisify } from 'node:util';
+import { rollup } from 'rollup';
+import { dts } from 'rollup-plugin-dts';
 
-const EXTENSIONS = { '.d.ts': '.js', '.d.cts': '.cjs' };
-const RELATIVE_IMPORT = /(?<=(?:from |import |import\()['"])\.[\w./-]*(?=['"])/g;
+const ENTRIES = readdirSync('src/public', { recursive: true })
+  .filter((name) => name.endsWith('.ts'))
+  .map((name) => name.slice(0, -'.ts'.length).replaceAll('\\', '/'));
 
 export async function buildDeclarations() {
   const emitted = mkdtempSync(join(tmpdir(), 'slotcache-types-'));
@@ -20,47 +23,39 @@ export async function buildDeclarations() {
     await promisify(execFile)(process.execPath, args).catch((error) => {
       throw new Error(error.stdout || error.message);
     });
-    publish(emitted);
+    const bundle = await rollup({
+      input: Object.fromEntries(ENTRIES.map((name) => [name, join(emitted, 'public', `${name}.d.ts`)])),
+      external: (id) => !id.startsWith('.') && !isAbsolute(id),
+      plugins: [dts()],
+      // Types may refer to each other in a circle, and a public one may use one that has no public name.
+      onwarn: (warning, warn) => /^(CIRCULAR|CYCLIC|PLUGIN)_/.test(warning.code) || warn(warning),
+    });
+    await bundle.write({ dir: 'dist/types', entryFileNames: '[name].d.cts', chunkFileNames: 'shared-[hash].d.cts' });
+    ENTRIES.forEach(writeEntry);
   } finally {
     rmSync(emitted, { recursive: true });
   }
 }
 
-/** A module is named by its path below src/, without an extension. The set grows while it is walked. */
-function publish(emitted) {
-  const fileOf = (module) => join(emitted, `${module}.d.ts`);
-  const entries = readdirSync('src/public', { recursive: true }).filter((name) => name.endsWith('.ts'));
-  const modules = new Set(entries.map((name) => `public/${name.slice(0, -'.ts'.length).replaceAll('\\', '/')}`));
-  for (const module of modules) {
-    const text = readFileSync(fileOf(module), 'utf8');
-    const folder = posix.dirname(pathInDist(module));
-    mkdirSync(folder, { recursive: true });
-    for (const [extension, importExtension] of Object.entries(EXTENSIONS)) {
-      const complete = text.replace(RELATIVE_IMPORT, (specifier) => {
-        const path = posix.join(posix.dirname(module), specifier);
-        const imported = existsSync(fileOf(path)) ? path : `${path}/index`;
-        modules.add(imported);
-        return posix.relative(folder, pathInDist(imported)).replace(/^(?!\.)/, './') + importExtension;
-      });
-      const isClass = module === 'public/testing/ioredis' && extension === '.d.cts';
-      writeFileSync(pathInDist(module) + extension, isClass ? asClassModule(complete) : complete);
-    }
-  }
+/** The declarations of an entry point lie beside its code. */
+function writeEntry(name) {
+  const folder = name === 'index' ? 'dist' : `dist/${name}`;
+  const source = `'./${posix.relative(folder, `dist/types/${name}.cjs`)}'`.replace('./../', '../');
+  const all = `export * from ${source};\n`;
+  const isClass = name === 'testing/ioredis';
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(`${folder}/index.d.ts`, isClass ? `${all}export { Redis as default } from ${source};\n` : all);
+  writeFileSync(`${folder}/index.d.cts`, isClass ? classModuleOf(name, source) : all);
 }
 
 /** For `require`, the replacement of ioredis is a class that has the other exports as its properties. */
-function asClassModule(text) {
-  const names = [...text.matchAll(/^export (?:type )?\{ (.*?),? \}/gm)].map((match) => match[1]);
+function classModuleOf(name, source) {
+  const lists = readFileSync(`src/public/${name}.ts`, 'utf8').matchAll(/^export (?:type )?\{\s*([^}]*?),?\s*\}/gm);
+  const names = Array.from(lists, (match) => match[1].replace(/\s+/g, ' ')).join(', ');
   return [
-    text.replaceAll(/^export /gm, 'import ').replace('Redis as default, ', ''),
+    `import { ${names.replace('Redis as default, ', '')} } from ${source};`,
     'declare class RedisModule extends Redis {}',
-    `declare namespace RedisModule { export { ${names.join(', ')} }; }`,
+    `declare namespace RedisModule { export { ${names} }; }`,
     'export = RedisModule;\n',
   ].join('\n');
-}
-
-/** The declarations of an entry point lie beside its code. */
-function pathInDist(module) {
-  if (module === 'public/index') return 'dist/index';
-  return module.startsWith('public/') ? `dist/${module.slice('public/'.length)}/index` : `dist/types/${module}`;
 }

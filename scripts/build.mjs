@@ -1,6 +1,6 @@
 /**
- * `npm run build [-- --if-stale] [part …]`: builds the named parts. Without a name it builds dist/, the package as it is
- * published.
+ * `npm run build [-- --if-stale] [part …]`: builds the named parts. Without a name, or with `--package`, it builds dist/, the package as it is
+ * published. Only that has the tables of lines for `slotcache trace`.
  *
  * The npm scripts and the tests ask only for the parts that they run, with `--if-stale`. A part is then built only if
  * one of its sources is newer than its last build.
@@ -17,14 +17,21 @@ const PARTS = {
   esm: {
     sources: [...SOURCES, 'bin', 'console'],
     stamp: 'dist/index.js',
-    files: /\.js$/,
+    files: /\.js(\.br)?$/,
+    lines: 'dist/lines.js.br',
     async build() {
-      await bundle('esm');
+      await bundle('esm', 'js');
       (await import('./build-console.mjs')).buildConsole();
     },
   },
   /** The library for `require`. */
-  cjs: { sources: SOURCES, stamp: 'dist/index.cjs', files: /\.cjs$/, build: () => bundle('cjs') },
+  cjs: {
+    sources: SOURCES,
+    stamp: 'dist/index.cjs',
+    files: /\.cjs(\.br)?$/,
+    lines: 'dist/lines.cjs.br',
+    build: () => bundle('cjs', 'cjs'),
+  },
   types: {
     sources: SOURCES,
     stamp: 'dist/index.d.ts',
@@ -40,8 +47,12 @@ const PARTS = {
   },
 };
 
-const { values, positionals } = parseArgs({ options: { 'if-stale': { type: 'boolean' } }, allowPositionals: true });
-const names = positionals.length > 0 ? positionals : ['esm', 'cjs', 'types'];
+const { values, positionals } = parseArgs({
+  options: { 'if-stale': { type: 'boolean' }, package: { type: 'boolean' } },
+  allowPositionals: true,
+});
+const isPackage = positionals.length === 0 || values.package === true;
+const names = [...(isPackage ? ['esm', 'cjs', 'types'] : []), ...positionals];
 if (!names.every((name) => Object.hasOwn(PARTS, name))) {
   console.error(`The parts of the build are: ${Object.keys(PARTS).join(', ')}`);
   process.exit(1);
@@ -50,11 +61,14 @@ const parts = names.map((name) => PARTS[name]).filter((part) => !values['if-stal
 if (parts.length > 0) console.log('Building slotcache …');
 await Promise.all(parts.map(buildPart));
 
-async function bundle(name) {
-  await (await import('tsup')).build({ name, silent: true });
+async function bundle(name, extension) {
+  const sourcemap = isPackage && extension !== undefined;
+  await (await import('tsup')).build({ name, silent: true, sourcemap });
+  if (sourcemap) (await import('./build-lines.mjs')).packLines(extension);
 }
 
-function isStale({ sources, stamp }) {
+function isStale({ lines, sources, stamp }) {
+  if (isPackage && lines !== undefined && !existsSync(lines)) return true;
   return !existsSync(stamp) || statSync(stamp).mtimeMs < newest(sources);
 }
 

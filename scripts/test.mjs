@@ -32,7 +32,7 @@ process.stdout.write(`${reporter.countLine()}\n`, () => process.exit(failedSteps
 
 async function buildAndTest() {
   const isBuilt = await step('build', () =>
-    node(`scripts/build.mjs --if-stale esm cjs${isQuick ? '' : ' types tools'}`),
+    node(`scripts/build.mjs --if-stale ${isQuick ? 'esm cjs' : '--package tools'}`),
   );
   if (isBuilt) await step('tests', test);
 }
