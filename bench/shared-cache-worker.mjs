@@ -83,7 +83,7 @@ const CALLS = {
   },
   async store(name, options) {
     await (await openCache({ name })).fetch('k', () => 'stored', options);
-    return null;
+    return true;
   },
   /** Returns the microseconds to invalidate a tag with each of these numbers of values. */
   async tags(counts) {

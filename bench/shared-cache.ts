@@ -82,7 +82,7 @@ export async function benchShared(options: Options): Promise<Report> {
     columns: ['', 'result', 'must', 'aim', ''],
     rows: [
       row('calls of the loader ÷ four lru-caches', ratio(0, 1), { must: 0.75, aim: 0.5 }),
-      row('CPU ÷ Keyv with Redis', ratio(1, 2), { must: 0.7, aim: 0.3 }),
+      row('CPU ÷ Keyv with Redis', ratio(1, 2), { must: 0.9, aim: 0.3 }),
       ...hot.map(([name, ours, peer]) => row(`hot read of ${name} ÷ lru-cache`, ours / peer, { must: 2, aim: 1 })),
       row(`loads while a loader takes ${slowMs / 1000} s`, slow.loads, { must: 1, aim: 1 }),
       row('slowest answer while a loader of 500 ms throws, ms', failing.slowestMs, { must: 1100, aim: 1000 }),

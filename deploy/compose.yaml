@@ -6,7 +6,7 @@
 #   chmod 644 secrets/*
 #   docker compose up --wait
 #   redis-cli -a "$(cat secrets/password)" set greeting hello
-#   docker compose exec proxy cachectl status
+#   docker compose exec proxy slotcache status
 #
 # The folder keeps other users out. Its files must be readable for all, because the containers run as user 1000.
 name: slotcache

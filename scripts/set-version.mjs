@@ -19,8 +19,9 @@ replaceAfter("VERSION = '", 'src/base/version.ts');
 replaceAfter('^(?:version|appVersion): ', 'deploy/helm/slotcache/Chart.yaml');
 for (const page of ['README.md', ...pages.map((name) => `docs/${name}`)]) replaceAfter(IN_COMMANDS, page);
 // The section of a release candidate goes on to become that of its release.
-const title = former.includes('-') ? formerPattern : 'Unreleased';
-if (!replace(new RegExp(`^## ${title}$`, 'm'), `## ${version}`, 'CHANGELOG.md'))
+const title = former.includes('-') ? `${formerPattern}(?: - .*)?` : 'Unreleased';
+const today = new Date().toISOString().slice(0, 10);
+if (!replace(new RegExp(`^## ${title}$`, 'm'), `## ${version} - ${today}`, 'CHANGELOG.md'))
   console.error(`CHANGELOG.md has no section for ${version} yet. Write one.`);
 
 function replaceAfter(before, file) {

@@ -25,12 +25,12 @@ export function whyDivided(view: ClusterView, moves: readonly { readonly slots: 
   const scriptsThen = view.settings['strict-scripts'] === 1 ? 'get an error for' : 'silently miss';
   const effect = use === 'script' ? `such scripts ${scriptsThen} keys of other groups` : 'these uses get errors';
   const choices = [
-    `keep it in one group: 'cachectl databases set ${database} whole'`,
+    `keep it in one group: 'slotcache databases set ${database} whole'`,
     ...(use === 'transaction'
-      ? [`for a cache, let a MULTI be atomic only within each group: 'cachectl databases set ${database} split'`]
+      ? [`for a cache, let a MULTI be atomic only within each group: 'slotcache databases set ${database} split'`]
       : []),
-    `divide it anyway, so that ${effect}: 'cachectl databases divide ${database}'`,
-    `if they have ended: 'cachectl databases forget ${database}'`,
+    `divide it anyway, so that ${effect}: 'slotcache databases divide ${database}'`,
+    `if they have ended: 'slotcache databases forget ${database}'`,
   ];
   const numbers = others.slice(0, OTHERS_SHOWN).map((each) => each.database);
   const more = others.length === 0 ? '' : ` More databases need a choice: ${numbers.join(', ')}.`;

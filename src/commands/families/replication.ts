@@ -15,7 +15,7 @@ export const REPLICATION_COMMANDS = {
     since: '6.2.0',
     cost: 'O(1)',
     types: { port: 'integer' },
-    proxy: { refused: "use 'cachectl groups switch'" },
+    proxy: { refused: "use 'slotcache groups switch'" },
   },
   PSYNC: {
     usage: 'replicationid offset',
@@ -44,7 +44,7 @@ export const REPLICATION_COMMANDS = {
     since: '5.0.0',
     cost: 'O(1)',
     types: { port: 'integer' },
-    proxy: { refused: "use 'cachectl groups add'" },
+    proxy: { refused: "use 'slotcache groups add'" },
   },
   ROLE: {
     usage: '',
@@ -64,7 +64,7 @@ export const REPLICATION_COMMANDS = {
     cost: 'O(1)',
     types: { port: 'integer' },
     deprecated: { since: '5.0.0', instead: '`REPLICAOF`' },
-    proxy: { refused: "use 'cachectl groups add'" },
+    proxy: { refused: "use 'slotcache groups add'" },
   },
   SYNC: {
     usage: '',

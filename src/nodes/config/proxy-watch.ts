@@ -11,7 +11,7 @@ const CHECK_MS = 10_000;
 const MISSES_MAX = 60;
 /** A proxy that has just started reports no view either, but only for a moment. */
 const VIEWLESS_RENEWALS_MAX = 10;
-const FOREIGN = "It follows another cluster. If that has lost its config servers, run 'cachectl recover'.";
+const FOREIGN = "It follows another cluster. If that has lost its config servers, run 'slotcache configs recover'.";
 
 export class ProxyWatch implements ControlPart {
   /** How many checks in a row have found no lease, by run id. */

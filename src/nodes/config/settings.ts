@@ -39,7 +39,7 @@ const table = withSecretFiles({
     },
     does: 'The founders of the cluster, including this one, as host:peer-port or id@host:peer-port; the same on all. Empty: a cluster of one.',
   }),
-  join: yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (`cachectl configs add`).' }),
+  join: yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (`slotcache configs add`).' }),
   ...FORMING_SETTINGS,
   'peer-port': integer(0, {
     max: 65535,

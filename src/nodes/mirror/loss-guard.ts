@@ -42,7 +42,7 @@ export class LossGuard {
     const other = dualWrite.mode === 'source-first' ? 'target-first' : 'source-first';
     throw new CacheError(
       'REPLY',
-      `the side that answers clients seems to have restarted without its data, so the keys of the other side are not deleted. Start it with its data, or use the other side with 'cachectl dualwrite set-mode ${other} --force'. To accept the loss, stop the dual write, and start it with --force`,
+      `the side that answers clients seems to have restarted without its data, so the keys of the other side are not deleted. Start it with its data, or use the other side with 'slotcache dualwrite set-mode ${other} --force'. To accept the loss, stop the dual write, and start it with --force`,
     );
   }
 

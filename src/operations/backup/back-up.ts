@@ -69,7 +69,7 @@ async function readSources({ control, prefersReplicas }: BackupContext) {
   const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
   if (owners.length === 0) throw new Problem('refused', 'the slots have no owners yet');
   if (list.moves.length + list.leftovers.length > 0)
-    throw new Problem('conflict', "slots are moving; try again after 'cachectl moves wait'");
+    throw new Problem('conflict', "slots are moving; try again after 'slotcache moves wait'");
   const restoreCount = await refuseUnfinishedRestore(control, view);
   // In a restore, a stray could replace the key of its owner.
   await refuseStrays(control, 0);

@@ -66,13 +66,13 @@ export function whyNotRestorable(layout: Layout, view: ClusterView): string | nu
   const rule = hasClusterClients
     ? undefined
     : layout.rules.find((each) => ![CLUSTER_CLIENTS_RULE, ...texts, ...plainTexts].includes(each));
-  if (rule !== undefined) return `the backup has the slot rule ${rule}; add it with 'cachectl slots set-rules'`;
+  if (rule !== undefined) return `the backup has the slot rule ${rule}; add it with 'slotcache slots set-rules'`;
   for (const { database, mode } of layout.databases ?? []) {
     if (mode !== 'spread' && ![mode, 'whole'].includes(view.databases.modeOf(database)))
-      return `database ${database} was ${mode}; run 'cachectl databases set ${database} ${mode}'`;
+      return `database ${database} was ${mode}; run 'slotcache databases set ${database} ${mode}'`;
   }
   const division = view.soleOwner === null ? divisionOf(layout, (database) => view.databases.modeOf(database)) : null;
-  return division && `${division.reason}; make it whole with 'cachectl databases set'`;
+  return division && `${division.reason}; make it whole with 'slotcache databases set'`;
 }
 
 /** Names a rule that a cluster with `cluster-clients` cannot follow. Those that every cluster has show no intent. */

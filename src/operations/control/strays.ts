@@ -11,6 +11,6 @@ export async function refuseStrays(control: ConfigClient, firstGroup: number): P
     ({ group, keys }) => group >= firstGroup && keys > 0,
   );
   if (row === undefined) return;
-  const remedy = "run 'cachectl strays move' first";
+  const remedy = "run 'slotcache strays move' first";
   throw new Problem('refused', `group ${row.group} has ${row.keys} keys in slots of other groups; ${remedy}`);
 }

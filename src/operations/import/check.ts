@@ -31,7 +31,7 @@ export async function survey(
   const view = await control.view();
   const proxies = await control.read('PROXY LIST');
   if (view.slotsOf(GROUP_NONE).length > 0) {
-    const remedy = "assign them with 'cachectl slots spread'";
+    const remedy = "assign them with 'slotcache slots spread'";
     return [findingOf('slots', { level: 'obstacle', text: 'some slots have no group', remedy })];
   }
   try {

@@ -25,7 +25,7 @@ export async function refuseOtherWriters(
       if (waitedMs <= FIRST_LOOK_MS_MAX) continue;
       throw new Problem(
         'conflict',
-        `the mirror has not seen yet who writes to ${source}. 'cachectl dualwrite show' says what it is doing; --force goes on anyway`,
+        `the mirror has not seen yet who writes to ${source}. 'slotcache dualwrite show' says what it is doing; --force goes on anyway`,
       );
     }
     if (writers.length === 0) return;

@@ -41,7 +41,8 @@ export class ImportSteps {
     const progress = new Progress();
     for (; ; await rest(context)) {
       const shown = await poll(context, () => context.control.read('DUALWRITE SHOW'));
-      if (shown.mode === 'off') throw new Problem('conflict', "the dual write was stopped; 'cachectl events' says why");
+      if (shown.mode === 'off')
+        throw new Problem('conflict', "the dual write was stopped; 'slotcache events' says why");
       if (shown.phase === 'running' && isOver(shown)) return shown;
       await context.observe?.(shown);
       const { stalledMs, text } = progress.read(shown, context.world.clock.monotonicMs());

@@ -47,7 +47,7 @@ export function capacityAdvice(layout: Layout): string | null {
   }
   const best = shapes.find(({ bytes }) => bytes >= Math.max(GAIN_MIN * present, NEAR_BEST * bestBytes));
   if (best === undefined) return null;
-  return `Memory lies idle: the cluster holds ${bytesText(present)}, and would hold ${bytesText(best.bytes)} after 'cachectl shape --groups ${best.groups}'.`;
+  return `Memory lies idle: the cluster holds ${bytesText(present)}, and would hold ${bytesText(best.bytes)} after 'slotcache shape --groups ${best.groups}'.`;
 }
 
 /** Returns null if the machines can take this shape with all data. */
@@ -77,7 +77,9 @@ export function lackOf(layout: Layout, group: number): { problem: string; remedy
   const free = staying.map(({ host }) => host).filter((host) => !taken.includes(host));
   const replicas = staying.length - free.length - 1;
   const fewer =
-    replicas < 0 ? '' : `, or keep fewer copies with 'cachectl shape --groups ${layout.groups} --replicas ${replicas}'`;
+    replicas < 0
+      ? ''
+      : `, or keep fewer copies with 'slotcache shape --groups ${layout.groups} --replicas ${replicas}'`;
   if (free.length === 0)
     return { problem: `No machine is left for another member of group ${group}.`, remedy: `Add a machine${fewer}.` };
   return {
@@ -90,10 +92,10 @@ export function lackOf(layout: Layout, group: number): { problem: string; remedy
 export function orLighten(layout: Layout, host: Host, nextStep = ''): string {
   return holds({ ...layout, sizes: new Map() }, host, layout.members)
     ? `${orEvict(layout)}${nextStep}`
-    : `, or empty it with 'cachectl machines drain ${host.host}'`;
+    : `, or empty it with 'slotcache machines drain ${host.host}'`;
 }
 
 function orEvict(layout: Layout): string {
   const helps = !layout.mayEvict && groupsOf(layout).some((group) => layout.sizes.get(group)?.evicts);
-  return helps ? ", or accept evictions with 'cachectl settings set move-may-evict 1'" : ', or delete keys';
+  return helps ? ", or accept evictions with 'slotcache settings set move-may-evict 1'" : ', or delete keys';
 }

@@ -82,7 +82,7 @@ export class Endpoint {
   get tls(): TlsContext | null {
     const { access, values } = this;
     if (access === null) {
-      const message = 'the password of the config servers has changed; run cachectl import again with the whole URL';
+      const message = 'the password of the config servers has changed; run slotcache import again with the whole URL';
       throw new CacheError('BAD_SETTING', message);
     }
     if (!access.usesTls) return null;

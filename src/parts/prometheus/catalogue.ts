@@ -211,7 +211,7 @@ export const CATALOGUE = {
       'A server is up, busy, suspected (sdown), down (odown) or unfit (wrong-node, no-lease, disk-error).',
       'group node state',
     ),
-    problems: gauge('count', 'Findings of `cachectl status` that are critical, or a warning.', 'severity'),
+    problems: gauge('count', 'Findings of `slotcache status` that are critical, or a warning.', 'severity'),
     problem: gauge('count', 'Findings of one kind about one node, or about the cluster.', 'severity kind node'),
     failover_paused: gauge('boolean', 'Whether automatic failover is paused. Followers report it too.', 'group'),
     last_failover_timestamp_seconds: gauge('Unix time', 'The end of the last automatic failover, or 0.', 'group'),

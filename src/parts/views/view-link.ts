@@ -484,7 +484,7 @@ export class ViewLink {
     this.world.log(
       'warning',
       `The config servers are ignored: their cluster is ${foreign}, and that of this node is ${own}. ` +
-        "If they have lost their state, run 'cachectl recover'",
+        "If they have lost their state, run 'slotcache configs recover'",
     );
   }
 

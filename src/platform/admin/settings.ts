@@ -43,7 +43,7 @@ const table = withSecretFiles({
   port: integer(6399, {
     max: 65_535,
     immutable: true,
-    does: 'HTTP port for the console, cachectl, agents and Prometheus.',
+    does: 'HTTP port for the console, the command line, agents and Prometheus.',
   }),
   bind: text('127.0.0.1', { immutable: true, does: 'Address to listen on.' }),
   'tls-cert-file': text('', { immutable: true, does: 'File of the certificate, PEM. With it the port speaks HTTPS.' }),

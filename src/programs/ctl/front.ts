@@ -10,7 +10,7 @@ import { DUMP_VERBS, fail } from './dump/verbs';
 import { EXIT, Failure } from './failure';
 import { RECOVER_VERB } from './recover';
 import { LIST_SETTINGS, UNSET_SETTING } from './setting-verbs';
-import type { NamedVerb, Verb } from './verb';
+import type { NamedVerb } from './verb';
 
 const FRONT_HELP = `Usage: slotcache <verb> [options]
 
@@ -51,7 +51,6 @@ Further verbs, each with its own --help:
 
 const FORMER_WORDS = ['dump', 'dumps', 'restore', 'recover'];
 const [DUMP, DUMPS, RESTORE] = DUMP_VERBS;
-const without = ({ options = [] }: Verb, flag: string) => options.filter(([flags]) => !flags.startsWith(flag));
 
 const COMMON_VERBS: readonly NamedVerb[] = [
   UNSET_SETTING,
@@ -83,10 +82,10 @@ const BACKUP_VERBS: readonly NamedVerb[] = [
     syntax: '[backups...]',
     description:
       "load a scheduled backup by its name or 'latest'; or files, standard input, or data that were set aside",
-    options: without(RESTORE, '--backup '),
     steps(context, _words, options) {
       const { args, login } = context;
-      const isName = args.length === 1 && login?.backups !== undefined && !args[0].includes('/');
+      const isName =
+        args.length === 1 && options.backup === undefined && login?.backups !== undefined && !args[0].includes('/');
       if (!isName || !existsSync(args[0]))
         return RESTORE.steps!(context, isName ? [] : args, isName ? { ...options, backup: args[0] } : options);
       // An old download with that name must not take the place of the latest backup.

@@ -92,8 +92,7 @@ function readLogin(directory: string): MachineLogin & ConfigLogin {
   } catch (error) {
     // The message of the parser could quote a password.
     const reason = error instanceof SyntaxError ? 'it is damaged' : systemReason(error);
-    const remedy =
-      (error as NodeJS.ErrnoException).code === 'EACCES' ? '; run cachectl as root, or give --servers' : '';
+    const remedy = (error as NodeJS.ErrnoException).code === 'EACCES' ? '; run this as root, or give --servers' : '';
     throw new Failure(EXIT.usage, `the login of this machine, ${path}, cannot be read: ${reason}${remedy}`, {
       cause: error,
     });

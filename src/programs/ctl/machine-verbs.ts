@@ -47,7 +47,7 @@ export const MACHINE_VERBS: readonly Verb[] = [
     async steps({ args, control, login, say, show }, _words, { reserve }) {
       const own = login?.directory && findMachineLogin(login.directory)!.application.host;
       const name = args.at(0) ?? own;
-      if (!name) throw new Failure(EXIT.usage, "name a host of 'cachectl machines'");
+      if (!name) throw new Failure(EXIT.usage, "name a host of 'slotcache machines'");
       const isWanted = reserve === undefined ? name.toLowerCase() === own : reserve === true;
       const reserves = isWanted && clusterCan(await control.view(), 'machine-changes');
       const row = await requireMayStop(control, name, reserves);
@@ -60,7 +60,7 @@ export const MACHINE_VERBS: readonly Verb[] = [
     async steps(context, _words, { force }) {
       const host = await drainMachine(context.control, context.args[0], force === true);
       await untilEmpty(context, host);
-      context.show({ host }, `${host} runs only its proxy; 'cachectl machines remove ${host}' ends that too`);
+      context.show({ host }, `${host} runs only its proxy; 'slotcache machines remove ${host}' ends that too`);
     },
   }),
   change('machines remove', '<host>', 'take a machine out that is drained, or will not return', {
@@ -93,7 +93,7 @@ export const MACHINE_VERBS: readonly Verb[] = [
 function listOf(control: ConfigClient): Promise<readonly MachineListRow[]> {
   return control.read('MACHINE LIST').catch((error: unknown) => {
     if (!isRefusal(error, 'unknown-command')) throw error;
-    return refuse("the leading config server is too old for this; during the upgrade, wait for 'cachectl check'");
+    return refuse("the leading config server is too old for this; during the upgrade, wait for 'slotcache check'");
   });
 }
 
@@ -125,7 +125,7 @@ async function factsAbout(control: ConfigClient, name: string) {
 export async function drainMachine(control: ConfigClient, name: string, isForced: boolean): Promise<string> {
   const { facts, row } = await factsAbout(control, name);
   const { host } = row;
-  if (row.health === 'down') refuse(`${host} is down. Start it, or run 'cachectl machines remove ${host}'`);
+  if (row.health === 'down') refuse(`${host} is down. Start it, or run 'slotcache machines remove ${host}'`);
   if (facts.gone.includes(host)) refuse(`${host} is ${row.state} already`);
   const wanted = wantedLayoutOf(facts) ?? refuse('all machines must run this version first');
   const draining = [...new Set([...facts.draining, host])];
@@ -142,7 +142,8 @@ export async function drainMachine(control: ConfigClient, name: string, isForced
 export async function removeMachine(control: ConfigClient, name: string): Promise<string> {
   const { row } = await factsAbout(control, name);
   const { host } = row;
-  if (row.health !== 'down' && !isEmpty(row)) refuse(`${host} is at work; run 'cachectl machines drain ${host}' first`);
+  if (row.health !== 'down' && !isEmpty(row))
+    refuse(`${host} is at work; run 'slotcache machines drain ${host}' first`);
   await control.change('MACHINE SET', host, 'STATE', 'removed');
   return host;
 }
@@ -189,7 +190,7 @@ async function recover(context: VerbContext, { force }: VerbOptions): Promise<vo
     const status = await context.control.read('STATUS').catch((error: unknown) => {
       if (!isRefusal(error, 'unreachable')) throw error;
     });
-    if (status !== undefined && status.groups > 0) refuse("the config servers have a majority; see 'cachectl status'");
+    if (status !== undefined && status.groups > 0) refuse("the config servers have a majority; see 'slotcache status'");
     if (force !== true)
       refuse(
         'writes that only the silent machines have would be lost. Make sure that they are off, and add --force. If they only cannot be reached from here, that splits the cluster',
@@ -202,16 +203,16 @@ async function recover(context: VerbContext, { force }: VerbOptions): Promise<vo
     await sleep(realTimers, POLL_MS);
   }
   const { host } = login().application;
-  context.show({ host }, `recovered. New machines join with --peers ${host}; 'cachectl status' says what is missing`);
+  context.show({ host }, `recovered. New machines join with --peers ${host}; 'slotcache status' says what is missing`);
 }
 
 async function keep(context: VerbContext, { force }: VerbOptions): Promise<void> {
   const directory = context.login?.directory ?? refuse("run this on a machine of 'slotcache node'");
   const login = () => findMachineLogin(directory)!;
-  if (login().split === undefined) refuse("this machine sees no split; see 'cachectl status'");
+  if (login().split === undefined) refuse("this machine sees no split; see 'slotcache status'");
   await context.control.read('STATUS').catch((error: unknown) => {
     if (!isRefusal(error, 'unreachable')) throw error;
-    refuse("this side has no majority. Start its machines, or run 'cachectl machines recover' here first");
+    refuse("this side has no majority. Start its machines, or run 'slotcache machines recover' here first");
   });
   if (force !== true) refuse('writes that only the other side has would leave the cluster; add --force');
   await request(directory, KEEP_REQUEST);
@@ -221,7 +222,7 @@ async function keep(context: VerbContext, { force }: VerbOptions): Promise<void>
     await sleep(realTimers, POLL_MS);
   }
   const { host } = login().application;
-  context.show({ host }, `the cluster goes on with the side of ${host}; 'cachectl status' names what is set aside`);
+  context.show({ host }, `the cluster goes on with the side of ${host}; 'slotcache status' names what is set aside`);
 }
 
 /** Resolves when the machine has taken the request. */

@@ -137,6 +137,13 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = [], na
   addCommand(program, COMPRESSION_VERB, async ([source], options, common) =>
     (await import('./import/estimate')).showEstimate({ ...outputOf(terminal, common), login: common }, source, options),
   );
+  addPlainCommands(program, terminal);
+  if (isFront) dressAsFront(program, args, usesAdmin);
+  return program;
+}
+
+/** These commands are in no table, because each needs something else. */
+function addPlainCommands(program: Command, terminal: Terminal): void {
   program
     .command('raw')
     .argument('<words...>', 'words of the API; HELP lists them')
@@ -171,8 +178,13 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = [], na
     .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(SHELLS))
     .description('print the completion script of a shell')
     .action((shell: Shell) => terminal.out(completionScript(shell, program)));
-  if (isFront) dressAsFront(program, args, usesAdmin);
-  return program;
+  program
+    .command('trace')
+    .argument('<file>', 'a log or an error of this version')
+    .description('print that text with the files and lines of the source in its stack traces')
+    .action(async (path: string) =>
+      terminal.out((await import('./trace')).withSourceLines(decodeText(readUserFile(path)))),
+    );
 }
 
 function addCommonOptions(program: Command): void {
@@ -191,10 +203,7 @@ function addCommonOptions(program: Command): void {
     )
     .addOption(fileOption('password-file', 'a file that has this password'))
     .addOption(
-      new Option(
-        '--node-dir <directory>',
-        'instead of these: the --dir of slotcache node, if cachectl does not find it',
-      )
+      new Option('--node-dir <directory>', 'instead of these: the --dir of slotcache node, if it is not found')
         .env('CACHECTL_NODE_DIR')
         .argParser(trimFileMarks),
     )

@@ -16,8 +16,8 @@ export const RECOVER_VERB = long(
   'give new config servers the state of lost ones; name a data node as host:port',
   {
     options: [
-      ['--view <file>', "a saved output of 'cachectl view'; a newer view of the nodes wins"],
-      ['--settings <file>', "a saved output of 'cachectl settings get', if no view has the settings"],
+      ['--view <file>', "a saved output of 'slotcache view'; a newer view of the nodes wins"],
+      ['--settings <file>', "a saved output of 'slotcache settings get', if no view has the settings"],
       ['--id <cluster-id>', 'the id of the cluster, if only the proxies know it'],
       ['--force', 'even if data may be lost'],
     ],
@@ -43,7 +43,7 @@ function readBackup(path: string, verb: string, parse: (text: string) => object)
     return JSON.stringify(parse(text));
   } catch (error) {
     if (!(error instanceof CacheError || error instanceof SyntaxError)) throw error;
-    throw new Failure(EXIT.usage, `'${path}' is not the output of 'cachectl ${verb}': ${error.message}`);
+    throw new Failure(EXIT.usage, `'${path}' is not the output of 'slotcache ${verb}': ${error.message}`);
   }
 }
 

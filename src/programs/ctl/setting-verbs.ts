@@ -40,8 +40,7 @@ export const SETTING_VERBS: readonly Verb[] = [
       const { args, control, isFront, show } = context;
       const all = await control.read('SETTINGS');
       const name = args.at(0);
-      if (name === undefined)
-        return show(all, isFront === true ? settingsText(await settingsOf(context)) : textOf(all));
+      if (name === undefined) return show(all, textOf(all));
       if (isFront === true) return showSetting(context, name, options);
       if (Object.hasOwn(all, name)) return show(all[name], String(all[name]));
       const kinds: string[] = chosen(options).map((daemon) => KINDS[daemon]);
@@ -148,7 +147,7 @@ export const unsetCommon: NonNullable<Verb['steps']> = async (context, words) =>
   const version = await control.send(words, 'with-id');
   if (daemon !== undefined && kept !== undefined)
     context.say(
-      `Each running ${daemon} keeps ${name} '${decodeUtf8(kept.value)}' until it restarts, and then takes the value of its flags, its file or the default. To change it now, run 'cachectl settings set --${daemon} ${name} <value>'.`,
+      `Each running ${daemon} keeps ${name} '${decodeUtf8(kept.value)}' until it restarts, and then takes the value of its flags, its file or the default. To change it now, run 'slotcache settings set --${daemon} ${name} <value>'.`,
     );
   show(version, `done: version ${textOf(version)}`);
 };
@@ -221,7 +220,7 @@ export async function requireRoom(
 ): Promise<void> {
   const reason = await whyNoRoom(control, realTimers, changes);
   if (reason === null) return;
-  const consent = `. Choose another value. To accept the loss of keys instead, run 'cachectl settings set move-may-evict 1${managed ? ` --cluster ${managed.name}` : ''}' first`;
+  const consent = `. Choose another value. To accept the loss of keys instead, run 'slotcache settings set move-may-evict 1${managed ? ` --cluster ${managed.name}` : ''}' first`;
   throw new Failure(EXIT.refused, reason.text + (reason.isLoss ? consent : ''));
 }
 

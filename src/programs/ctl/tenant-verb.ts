@@ -31,7 +31,7 @@ export const TENANTS_VERB: Verb = read('tenants', '', 'the tenants of keyPrefix 
     if (remove === undefined) return context.show(rows, rows.length === 0 ? 'no tenants' : textOf(rows.map(shown)));
     const row = rows.find(({ prefix }) => prefix === remove);
     if (row === undefined)
-      throw new Failure(EXIT.refused, `no tenant has the prefix '${printable(remove)}'; see 'cachectl tenants'`);
+      throw new Failure(EXIT.refused, `no tenant has the prefix '${printable(remove)}'; see 'slotcache tenants'`);
     const question = `Delete the ${countText(row.keys)} keys of this tenant?`;
     await context.confirm(options, { question, yesDoes: 'deletes its keys', declined: 'nothing was deleted' });
     const keys = (await ask(context, answered, REMOVAL_MS_MAX, 'REMOVE-TENANT', remove)) as number;

@@ -46,7 +46,7 @@ export async function awaitUrl(
       const login = findMachineLogin(directory);
       const url = login === null ? null : await readUrl(login, wishes, say);
       if (url !== null) return url;
-      if (login !== null) reason = "the cluster does not serve yet; 'cachectl status' says why";
+      if (login !== null) reason = "the cluster does not serve yet; 'slotcache status' says why";
     } catch (error) {
       // A machine writes its login only when it has found its peers.
       const isEarly = error instanceof Failure && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
@@ -75,7 +75,7 @@ async function readUrl(
   if (before?.accepts(login.application.password) === false)
     throw new Failure(
       EXIT.refused,
-      "the user default is off or has a password of your own; change it with 'cachectl users set'",
+      "the user default is off or has a password of your own; change it with 'slotcache users set'",
     );
   if (before !== null)
     await control.change('USER SET', 'default', 'resetpass', passwordRule(login.application.password));

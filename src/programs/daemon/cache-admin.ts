@@ -6,7 +6,8 @@ const { values } = settings;
 
 export const adminDaemon: Daemon<AdminNode> = {
   name: 'cache-admin',
-  description: 'Deploys, scales and watches clusters on hosts that run cache-agent. cachectl is its command line.',
+  description:
+    'Deploys, scales and watches clusters on hosts that run cache-agent. The verbs of slotcache are its command line.',
   settings,
   // The state has the passwords of all clusters.
   setUp: () => process.umask(0o077),

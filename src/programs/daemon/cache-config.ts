@@ -8,7 +8,7 @@ const { values } = settings;
 export const configDaemon: Daemon<ConfigNode> = {
   name: 'cache-config',
   description:
-    'The control plane: holds the view of the cluster and pushes it to proxies. Speaks RESP; cachectl raw HELP lists the commands.',
+    'The control plane: holds the view of the cluster and pushes it to proxies. Speaks RESP; slotcache raw HELP lists the commands.',
   settings,
   faults: values,
   metrics: { at: values, of: configMetrics },

@@ -47,7 +47,7 @@ class TemporaryMirror extends MirrorNode {
 
 export const mirrorDaemon: Daemon<MirrorNode> = {
   name: 'cache-mirror',
-  description: "Copies between a cluster and another Redis, as 'cachectl dualwrite' tells it.",
+  description: "Copies between a cluster and another Redis, as 'slotcache dualwrite' tells it.",
   settings,
   // A mirror accepts no connections.
   ignoredSettings: settings.names.filter((name) => /^tls-(port|auth-clients|dh-|prefer-server-|session-)/.test(name)),

@@ -65,7 +65,7 @@ function parseOptions() {
   if (![1, 3, 5].includes(configs)) throw new Error('--configs must be one of 1, 3, 5');
   if (values.platform === true && values['cluster-clients'] === true)
     throw new Error(
-      "With --platform, each cluster has this choice: 'cachectl clusters create … --cluster-clients yes'",
+      "With --platform, each cluster has this choice: 'slotcache clusters create … --cluster-clients yes'",
     );
   const shift = integer('port', PROXY_PORT, 1, 64_000) - PROXY_PORT;
   return {

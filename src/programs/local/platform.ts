@@ -49,9 +49,9 @@ The console: ${platform.url} (name: admin, password: ${platform.password})
 
 In another terminal:
 export CACHECTL_ADMIN=${platform.url} CACHECTL_TOKEN=${platform.token}
-npx cachectl clusters set demo --groups ${groups + 1}
-npx cachectl drills run demo server-kill
-npx cachectl clusters move demo demo-server-1
+npx slotcache clusters set demo --groups ${groups + 1}
+npx slotcache drills run demo server-kill
+npx slotcache clusters move demo demo-server-1
 
 Logs: ${platform.directory}. Ctrl-C stops everything.
 `);

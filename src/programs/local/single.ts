@@ -189,9 +189,9 @@ async function followShape(configs: readonly TcpAddress[]): Promise<void> {
 }
 
 function scaleOutLine(proxy: Plan, config: Plan, { group, port }: Server): string {
-  const cachectl = `npx cachectl${config.port === CONFIG_PORT ? '' : ` --servers ${HOST}:${config.port}`}`;
+  const program = `npx slotcache${config.port === CONFIG_PORT ? '' : ` --servers ${HOST}:${config.port}`}`;
   const steps = [`groups create ${group}`, `groups add ${group} ${HOST}:${port}`, 'rebalance --yes'];
-  return `redis-benchmark -p ${proxy.port} -t set,get -r 100000 -n 200000 -q & ${steps.map((step) => `${cachectl} ${step}`).join(' && ')}`;
+  return `redis-benchmark -p ${proxy.port} -t set,get -r 100000 -n 200000 -q & ${steps.map((step) => `${program} ${step}`).join(' && ')}`;
 }
 
 async function connectTo(port: number): Promise<Client> {

@@ -116,7 +116,7 @@ export class Backups {
       yield { kind: 'backup-overdue', id: '', problem, remedy };
     }
     if (drop !== undefined && isFirst) {
-      const remedy = `If keys were lost, 'cachectl restore --backup ${drop.name} --replace' brings them back, and the next backup ends this problem. If not, run 'cachectl dumps --accept-drop'.`;
+      const remedy = `If keys were lost, 'slotcache backups restore ${drop.name} --replace' brings them back, and the next backup ends this problem. If not, run 'slotcache backups accept-drop'.`;
       yield { kind: 'backup-shrunk', id: '', problem: drop.text, remedy };
     }
   }

@@ -404,7 +404,7 @@ export class Machine {
     await this.daemons.wantProxy(!isRemoved);
     if (!clusterCan(view, 'machines')) return;
     if (isRemoved) {
-      const remedy = `Stop its service, or let it return with 'cachectl machines add ${host}'.`;
+      const remedy = `Stop its service, or let it return with 'slotcache machines add ${host}'.`;
       return this.troubles.note({
         kind: 'removed',
         id: host,

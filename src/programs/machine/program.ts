@@ -162,6 +162,6 @@ function surroundingsOf(world: World, site: Site, processes: Processes): Surroun
     readMemory,
     runBackupJob,
     // More people may read a log than may use the cache.
-    printUrl: (url) => world.log('notice', `Ready: ${withoutCredentials(url)} ('cachectl url' shows the password)`),
+    printUrl: (url) => world.log('notice', `Ready: ${withoutCredentials(url)} ('slotcache url' shows the password)`),
   };
 }

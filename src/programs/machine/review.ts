@@ -65,7 +65,7 @@ export class Review {
       everyMinutes < ENDLESS_MINUTES &&
       cards.every(({ backup }) => !backup)
     ) {
-      const remedy = "Give all machines a --backup-destination, or run 'cachectl settings set backup-every 0'.";
+      const remedy = "Give all machines a --backup-destination, or run 'slotcache settings set backup-every 0'.";
       this.troubles.note(
         { kind: 'backup-fails', id: '', problem: 'Backups have a schedule, but no destination.', remedy },
         true,

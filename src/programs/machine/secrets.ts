@@ -82,7 +82,7 @@ export class Secrets {
       );
     if (next.used !== keys.used) {
       // The password of the other Redis is encrypted with that of the config servers.
-      if (view.dualWrite !== null) return wait('the end of the import', "See 'cachectl dualwrite show'.");
+      if (view.dualWrite !== null) return wait('the end of the import', "See 'slotcache dualwrite show'.");
       // The former password of the applications stays valid until the operator ends it.
       if (applicationUserOf(view)?.accepts(applicationPasswordOf(keys.used)) === true)
         await machine.control.change('USER SET', 'default', passwordRule(applicationPasswordOf(next.used)));

@@ -37,7 +37,7 @@ export function* placementTroubles(layout: Layout, plan: Plan): Iterable<Trouble
       stuck === undefined
         ? { problem: 'Its daemons move to other machines.', remedy: 'Wait, and mend the other problems.' }
         : lackOf(layout, stuck);
-    yield { kind: 'draining', id, problem, remedy: `${remedy} 'cachectl machines add ${id}' ends the drain.` };
+    yield { kind: 'draining', id, problem, remedy: `${remedy} 'slotcache machines add ${id}' ends the drain.` };
   }
 }
 
@@ -50,7 +50,7 @@ export function* replicaTroubles(
   // In a cluster of version 0.3.0, `cachectl shape` has been enough to choose it.
   const isChosen = options.wantsNoReplicas || (record.fitsWorkers !== true && record.peers.length > 1);
   if (replicas > 0 || hosts.length - draining.length < 3 || isChosen) return;
-  const remedy = `Run 'cachectl shape --groups ${groups} --replicas 2'. Add a machine if that does not fit. If you want no copies, give all machines --replicas 0.`;
+  const remedy = `Run 'slotcache shape --groups ${groups} --replicas 2'. Add a machine if that does not fit. If you want no copies, give all machines --replicas 0.`;
   yield {
     kind: 'no-failover',
     id: '',
@@ -73,7 +73,7 @@ export function placementNotes(layout: Layout): string[] {
   return [
     ...kept,
     ...driftNotes(layout),
-    ...empty.map((host) => `${host} runs only its proxy. 'cachectl machines remove ${host}' ends that too.`),
+    ...empty.map((host) => `${host} runs only its proxy. 'slotcache machines remove ${host}' ends that too.`),
   ];
 }
 
@@ -86,7 +86,7 @@ function driftNotes(layout: Layout): string[] {
     arrival && sharedZoneText(arrival.group),
     heir && `${heir.host} has fewer masters than it could have.`,
   ].flatMap((drift) =>
-    drift === null ? [] : `${drift} 'cachectl settings set restore-placement 1' mends that, now and later.`,
+    drift === null ? [] : `${drift} 'slotcache settings set restore-placement 1' mends that, now and later.`,
   );
 }
 
@@ -106,7 +106,7 @@ export function* memoryTroubles(
   // While slots move, the groups that give and those that take both have room for them.
   if (layout.isMoving && !hasShrunk) return;
   const problem = `${id} has ${bytesText(dataBytes)} for data nodes, but they keep limits of ${bytesText(promisedBytes)}, so that no key is evicted. It may run out of memory.`;
-  const accept = `let the cluster shrink with 'cachectl machines add ${id}'`;
+  const accept = `let the cluster shrink with 'slotcache machines add ${id}'`;
   const fits = holds(layout, { ...planned, dataBytes }, layout.members);
   const relief = orLighten(layout, { ...planned, dataBytes }, hasShrunk ? ` and then ${accept}` : '');
   const other = hasShrunk && fits ? `, or ${accept}` : relief;
@@ -163,16 +163,16 @@ export function outageText({ host, ports }: Site, cards: readonly Card[], silent
     return [
       `These machines do not answer: ${silent.join(', ')}. ${data}.`,
       "Start them. If they have new addresses, see 'slotcache node --help' for 'rename'.",
-      "If they are lost for good, 'cachectl machines recover --force' continues with the data of the others. That is wrong if they only cannot be reached from here: they may still serve, and the cluster would be split.",
+      "If they are lost for good, 'slotcache machines recover --force' continues with the data of the others. That is wrong if they only cannot be reached from here: they may still serve, and the cluster would be split.",
       ...groups
         .slice(0, 1)
-        .map((id) => `'cachectl dump FILE --survivor ${host}:${ports.ofGroup(id)}' saves those first.`),
+        .map((id) => `'slotcache backups create FILE --survivor ${host}:${ports.ofGroup(id)}' saves those first.`),
     ].join('\n');
   const empty = cards.filter((card) => card.groups.length === 0).map((card) => card.host);
   const [holder] = [...cards].sort((a, b) => b.groups.length - a.groups.length);
   const remedy =
     empty.length > 0 && holder.groups.length > 0
-      ? `If ${empty.join(' and ')} have started without their disks, stop them, mount those, and start them. If the disks are lost, run 'cachectl machines recover --force' on ${holder.host}. Do not empty its directory.`
+      ? `If ${empty.join(' and ')} have started without their disks, stop them, mount those, and start them. If the disks are lost, run 'slotcache machines recover --force' on ${holder.host}. Do not empty its directory.`
       : `If that lasts, open port ${ports.peer} between them, and read nodes/config/node.log on each.`;
   return `All machines answer. ${data}.\n${remedy}`;
 }

@@ -79,10 +79,10 @@ const table = {
     check: (zone) => (isZone(zone) ? null : "a zone has at most 64 letters, digits, '.', '_' and '-'"),
     does: 'Data center or rack. The members of a group are placed in different ones if possible. Empty: the host.',
   }),
-  groups: integer(1, { min: 1, max: GROUPS_MAX, does: 'Groups of a new cluster. Later, use `cachectl shape`.' }),
+  groups: integer(1, { min: 1, max: GROUPS_MAX, does: 'Groups of a new cluster. Later, use `slotcache shape`.' }),
   replicas: integer(2, {
     max: PEERS_MAX - 1,
-    does: 'Replicas of each group of a new cluster; 0 for a single peer. Later, use `cachectl shape`.',
+    does: 'Replicas of each group of a new cluster; 0 for a single peer. Later, use `slotcache shape`.',
   }),
   'cluster-clients': yesNo(false, {
     does: 'Lets clients of Redis Cluster go straight to the data nodes of a new cluster. The same on all machines.',

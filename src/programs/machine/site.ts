@@ -151,7 +151,9 @@ function checkRecord({ dir, peers, port }: MachineOptions, host: string, record:
   if (record === null) {
     const found = FILES_OF_OTHERS.find((name) => existsSync(join(dir, name)));
     if (found === undefined) return;
-    refuse(`'${dir}' has '${found}' of another program. Give an empty --dir; 'cachectl restore' loads RDB files later`);
+    refuse(
+      `'${dir}' has '${found}' of another program. Give an empty --dir; 'slotcache backups restore' loads RDB files later`,
+    );
   }
   const remedy = 'For another cluster or machine, give an empty --dir';
   if (record.cluster === '' && String(record.peers) !== String(peers))

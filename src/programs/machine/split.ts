@@ -69,7 +69,7 @@ export class Split {
   troubles(record: MachineRecord, hasMajority: boolean): Trouble[] {
     const { generation = 0, host, overruled = [] } = record;
     const holdsOut = this.holdsOut(record);
-    const keep = "run 'cachectl machines keep --force' on";
+    const keep = "run 'slotcache machines keep --force' on";
     const ofOwn = hasMajority
       ? `To go on with this side, ${keep} ${host}`
       : 'To go on with this side, start its machines';

@@ -98,7 +98,7 @@ export async function installService(commandLine: CommandLine, options: MachineO
   console.log(
     `${SERVICE} runs as the user ${USER}, who may now read ${secretFile}. Its settings are in ${SERVICE_SETTINGS}.`,
   );
-  console.log("When all peers run, 'cachectl url' prints the URL for applications.");
+  console.log("When all peers run, 'slotcache url' prints the URL for applications.");
 }
 
 function writeUnit(name: string, program: string, words: readonly string[], writable: readonly string[]): void {

@@ -24,10 +24,10 @@ interface Step {
 }
 
 const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$(mktemp -d)"`;
-const INLINE_CACHECTL = inlineCode(/^cachectl /);
+const INLINE_VERBS = inlineCode(/^(cachectl|slotcache) (?!node|try|--)/);
 /** These have placeholders, or need a cluster in a special state. So they are only compared with the help. */
 const NOT_RUNNABLE =
-  / [A-Z]{4}| \/var\/| (dump|set|restore|recover|--flush)$|^cachectl (url|dumps|machines \w|(backups|clusters) s|common unset|databases \w|dualwrite (?!show))/;
+  / [A-Z]{4}| \/var\/| (create|set|restore|recover|--flush)$|^\w+ (url|backups(?! create)|machines \w|clusters s|(common|settings) unset|databases \w|dualwrite (?!show))/;
 
 /** The pages of a tour run one after the other, in one shell on a new machine. */
 const TOURS: Readonly<Record<string, readonly Step[]>> = {
@@ -62,7 +62,7 @@ const TOURS: Readonly<Record<string, readonly Step[]>> = {
       lastLine: /^1 +0 +- +idle/,
       after: ['test $(redis-cli -p 6380 GET moved) = yes'],
     },
-    { page: 'docs/reference/cachectl.md', lastLine: /--help/, after: INLINE_CACHECTL.map(unattended) },
+    { page: 'docs/reference/cachectl.md', lastLine: /--help/, after: INLINE_VERBS.map(unattended) },
   ],
   'the platform': [
     { page: 'docs/guides/platform/README.md', before: INSTALL, lastLine: /^OK$/ },
@@ -109,7 +109,7 @@ test('no block of commands is left out', () => {
   const withCommands = PAGES.filter((page) => blocksOf(textOf(page), 'sh').length > 0);
   const toured = Object.values(TOURS).flatMap((steps) => steps.map(({ page }) => page));
   expect(withCommands.sort()).toEqual([...toured, ...RUN_ELSEWHERE].sort());
-  expect(INLINE_CACHECTL.length).toBeGreaterThan(10);
+  expect(INLINE_VERBS.length).toBeGreaterThan(10);
   const unmarked = PAGES.flatMap((page) => blocksOf(textOf(page), ''));
   expect(unmarked.filter((block) => /^(npx|cache|redis-)/m.test(block))).toEqual([]);
 });
@@ -151,13 +151,13 @@ function inOneTerminal(block: string): string {
 /** Repeats or interrupts a command where a reader would. */
 function unattended(line: string): string {
   if (NOT_RUNNABLE.test(line)) {
-    const [subcommand] = /^cachectl( [a-z][a-z-]*){1,2}/.exec(line)!;
+    const [subcommand] = /^\w+( [a-z][a-z-]*){1,2}/.exec(line)!;
     const words = [`Usage: ${subcommand}`, ...(line.match(/--[a-z-]+/g) ?? [])];
     return words.map((word) => `${subcommand} --help | grep -e '${word}'`).join('\n');
   }
   // A change of master is refused until the replica is in sync. Exit code 2 would be a wrong usage.
   if (/groups (switch|failover)/.test(line)) return `until ${line}; do test $? = 1; sleep 1; done`;
   // The nodes that the page before has stopped are listed as waiting for some more seconds.
-  if (line === 'cachectl check') return `until ${line}; do test $? -ge 5; sleep 1; done`;
+  if (line.endsWith(' check')) return `until ${line}; do test $? -ge 5; sleep 1; done`;
   return /--follow|console/.test(line) ? `timeout 2 ${line} || test $? = 124` : line;
 }

@@ -18,7 +18,7 @@ test('npm version leaves the former version only in the history and in measureme
   for (const version of ['98.7.6-rc.1', '98.7.6'])
     execFileSync('npm', ['version', version, '--no-git-tag-version'], { cwd: folder });
 
-  expect(read('CHANGELOG.md')).toBe('## 98.7.6\n\n## 0.1.0\n');
+  expect(read('CHANGELOG.md')).toMatch(/^## 98\.7\.6 - \d{4}-\d\d-\d\d\n\n## 0\.1\.0\n$/);
   expect(read('docs/reference/benchmark-tables.md')).toBe(measured);
   expect(read('src/base/version.ts')).toContain("VERSION = '98.7.6'");
   expect(read('deploy/helm/slotcache/Chart.yaml').match(/ersion: 98\.7\.6$/gm)).toHaveLength(2);

@@ -108,14 +108,14 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.cluster }} has the problem {{ $labels.kind }} at {{ $labels.node }}; `cachectl status` has its cause and its remedy."
+          summary: "{{ $labels.cluster }} has the problem {{ $labels.kind }} at {{ $labels.node }}; `slotcache status` has its cause and its remedy."
       - alert: SlotcacheProblemWarning
         expr: max by (cluster, kind, node) (slotcache_config_problem{cluster="$CLUSTER", severity="warning", kind!~"down|no-master|failing-over|no-lease|disk-error|saves-fail|no-slots|no-link|syncing|no-failover|failover-paused|memory-full|memory-low|proxy-down|config-down|import-stalled"}) > 0
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.cluster }} has the problem {{ $labels.kind }} at {{ $labels.node }}; `cachectl status` has its cause and its remedy."
+          summary: "{{ $labels.cluster }} has the problem {{ $labels.kind }} at {{ $labels.node }}; `slotcache status` has its cause and its remedy."
       - alert: SlotcachePersistenceFailing
         expr: redis_rdb_last_bgsave_status{cluster="$CLUSTER"} == 0 or redis_aof_last_write_status{cluster="$CLUSTER"} == 0
         for: 1m

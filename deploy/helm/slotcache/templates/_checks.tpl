@@ -21,7 +21,7 @@
 {{- else if and .auth.alternateSecretKey (not .auth.existingSecret) -}}
 {{- fail "auth.alternateSecretKey needs auth.existingSecret." -}}
 {{- else if and (or .clusterClients .directClients) (or .auth.alternateSecretKey .auth.existingUsersSecret) -}}
-{{- fail "With clusterClients or directClients, the data nodes need all users and passwords too. Set them with cachectl users set." -}}
+{{- fail "With clusterClients or directClients, the data nodes need all users and passwords too. Set them with slotcache users set." -}}
 {{- else if and .auth.existingUsersSecret (ternary .settings .proxy.settings .standalone).user -}}
 {{- fail "Give either auth.existingUsersSecret or the setting user." -}}
 {{- else if and (.backup).schedule (not .backup.existingClaim) -}}
@@ -87,7 +87,7 @@ config.persistence.storageClass: {{ quote .config.persistence.storageClass }}
 {{- $flags := include "slotcache.selectorFlags" .root -}}
 {{- $startEmpty := printf "To start empty, uninstall the release and run: kubectl delete pvc %s" $flags -}}
 {{- $rules := list (list
-  (print "the pods would start without their present data. Keep the value, or install a second release and copy the data with cachectl dump and restore (docs/guides/kubernetes.md). " $startEmpty)
+  (print "the pods would start without their present data. Keep the value, or install a second release and copy the data with slotcache backups (docs/guides/kubernetes.md). " $startEmpty)
   "standalone" "fullnameOverride" "persistence.enabled" "settings.appendonly") -}}
 {{- $rules = append $rules (list
   "it decides where keys are stored. Keep the value, or install a second release and copy the data (docs/guides/cluster-clients.md)."

@@ -296,7 +296,7 @@ export class Operations {
     // The force is for the data of this group. A mistyped address must not take a server from elsewhere.
     const operation = { does: 'add-member', group, member, engine: null, isForced: false, isChecked: true } as const;
     this.addMember(operation, by, '', (verdict) => {
-      const remedy = `, in 'cachectl groups add ${group} ${target} --force'; then repeat this request`;
+      const remedy = `, in 'slotcache groups add ${group} ${target} --force'; then repeat this request`;
       if (verdict.kind === 'error' && verdict.text.startsWith('UNSAFE '))
         answered({ ...verdict, text: verdict.text + remedy });
       else this.host.world.timers.after(0, () => answered(verdict));

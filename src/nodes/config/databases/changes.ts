@@ -64,7 +64,7 @@ function setMode(
   if (group !== null && requireGroup(view, group).master === null) refuse(`group ${group} has no servers`);
   if ((mode === 'whole') === (entry.mode === 'whole')) return { ...entry, mode };
   if (movesOf(state).queue.length + view.leftovers.length > 0)
-    refuse("slots are moving; wait with 'cachectl moves wait', or end that with 'cachectl moves cancel all'");
+    refuse("slots are moving; wait with 'slotcache moves wait', or end that with 'slotcache moves cancel all'");
   if (view.dualWrite !== null) refuse('a dual write is running; that must be over first');
   const oldServer = mode === 'whole' ? oldServerBlocker(view.groups) : '';
   if (oldServer !== '') refuse(oldServer);

@@ -62,13 +62,13 @@ function choicesText(view: ClusterView, database: number, mode: DatabaseMode, co
   let unused = 1;
   while (view.databases.entryOf(unused) !== null || holdersOf(counts, unused).length > 0) unused++;
   const via = view.groups.some(({ engine, master }) => engine === 'redis' && master !== null) ? ' --via <relay>' : '';
-  const again = `'cachectl databases set ${database} ${mode}'`;
+  const again = `'slotcache databases set ${database} ${mode}'`;
   return (
     `database ${database} has keys ${mode === 'whole' ? 'in several groups' : 'that would belong to other groups'} ` +
     `(${places.join(', ')}). Choose: ` +
-    `(1) use an empty database: 'cachectl databases set ${unused} ${mode}', and end the application's URL with /${unused}; ` +
+    `(1) use an empty database: 'slotcache databases set ${unused} ${mode}', and end the application's URL with /${unused}; ` +
     `(2) delete the keys: FLUSHDB in database ${database} through a proxy, then ${again}; ` +
-    `(3) keep them, if one group has room for all data: 'cachectl slots move 0-${SLOT_COUNT - 1} ${holders[0].group}${via}', ` +
-    `then ${again}, then 'cachectl rebalance${via}'`
+    `(3) keep them, if one group has room for all data: 'slotcache slots move 0-${SLOT_COUNT - 1} ${holders[0].group}${via}', ` +
+    `then ${again}, then 'slotcache rebalance${via}'`
   );
 }

@@ -87,7 +87,8 @@ function judge(info: Info, candidate: NewMember, state: StateParts): Finding {
   const twin = [...state.members.values()].find((other) => other.runId === runId && other.id !== id);
   if (twin !== undefined) return unfit('REFUSED', `is the server that is a member as ${twin.id}`);
   if (isOfOtherCluster(info, state) && !isForced) {
-    const remedy = "if that has lost its config servers, run 'cachectl recover'; else check its config-servers";
+    const remedy =
+      "if that has lost its config servers, run 'slotcache configs recover'; else check its config-servers";
     return unfit('UNSAFE', `belongs to the cluster ${info.get('slotcache_cluster')}: ${remedy}; FORCE takes it anyway`);
   }
   const place = formerPlaceOf(info, candidate, state);

@@ -27,7 +27,7 @@ export function outageOf(
 ): Outage {
   const { awaited, copies, successor } = successionOf(evidence, { sinceMs: -Infinity });
   const best = successor ?? copies.all.at(0);
-  const command = `cachectl groups failover ${group} --to ${best?.memberId ?? spare} --force`;
+  const command = `slotcache groups failover ${group} --to ${best?.memberId ?? spare} --force`;
   const isLoading = (id: string): boolean =>
     copies.absent.some((each) => each.id === id && each.isReachable && each.report?.isLoading);
   const names = awaited.map((id) => (isLoading(id) ? `${id} (loading)` : id)).join(' and ');

@@ -67,17 +67,17 @@ export function joinBlocker(state: StateParts, id: string, group: number, ahead 
     return advised(
       state,
       `the shape of the cluster ends with group ${shape.groups}`,
-      `'cachectl shape --groups ${group}' extends it`,
+      `'slotcache shape --groups ${group}' extends it`,
     );
   if (shape?.replicas != null && size > shape.replicas)
     return advised(
       state,
       `group ${group} is complete`,
-      `remove a member, or run 'cachectl shape --groups ${shape.groups} --replicas ${size}'`,
+      `remove a member, or run 'slotcache shape --groups ${shape.groups} --replicas ${size}'`,
     );
   if (size >= GROUP_MEMBERS_MAX) return `group ${group} has ${size} members, which is the most`;
   if (formerMembers.some((each) => each.id === id && each.group === group && !each.mayReturn))
-    return advised(state, `it was removed from group ${group}`, `'cachectl nodes admit ${id}' lets it join again`);
+    return advised(state, `it was removed from group ${group}`, `'slotcache nodes admit ${id}' lets it join again`);
   if (present?.master == null) return null;
   if (present.engine === 'redis') return `group ${group} is of stock servers; choose another group`;
   return present.state === 'serving' || isRepairable(state, group)

@@ -97,7 +97,7 @@ export class FormingDriver implements ControlPart {
     const member = this.memberIndex.of(state, runId) ?? this.memberIndex.at(state, id);
     if (member?.group.id === group) return UNDECIDED;
     if (member !== null) {
-      const remedy = `'cachectl groups remove ${member.group.id} ${member.id}' lets it change groups`;
+      const remedy = `'slotcache groups remove ${member.group.id} ${member.id}' lets it change groups`;
       return waitFor(`it stays a member of group ${member.group.id}; ${remedy}`);
     }
     if (!clusterCan(state, 'forming')) return waitFor(this.levelKeeper.obstacles.join(', '));
@@ -183,7 +183,7 @@ export class FormingDriver implements ControlPart {
     if (command.does === 'form-cluster' && command.owners.length < command.shape.groups)
       host.world.log(
         'warning',
-        `Group ${command.owners[0]} gets all slots, because it has keys. Run 'cachectl rebalance'`,
+        `Group ${command.owners[0]} gets all slots, because it has keys. Run 'slotcache rebalance'`,
       );
     this.propose(command);
   }

@@ -113,8 +113,8 @@ function answerAboutData(context: JoinContext, candidate: Candidate, role: 'mast
     if (!hasKeys || (former?.wasReplica && hasNewerCopy)) return { order: 'discard', reason };
     if (former !== undefined) return { order: 'set-aside', reason };
   }
-  const force = role === 'replica' ? `, or let 'cachectl groups add ${group} ${id} --force' replace them` : '';
-  const remedy = `${EMPTY_IT}${force}. To keep them, run it without config-servers and use 'cachectl import'`;
+  const force = role === 'replica' ? `, or let 'slotcache groups add ${group} ${id} --force' replace them` : '';
+  const remedy = `${EMPTY_IT}${force}. To keep them, run it without config-servers and use 'slotcache import'`;
   return waitFor(advised(state, 'it has keys that the cluster would not keep', remedy));
 }
 
@@ -140,7 +140,7 @@ function planFormation(
   }
   if (holders.length > 1) {
     const remedy =
-      "add their masters with 'cachectl groups add', and give them their slots with 'cachectl slots assign'";
+      "add their masters with 'slotcache groups add', and give them their slots with 'slotcache slots assign'";
     return `the groups ${holders.sort((a, b) => a - b).join(', ')} have keys of unknown slots; ${remedy}`;
   }
   return { does: 'form-cluster', ...initial, shape, joiners, owners: holders.length > 0 ? holders : groups };

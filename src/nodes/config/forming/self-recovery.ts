@@ -21,7 +21,7 @@ export function recoverByItself(
   const fail = (reason: string): void =>
     done(
       `${seeds[0]} is of a cluster that these config servers do not know, and cannot recover yet (${reason}). ` +
-        `See 'cachectl recover ${seeds[0]}'; for a new cluster, start the nodes with empty directories`,
+        `See 'slotcache configs recover ${seeds[0]}'; for a new cluster, start the nodes with empty directories`,
     );
   survey(host, seeds, null, ({ view }) => {
     const missing = memberIdsOf(view).find((id) => !asking.includes(id));

@@ -11,7 +11,7 @@ export const FORMING_SETTINGS = {
   groups: integer(0, {
     max: GROUPS_MAX,
     immutable: true,
-    does: 'A new cluster spreads its slots when the groups 1 to this have their nodes; 0 leaves that to `cachectl`.',
+    does: 'A new cluster spreads its slots when the groups 1 to this have their nodes; 0 leaves that to the operator.',
   }),
   replicas: integer(-1, {
     min: -1,

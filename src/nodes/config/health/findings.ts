@@ -69,7 +69,7 @@ function* groupFindings(state: ConfigState, status: ClusterStatus, group: Group)
   if (known !== null)
     yield { ...outage(known.health as FindingKind, known.problem, OUTAGE_REMEDIES[known.health]), ...known };
   else if (group.state === 'failing-over')
-    yield outage('failing-over', 'It is being replaced.', "Wait a moment. 'cachectl failover list' shows the phase.");
+    yield outage('failing-over', 'It is being replaced.', "Wait a moment. 'slotcache failover list' shows the phase.");
   else if (master === null && hasSlots)
     yield critical('no-master', 'The group has slots, but no member.', `Start a data node with 'group ${id}'.`);
   for (const member of members) yield* memberFindings(state, status, group, member);
@@ -88,7 +88,7 @@ function* groupFindings(state: ConfigState, status: ClusterStatus, group: Group)
       state.machines ? 'Mend the other problems.' : 'Bring a replica in sync, and give it a replica-priority above 0.',
     );
   if (state.isPaused(id) && !state.isPaused(ALL_GROUPS))
-    yield warning('failover-paused', 'Its automatic failover is paused.', `Run 'cachectl failover resume ${id}'.`);
+    yield warning('failover-paused', 'Its automatic failover is paused.', `Run 'slotcache failover resume ${id}'.`);
   if (replicas.length > 0 && replicas.every(({ host }) => host === master.host) && !isTrial(state))
     yield warning('one-machine', `All members are on ${master.host}.`, 'Add a replica on another machine.');
 }
@@ -106,10 +106,10 @@ function* clusterFindings(state: ConfigState, status: ClusterStatus): Iterable<F
     yield critical(
       'no-slots',
       `${unowned} slots belong to no group.`,
-      "Start all data nodes of a new cluster. If you add groups by hand, run 'cachectl slots spread'.",
+      "Start all data nodes of a new cluster. If you add groups by hand, run 'slotcache slots spread'.",
     );
   if (state.isPaused(ALL_GROUPS))
-    yield warning('failover-paused', 'Automatic failover is paused.', "Run 'cachectl failover resume'.");
+    yield warning('failover-paused', 'Automatic failover is paused.', "Run 'slotcache failover resume'.");
   if (state.restores?.isRunning)
     yield warning(
       'restore-unfinished',
@@ -125,7 +125,7 @@ function* clusterFindings(state: ConfigState, status: ClusterStatus): Iterable<F
   if (state.view.dualWrite?.phase !== 'running') return;
   const problem = status.mirror?.()?.problem ?? 'no cache-mirror is running';
   if (problem !== '')
-    yield warning('import-stalled', `The dual write copies nothing: ${problem}.`, "See 'cachectl dualwrite show'.");
+    yield warning('import-stalled', `The dual write copies nothing: ${problem}.`, "See 'slotcache dualwrite show'.");
 }
 
 function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Finding> {
@@ -143,7 +143,7 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
     if (misfit !== '') {
       yield critical('wrong-node', misfit, 'Remove that cause, or stop the proxy.');
     } else if (renewedMsAgo > SILENT_MS_MAX || (renewedMsAgo < 0 && !reports.isNewLeader)) {
-      const remedy = `Start it, or check its config-servers and config-password. If it will not return, run 'cachectl proxies remove ${address}'.`;
+      const remedy = `Start it, or check its config-servers and config-password. If it will not return, run 'slotcache proxies remove ${address}'.`;
       yield warning('proxy-down', 'It renews no lease.', remedy);
     } else {
       working++;
@@ -171,7 +171,7 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
       'clients-fail',
       `Clients of ${failing.length === 1 ? 'this proxy' : `${failing.length} proxies`} keep getting errors: ${clientError}`,
       clientError.includes(TOO_MANY_CLIENTS)
-        ? "Find the application that holds so many connections with CLIENT LIST, or run 'cachectl settings set --proxy maxclients N'."
+        ? "Find the application that holds so many connections with CLIENT LIST, or run 'slotcache settings set --proxy maxclients N'."
         : 'Mend the other problems first. The guide to troubleshooting explains each error.',
     );
   if (working === 0)
@@ -188,7 +188,7 @@ function* configFindings(state: ConfigState, status: ClusterStatus): Iterable<Fi
     const { warning } = about(subject);
     const report = reports.ofConfig(id);
     if (!reports.isConnected(id)) {
-      const remedy = `Start it, or check its peers, cluster-secret and tls-peers. If it will not return, run 'cachectl configs remove ${id}'.`;
+      const remedy = `Start it, or check its peers, cluster-secret and tls-peers. If it will not return, run 'slotcache configs remove ${id}'.`;
       yield warning('config-down', `The leader has no connection to config server ${id}.${risk}`, remedy);
     } else if (!reports.keepsUp(id)) {
       const remedy = 'If that lasts, read its log, and check its disk. With an empty directory it joins again.';

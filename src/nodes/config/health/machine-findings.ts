@@ -33,7 +33,7 @@ export function withMachines(state: ConfigState, status: ClusterStatus, found: r
     if (report === null && status.reports?.isNewLeader === true) {
       all.push(warning('unobserved', 'It has not reported to the new leader yet.', 'Wait a moment.'));
     } else if (livenessOf(state, status, host) === 'down') {
-      const remedy = `${start}. If it will not return, run 'cachectl machines remove ${host}'.`;
+      const remedy = `${start}. If it will not return, run 'slotcache machines remove ${host}'.`;
       replace((id) => hostOf(id) === host, warning('machine-down', 'None of its daemons answers.', remedy));
     } else if (report === null) {
       const problem = "Daemons run there, but 'slotcache node' does not report, so nothing would start them again.";
@@ -90,7 +90,7 @@ export function machineNotes({ machines = [] }: ConfigState, { reports }: Cluste
   const isRival = (host: string): boolean => troubles.some(({ id, kind }) => kind === 'split' && id === host);
   return machines.flatMap(({ host, state }) =>
     state === 'replaced' && !isRival(host)
-      ? `The machine ${host} was given up, and joins again if it returns. 'cachectl machines remove ${host}' ends that.`
+      ? `The machine ${host} was given up, and joins again if it returns. 'slotcache machines remove ${host}' ends that.`
       : (reports?.ofMachine(host)?.notes ?? []),
   );
 }

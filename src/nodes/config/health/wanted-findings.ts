@@ -44,14 +44,14 @@ function* machineSettingFindings(state: ConfigState, { observation }: ClusterSta
   const count = stayingHosts(state).length;
   const needsAll = (id: string): boolean => (observation?.(id)?.info?.replicasNeeded ?? 0) >= count - 1;
   if (count >= SAFE_CONFIG_COUNT && [...state.members.keys()].some(needsAll)) {
-    const remedy = `Add a machine, or run 'cachectl settings set write-quorum ${count - 2}', and the same for min-replicas-to-write if you use it.`;
+    const remedy = `Add a machine, or run 'slotcache settings set write-quorum ${count - 2}', and the same for min-replicas-to-write if you use it.`;
     yield warning('no-spare-replica', 'Writes need all machines, and would stop if one were lost.', remedy);
   }
   if (userLineOf(state.view, 'default') !== '' && !users.some((line) => User.parse(line).isEnabled))
     yield critical(
       'no-user',
       'All users are off, so no application can log in.',
-      "Run 'cachectl users set default on'.",
+      "Run 'slotcache users set default on'.",
     );
 }
 
@@ -61,10 +61,10 @@ function* shapeFindings(state: ConfigState): Iterable<Finding> {
   const needed = 1 + (shape.replicas ?? 0);
   const sizeOf = (group: number): number => view.group(group)?.members.length ?? 0;
   const short = Array.from({ length: shape.groups }, (_, i) => i + 1).filter((group) => sizeOf(group) < needed);
-  const command = `cachectl shape --groups ${shape.groups}`;
+  const command = `slotcache shape --groups ${shape.groups}`;
   if (short.length > 0) {
     const [group] = short;
-    const smaller = sizeOf(group) === 0 ? "make the shape smaller with 'cachectl shape'" : null;
+    const smaller = sizeOf(group) === 0 ? "make the shape smaller with 'slotcache shape'" : null;
     const remedy = `Start a data node with 'group ${group}', or ${smaller ?? `run '${command} --replicas ${sizeOf(group) - 1}'`}.`;
     const more = short.length > 1 ? `, and ${short.length - 1} more groups lack some` : '';
     // A machine that finds no place for them replaces this finding by its own.
@@ -89,7 +89,7 @@ function* configCountFindings(state: ConfigState, { reports, voters }: ClusterSt
   const risk = voters.length < SAFE_CONFIG_COUNT ? ' If one fails, no master can be replaced.' : '';
   const remedy =
     ofMachines === null
-      ? "Start another one with 'join yes', and add it with 'cachectl configs add'."
+      ? "Start another one with 'join yes', and add it with 'slotcache configs add'."
       : hosts < wanted
         ? 'Add a machine.'
         : 'Wait until the machines have started them.';
@@ -106,7 +106,7 @@ function* differences(status: ClusterStatus, members: readonly Member[]): Iterab
     const parties = [...groupBy(seen, ({ value }) => value)].sort(([, a], [, b]) => b.length - a.length);
     if (parties.length < 2) continue;
     const values = parties.map(([value, all]) => `${value} at ${someOf(all.map(({ id }) => id))}`);
-    const commands = parties.map(([value]) => `'cachectl settings set ${name} ${value}'`);
+    const commands = parties.map(([value]) => `'slotcache settings set ${name} ${value}'`);
     return yield about({ group: null, id: parties.at(-1)![1][0].id, role: 'none' }).warning(
       'settings-differ',
       `${name} is ${values.join(', but ')}.`,
@@ -119,12 +119,12 @@ function* unmet({ machines }: ConfigState, subject: Subject, fault?: SettingFaul
   if (fault == null) return;
   const { kind, name, reason } = fault;
   const { warning } = about(subject);
-  const forget = `run 'cachectl common unset ${kind} ${name}'`;
+  const forget = `run 'slotcache common unset ${kind} ${name}'`;
   if (!needsRestart(reason))
     return yield warning('setting-refused', `It refuses ${name}: ${reason}.`, `Give another value, or ${forget}.`);
   const host = hostOf(subject.id);
   const restart = machines?.some((each) => each.host === host)
-    ? `When 'cachectl machines ok-to-stop ${host}' agrees, run 'systemctl restart slotcache' on ${host}`
+    ? `When 'slotcache machines ok-to-stop ${host}' agrees, run 'systemctl restart slotcache' on ${host}`
     : 'Restart it. If that does not help, put the value into its flags or its file';
   yield warning('restart-pending', `It takes the new ${name} only at a start.`, `${restart}. Or ${forget}.`);
 }

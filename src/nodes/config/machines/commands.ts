@@ -62,7 +62,7 @@ export function setForBackups({ machines }: ConfigState, name: ClusterSettingNam
   const set = (minutes: number): ConfigReply => propose({ does: 'set', name, value: minutes });
   if (machines === undefined)
     return error(
-      `REFUSED ${name} is for 'slotcache node'; use 'cachectl clusters set' on the platform, and the values of backup in the chart`,
+      `REFUSED ${name} is for 'slotcache node'; use 'slotcache clusters set' on the platform, and the values of backup in the chart`,
     );
   if (name === 'backup-keep-last' || /^\d+$/.test(given)) return withInteger(given, 0, set);
   const { message, pattern } = periodRule(name === 'backup-every' ? 'never' : 'forever');

@@ -60,7 +60,7 @@ export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
         const home = call.state.view.databases.homeOf(database);
         if (home !== NO_HOME) return MOVE_COMMANDS['SLOTS MOVE'].run({ ...call, args: [String(home), call.args[1]] });
         return error(
-          `REFUSED only a whole database moves as a unit; run 'cachectl databases set ${database} whole' first`,
+          `REFUSED only a whole database moves as a unit; run 'slotcache databases set ${database} whole' first`,
         );
       }),
   },

@@ -256,9 +256,9 @@ function sizeBlocker({ host, monitor }: MoveContext, move: QueuedMove): string {
   const bytes = move.bytes * (1 + savedBytes / (from?.memory.usedBytes || 1));
   const wayOn =
     savedBytes > 0
-      ? "; it does not compress, so run 'cachectl settings set value-compression yes'"
+      ? "; it does not compress, so run 'slotcache settings set value-compression yes'"
       : memory.evicts
-        ? "; raise its maxmemory, or let it evict with 'cachectl settings set move-may-evict 1'"
+        ? "; raise its maxmemory, or let it evict with 'slotcache settings set move-may-evict 1'"
         : '';
   const room = Math.max(0, FULL_SHARE * memory.maxBytes - memory.usedBytes);
   const megabytes = (count: number): string => `${(count / MIB).toFixed(1)} MB`;

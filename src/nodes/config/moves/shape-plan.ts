@@ -45,13 +45,13 @@ export function planShape(context: MoveContext, goal: ShapeGoal, measures: SlotM
   const moves = isDrain ? planDrain(state, leaving, measures) : planShares(state, 'slots', stayingIds, measures);
   const plan = describePlan(state, moves, measures);
   if (moves.length === 0) return { kind: 'value', value: plan };
-  if (movesOf(state).isPaused) refuse("moves are paused; run 'cachectl moves resume'");
+  if (movesOf(state).isPaused) refuse("moves are paused; run 'slotcache moves resume'");
   if (view.dualWrite !== null) refuse('a dual write is running; that must be over first');
   for (const { engine, id, master, state: groupState } of groups) {
     const isSource = moves.some(({ source }) => source === id);
     if (isSource && engine === 'redis')
       refuse(
-        `group ${id} is of stock servers; run 'cachectl ${isDrain ? `groups drain ${id}` : 'rebalance'}' with --via first`,
+        `group ${id} is of stock servers; run 'slotcache ${isDrain ? `groups drain ${id}` : 'rebalance'}' with --via first`,
       );
     const { isReachable, report } = monitor.status(master!.id);
     const isMeasured = groupState === 'serving' && isReachable && report?.isLoading === false;

@@ -7,9 +7,9 @@ import type { ControlPlane } from '../control-plane';
 
 const WORDING = {
   name: 'config server',
-  listing: '`cachectl configs` or in its peers',
+  listing: '`slotcache configs` or in its peers',
   recovery:
-    ' (on Kubernetes, delete the volume claim and then the pod), and run `cachectl recover` unless the groups return by themselves',
+    ' (on Kubernetes, delete the volume claim and then the pod), and run `slotcache configs recover` unless the groups return by themselves',
 };
 
 export function admissionHostOf(plane: ControlPlane): AdmissionHost {

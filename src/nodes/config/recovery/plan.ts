@@ -156,7 +156,7 @@ function withoutAttempts(
     view: view.with({ moves: [], leftovers, departures: view.departures.filter(({ group }) => isKnown(group)) }),
     doubts: open.map(
       ({ id, target }) =>
-        `move ${id} may have given its slots to group ${target} (afterwards, see 'cachectl strays list')`,
+        `move ${id} may have given its slots to group ${target} (afterwards, see 'slotcache strays list')`,
     ),
   };
 }

@@ -7,13 +7,13 @@ import { CLUSTER_CLIENTS_RULE, serverCan, type ClusterView } from '../../../slot
 /** The end of a sentence about a server that cannot be a member; null if it can. */
 export function whyUnfitForClients({ rules }: ClusterView, server: Parameters<typeof serverCan>[0]): string | null {
   if (!rules.hasClusterClients || serverCan(server, 'cluster-clients')) return null;
-  return "cannot serve cluster clients: use a current cache-server with config-servers, and 'cachectl import' for its data";
+  return "cannot serve cluster clients: use a current cache-server with config-servers, and 'slotcache import' for its data";
 }
 
 export function whyRulesStay({ rules }: ClusterView, wanted: readonly string[]): string | null {
   if (rules.hasClusterClients)
     return 'cluster clients know no slot rules; give the keys a hash tag, or keep them in a whole database';
   return wanted.includes(CLUSTER_CLIENTS_RULE)
-    ? "cluster-clients is chosen when a cluster is created; create one, and fill it with 'cachectl import' or 'cachectl restore'"
+    ? "cluster-clients is chosen when a cluster is created; create one, and fill it with 'slotcache import' or 'slotcache backups restore'"
     : null;
 }

@@ -245,7 +245,7 @@ function* judgeUsers({ external, theirs, view }: Move): Iterable<Judgement> {
   if (external === 'source' && missing.length > 0)
     yield warning(
       `these users are not copied: ${listed(missing)}`,
-      "create those that applications need with 'cachectl users set'",
+      "create those that applications need with 'slotcache users set'",
     );
 }
 
@@ -275,7 +275,7 @@ function* judgeSlots({ external, ours, theirs, topology, view }: Move): Iterable
   if (divided.length > 0 && joining.length > 0)
     yield unknown(
       `whether calls of ${listed(joining).toUpperCase()} have keys of several slots, which a divided database refuses`,
-      `if so, run 'cachectl databases set ${divided[0]} whole' before the import (docs/guides/applications.md)`,
+      `if so, run 'slotcache databases set ${divided[0]} whole' before the import (docs/guides/applications.md)`,
     );
 }
 
@@ -299,7 +299,7 @@ function* judgeMemory(move: Move): Iterable<Judgement> {
   if (limit === 0) return yield ok(`${size}, and no maxmemory limits the target`);
   const text = `${size}; ${id} would get ${bytesText(share)}, and its maxmemory is ${bytesText(limit)}`;
   const compress =
-    compressedBytes < storedBytes * NOTABLE_SHARE ? "run 'cachectl settings set value-compression yes', " : '';
+    compressedBytes < storedBytes * NOTABLE_SHARE ? "run 'slotcache settings set value-compression yes', " : '';
   const remedy = move.external === 'source' ? `${compress}raise maxmemory, or add groups` : 'raise maxmemory';
   if (fill <= NEARLY_FULL) yield ok(text);
   else if (fill <= (move.isForced ? FORCED_FILL_MAX : 1)) yield warning(text, remedy);

@@ -14,7 +14,7 @@ import { info, resetStatistics } from './info-query';
 import { afterBarrier, replyValue, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
 const HOT_KEYS_DEFAULT = 10;
-const MANAGED_USERS = "ERR the users of this proxy come from the config servers; use 'cachectl users'";
+const MANAGED_USERS = "ERR the users of this proxy come from the config servers; use 'slotcache users'";
 
 export const administrationCommands: LocalCommands = {
   ...aclHandlers,

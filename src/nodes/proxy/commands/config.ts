@@ -26,7 +26,7 @@ const QUESTIONS_MAX = 16;
 /** These errors say nothing about the setting. */
 const AWAY = /^(?:CLUSTERDOWN|UNKNOWNOUTCOME|LOADING|BUSY|MASTERDOWN) /;
 /** Whoever may set `config-servers`, for example, can make the proxy send its secrets anywhere. */
-const ONLY_FOR_ADMIN = `NOPERM only the user ${ADMIN_USER} may change this setting; use 'cachectl settings set', or on the platform 'cachectl clusters set'`;
+const ONLY_FOR_ADMIN = `NOPERM only the user ${ADMIN_USER} may change this setting; use 'slotcache settings set', or on the platform 'slotcache clusters set'`;
 
 export function orGetFromServer(own: LocalCommand): LocalCommand {
   return (call) => {

@@ -66,7 +66,7 @@ export class FixedModes {
   async start(view: ClusterView | null, lines: readonly string[]): Promise<void> {
     const { node } = this;
     if (view === null || node.isFollower)
-      refuse("it needs fixed groups; with config servers use 'cachectl databases set'");
+      refuse("it needs fixed groups; with config servers use 'slotcache databases set'");
     const databases = lines.map((line) => this.entryOf(view, line));
     node.acceptView(view.with({ version: view.version, databases }));
     await new Promise<void>((resolve) => {

@@ -89,7 +89,7 @@ export class Placement {
   /** Says how a database gets a mode. */
   remedy(database: number, mode: DatabaseMode, group?: number): string {
     if (this.node.isFollower)
-      return `run 'cachectl databases set ${database} ${mode}${group === undefined ? '' : ` --group ${group}`}'`;
+      return `run 'slotcache databases set ${database} ${mode}${group === undefined ? '' : ` --group ${group}`}'`;
     return `give each proxy the setting database-mode "${database} ${mode}${group === undefined ? '' : ` ${group}`}"`;
   }
 
@@ -99,7 +99,7 @@ export class Placement {
     const group = router.groupOf(route.databases.homeOf(whole) as SlotId)?.id;
     const remedy =
       isFollower && this.isWhole(other)
-        ? `run 'cachectl databases move ${other} ${group}'`
+        ? `run 'slotcache databases move ${other} ${group}'`
         : this.remedy(other, 'whole', group);
     return `both databases must be whole in one group: ${remedy}`;
   }

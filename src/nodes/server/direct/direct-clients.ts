@@ -58,7 +58,8 @@ const NOT_SERVED = 'CLUSTERDOWN Hash slot not served';
 const NO_MASTER = 'CLUSTERDOWN The cluster is down: this group has no master with a lease';
 const NO_GROUP = 'CLUSTERDOWN This node is in no group';
 const CHANGING_SIDES = 'CLUSTERDOWN An import is changing sides';
-const IMPORTING = "ERR the data are at the other server of an import; use a proxy until 'cachectl import' has switched";
+const IMPORTING =
+  "ERR the data are at the other server of an import; use a proxy until 'slotcache import' has switched";
 
 /** The cluster client of Jedis sends a write again if it has no reply after 2 s, so the error must come before that. */
 const QUORUM_TIMEOUT_MS = 1500;

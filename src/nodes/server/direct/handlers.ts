@@ -156,7 +156,7 @@ export const clusterHandlers: Readonly<Record<string, NodeHandler>> = Object.fro
 export function topologyRefusalOf(args: CommandArguments): string | null {
   const name = args.ends[1] - args.starts[1] > SUBCOMMAND_BYTES_MAX ? '' : argumentString(args, 1);
   const verb = VERBS.find(([pattern]) => pattern.test(name))?.[1];
-  return verb === undefined ? null : `ERR the config servers manage this cluster; use 'cachectl ${verb}'`;
+  return verb === undefined ? null : `ERR the config servers manage this cluster; use 'slotcache ${verb}'`;
 }
 
 function acceptReplica({ reply, session }: NodeCall, isOn: boolean): void {

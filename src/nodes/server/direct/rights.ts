@@ -38,7 +38,7 @@ export function refusalForClusterUser(
 ): string | null {
   if (!ADMINISTERS[spec.id] || !(isAtDirectPort || users.isShared(user))) return null;
   if (spec.name === 'CONFIG GET' && namesNoSecret(args)) return null;
-  return `NOPERM a user of the cluster cannot run this '${replyName(spec)}' at a data node; use a proxy or cachectl`;
+  return `NOPERM a user of the cluster cannot run this '${replyName(spec)}' at a data node; use a proxy, or a verb of slotcache`;
 }
 
 function namesNoSecret(args: CommandArguments): boolean {

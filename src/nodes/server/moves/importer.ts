@@ -106,7 +106,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
     if (obstacle !== null) return `AGAIN ${obstacle}`;
     const strays = this.wasEmpty || this.move.mayCopy ? 0 : moves.countKeys(this.slots);
     if (strays > 0)
-      return `IMPORTFAILED it has ${strays} stray keys in these slots; 'cachectl strays move' brings them to their owner, --clear removes them`;
+      return `IMPORTFAILED it has ${strays} stray keys in these slots; 'slotcache strays move' brings them to their owner, --clear removes them`;
     this.wasEmpty = true;
     this.stop();
     node.controlPlane!.identity.store(node.controlPlane!.lastView);

@@ -118,8 +118,8 @@ export class ScriptKeys implements SlotTest {
   private get remedy(): string {
     const { database } = this.found;
     return this.isDivided(database)
-      ? `'cachectl databases set ${database} whole' keeps all keys together`
-      : `'cachectl databases move' brings whole databases together`;
+      ? `'slotcache databases set ${database} whole' keeps all keys together`
+      : `'slotcache databases move' brings whole databases together`;
   }
 
   private logSometimes(): void {
@@ -130,7 +130,7 @@ export class ScriptKeys implements SlotTest {
     log(
       'warning',
       `The ${this.example(this.found.at)}, which needs another group, so it misses or misplaces data. ` +
-        `${this.remedy}; 'cachectl settings set strict-scripts 1' makes this an error`,
+        `${this.remedy}; 'slotcache settings set strict-scripts 1' makes this an error`,
     );
   }
 

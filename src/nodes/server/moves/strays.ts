@@ -80,7 +80,7 @@ export class Strays {
     const { count } = this;
     const hasGrown = count > this.loggedCount;
     if (hasGrown)
-      log('warning', `${count} keys are in slots of other groups. They are kept; see 'cachectl strays list'`);
+      log('warning', `${count} keys are in slots of other groups. They are kept; see 'slotcache strays list'`);
     this.loggedCount = count;
     this.countAtMs = nowMs + (hasGrown ? LOG_EVERY_MS : COUNT_EVERY_MS);
   }

@@ -108,7 +108,7 @@ export class SetAside {
 
   private noteKept(cause: string, path: string): void {
     const target = this.node.controlPlane === null ? ' --standalone HOST:PORT' : '';
-    const remedy = `'cachectl restore --replace${target} ${resolve(path)}' loads them`;
+    const remedy = `'slotcache backups restore --replace${target} ${resolve(path)}' loads them`;
     this.node.world.log('warning', `${cause}. They are set aside, and ${remedy}`);
     this.review();
   }

@@ -6,7 +6,7 @@ import type { ReceivedCommand } from '../../../resp';
 import { isNamed } from '../replay';
 import { argumentAt } from './known-commands';
 
-export const VALKEY_DIFFERS = 'valkey-json may have got another result; cachectl import copies values instead';
+export const VALKEY_DIFFERS = 'valkey-json may have got another result; slotcache import copies values instead';
 
 /** Valkey accepts no longer path by default. */
 const PATH_BYTES_MAX = 128 * 1024;

@@ -8,7 +8,7 @@ export const MEMBERSHIP_SETTINGS = {
   group: integer(0, {
     max: GROUP_ID_MAX,
     immutable: true,
-    does: 'The group that this node joins by itself; it needs `config-servers`. 0: it waits for `cachectl groups add`.',
+    does: 'The group that this node joins by itself; it needs `config-servers`. 0: it waits for `slotcache groups add`.',
   }),
   'announce-host': text('', {
     immutable: true,

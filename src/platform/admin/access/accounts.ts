@@ -73,7 +73,7 @@ export class Accounts {
     const token = newSecret();
     this.setupHash = hashOf(token);
     writeSettingsBytes(this.setupPath, Buffer.from(`${token}\n`));
-    world.log('notice', `There is no account yet. 'cachectl setup <name>' needs the token in ${this.setupPath}`);
+    world.log('notice', `There is no account yet. Run 'slotcache setup <name> ${this.setupPath}'`);
   }
 
   get needsSetup(): boolean {
@@ -87,7 +87,7 @@ export class Accounts {
     const account = found && store.get(ACCOUNTS, found.account);
     if (account !== undefined && found!.expiresAtMs > world.clock.wallMs()) return account;
     const message = token === '' ? 'a token is needed' : 'the token is unknown, revoked or expired';
-    throw new Problem('unauthenticated', message, { hints: ['export CACHECTL_TOKEN=$(cachectl login <name>)'] });
+    throw new Problem('unauthenticated', message, { hints: ['export CACHECTL_TOKEN=$(slotcache login <name>)'] });
   }
 
   /** @throws Problem unauthenticated */

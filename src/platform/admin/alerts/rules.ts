@@ -103,7 +103,7 @@ export function problemRules(
   const others = exceptKinds.length === 0 ? '' : `, kind!~"${exceptKinds.join('|')}"`;
   const found = (severity: string): string =>
     `max by (business, cluster, kind, node) (slotcache_config_problem{severity="${severity}"${others}}) > 0`;
-  const summary = '{cluster} has the problem {kind} at {node}; `cachectl status` has its cause and its remedy.';
+  const summary = '{cluster} has the problem {kind} at {node}; `slotcache status` has its cause and its remedy.';
   return {
     SlotcacheProblemCritical: causedByTasks(critical('30s', found('critical'), summary)),
     SlotcacheProblemWarning: causedByTasks(warning('2m', found('warning'), summary)),

@@ -104,8 +104,8 @@ export class Reading {
     const who = groups.length === 1 ? `group ${groups[0]} has` : `the groups ${groups.join(', ')} have`;
     if (this.allowsMaster) return new Problem('unavailable', `${who} no member that is up`);
     const hints = [
-      `wait until a replica is in sync, or add one: cachectl clusters set ${name} --replicas <count>`,
-      `read from the master, which slows it: cachectl analyses run ${name} --allow-master`,
+      `wait until a replica is in sync, or add one: slotcache clusters set ${name} --replicas <count>`,
+      `read from the master, which slows it: slotcache analyses run ${name} --allow-master`,
     ];
     return new Problem('refused', `${who} no replica that is in sync`, { hints });
   }

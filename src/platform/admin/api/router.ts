@@ -104,7 +104,7 @@ function requireRight(account: Account, right: Right): void {
   if (right === 'read-keys' || right === 'write-keys') {
     const needed = right === 'read-keys' ? 'read' : 'write';
     if ([needed, 'write'].includes(keyRightOf(account))) return;
-    const hints = [`cachectl accounts set ${[name, role, ...businesses].join(' ')} --keys ${needed}`];
+    const hints = [`slotcache accounts set ${[name, role, ...businesses].join(' ')} --keys ${needed}`];
     throw new Problem('forbidden', `this needs the right to ${needed} keys, which an admin can give`, { hints });
   }
   if (!hasRole(account, right)) throw new Problem('forbidden', `this needs the role ${right}; ${name} is ${role}`);

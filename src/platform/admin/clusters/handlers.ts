@@ -110,7 +110,7 @@ export function requirePublicRead(words: readonly string[]): void {
 function passable(words: readonly string[]): string {
   const name = words.slice(0, 2).join(' ').toUpperCase();
   if (!WITHHELD.test(name)) return name;
-  const hints = ['cachectl clusters set, and clusters move, change the nodes of a cluster'];
+  const hints = ["'slotcache clusters set' and 'slotcache clusters move' change the nodes of a cluster"];
   throw new Problem('refused', `${name.slice(0, 40)} is not passed on to a managed cluster`, { hints });
 }
 

@@ -39,7 +39,7 @@ export async function passwordRotation(platform: Platform, cluster: ClusterRecor
 export async function secretRotation(platform: Platform, cluster: ClusterRecord): Promise<Rotation> {
   const { name } = cluster.spec;
   if (!cluster.hasAdminUser) {
-    const hints = [`cachectl clusters rotate-password ${name} takes those rights away, and rotates the secret too`];
+    const hints = [`'slotcache clusters rotate-password ${name}' takes those rights away, and rotates the secret too`];
     throw new Problem('refused', `the URL of ${name} has all rights, so it would reach the new secret`, { hints });
   }
   await requireRotatable(platform, cluster);
@@ -57,14 +57,14 @@ async function requireRotatable({ agents, world }: Platform, cluster: ClusterRec
   const view = await control.view();
   // The password of the other Redis is encrypted with the secret.
   if (view.dualWrite !== null || nodesOf(cluster, 'mirror').length > 0)
-    refuse('an import or a dual write is open', `end it first: cachectl imports finish ${name}`);
+    refuse('an import or a dual write is open', `end it first: slotcache imports finish ${name}`);
   if (!cluster.hasAdminUser && (await findUser(control, APPLICATION_USER))?.accepts(cluster.password) === false)
-    refuse('the user default locks the admin out', `cachectl --cluster ${name} users delete default`);
+    refuse('the user default locks the admin out', `slotcache --cluster ${name} users delete default`);
   const followers = [...nodesOf(cluster, 'server'), ...nodesOf(cluster, 'proxy')];
   const outdated = clusterCan(view, 'identity') ? (await findOutdated(control, followers))?.id : 'a config server';
   if (outdated !== undefined)
     refuse(
       `${outdated} is of an older release`,
-      `upgrade the agents and use cachectl clusters restart ${name}, or cachectl clusters set ${name} --release <name>`,
+      `upgrade the agents and use slotcache clusters restart ${name}, or slotcache clusters set ${name} --release <name>`,
     );
 }

@@ -48,7 +48,7 @@ export async function setUser(
     throw new Problem('refused', `rule number ${number}: ${error.reason ?? 'Unmatched parenthesis'}`);
   }
   if (isOfUrl && !cluster.hasAdminUser && !(user.isUnrestricted && user.accepts(cluster.password))) {
-    const hints = [`give it a user of its own first: cachectl clusters rotate-password ${cluster.spec.name}`];
+    const hints = [`give it a user of its own first: slotcache clusters rotate-password ${cluster.spec.name}`];
     throw new Problem('refused', 'the admin still logs in as default, and this would lock it out', { hints });
   }
   const reply = await control.change('USER SET', name, ...rules);

@@ -67,8 +67,8 @@ function requireEmpty({ name, nodes }: Host): void {
   if (nodes.length === 0) return;
   const message = `${name} has nodes: ${nodes.map(({ id }) => id).join(', ')}`;
   const hints = nodes.every(isRetiring)
-    ? nodes.map(({ cluster, id }) => `cachectl clusters release ${cluster} ${id}`)
-    : [`cachectl hosts drain ${name}`];
+    ? nodes.map(({ cluster, id }) => `slotcache clusters release ${cluster} ${id}`)
+    : [`slotcache hosts drain ${name}`];
   throw new Problem('refused', message, { hints });
 }
 

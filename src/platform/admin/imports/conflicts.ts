@@ -7,6 +7,9 @@ import type { ClusterView } from '../../../slots';
 /** @throws Problem conflict */
 export function requireNoImport(name: string, { dualWrite }: ClusterView): void {
   if (dualWrite === null) return;
-  const hints = [`cachectl imports finish ${name}, or imports cancel`, 'for more room, raise maxmemory'];
+  const hints = [
+    `run 'slotcache imports finish ${name}' or 'slotcache imports cancel ${name}'`,
+    'for more room, raise maxmemory',
+  ];
   throw new Problem('conflict', 'groups and modes of databases cannot change during an import', { hints });
 }

@@ -125,7 +125,7 @@ async function renewedAccess(
 ): Promise<ExternalAccess | null> {
   const running = asRunning(given, shown);
   if (running === null || check) {
-    const hints = [`cachectl imports show ${name}`];
+    const hints = [`slotcache imports show ${name}`];
     throw new Problem('conflict', `a dual write is running already, from ${shown.source} to ${shown.target}`, {
       hints,
     });
@@ -139,7 +139,7 @@ async function renewedAccess(
   const access = url.includes('://') ? given.access : { ...stored!, ...Object.fromEntries(passwords) };
   await tryAccess(world.timers, Endpoint.with(world, running.target, access)).catch((error: Error) => {
     const hints = NO_ROUTE.test(error.message)
-      ? [`without a test: cachectl --cluster ${name} raw DUALWRITE UPDATE <url>`]
+      ? [`without a test: slotcache --cluster ${name} raw DUALWRITE UPDATE <url>`]
       : [];
     throw new Problem('refused', `the former login stays: ${findingText(accessFinding(given, error))}`, { hints });
   });
@@ -164,7 +164,7 @@ function refuseObstacles(findings: readonly Finding[]): void {
 function factsOf(control: Control, name: string): Promise<DualWriteFactsReply> {
   return control.read('DUALWRITE FACTS').catch((error: unknown) => {
     if (!isRefusal(error, 'unknown-command')) throw error;
-    const hints = [`upgrade it first: cachectl clusters set ${name} --release <name>`];
+    const hints = [`upgrade it first: slotcache clusters set ${name} --release <name>`];
     throw new Problem('refused', `${CANNOT_DEPLOY}: the release of ${name} is too old`, { hints });
   });
 }

@@ -27,10 +27,7 @@ export function requireUndivided(
 ): void {
   const reason = whyDivided(withModes(view, modes), transfers);
   if (reason === null) return;
-  const hints = [
-    `one of these with 'cachectl --cluster ${name}'`,
-    'name the mode in this plan: --database <number>=<mode>',
-  ];
+  const hints = [`one of these with --cluster ${name}`, 'name the mode in this plan: --database <number>=<mode>'];
   throw new Problem('refused', reason, { hints });
 }
 

@@ -53,7 +53,7 @@ export function planHandlers(platform: Platform, planner: Planner) {
       const nodes = cluster.nodes.filter(({ host, id }) => id === what || host === what);
       if (nodes.length === 0) notFound(`node or host of ${name} called`, what);
       if (nodes.every(isRetiring)) {
-        const hints = [`cachectl clusters release ${name} ${nodes[0].id}`];
+        const hints = [`slotcache clusters release ${name} ${nodes[0].id}`];
         throw new Problem('refused', `${nodes[0].id} is retiring already, and waits for its clients to leave`, {
           hints,
         });

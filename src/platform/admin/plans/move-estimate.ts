@@ -15,7 +15,7 @@ export interface MoveEstimate {
   readonly mostMs: number;
 }
 
-/** The rates of keys are those of docs/reference/benchmark-tables.md. The others are rough, and matter for large values or few keys. */
+/** The rates of keys are those of `npm run bench -- moves`. The others are rough, and matter for large values or few keys. */
 const AT_REST = { keysPerSecond: 120_000, bytesPerSecond: 80 * MIB, slotsPerSecond: 500 };
 const WITH_CLIENTS = { keysPerSecond: 15_000, bytesPerSecond: 10 * MIB, slotsPerSecond: 50 };
 

@@ -101,7 +101,7 @@ export class Planner {
   create(spec: ClusterSpec, backup: Backup | null): Promise<Plan> {
     if (this.platform.store.get(CLUSTERS, spec.name) !== undefined) {
       const hints = backup && {
-        hints: [`to load the backup into it: cachectl clusters restore ${spec.name} ${backup.id}`],
+        hints: [`to load the backup into it: slotcache clusters restore ${spec.name} ${backup.id}`],
       };
       throw new Problem('conflict', `there is a cluster '${spec.name}' already`, { ...hints });
     }
@@ -146,7 +146,7 @@ export class Planner {
     const transfers = await transfersOf(control, view, shape, measures);
     const modes = modeChangesOf(view, options.databases);
     if (modes.length > 0 && !clusterCan(view, 'homes') && (spec.release === before.release || transfers.length > 0)) {
-      const hints = [`upgrade it first: cachectl clusters set ${spec.name} --release <name>`];
+      const hints = [`upgrade it first: slotcache clusters set ${spec.name} --release <name>`];
       throw new Problem('refused', `the release of ${spec.name} has no modes of databases`, { hints });
     }
     if (modes.length + transfers.length > 0) requireNoImport(spec.name, view);

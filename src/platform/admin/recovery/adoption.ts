@@ -57,7 +57,7 @@ export class Adoption {
       'POST /orphans/{cluster}/adopt': async ({ by, input, params }) => {
         const found = await this.survey(params.cluster, by);
         if (found.objections.length > 0 && !input.force) {
-          const hints = ['let the other hosts join first', `cachectl clusters adopt ${params.cluster} --force`];
+          const hints = ['let the other hosts join first', `slotcache clusters adopt ${params.cluster} --force`];
           throw new Problem('refused', found.objections.join('; '), { hints });
         }
         this.commit(found);

@@ -69,6 +69,6 @@ export function requireNoOrphan(platform: Platform, { added, spec }: Pick<Plan, 
   const isInTheWay = ({ hosts, isManaged, name }: Orphan): boolean =>
     name === spec.name && (!isManaged || added.some(({ node }) => hosts.includes(node.host)));
   if (!orphansOf(platform).some(isInTheWay)) return;
-  const hints = [`cachectl clusters adopt ${spec.name}`];
+  const hints = [`slotcache clusters adopt ${spec.name}`];
   throw new Problem('conflict', `the hosts have nodes of '${spec.name}' that this admin does not manage`, { hints });
 }

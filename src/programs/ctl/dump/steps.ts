@@ -143,7 +143,7 @@ export async function restoreFiles(
   if (isFilled && inputs[0].doubt !== undefined)
     throw new Failure(
       EXIT.refused,
-      `the latest backup ${inputs[0].doubt}. To let it replace the present keys, name it: --backup ${inputs[0].name}`,
+      `the latest backup ${inputs[0].doubt}. To let it replace the present keys, name it in place of 'latest': ${inputs[0].name}`,
     );
   const folder = makeRestoreFolder();
   try {
@@ -158,7 +158,7 @@ export async function restoreFiles(
     // An application may have begun to write while the backup was unpacked.
     if (withSettings) await restoreLayout(context.control, layout, await hasKeys(target));
     const refused = withSettings ? await restoreSettings(context.control, setup!) : [];
-    const set = target.control === null ? 'CONFIG SET' : 'cachectl settings set';
+    const set = target.control === null ? 'CONFIG SET' : 'slotcache settings set';
     if (options.force !== true)
       await requirePlainRoom(target, files, () => `run '${set} value-compression yes' first, or give --force`);
     const load = async (): Promise<number> => {
@@ -246,7 +246,8 @@ export async function listDumps(context: VerbContext): Promise<void> {
 export async function deleteDump(context: VerbContext, name: string): Promise<void> {
   const dumps = dumpsOf(context);
   const found = (await dumps.list()).find((dump) => dump.name === name);
-  if (found === undefined) throw new Failure(EXIT.refused, "there is no such backup; 'cachectl dumps' has the names");
+  if (found === undefined)
+    throw new Failure(EXIT.refused, "there is no such backup; 'slotcache backups' has the names");
   await dumps.remove(found);
   context.show({ name }, `${name} is deleted`);
 }
@@ -356,6 +357,6 @@ export function askForPassword(node: string, option: string): (error: Error) => 
 }
 
 function loginOf({ login }: VerbContext): ConfigLogin {
-  if (login === null) throw new Failure(EXIT.usage, "for a cluster of cache-admin, use 'cachectl backups'");
+  if (login === null) throw new Failure(EXIT.usage, "for a cluster of cache-admin, use 'slotcache backups'");
   return login;
 }

@@ -5,7 +5,7 @@ import { ImportSteps, NO_MIRROR, remedyOf, type ImportContext, type Running, typ
 import { EXIT, Failure } from '../failure';
 import { operationOf, type VerbContext } from '../verb';
 
-const MIRROR_REMEDY = "Start one; 'cachectl import' and 'cachectl dualwrite start' do that when they are repeated.";
+const MIRROR_REMEDY = "Start one; 'slotcache import' and 'slotcache dualwrite start' do that when they are repeated.";
 
 type Observer = ImportContext['observe'];
 
@@ -32,12 +32,12 @@ export async function verify(context: VerbContext, observe?: Observer, more: obj
 /** The error for a problem that does not pass by itself. */
 function stuck({ managed }: VerbContext, { mode, problem, source }: Running): Failure {
   if (managed !== undefined)
-    return new Failure(EXIT.refused, `${problem}\n'cachectl imports show ${managed.name}' says what to do.`);
+    return new Failure(EXIT.refused, `${problem}\n'slotcache imports show ${managed.name}' says what to do.`);
   const remedy = problem.includes(NO_MIRROR) ? MIRROR_REMEDY : remedyOf(problem);
   const isInside = (source === 'this cluster') === (mode === 'source-first');
   const end = isInside
-    ? "'cachectl dualwrite stop'"
-    : "take the clients off the proxies, and run 'cachectl dualwrite stop --force'";
+    ? "'slotcache dualwrite stop'"
+    : "take the clients off the proxies, and run 'slotcache dualwrite stop --force'";
   return new Failure(EXIT.refused, `${problem}\n${remedy} To give up instead: ${end}`);
 }
 

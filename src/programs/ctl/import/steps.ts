@@ -69,8 +69,8 @@ export async function importAll(context: VerbContext, words: readonly string[], 
   context.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
   const name = shown['master-name'] === undefined ? '' : ` --master-name ${shown['master-name']}`;
   context.say(
-    `The way back, which replaces all keys there: 'cachectl dualwrite start --force --to ${shown.access ? '<its URL>' : address}${name}${shown.skipped ? ' --skip-unknown-keys' : ''}', ` +
-      "then 'cachectl dualwrite verify' and 'cachectl dualwrite set-mode target-first'.",
+    `The way back, which replaces all keys there: 'slotcache dualwrite start --force --to ${shown.access ? '<its URL>' : address}${name}${shown.skipped ? ' --skip-unknown-keys' : ''}', ` +
+      "then 'slotcache dualwrite verify' and 'slotcache dualwrite set-mode target-first'.",
   );
 }
 
@@ -105,13 +105,13 @@ async function versionOf(context: VerbContext): Promise<number> {
 }
 
 function nextSteps({ feed, mode, source }: Running): string {
-  const end = `cachectl import ${source} --switch`;
-  const back = "'cachectl dualwrite set-mode source-first' is the way back";
+  const end = `slotcache import ${source} --switch`;
+  const back = "'slotcache dualwrite set-mode source-first' is the way back";
   if (mode === 'target-first')
     return `This cluster answers, and its changes are copied to ${source}; ${back}. To end that: ${end}`;
   return (
     `The proxies use ${source}, and its changes are ${feed === 'none' ? 'NOT ' : ''}copied. Next, let all clients use the proxies. ` +
-    `Then 'cachectl dualwrite set-mode target-first' tries this cluster, and ${back}. To switch and end the import: ${end}`
+    `Then 'slotcache dualwrite set-mode target-first' tries this cluster, and ${back}. To switch and end the import: ${end}`
   );
 }
 
@@ -213,7 +213,7 @@ class Steps {
       if (!(error instanceof CacheError)) throw error;
       const text = `${findingText(accessFinding(this.given, error))}\nThe dual write keeps its former password.`;
       if (given.access?.password && LOGIN_REFUSED.test(error.message)) throw new Failure(EXIT.refused, text);
-      this.context.say(`${text} 'cachectl raw DUALWRITE UPDATE <url>' replaces it without a test.`);
+      this.context.say(`${text} 'slotcache raw DUALWRITE UPDATE <url>' replaces it without a test.`);
       return false;
     }
   }
@@ -248,6 +248,6 @@ function runningAlready({ source, target }: Running): Failure {
   const text = `a dual write is running already, from ${source} to ${target}`;
   return new Failure(
     EXIT.refused,
-    `${text}; 'cachectl dualwrite show' has its state, and 'cachectl dualwrite stop' ends it`,
+    `${text}; 'slotcache dualwrite show' has its state, and 'slotcache dualwrite stop' ends it`,
   );
 }

@@ -23,7 +23,7 @@ export const ADDRESS_VERBS: readonly PlatformVerb[] = [
     description: 'give its addresses to address-hook again',
     async run(context, [cluster]) {
       const answer = await context.call('POST /clusters/{cluster}/address/announce', { cluster });
-      context.show(answer, `requested; for the outcome: cachectl clusters address ${cluster}`);
+      context.show(answer, `requested; for the outcome: slotcache clusters address ${cluster}`);
     },
   },
   {

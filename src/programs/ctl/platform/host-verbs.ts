@@ -76,7 +76,7 @@ async function drain(context: AdminContext, what: string, options: VerbOptions):
   const isDryRun = options.dryRun === true;
   if (options.background === true && !isDryRun) {
     const answer = await context.call('POST /hosts/{host}/drain', { host: what });
-    return context.show(answer, `${what} is being drained; for the progress: cachectl hosts show ${what}`);
+    return context.show(answer, `${what} is being drained; for the progress: slotcache hosts show ${what}`);
   }
   const read = () => context.call('GET /hosts/{host}', { host: what });
   const { nodes } = await (isDryRun ? read() : context.call('PATCH /hosts/{host}', { host: what, isCordoned: true }));
@@ -84,7 +84,7 @@ async function drain(context: AdminContext, what: string, options: VerbOptions):
   if (clusters.size === 0) context.show(null, `${what} has no nodes${nodes.length > 0 ? ' to move' : ''}`);
   for (const name of clusters) await planAndRun(context, api('POST /plans/move', { name, what }), options);
   for (const { cluster, id } of (await read()).nodes.filter(({ isRetiring }) => isRetiring))
-    context.say(`${id} stays until its clients have left, or: cachectl clusters release ${cluster} ${id}`);
+    context.say(`${id} stays until its clients have left, or: slotcache clusters release ${cluster} ${id}`);
 }
 
 async function patch(context: AdminContext, name: string, change: InputOf<'PATCH /hosts/{host}'>): Promise<void> {

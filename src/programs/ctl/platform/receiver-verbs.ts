@@ -40,7 +40,7 @@ export const RECEIVER_VERBS: readonly PlatformVerb[] = [
       const credentials = auth === undefined ? undefined : await context.password('Token, or user:password: ');
       const choices = { auth, business, credentials, format, severity } as Choices;
       const receiver = await context.call('PUT /receivers/{name}', { ...choices, name, url });
-      context.show(receiver, `Receiver ${name} is set. Try it with: cachectl receivers test ${name}`);
+      context.show(receiver, `Receiver ${name} is set. Try it with: slotcache receivers test ${name}`);
     },
   },
   {

@@ -23,7 +23,7 @@ export async function planAndRun(
   const plan = await context.send(request);
   if (plan.steps.length === 0) return context.show(plan, `${plan.spec.name} is so already`);
   if (options.dryRun === true)
-    return context.show(plan, `${planText(plan)}\n\nTo run it: cachectl tasks run ${plan.id}`);
+    return context.show(plan, `${planText(plan)}\n\nTo run it: slotcache tasks run ${plan.id}`);
   context.say(`${planText(plan)}\n`);
   await context.confirm(options, { question: 'Run it?', yesDoes: 'runs it', declined: 'nothing was changed' });
   await follow(context, await context.call('POST /tasks', { plan: plan.id }), options);
@@ -56,7 +56,7 @@ export async function follow(
     const seconds = ((task.endedAtMs - task.createdAtMs) / 1000).toFixed(1);
     return context.show(task, `task ${task.id}: ${task.state} after ${seconds} s`);
   }
-  const hint = task.state === 'failed' ? [`try: cachectl tasks retry, cancel or abandon ${task.id}`] : [];
+  const hint = task.state === 'failed' ? [`try: slotcache tasks retry, cancel or abandon ${task.id}`] : [];
   throw new Failure(EXIT.refused, [`task ${task.id}: ${task.state}`, ...task.errors, ...hint].join('\n  '));
 }
 

@@ -43,7 +43,7 @@ export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
   clusters: 'platform: the clusters that cache-admin manages',
   backups: 'platform: backups of clusters',
   certificates: 'platform: the certificates of clusters with TLS',
-  imports: "platform: moves that 'cachectl --cluster <name> import' has begun",
+  imports: "platform: moves that 'slotcache import' with --cluster has begun",
   state: "platform: backups of the admin's own state",
   keys: 'platform: single keys of a cluster',
   hosts: 'platform: machines that run cache-agent',

@@ -248,7 +248,7 @@ export class Reshaping {
       const plan = await this.plan();
       const idle = plan.groups.filter(({ weight }) => weight === 0).map(({ id }) => id);
       for (const id of idle)
-        this.context.say(`group ${id} gets no slots; 'cachectl groups weight ${id} 100' changes that`);
+        this.context.say(`group ${id} gets no slots; 'slotcache groups weight ${id} 100' changes that`);
       const isWanted = isDue || empty.some((id) => !idle.includes(id));
       if (isWanted && plan.moves.length > 0) return this.queue('rebalance', plan);
       this.isBalanced = true;
@@ -329,7 +329,7 @@ function whyIncomplete({ members, shape, wanted }: Facts, groups: readonly numbe
   const cause = waiting
     ? `${waiting.id} does not join: ${waiting.reason}`
     : shape.configs !== undefined
-      ? "the machines start them, or 'cachectl status' says why not"
+      ? "the machines start them, or 'slotcache status' says why not"
       : `a cache-server with --group ${short} joins by itself`;
   return `group ${short} has ${sizeOf(short)} of ${needed} members; ${cause}`;
 }

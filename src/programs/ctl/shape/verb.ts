@@ -39,7 +39,7 @@ export const SHAPE_VERB = change(
         return context.show({ ...shape, 'capacity-bytes': bytes }, textOf({ ...shape, capacity: bytesText(bytes) }));
       }
       if (context.login === null)
-        throw new Failure(EXIT.usage, "cache-admin scales its clusters itself: use 'cachectl clusters set'");
+        throw new Failure(EXIT.usage, "cache-admin scales its clusters itself: use 'slotcache clusters set'");
       const keepsGroups = options.groups === undefined && options.replicas !== undefined;
       const groups = keepsGroups ? (await context.control.read('SHAPE GET')).groups : null;
       const goal = { ...(await goalOf(options, groups)), sharesMemory: context.login.proxy !== undefined };

@@ -45,7 +45,7 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' |
     async run({ backup, isForced }, context) {
       const { cluster, platform } = context;
       const job = jobOf(context, backup);
-      const remedy = `run 'cachectl settings set value-compression yes --cluster ${cluster.spec.name}' first, or give --force`;
+      const remedy = `run 'slotcache settings set value-compression yes --cluster ${cluster.spec.name}' first, or give --force`;
       await checkFiles(context, job, isForced ? null : () => remedy);
       await verify(platform, job.backup);
     },
