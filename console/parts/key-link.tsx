@@ -5,10 +5,15 @@ import { path } from '../core/paths';
 
 export function KeyLink({ cluster, database, name }: { cluster: string; name: string; database?: number }) {
   const key = name || '""';
-  const pattern = key.replace(/[*?[\]]/g, '\\$&').replace(/…$/, '*');
   const address =
     database === undefined || key.endsWith('…')
-      ? path`#/clusters/${cluster}/keys?find=${pattern}&database=${database ?? ''}`
+      ? searchAddress(cluster, key, database)
       : path`#/clusters/${cluster}/keys/${key}?database=${database}`;
   return <a href={address}>{key}</a>;
+}
+
+/** The search for a name. If that ends with `…`, it finds all keys that begin so. */
+export function searchAddress(cluster: string, name: string, database: number | undefined): string {
+  const pattern = name.replace(/[*?[\]]/g, '\\$&').replace(/…$/, '*');
+  return path`#/clusters/${cluster}/keys?find=${pattern}&database=${database ?? ''}`;
 }

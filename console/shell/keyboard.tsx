@@ -40,8 +40,8 @@ export function onKey(event: KeyboardEvent): void {
 }
 
 function focusRow(step: number): void {
-  const rows = [...document.querySelectorAll('main tbody tr, .attention > li')].filter((row) =>
-    row.querySelector('a, button'),
+  const rows = [...document.querySelectorAll('main tbody tr, .attention > li, .tree :is(.branch, .buttons)')].filter(
+    (row) => row.querySelector('a, button'),
   );
   const index = rows.findIndex((row) => row.contains(document.activeElement));
   rows[Math.max(0, index + step)]?.querySelector<HTMLElement>('a, button')!.focus();

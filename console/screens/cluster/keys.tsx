@@ -1,5 +1,5 @@
 /**
- * The keys of a cluster: the search, its hot keys, its slow commands, and its analyses.
+ * The keys of a cluster: the search, the tree, its hot keys, its slow commands, and its analyses.
  */
 import type { SlowCommand } from '../../../src/platform/admin';
 import { api } from '../../../src/platform/api';
@@ -15,6 +15,7 @@ import { Loaded, Missing } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { AnalysisTable } from '../analyses';
 import { inspectionId, KeyScreen, KeySearch } from './key-inspector';
+import { KeyTree } from './key-tree';
 import type { TabProps } from './tab';
 
 const HOT_KEYS_MS = 2000;
@@ -24,6 +25,7 @@ export function Keys({ cluster, item, name }: TabProps) {
   return (
     <>
       <KeySearch cluster={name} databaseCount={cluster.spec['database-count']} />
+      <KeyTree cluster={name} databaseCount={cluster.spec['database-count']} />
       <HotKeys name={name} />
       <SlowCommands name={name} />
       {!IS_SINGLE && (

@@ -27,7 +27,7 @@ export type { AdoptionDescription } from './recovery/adoption';
 export type { ReportRecord } from './reports/records';
 export type { Failover, HotKeys, InfoField, Migration, MigrationMove, SlotMap, SlowCommand } from './traffic/answers';
 export type { DualWriteReply, ProxyListRow, RebalancePlanReply, StatusReply } from '../../nodes/config';
-export type { FoundKeys, KeyDescription, KeyFacts } from './keys/answers';
+export type { FoundKeys, KeyDescription, KeyFacts, KeyLevel } from './keys/answers';
 export type { TimelineEvent } from './traffic/timeline';
 export type { AnalysisRecord } from './analyses/records';
 export type { Analysis, Bucket, LargeKey, PrefixNode } from '../analysis';

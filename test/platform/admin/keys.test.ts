@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { FoundKeys } from '../../../src/platform/admin';
 import { KEY_TEXT, nameOf, nameText } from '../../../src/platform/admin/keys/names';
 import { findKeys, readFacts, type Search } from '../../../src/platform/admin/keys/search';
+import { readLevel } from '../../../src/platform/admin/keys/tree';
 import { readValue } from '../../../src/platform/admin/keys/value-view';
 import { MIB, realClock } from '../../../src/base';
 import { Client } from '../../../src/net';
@@ -90,6 +91,70 @@ describe('a search', () => {
     const hurried = await pagesOf({ pattern: '?399' }, () => (nowMs += 60_000));
     expect(namesIn(hurried)).toEqual(['0 k399', '7 k399']);
     expect(hurried.filter(({ cursor }) => cursor?.startsWith('0-')).length).toBeGreaterThan(1);
+  });
+});
+
+describe('a level of the tree', () => {
+  const read = (prefix?: string, cursor?: string, monotonicMs = () => 0) =>
+    readLevel(client, { ...realClock, monotonicMs }, { database: 0, prefix, cursor });
+  const store = (names: string[]) =>
+    client.command('MSET', ...names.flatMap((name) => [Buffer.from(name, 'latin1'), 1]));
+
+  test('opens down to each key, whatever its bytes are', async () => {
+    const names = [
+      '',
+      ':',
+      '::a',
+      'a',
+      'a:',
+      'a:b',
+      'a:b:c',
+      'a*:x',
+      'ab:x',
+      'a?:x',
+      '[a]:x',
+      '\\:x',
+      '\xff\0:\n',
+      ' : ',
+      '<b>:x',
+    ];
+    await store(names);
+    async function keysUnder(prefix?: string): Promise<string[]> {
+      const { cursor, found, keys, prefixes } = await read(prefix && v.parse(KEY_TEXT, prefix));
+      const all = [...keys];
+      for (const each of prefixes) {
+        const inner = await keysUnder(each.prefix);
+        expect(inner, each.prefix).toHaveLength(each.count);
+        all.push(...inner);
+      }
+      expect([cursor, found]).toEqual([null, all.length]);
+      return all;
+    }
+    expect((await keysUnder()).map((key) => nameOf(key).toString('latin1')).sort()).toEqual(names.sort());
+  });
+
+  test('has no prefix that is too long to be opened', async () => {
+    await store([`${'x'.repeat(5000)}:a`]);
+    expect(await read()).toMatchObject({ prefixes: [], keys: [`${'x'.repeat(200)}…`] });
+  });
+
+  test('is read in bounded parts, which count each key once and say what they leave out', async () => {
+    await store(numbers(6000).flatMap((i) => [`user:${i}:name`, `user:${i}`]));
+    const first = await read('user:');
+    expect(first).toMatchObject({
+      prefixes: { length: 500 },
+      keys: { length: 500 },
+      lacksPrefixes: true,
+      databaseKeys: 12_000,
+    });
+    const second = await read('user:', first.cursor!);
+    expect([first.found + second.found, second.cursor]).toEqual([12_000, null]);
+
+    let nowMs = 0;
+    expect(await read('none:', undefined, () => (nowMs += 60_000))).toMatchObject({
+      found: 0,
+      cursor: expect.any(String),
+    });
   });
 });
 

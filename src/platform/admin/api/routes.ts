@@ -37,7 +37,7 @@ import type { HostDescription, Invitation } from '../hosts/handlers';
 import type { ImportPlan } from '../imports/handlers';
 import { IMPORT_INPUT } from '../imports/input';
 import type { ImportStatus } from '../imports/status';
-import type { FoundKeys, KeyDescription } from '../keys/answers';
+import type { FoundKeys, KeyDescription, KeyLevel } from '../keys/answers';
 import { DATABASE, KEY_FIELDS, KEY_TEXT } from '../keys/names';
 import type { PreviewedPlan } from '../plans/handlers';
 import type { Mistakes } from '../plans/mistakes';
@@ -276,6 +276,13 @@ export const ROUTES = {
     pattern: KEY_TEXT,
     database: v.optional(DATABASE),
     cursor: v.optional(v.pipe(v.string(), v.regex(/^\d{1,4}-\d{1,20}$/, 'must be from an earlier answer'))),
+  }),
+  'POST /clusters/{cluster}/keys/tree': keyReader<KeyLevel>(
+    'Scans a part of the keys under a `prefix`, and groups them by their next `:`; its `cursor` continues.',
+  ).takes({
+    prefix: v.optional(KEY_TEXT),
+    database: KEY_FIELDS.database,
+    cursor: v.optional(v.pipe(v.string(), v.regex(/^\d{1,20}$/, 'must be from an earlier answer'))),
   }),
   'POST /clusters/{cluster}/keys/show': keyReader<KeyDescription>('Returns a key with the start of its value.').takes(
     KEY_FIELDS,

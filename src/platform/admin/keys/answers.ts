@@ -20,6 +20,21 @@ export interface FoundKeys {
   readonly cursor: string | null;
 }
 
+/** What one part of a scan has found under a prefix. */
+export interface KeyLevel {
+  /** The prefixes that end at the next `:`, with the most keys first. */
+  readonly prefixes: readonly { readonly prefix: string; readonly count: number }[];
+  /** Some of the keys that have no further `:`. */
+  readonly keys: readonly string[];
+  /** The number of keys in this part, with those that neither list has. */
+  readonly found: number;
+  readonly databaseKeys: number;
+  /** Whether the smallest prefixes were left out. A sum over several parts may then be too low. */
+  readonly lacksPrefixes: boolean;
+  /** A request with this cursor continues the scan. It is null at the end. */
+  readonly cursor: string | null;
+}
+
 /** The start of a value as a table. A string and a JSON document have one cell. */
 export interface ValueView {
   /** The bytes of a string, or the elements of another type. A JSON document has null. */

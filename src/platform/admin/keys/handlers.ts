@@ -12,6 +12,7 @@ import { databaseCountOf } from '../clusters/records';
 import type { Nodes, NodesOf } from '../traffic/nodes';
 import { nameOf } from './names';
 import { findKeys, readFacts } from './search';
+import { readLevel } from './tree';
 import { readValue } from './value-view';
 
 /** This is longer than a search, and than a proxy holds a command during a failover. */
@@ -51,6 +52,8 @@ export function keyHandlers({ clock, timers }: World, nodesFor: NodesOf) {
       const search = { ...call.input, databaseCount: databaseCountOf(nodes.cluster.spec) };
       return atProxy(nodes, (client) => findKeys(client, clock, search));
     },
+    'POST /clusters/{cluster}/keys/tree': (call) =>
+      atProxy(nodesFor(call), (client) => readLevel(client, clock, call.input)),
     'POST /clusters/{cluster}/keys/show': {
       audited,
       run: (call) =>

@@ -8,7 +8,7 @@ import { encodeUtf8 } from '../../../base';
 import { DATABASES_WITH_MODE_MAX } from '../../../slots';
 import { wholeNumber } from '../api/inputs';
 
-const NAME_BYTES_MAX = 4096;
+export const NAME_BYTES_MAX = 4096;
 /** A byte takes up to four characters. */
 const CHARACTERS_MAX = 4 * NAME_BYTES_MAX;
 const EMPTY_NAME = '""';

@@ -9,10 +9,10 @@ import { globOf, nameOf, nameText } from './names';
 
 /** A request ends with the step that reaches one of these three. */
 const KEYS_WANTED = 100;
-const STEPS_MAX = 1000;
-const SEARCH_MS_MAX = 2000;
+export const STEPS_MAX = 1000;
+export const SEARCH_MS_MAX = 2000;
 /** The keys that a step looks at after one that has found nothing. */
-const LARGE_STEP = 1000;
+export const LARGE_STEP = 1000;
 /** How a proxy says that the source of an import lacks a database. */
 const NO_DATABASE = /has no database|only database 0/;
 
