@@ -80,6 +80,19 @@ test('a preview changes nothing, and refuses what the verb would', async () => {
   expect(await preview('groups switch', ['7'])).toMatchObject({ status: 422 });
 });
 
+test('a setting has its new value and its source right after a change', async () => {
+  const call = await callerOf(cluster);
+  const rowOf = async (name: string) => (await call('/settings')).find((row: { name: string }) => row.name === name);
+  for (const [name, value, of] of [
+    ['maxmemory-policy', 'allkeys-lfu', 'data nodes'],
+    ['switch-timeout-ms', '4321', 'cluster'],
+  ]) {
+    expect(await rowOf(name)).toMatchObject({ source: 'default' });
+    await call('/changes', { verb: 'settings set', args: [name, value], options: {}, dryRun: false });
+    expect(await rowOf(name)).toEqual({ name, value, of, source: 'settings set', only: [] });
+  }
+});
+
 test('a proxy that refuses the password is named with the remedy, and is not asked again each second', async () => {
   const proxy = await connectTo(ports.proxy);
   await proxy.command('CONFIG', 'SET', 'requirepass', 'unknown');

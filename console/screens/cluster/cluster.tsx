@@ -24,6 +24,7 @@ import { Import } from './import';
 import { Keys } from './keys';
 import { Performance } from './performance';
 import { Scale } from './scale';
+import { ScheduledBackups } from './scheduled-backups';
 import { Slots } from './slots';
 import { Summary } from './summary';
 import type { TabProps } from './tab';
@@ -42,13 +43,16 @@ const ALL_TABS: readonly (readonly [part: string, title: string, FunctionCompone
   ['address', 'Address', Address],
   ['timeline', 'Timeline', Timeline],
   ['failovers', 'Failovers', Failovers],
+  ['backups', 'Backups', ScheduledBackups],
   ['users', 'Users', Users],
   ['tls', 'TLS', Tls],
   ['import', 'Import', Import],
   ['control', 'Control plane', ControlPlane],
 ];
 const ADMIN_PARTS = ['scale', 'address', 'timeline', 'users', 'tls', 'import'];
-export const TABS = ALL_TABS.filter(([part]) => !IS_SINGLE || !ADMIN_PARTS.includes(part));
+/** The platform has one section for the backups of all its clusters. */
+const SINGLE_PARTS = ['backups'];
+export const TABS = ALL_TABS.filter(([part]) => !(IS_SINGLE ? ADMIN_PARTS : SINGLE_PARTS).includes(part));
 /** Roles change without an event of the admin. */
 const NODES_MS = 3000;
 

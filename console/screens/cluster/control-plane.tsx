@@ -2,11 +2,14 @@
  * The control plane of a cluster: its config servers, what they have decided, and their settings.
  */
 import type { ComponentChildren } from 'preact';
-import type { StatusReply } from '../../../src/platform/admin';
+import type { AnswerOf, StatusReply } from '../../../src/platform/admin';
 import { api, controlRead, type ControlReplies } from '../../../src/platform/api';
+import { eventSentence } from '../../../src/parts/documents';
 import { removeProxy, sendWords, setSetting, transferLeadership } from '../../actions/control';
+import { setAnySetting } from '../../actions/single';
+import { IS_SINGLE } from '../../core/mode';
 import { SELDOM_MS, useResource } from '../../core/resources';
-import { counted } from '../../core/words';
+import { counted, shortNode } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Advice } from '../../parts/advice';
 import { Block, KeyFigures } from '../../parts/layout';
@@ -155,47 +158,67 @@ function Proxies({ cluster }: { cluster: string }) {
 }
 
 function Settings({ cluster }: { cluster: string }) {
-  const { data: meanings } = useResource(api('GET /cluster-settings'), SELDOM_MS);
-  return (
+  const effective = useResource(IS_SINGLE ? api('GET /settings') : null, SELDOM_MS);
+  return IS_SINGLE ? (
+    <Block title="Settings" note="most defaults of data nodes and proxies are left out">
+      <Loaded of={effective}>{(rows) => <SettingTable cluster={cluster} rows={rows} />}</Loaded>
+    </Block>
+  ) : (
     <Block title="Settings">
       <Reply cluster={cluster} words="SETTINGS">
-        {(settings) => (
-          <Table
-            name="settings"
-            isPlain
-            rows={Object.entries(settings)}
-            columns={[
-              {
-                title: 'Setting',
-                value: ([name]) => name,
-                show: ([name]) => (
-                  <>
-                    <code>{name}</code>
-                    <small>
-                      <Advice of={meanings?.[name]?.does ?? ''} />
-                    </small>
-                  </>
-                ),
-              },
-              { title: 'Value', value: ([, value]) => value },
-              {
-                title: 'Actions',
-                show: ([name, value]) => (
-                  <ActionButton
-                    action={setSetting}
-                    fixed={{ cluster, name }}
-                    initial={{ value: String(value) }}
-                    kind="link"
-                  >
-                    Change
-                  </ActionButton>
-                ),
-              },
-            ]}
+        {(all) => (
+          <SettingTable
+            cluster={cluster}
+            rows={Object.entries(all).map(([name, value]) => ({ name, value: String(value) }))}
           />
         )}
       </Reply>
     </Block>
+  );
+}
+
+/** The admin knows only the names and values of the cluster's own settings. */
+type Setting = { name: string; value: string } & Partial<AnswerOf<'GET /settings'>[number]>;
+
+function SettingTable({ cluster, rows }: { cluster: string; rows: readonly Setting[] }) {
+  const { data: meanings } = useResource(api('GET /cluster-settings'), SELDOM_MS);
+  const ownerOf = ({ of, only = [] }: Setting): string =>
+    only.length > 0 ? `Only of ${only.map(shortNode).join(', ')}.` : `Of the ${of}.`;
+  return (
+    <Table
+      name="settings"
+      isPlain
+      rows={rows}
+      columns={[
+        {
+          title: 'Setting',
+          value: ({ name }) => name,
+          show: (row) => (
+            <>
+              <code>{row.name}</code>
+              <small>
+                {(row.of ?? 'cluster') === 'cluster' ? <Advice of={meanings?.[row.name]?.does ?? ''} /> : ownerOf(row)}
+              </small>
+            </>
+          ),
+        },
+        { title: 'Value', unit: 'code', value: ({ value }) => value || '""' },
+        ...(IS_SINGLE ? [{ title: 'Source', value: ({ source }: Setting) => source }] : []),
+        {
+          title: 'Actions',
+          show: ({ name, of = 'cluster', value }) => (
+            <ActionButton
+              action={of === 'cluster' ? setSetting : setAnySetting}
+              fixed={{ cluster, name, server: of === 'data nodes' ? 'yes' : '', proxy: of === 'proxies' ? 'yes' : '' }}
+              initial={{ value }}
+              kind="link"
+            >
+              Change
+            </ActionButton>
+          ),
+        },
+      ]}
+    />
   );
 }
 
@@ -210,7 +233,7 @@ function Events({ cluster }: { cluster: string }) {
             shownAtFirst={10}
             columns={[
               { title: 'Time', unit: 'time', value: (row) => row['at-ms'] },
-              { title: 'Event', value: ({ text }) => text },
+              { title: 'Event', value: ({ text }) => eventSentence(text) },
             ]}
           />
         )}

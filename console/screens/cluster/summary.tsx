@@ -22,6 +22,7 @@ import { Table } from '../../parts/table';
 import { AlertTable } from '../alerts';
 import { Findings } from './findings';
 import { Machines } from './machines';
+import { LastBackup } from './scheduled-backups';
 import { troubleOf, useMarks, type Node, type TabProps } from './tab';
 
 const CHARTS: readonly ChartSpec[] = [
@@ -41,11 +42,11 @@ function SingleSummary(props: TabProps) {
       <Findings {...props} />
       <DualWrite {...props} />
       <Totals {...props} />
+      <Machines {...props} />
       <Groups {...props} />
       <Block title="Load" note="measured only while the console is in view" tools={<RangeChoices />}>
         <Charts owner={{ cluster: name }} charts={CHARTS} marks={useMarks(name)} isSmall />
       </Block>
-      <Machines {...props} />
     </>
   );
 }
@@ -135,11 +136,18 @@ function DualWrite({ name }: TabProps) {
   );
 }
 
-function Totals({ cluster: { spec }, health }: TabProps) {
-  const { hitShare, keys, requests, usedBytes } = health?.now ?? {};
+function Totals({ cluster: { spec }, health, name }: TabProps) {
+  const { hitShare, keys, limitBytes, requests, usedBytes } = health?.now ?? {};
   const shown = (value: number | undefined, text: (value: number) => string) =>
     value === undefined ? '–' : text(value);
   const whenFull = memoryAlertOf(spec) === undefined ? 'evicts keys' : 'refuses writes';
+  // Both figures are sums over the groups that have answered, so a silent group does not count as free memory.
+  const freeBytes = limitBytes && usedBytes !== undefined ? Math.max(0, limitBytes - usedBytes) : undefined;
+  const backups = (
+    <a href={path`#/clusters/${name}/backups`}>
+      <LastBackup />
+    </a>
+  );
   return (
     <KeyFigures
       of={[
@@ -148,8 +156,12 @@ function Totals({ cluster: { spec }, health }: TabProps) {
         [shown(requests, countText), 'requests per second'],
         [
           shown(usedBytes, bytesText),
-          spec.maxmemory === 0 ? 'of memory' : `of ${bytesText(spec.groups * spec.maxmemory)}; ${whenFull} when full`,
+          spec.maxmemory === 0 ? 'of memory used' : `used of ${bytesText(spec.groups * spec.maxmemory)}`,
         ],
+        limitBytes === 0
+          ? ['No limit', 'maxmemory is not set']
+          : [shown(freeBytes, bytesText), `free; ${whenFull} when full`],
+        ...(IS_SINGLE ? [[backups, 'last backup'] as const] : []),
       ]}
     />
   );

@@ -46,6 +46,7 @@ import type { Orphan } from '../recovery/orphans';
 import type { StateBackup } from '../recovery/state-backups';
 import type { ReportComparison } from '../reports/comparison';
 import type { Report, ReportRecord } from '../reports/records';
+import type { ScheduledBackups } from '../single/backup-list';
 import type { TaskDescription } from '../tasks/handlers';
 import type { Timeline } from '../traffic/timeline';
 import type {
@@ -477,9 +478,13 @@ export const ROUTES = {
   'DELETE /reports/{id}': operator<ReportRecord>('Deletes a report.'),
 };
 
-/** `cachectl console` serves some of the admin's routes, and these two. */
+/** `cachectl console` serves some of the admin's routes, and these. */
 export const ALL_ROUTES = {
   ...ROUTES,
+  'GET /settings': viewer<(Record<'name' | 'value' | 'of' | 'source', string> & { only: readonly string[] })[]>(
+    'Lists the values that the settings have now, and where each comes from.',
+  ),
+  'GET /scheduled-backups': viewer<ScheduledBackups | null>('Lists the backups; null if there is no destination.'),
   'GET /changes': viewer<{ state: 'running' | 'done' | 'failed'; text: string } | null>(
     'Returns how far the last new shape is.',
   ),

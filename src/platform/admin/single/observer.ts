@@ -92,6 +92,11 @@ export class Observer {
     );
   }
 
+  /** Null until a config server or a data node has answered. */
+  get clusterId(): string | null {
+    return this.survey.view?.cluster || null;
+  }
+
   get description(): ClusterDescription {
     const { outage, view: _view, ...survey } = this.survey;
     const answering = new Set(

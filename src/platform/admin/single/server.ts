@@ -7,7 +7,7 @@
 import type { AddressInfo } from 'node:net';
 import type { World } from '../../../base';
 import { CLUSTER_SETTINGS, treatmentOf, type DualWriteFactsReply } from '../../../nodes/config';
-import { notFound, Problem, type ConfigClient } from '../../../operations';
+import { notFound, Problem, type ConfigClient, type Dumps } from '../../../operations';
 import { hashOf, newSecret } from '../access/secrets';
 import { API_PATH, listenHttp } from '../api/http-server';
 import { checked } from '../api/inputs';
@@ -20,6 +20,7 @@ import { ConsoleFiles } from '../console/files';
 import { seriesReader, subjectsOf } from '../history/handlers';
 import { keyHandlers } from '../keys/handlers';
 import { trafficHandlers } from '../traffic/handlers';
+import { backupLister } from './backup-list';
 import { Observer, type SingleReach } from './observer';
 
 export type WantedChange = Call<'POST /changes'>['input'];
@@ -34,6 +35,9 @@ export interface SingleOptions {
   readonly control: ConfigClient;
   /** The verbs of cachectl that have several steps. */
   readonly changes: { readonly last: RunningChange | null; make(wanted: WantedChange): Promise<string[]> };
+  readonly settings: () => Promise<AnswerOf<'GET /settings'>>;
+  /** Resolves with null if there is no destination for scheduled backups. */
+  readonly dumps: () => Promise<Dumps | null>;
 }
 
 /** Serves until the process ends. @throws CacheError LISTEN_FAILED (rejects) */
@@ -62,11 +66,16 @@ export async function serveSingle(world: World, options: SingleOptions): Promise
   return { port: (server.address() as AddressInfo).port, token };
 }
 
-function handlersOf(world: World, observer: Observer, { changes, control, isReadOnly }: SingleOptions) {
+function handlersOf(
+  world: World,
+  observer: Observer,
+  { changes, control, dumps, isReadOnly, settings }: SingleOptions,
+) {
   const role = isReadOnly ? 'viewer' : 'operator';
   const keys = isReadOnly ? 'read' : 'write';
   const nodesFor = () => observer.nodes;
   const readSeries = seriesReader(world, observer.history);
+  const listBackups = backupLister(world, dumps);
   return {
     ...trafficHandlers(world, nodesFor, () => null),
     ...keyHandlers(world, nodesFor),
@@ -82,6 +91,8 @@ function handlersOf(world: World, observer: Observer, { changes, control, isRead
     'POST /clusters/{cluster}/control': async ({ input: { words } }) => ({
       reply: await control.send(words, treatmentOf(words).isRead ? 'always' : 'with-id'),
     }),
+    'GET /settings': settings,
+    'GET /scheduled-backups': () => listBackups(observer.clusterId),
     'GET /changes': () => changes.last,
     'POST /changes': ({ input }) => changes.make(input),
   } satisfies Partial<Handlers<RouteName>>;

@@ -9,6 +9,7 @@ import { addressText, httpRequest, isLoopback } from '../../../net';
 import type { DualWriteFactsReply } from '../../../nodes/config';
 import { Caller, ConfigClient, isRefusal } from '../../../operations';
 import { serveSingle, type SingleReach } from '../../../platform/admin';
+import { effectiveSettings } from '../effective-settings';
 import { EXIT, Failure } from '../failure';
 import { callerOptions, checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from '../login';
 import { findMachineLogin, RELAY_HEADER, type MachineLogin } from '../machine-login';
@@ -39,6 +40,11 @@ export async function serveConsole(context: VerbContext, options: VerbOptions): 
     isReadOnly: options.readOnly === true,
     control,
     changes: new Changes(() => ({ ...context, control, login: loginNow() })),
+    settings: () => effectiveSettings(control, loginNow()),
+    async dumps() {
+      const login = loginNow();
+      return login.backups === undefined ? null : (await import('../dump/steps')).dumpsOf({ ...context, login });
+    },
     reachOf: (facts) => reachOf(loginNow(), options, facts),
   }).catch((error: CacheError) => {
     throw error.code === 'LISTEN_FAILED' ? new Failure(EXIT.refused, `${error.message}; see --port and --bind`) : error;

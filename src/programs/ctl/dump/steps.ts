@@ -257,7 +257,7 @@ export async function acceptDrops(context: VerbContext): Promise<void> {
   context.show({ names }, names.length === 0 ? 'the backups of this cluster show no sharp drop' : done);
 }
 
-function dumpsOf(context: VerbContext): Dumps {
+export function dumpsOf(context: VerbContext): Dumps {
   const { backups: settings } = loginOf(context);
   if (settings === undefined)
     throw new Failure(EXIT.usage, "this needs a machine on which 'slotcache node' has a --backup-destination");
