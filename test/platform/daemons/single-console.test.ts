@@ -2,7 +2,7 @@
  * The console for one cluster, in Chromium: after `npm start`, and on the machines of `slotcache node`. Times are printed, not judged.
  */
 import { randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Child } from '../../harness/child';
@@ -79,18 +79,86 @@ test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new grou
     performance: 'Hit ratio',
     keys: 'Hot keys',
     failovers: 'planned',
-    control: 'is the leader',
+    backups: 'no destination for backups',
+    control: 'The setting maxmemory of the data nodes is now',
   };
   for (const [tab, text] of Object.entries(tabs)) {
     await visitor.go(`clusters/cluster/${tab}`);
     await visitor.sees(text);
     await visitor.inspect(`single-${tab || 'summary'}`);
   }
+  await visitor.page
+    .getByRole('row', { name: /^maxmemory-policy/ })
+    .getByRole('button')
+    .click();
+  await visitor.fill({ Value: 'allkeys-lfu' });
+  await visitor.press('Show plan');
+  await visitor.press('Do it');
+  await visitor.page.getByRole('row', { name: /^maxmemory-policy .* allkeys-lfu settings set/ }).waitFor();
   await visitor.go(`clusters/cluster/topology/127.0.0.1:${ports.server}?show=info`);
   await visitor.sees('redis_version');
   await visitor.go(`clusters/cluster/keys/${encodeURIComponent(MARKUP)}`);
   await visitor.sees(`${MARKUP}!`);
   expect(visitor.faults).toEqual([]);
+});
+
+test.skipIf(CHROMIUM === '')('the tree of keys counts honestly, and works by keyboard', LONG, async () => {
+  const ports = { proxy: freePort(), config: freePort(20), server: freePort(20) };
+  const args = Object.entries(ports).flatMap(([name, port]) => [`--${name}-port`, String(port)]);
+  const visitor = await visit(new Daemon('dist/bin/slotcache.js', ['--configs', '1', ...args], ROOT));
+  const { page } = visitor;
+  const client = await connectTo(ports.proxy);
+  await client.pipeline(Array.from({ length: 15_000 }, (_, i) => ['SET', `user:${i}`, i]));
+  await client.command('SET', `[a]*:${MARKUP}:x`, 'found it');
+  await visitor.go('clusters/cluster/keys');
+  await visitor.sees('of 15 k keys scanned');
+  await visitor.sees('at least');
+  await visitor.press('Scan further');
+  await page.getByRole('button', { name: 'user: 15 k keys' }).click();
+  await visitor.sees('The list leaves out');
+  expect(await page.locator('.tree li').count()).toBeLessThan(30);
+
+  await page.getByRole('button', { name: '[a]*: 1 key' }).press('Enter');
+  for (const text of [`[a]*:${MARKUP}:`, `[a]*:${MARKUP}:x`]) {
+    await visitor.sees(text);
+    // For axe, a row that has scrolled halfway under the top bar is too small.
+    await page.evaluate('scrollTo(0, 0)');
+    await visitor.inspect('single-tree');
+    await page.keyboard.press('j');
+    await page.keyboard.press('Enter');
+  }
+  await visitor.sees('found it');
+  await page.goBack();
+  await page.getByRole('list', { name: 'user:' }).getByRole('link', { name: 'Find by pattern' }).click();
+  await visitor.sees('Search further');
+  expect(visitor.faults).toEqual([]);
+});
+
+test.skipIf(CHROMIUM === '')('on a machine: the backups, and a destination that is gone', LONG, () => {
+  const destination = makeFolder();
+  return withMachines(
+    makeFolder(),
+    async ([a]) => {
+      const served = a.startCachectl('console', '--port', '0');
+      onTestFinished(() => served.end());
+      const visitor = await visit(served);
+      await visitor.sees(/^\d+ s ago$/);
+      await visitor.inspect('single-last-backup');
+      await visitor.go('clusters/cluster/control');
+      await visitor.sees('Of the data nodes');
+      await visitor.inspect('single-machine-settings');
+      await visitor.go('clusters/cluster/backups');
+      await visitor.press('Choose');
+      await visitor.sees(/slotcache backups restore \d{4}-/);
+      await visitor.inspect('single-backups');
+      renameSync(destination, join(makeFolder(), 'gone'));
+      await visitor.sees('The backups cannot be listed');
+      await visitor.go('clusters/cluster');
+      await visitor.sees('Not known');
+      expect(visitor.faults).toEqual([]);
+    },
+    ['--port', '6480', '--backup-destination', destination, '--backup-every', '1m'],
+  );
 });
 
 test.skipIf(CHROMIUM === '')('on a machine: a new secret, a new shape, and the loss of the others', LONG, () =>
