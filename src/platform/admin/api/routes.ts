@@ -37,7 +37,7 @@ import type { HostDescription, Invitation } from '../hosts/handlers';
 import type { ImportPlan } from '../imports/handlers';
 import { IMPORT_INPUT } from '../imports/input';
 import type { ImportStatus } from '../imports/status';
-import type { FoundKeys, KeyDescription } from '../keys/answers';
+import type { FoundKeys, KeyDescription, KeyLevel } from '../keys/answers';
 import { DATABASE, KEY_FIELDS, KEY_TEXT } from '../keys/names';
 import type { PreviewedPlan } from '../plans/handlers';
 import type { Mistakes } from '../plans/mistakes';
@@ -46,6 +46,7 @@ import type { Orphan } from '../recovery/orphans';
 import type { StateBackup } from '../recovery/state-backups';
 import type { ReportComparison } from '../reports/comparison';
 import type { Report, ReportRecord } from '../reports/records';
+import type { ScheduledBackups } from '../single/backup-list';
 import type { TaskDescription } from '../tasks/handlers';
 import type { Timeline } from '../traffic/timeline';
 import type {
@@ -277,6 +278,13 @@ export const ROUTES = {
     database: v.optional(DATABASE),
     cursor: v.optional(v.pipe(v.string(), v.regex(/^\d{1,4}-\d{1,20}$/, 'must be from an earlier answer'))),
   }),
+  'POST /clusters/{cluster}/keys/tree': keyReader<KeyLevel>(
+    'Scans a part of the keys under a `prefix`, and groups them by their next `:`; its `cursor` continues.',
+  ).takes({
+    prefix: v.optional(KEY_TEXT),
+    database: KEY_FIELDS.database,
+    cursor: v.optional(v.pipe(v.string(), v.regex(/^\d{1,20}$/, 'must be from an earlier answer'))),
+  }),
   'POST /clusters/{cluster}/keys/show': keyReader<KeyDescription>('Returns a key with the start of its value.').takes(
     KEY_FIELDS,
   ),
@@ -470,9 +478,13 @@ export const ROUTES = {
   'DELETE /reports/{id}': operator<ReportRecord>('Deletes a report.'),
 };
 
-/** `cachectl console` serves some of the admin's routes, and these two. */
+/** `cachectl console` serves some of the admin's routes, and these. */
 export const ALL_ROUTES = {
   ...ROUTES,
+  'GET /settings': viewer<(Record<'name' | 'value' | 'of' | 'source', string> & { only: readonly string[] })[]>(
+    'Lists the values that the settings have now, and where each comes from.',
+  ),
+  'GET /scheduled-backups': viewer<ScheduledBackups | null>('Lists the backups; null if there is no destination.'),
   'GET /changes': viewer<{ state: 'running' | 'done' | 'failed'; text: string } | null>(
     'Returns how far the last new shape is.',
   ),
