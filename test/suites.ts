@@ -63,7 +63,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'platform/admin': 'keys',
   'platform/analysis': 'servers',
   'platform/console': 'actions',
-  programs: 'cache-proxy cachectl console redis-tools',
+  programs: 'cache-proxy cachectl console front redis-tools',
   raft: 'disk-log node-chaos',
   'sim/real-nodes/moves': 'simulation',
   storage: 'chain database eviction hash hash-expiries key-index ordered-tree strings',

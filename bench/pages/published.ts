@@ -22,7 +22,7 @@ export const PUBLISHED: ReadonlyMap<string, Selection> = new Map<string, Selecti
   ['compression', { omitted: /used_memory|^CPU of a turn|^the same while/ }],
   ['snapshot', { omitted: /^Pause:|: (time to begin|longest pause|p99\.9, during|resident before)|op\/s/ }],
   ['failover', {}],
-  ['shared', { tables: ([totals, _loads, cpu, memory]) => [totals, cpu, memory] }],
+  ['shared', { tables: (all) => all.filter(({ columns }) => !/^(calls of the loader|hot read),/.test(columns[0])) }],
 ]);
 
 /** The part of a report that its page shows. It has no targets. */

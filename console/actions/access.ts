@@ -69,7 +69,7 @@ export const deleteAccount = action({
 export const createToken = action({
   verb: 'tokens create',
   title: 'Create token',
-  text: 'For cachectl or Prometheus. It is shown only now.',
+  text: 'For the command line or Prometheus. It is shown only now.',
   role: 'viewer',
   fields: [
     argument('label', 'Label'),

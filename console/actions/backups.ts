@@ -26,7 +26,7 @@ export const exportBackup = action({
 export const importBackup = action({
   verb: 'backups import',
   title: 'Upload backup',
-  text: 'Adds a downloaded backup, or the output of cachectl dump, to the list.',
+  text: 'Adds a downloaded backup, or the output of slotcache backups create, to the list.',
   fields: [
     argument('file', 'File', { kind: 'file' }),
     option('business', 'Business', { placeholder: 'that of its cluster' }),

@@ -1,5 +1,5 @@
 /**
- * The command of cachectl that does the same as an action.
+ * The command line that does the same as an action.
  */
 import { IS_SINGLE } from '../core/mode';
 import { linesOf, wordsOf, type Action, type Field, type Values } from './action';
@@ -10,9 +10,9 @@ export function commandLine({ fields, flags = [], verb }: Action, values: Values
     fields.filter((field) => field.place === place).flatMap((field) => wordsOfField(field, values[field.name]));
   const [args, options] = [wordsAt('argument'), [...flags, ...wordsAt('option')]];
   for (const { hasFlag, name } of fields) if (hasFlag && values[name]) options.push(`--${name}`);
-  // Otherwise cachectl would take such an argument for an option.
+  // Otherwise the parser would take such an argument for an option.
   const rest = args.some((word) => word.startsWith('-')) ? [...options, '--', ...args] : [...args, ...options];
-  return ['cachectl', ...(IS_SINGLE ? [] : wordsAt('cluster')), ...verb.split(' '), ...rest].map(quoted).join(' ');
+  return ['slotcache', ...(IS_SINGLE ? [] : wordsAt('cluster')), ...verb.split(' '), ...rest].map(quoted).join(' ');
 }
 
 function quoted(word: string): string {

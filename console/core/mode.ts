@@ -6,7 +6,7 @@ export const IS_SINGLE = globalThis.document?.documentElement.dataset['mode'] ==
 /** The name of that cluster in addresses. */
 export const SINGLE_NAME = 'cluster';
 
-export const SERVER_NAME = IS_SINGLE ? 'cachectl console' : 'cache-admin';
+export const SERVER_NAME = IS_SINGLE ? 'slotcache console' : 'cache-admin';
 
 /** For a request that only the admin answers. */
 export function ofAdmin<Request>(request: Request): Request | null {

@@ -22,7 +22,7 @@ export function Advice({ of, ...given }: { of: string } & Subject) {
 }
 
 function Verb({ cluster = '', node = '', words }: { words: string } & Subject) {
-  const isMeant = (verb: string): boolean => `${words.replace(/^cachectl /, '')} `.startsWith(`${verb} `);
+  const isMeant = (verb: string): boolean => `${words.replace(/^(cachectl|slotcache) /, '')} `.startsWith(`${verb} `);
   const page = pagesOf(cluster, node).find(([verb]) => isMeant(verb));
   if (page !== undefined)
     return (

@@ -59,7 +59,7 @@ export function Refused({
         <ul>
           {hints.map((hint) => (
             <li>
-              <Advice of={hint.startsWith('cachectl') ? `\`${hint}\`` : sentence(hint)} />
+              <Advice of={/^(cachectl|slotcache) /.test(hint) ? `\`${hint}\`` : sentence(hint)} />
             </li>
           ))}
         </ul>

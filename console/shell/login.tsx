@@ -88,7 +88,7 @@ export function LinkNeeded() {
       <p class="brand">slotcache</p>
       <Heading title="Open the link" />
       <p>
-        Each start of <code>cachectl console</code> or <code>npm start</code> prints a new link. Open all of it, with
+        Each start of <code>slotcache console</code> or <code>npm start</code> prints a new link. Open all of it, with
         its token.
       </p>
     </main>

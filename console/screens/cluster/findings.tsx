@@ -20,7 +20,7 @@ export function Findings({ cluster: { findings, notes, problems } }: TabProps) {
         </Notice>
       ))}
       {findings.length > SHOWN_MAX && (
-        <p>cachectl status has {counted(findings.length - SHOWN_MAX, 'more problem')}.</p>
+        <p>slotcache status has {counted(findings.length - SHOWN_MAX, 'more problem')}.</p>
       )}
       {others.map((problem) => (
         <Notice tone="warning" title="Problem">
@@ -38,6 +38,6 @@ export function Findings({ cluster: { findings, notes, problems } }: TabProps) {
 
 /** A finding may quote the error of a client, so nothing in it becomes a button. */
 function WithCommands({ text }: { text: string }) {
-  const parts = printable(text.replace(/\s+/g, ' ')).split(/'((?:cachectl|systemctl) [^']*)'/);
+  const parts = printable(text.replace(/\s+/g, ' ')).split(/'((?:cachectl|slotcache|systemctl) [^']*)'/);
   return <>{parts.map((part, i) => (i % 2 === 1 ? <code>{part}</code> : part))}</>;
 }

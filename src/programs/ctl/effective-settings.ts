@@ -9,14 +9,25 @@ import { CLUSTER_SETTINGS } from '../../nodes/config';
 import { logIn, type ConfigClient, type NodeLogin } from '../../operations';
 import { isKeepable, KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
 import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from './login';
+import type { VerbOptions } from './verb';
+
+type Login = ConfigLogin & { readonly options?: VerbOptions };
 
 export type EffectiveSetting = Readonly<{
   name: string;
   value: string;
   of: 'cluster' | 'data nodes' | 'proxies';
-  /** `unconfirmed default` says that no daemon has answered. */
-  source: 'default' | 'unconfirmed default' | 'settings set' | 'settings set or former default' | 'flags or file';
-  /** The daemons that have this value. It is empty if all have it that have answered. */
+  /**
+   * `the daemon` has it from its flags, its file or CONFIG SET, or has derived it. `unconfirmed default` says that no daemon has answered.
+   */
+  source:
+    | 'default'
+    | 'unconfirmed default'
+    | 'settings set'
+    | 'settings set or former default'
+    | 'the daemon'
+    | 'flags of the machines';
+  /** The daemons that have this value. It is empty if all have it. */
   only: readonly string[];
 }>;
 
@@ -26,11 +37,11 @@ const ANSWER_MS_MAX = 2000;
 
 /**
  * Without a name, it leaves out most settings of daemons that have their defaults.
- * @param login null if the daemons cannot be asked
+ * @param login null if the daemons cannot be asked. It may have the options that name their files of passwords.
  */
 export async function effectiveSettings(
   control: ConfigClient,
-  login: ConfigLogin | null,
+  login: Login | null,
   name?: string,
 ): Promise<EffectiveSetting[]> {
   const own = Object.entries(await control.read('SETTINGS')).map(([each, value]) => ofCluster(each, value));
@@ -44,6 +55,8 @@ export async function effectiveSettings(
 
 /** A cluster keeps the defaults of the version that has formed it, and its state does not tell those from a choice. */
 function ofCluster(name: string, value: number): EffectiveSetting {
+  if (value === 0 && /^backup-(every|keep)$/.test(name))
+    return { name, value: '0', of: 'cluster', source: 'flags of the machines', only: [] };
   const table: Partial<Record<string, { initial: number; ofNew?: number }>> = CLUSTER_SETTINGS;
   const { initial, ofNew = initial } = table[name] ?? {};
   const source = value === ofNew ? 'default' : value === initial ? 'settings set or former default' : 'settings set';
@@ -53,7 +66,7 @@ function ofCluster(name: string, value: number): EffectiveSetting {
 async function settingsOf(
   daemon: Daemon,
   control: ConfigClient,
-  login: ConfigLogin | null,
+  login: Login | null,
   wanted: string | undefined,
 ): Promise<EffectiveSetting[]> {
   const { settings } = await TABLES[daemon]();
@@ -74,8 +87,8 @@ async function settingsOf(
     const holders = answers.filter(({ values }) => values.has(name));
     const byValue = groupBy(holders, ({ values }) => values.get(name)!);
     const rows = Array.from(byValue, ([value, daemons]): EffectiveSetting => {
-      const source = value === keptValue ? 'settings set' : value === initial ? 'default' : 'flags or file';
-      return { name, value, of, source, only: byValue.size > 1 ? daemons.map(({ id }) => id) : [] };
+      const source = value === keptValue ? 'settings set' : value === initial ? 'default' : 'the daemon';
+      return { name, value, of, source, only: daemons.length < answers.length ? daemons.map(({ id }) => id) : [] };
     });
     const source = keptValue === undefined ? 'unconfirmed default' : 'settings set';
     if (rows.length === 0) rows.push({ name, value: keptValue ?? initial, of, source, only: [] });
@@ -85,10 +98,12 @@ async function settingsOf(
 }
 
 /** A machine has the password of its own proxy only over a local socket, and all its proxies have the same settings. */
-async function loginsOf(daemon: Daemon, control: ConfigClient, login: ConfigLogin): Promise<NodeLogin[]> {
+async function loginsOf(daemon: Daemon, control: ConfigClient, login: Login): Promise<NodeLogin[]> {
   if (daemon === 'proxy' && login.proxy !== undefined) return [login.proxy];
   const access =
-    daemon === 'proxy' ? proxyAccessOf(login, {}) : serverAccessOf(login, {}, await control.read('DUALWRITE FACTS'));
+    daemon === 'proxy'
+      ? proxyAccessOf(login, login.options ?? {})
+      : serverAccessOf(login, login.options ?? {}, await control.read('DUALWRITE FACTS'));
   const rows = await control.read(daemon === 'proxy' ? 'PROXY LIST' : 'NODE LIST');
   // The workers of a proxy have its address, a slash and their number.
   const addresses = new Set(rows.map(({ id }) => id.split('/')[0]));

@@ -15,7 +15,7 @@ import type { NamedVerb } from './verb';
 const FRONT_HELP = `Usage: slotcache <verb> [options]
 
 Start
-  try         run a whole cluster here, as without a verb: --groups 2, --platform
+  try         run a whole cluster here (the default): --groups 2, --platform
   node        run one machine of a cluster: --peers a,b,c --secret-file FILE
   url         print the address for applications
   import      copy the data of a Redis into the cluster, while it serves
@@ -28,7 +28,7 @@ Look
   console     all this in a browser
 
 Change
-  settings    show them, or change one: settings set maxmemory-policy allkeys-lru
+  settings    show or change them: settings set maxmemory-policy allkeys-lru
   shape       add or remove groups, which are the shards: shape --groups 3
   machines    list, drain and remove machines, and ask whether one may stop
   users       the logins of applications

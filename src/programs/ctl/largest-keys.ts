@@ -37,6 +37,10 @@ export async function showLargestKeys(context: VerbContext, options: VerbOptions
   const analysis = parts.reduce((sum, part) => merge(sum, part));
   const { facts, sections, title } = analysisDocument(analysis, 'the cluster');
   const shown = SHOWN_SECTIONS.map((name) => sections.find((section) => section.title === name)!);
-  const cut = shown.map((section) => ({ ...section, rows: section.rows.slice(0, chosen.top) }));
+  const cut = shown.map((section) => ({
+    title: section.title,
+    columns: section.columns,
+    rows: section.rows.slice(0, chosen.top),
+  }));
   context.show(analysis, documentText({ facts, sections: cut, title }).trimEnd());
 }

@@ -54,6 +54,19 @@ describe('packed in a fresh clone', () => {
     expect(packages['node_modules/slotcache']).not.toHaveProperty('hasInstallScript');
   });
 
+  test.each([
+    ["import('slotcache/cache')", 'import'],
+    ["Promise.resolve(require('slotcache/cache'))", 'require'],
+  ])('`slotcache trace` finds the line of the source after %s', async (loading, name) => {
+    const program = `${loading}.then((cache) => cache.openCache({ name: '/' })).catch(({ stack }) => console.log(stack))`;
+    // A terminal on Windows saves its output in this form.
+    const stack = (await run(fromTarball, 'node', '-e', program)).replaceAll('\n', '\r\n');
+    writeFileSync(join(fromTarball, name), `\ufeff${stack}`, 'utf16le');
+    const traced = await run(fromTarball, 'npx', '--no', '--', 'slotcache', 'trace', name);
+    const [, path, line] = /at demand \((src\/.*):(\d+)\)/.exec(traced)!;
+    expect(readFileSync(join(ROOT, path), 'utf8').split('\n')[Number(line) - 1]).toContain('new CacheError');
+  });
+
   test('it has the pages for users, and not those for contributors', () => {
     const packed = PAGES.filter((page) => existsSync(join(fromTarball, 'node_modules/slotcache', page)));
     expect(packed).toEqual(PAGES.filter((page) => !/^(CONTRIBUTING|docs\/internals)/.test(page)));

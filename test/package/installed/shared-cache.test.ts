@@ -9,6 +9,7 @@ import { Child } from '../../harness/child';
 import { until } from '../../harness/until';
 import { emptyProject, install, pack, run } from './project';
 
+const LAST_RELEASE = process.env['SLOTCACHE_LAST_RELEASE'];
 const project = emptyProject();
 const ENV = [
   `SLOTCACHE_DIR=${project}`,
@@ -65,6 +66,32 @@ test.each(Object.entries(SUPERVISORS))(
       await works(starts);
     }
     await stop();
+    await until('the server has ended', () => serversIn(project).length === 0);
+  },
+);
+
+test.runIf(LAST_RELEASE).each(['last', 'this'])(
+  'the last release shares a local server that %s version has started',
+  async (first) => {
+    const program = `
+    import { setTimeout as sleep } from 'node:timers/promises';
+    const paths = { last: '${LAST_RELEASE}/dist/cache/index.js', this: 'slotcache/cache' };
+    const open = async (which) => (await import(paths[which])).openCache({ name: '${first}', project: 'p', lingerMs: 1 });
+    await open('${first}');
+    const [old, now] = [await open('last'), await open('this')];
+    await old.set('theirs', new Date(1));
+    await now.fetch('ours', () => ({ a: 1 }), { ttlMs: 60_000, staleMs: 60_000 });
+    await now.set('tagged', 'former', { tags: ['x'] });
+    const seen = [+(await now.get('theirs')), await old.get('ours'), await now.get('tagged')];
+    await now.invalidate('x');
+    seen.push(await old.fetch('tagged', () => 'loaded'));
+    await old.delete('ours');
+    await now.fetch('theirs', () => 'with a tag', { tags: ['x'] });
+    await sleep(150);
+    console.log(JSON.stringify([...seen, await now.has('ours'), await now.get('theirs')]));`;
+    writeFileSync(join(project, 'versions.mjs'), program);
+    const seen = JSON.parse(await run(project, 'env', ...ENV, 'node', 'versions.mjs'));
+    expect(seen).toEqual([1, { a: 1 }, 'former', 'loaded', false, 'with a tag']);
     await until('the server has ended', () => serversIn(project).length === 0);
   },
 );

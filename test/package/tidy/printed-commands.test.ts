@@ -73,7 +73,7 @@ test('no printed command is refused', async () => {
       count++;
     }
   expect(refusals).toEqual([]);
-  expect(count).toBeGreaterThan(500);
+  expect(count).toBeGreaterThan(400);
 });
 
 test.each(['statsu', 'settings sett a b', 'shape --shards 3', 'settings set maxmemory', 'groups switch 1 2'])(

@@ -99,11 +99,15 @@ async function compare(action: Action, filled: readonly Field[]): Promise<void> 
   let printed = '';
   received.length = 0;
   ownAccount = 'oldPassword' in values ? values['account'] : '';
-  await runProgram(['--admin', `http://127.0.0.1:${(admin.address() as AddressInfo).port}`, '--token', 't', ...words], {
-    out: () => undefined,
-    err: (each) => (printed += each),
-    password: async () => PASSWORD,
-  });
+  await runProgram(
+    ['--admin', `http://127.0.0.1:${(admin.address() as AddressInfo).port}`, '--token', 't', ...words],
+    {
+      out: () => undefined,
+      err: (each) => (printed += each),
+      password: async () => PASSWORD,
+    },
+    'slotcache',
+  );
   const { body, method, path } = action.request(values);
   expect(received, `${line}\n${printed}`).toEqual([normalized(`${method} ${path}`, body)]);
 }

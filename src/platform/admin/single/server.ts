@@ -52,7 +52,7 @@ export async function serveSingle(world: World, options: SingleOptions): Promise
       if (files.has(path) && ['GET', 'HEAD'].includes(method)) return files.answer(path);
       if (!path.startsWith(`${API_PATH}/`)) notFound('path', path.slice(0, 300));
       if (hashOf(given) !== hashOf(token))
-        throw new Problem('unauthenticated', 'open the link that cachectl console has printed');
+        throw new Problem('unauthenticated', 'open the link that slotcache console has printed');
       const [route, params] = findRoute(handlers, method, path.slice(API_PATH.length));
       const { input: schema, role } = ALL_ROUTES[route];
       if (options.isReadOnly && method !== 'GET' && role !== 'read-keys')

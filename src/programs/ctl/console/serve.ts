@@ -40,7 +40,7 @@ export async function serveConsole(context: VerbContext, options: VerbOptions): 
     isReadOnly: options.readOnly === true,
     control,
     changes: new Changes(() => ({ ...context, control, login: loginNow() })),
-    settings: () => effectiveSettings(control, loginNow()),
+    settings: () => effectiveSettings(control, { ...loginNow(), options }),
     async dumps() {
       const login = loginNow();
       return login.backups === undefined ? null : (await import('../dump/steps')).dumpsOf({ ...context, login });
@@ -83,7 +83,7 @@ function reachOf(
     },
     adviceOn: ({ kind }) =>
       login.directory === undefined
-        ? `If it has a password of its own, give cachectl console --${kind}-password-file.`
+        ? `If it has a password of its own, give slotcache console --${kind}-password-file.`
         : "Check that 'slotcache node' runs there, in this version.",
     // The port of a proxy may have no TLS, and its admin password must not cross the network in plain text.
     ...(login.directory !== undefined && {
