@@ -146,7 +146,7 @@ describe('a node with data', () => {
         0,
       );
       await pods.run(single, twin, foreign);
-      expect(await pods.reasonOf(single)).toContain('cachectl import');
+      expect(await pods.reasonOf(single)).toContain('slotcache import');
       expect(await pods.reasonOf(twin)).toContain('the directory of the member g1-0');
       expect(await pods.reasonOf(foreign)).toContain('belongs to the cluster');
       expect([single, twin, foreign].map(({ node }) => valueAt(node, 0, KEYS[0]))).toEqual(['alone', 'first', 'first']);

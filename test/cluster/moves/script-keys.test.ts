@@ -35,7 +35,7 @@ test('a key of another group is an error that a script can catch, and so is a us
     ])
       expect(await ask(`${CALL} 1 t ${line}`), line).toContain(NON_LOCAL);
     expect(await ask(`${CALL} 0 SET a\n 1`)).toContain(
-      `SET "a\\n" needs another group; 'cachectl databases set 0 whole'`,
+      `SET "a\\n" needs another group; 'slotcache databases set 0 whole'`,
     );
     expect(await ask("EVAL_RO return(tostring(pcall(redis.call,'GET','a'))) 1 t")).toBe('false');
     expect(await ask('INFO slotcache')).toContain('slotcache_script_refused_calls:10\r');

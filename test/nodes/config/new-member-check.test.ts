@@ -78,7 +78,7 @@ test('a server that cannot be reached', () => {
 });
 
 test.each([
-  ['of another cluster', 'slotcache_cluster:theirs', false, /cachectl recover.*FORCE/, false],
+  ['of another cluster', 'slotcache_cluster:theirs', false, /slotcache configs recover.*FORCE/, false],
   ['of another cluster, forced', 'slotcache_cluster:theirs', true, /^fit$/, true],
   ['of this group', 'slotcache_cluster:ours\r\nslotcache_data_group:1', false, /^fit$/, false],
   ['of another group', 'slotcache_data_group:2', false, /^fit$/, true],

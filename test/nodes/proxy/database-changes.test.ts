@@ -73,7 +73,7 @@ test('a command of several slots waits while any of them is held', () => {
   const held = ['RENAME', 'EVAL x 2', 'WATCH'].map((name) => send(`${name} ${LOWER} ${UPPER}`));
   expect(send('SWAPDB 0 1')()).toMatch(/^-TRYAGAIN /);
   push({});
-  for (const replies of held) expect(replies()).toMatch(/^-CROSSSLOT .*run 'cachectl databases set 0 whole'$/);
+  for (const replies of held) expect(replies()).toMatch(/^-CROSSSLOT .*run 'slotcache databases set 0 whole'$/);
 });
 
 test('refused commands follow a whole database', () => {

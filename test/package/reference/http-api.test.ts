@@ -48,7 +48,7 @@ const SPEC: Record<keyof typeof SPEC_FIELDS, string> = {
   balancer: 'the kind of load balancer',
   balancers: 'load balancers',
   'dns-name': 'the name in its URL; `none` removes it',
-  urls: 'which URLs `cachectl clusters url` prints',
+  urls: 'which URLs `slotcache clusters url` prints',
   'auto-replace': 'whether its nodes on a lost host are replaced without a person',
   release: 'an installed version; empty for that of each agent',
   drills: 'whether drills may cause failures',
@@ -128,14 +128,14 @@ const specRows = Object.entries(SPEC).map(([name, meaning]) =>
 
 const PAGE = `# The HTTP API of cache-admin
 
-This page lists every request that cache-admin accepts, for programs that manage clusters. [cachectl](cachectl.md) and the
+This page lists every request that cache-admin accepts, for programs that manage clusters. [The command line](cachectl.md) and the
 console use the same API. \`npm run generate\` writes this page.
 
 ${sections.map(({ title }) => `[${title}](#${title.toLowerCase().replaceAll(' ', '-')})`).join(' ·\n')}
 
 ## Requests
 
-After \`export CACHECTL_TOKEN=$(cachectl login alice)\`, this lists the clusters:
+After \`export CACHECTL_TOKEN=$(slotcache login alice)\`, this lists the clusters:
 
 \`\`\`sh
 curl -s -H "Authorization: Bearer $CACHECTL_TOKEN" http://127.0.0.1:6399/api/v1/clusters

@@ -117,7 +117,7 @@ test('docs/reference/alerts.md has every rule', () => {
 
 What each built-in alert means, and the exact condition under which it fires. \`npm run generate\` writes this page.
 
-cache-admin evaluates these rules over the [metrics](metrics.md), and \`cachectl alerts rules\` prints them for Prometheus. An
+cache-admin evaluates these rules over the [metrics](metrics.md), and \`slotcache alerts rules\` prints them for Prometheus. An
 alert fires when its condition has held for the given time. A deployment causes some alerts, so cache-admin mutes those while
 a task runs on the cluster. \`<pod>\` is the id of a node. [Metrics and alerts](../guides/platform/alerts.md) explains silences and delivery.
 

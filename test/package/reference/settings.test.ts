@@ -127,7 +127,7 @@ Give a setting in the configuration file as \`maxmemory 4gb\`, or on the command
 ${[...DAEMONS, MACHINE].map(sectionOf).join('\n')}
 ## The whole cluster
 
-The config servers store these. \`cachectl settings set <name> <value>\` changes one while the cluster runs.
+The config servers store these. \`slotcache settings set <name> <value>\` changes one while the cluster runs.
 
 ${clusterTable()}
 `;

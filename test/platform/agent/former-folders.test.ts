@@ -38,7 +38,7 @@ test('a folder stays for 30 days of running, whatever the clock says', async () 
   const former = restart();
   expect(await run(9)).toEqual([100]);
   expect(setAsideNote('a', former.withData[0])).toMatch(
-    /^set-aside: a has 100 B .* 1 more day.*'cachectl restore --replace \/\S+\d'/,
+    /^set-aside: a has 100 B .* 1 more day.*'slotcache backups restore --replace \/\S+\d'/,
   );
   expect(await run(1)).toEqual([]);
   expect(readdirSync(directory)).toEqual(['former-config-20300101', 'former.json', 'nodes']);

@@ -198,7 +198,7 @@ test('data that fit only compressed are not restored without compression, and ke
 
   await testbed.cachectl('settings set value-compression no --cluster dense');
   const restore = `clusters restore dense ${id} --flush --yes`;
-  await testbed.cachectl(/run 'cachectl (.+?)'/.exec(await refusalOf(restore))![1]);
+  await testbed.cachectl(/run 'slotcache (.+?)'/.exec(await refusalOf(restore))![1]);
   await testbed.cachectl(restore);
   expect(await refusalOf('settings set maxmemory 100kb --cluster dense')).toContain('would not fit');
   await testbed.cachectl('settings set move-may-evict 1 --cluster dense');

@@ -81,7 +81,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.press('Operation');
     // A double click must not run the plan that its first click has made.
     await visitor.page.getByRole('button', { name: 'Continue to plan' }).dblclick({ delay: 100 });
-    await visitor.sees('cachectl clusters create orders --when-full refuse --drills yes --maxmemory 128mb');
+    await visitor.sees('slotcache clusters create orders --when-full refuse --drills yes --maxmemory 128mb');
     await visitor.inspect('create-plan');
     expect(await testbed.call('GET /tasks')).toEqual([]);
     await visitor.press(/^Create 11 nodes on/);
@@ -192,7 +192,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.sees('will move');
     await visitor.inspect('slots-moving');
     await visitor.press('Resume moves');
-    await visitor.sees('cachectl --cluster orders moves resume');
+    await visitor.sees('slotcache --cluster orders moves resume');
     await visitor.press('Resume moves');
     await visitor.page.getByRole('row', { name: /^3 341 / }).waitFor();
     await until('the end of the task', async () => (await testbed.call('GET /tasks'))[0].state === 'succeeded');

@@ -141,7 +141,7 @@ test('the nodes of a lost host are replaced if the cluster allows it, and remove
   killNodes(realFiles, join(testbed.directory, host));
   await until('lost', async () => (await testbed.call('GET /hosts/{host}', { host })).state === 'lost');
   expect(await refusalOf('clusters restart shop --yes')).toContain('is down, so no other node may restart');
-  expect(await refusalOf(`hosts remove ${host}`)).toContain(`try: cachectl hosts drain ${host}`);
+  expect(await refusalOf(`hosts remove ${host}`)).toContain(`try: slotcache hosts drain ${host}`);
   expect((await planOf(`hosts drain ${host}`)).leaving).toContain(id);
   expect(await testbed.cachectl(`hosts show ${host}`)).toContain('its cluster has no auto-replace');
   await testbed.cachectl('clusters set shop --auto-replace yes --yes');
@@ -168,11 +168,11 @@ test('all config servers can be replaced without a restart of the other nodes', 
 test('a drain leaves the load balancer of the application running, until it is released', async () => {
   const entrances = async () => (await testbed.call('GET /clusters/{cluster}/address', { cluster: 'shop' })).entrances;
   const [{ host, node }] = await entrances();
-  expect((await testbed.attempt(`hosts drain ${host} --yes`)).err).toContain(`cachectl clusters release shop ${node}`);
+  expect((await testbed.attempt(`hosts drain ${host} --yes`)).err).toContain(`slotcache clusters release shop ${node}`);
   await expect
     .poll(async () => (await entrances())[2])
     .toMatchObject({ node, connections: 1, note: 'it still has clients' });
-  expect(await refusalOf(`hosts remove ${host}`)).toContain(`try: cachectl clusters release shop ${node}`);
+  expect(await refusalOf(`hosts remove ${host}`)).toContain(`try: slotcache clusters release shop ${node}`);
   await application.stop();
   expect(application.errors).toEqual([]);
   url = await testbed.cachectl('clusters url shop');

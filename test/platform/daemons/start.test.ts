@@ -45,7 +45,7 @@ test.each(rounds<NodeJS.Signals[]>(['SIGINT'], ['SIGINT', 'SIGKILL']))(
     expect(
       (await fetch(`${url}/api/v1/login`, { method: 'POST', body: JSON.stringify({ name, password }) })).status,
     ).toBe(200);
-    const lines = output.match(/(?<=npx cachectl ).*/g)!;
+    const lines = output.match(/(?<=npx slotcache ).*/g)!;
     expect(lines).toHaveLength(3);
     if (signal === 'SIGINT') for (const line of lines) await cachectl(env, `${line} --yes`);
     const { nodes } = JSON.parse(await cachectl(env, 'clusters show demo --json')) as { nodes: { pid: number }[] };

@@ -10,7 +10,7 @@ export interface Outage {
   readonly awaited: readonly string[];
   /** Whole sentences: the cause, what the command would lose, and the command. */
   readonly problem: string;
-  /** The command that ends the outage. If no node is left, it has a placeholder for a new one. */
+  /** The command that ends the outage. If no node is left, it has a placeholder for a new one. Programs read it, so it keeps the name cachectl. */
   readonly command: string;
 }
 
@@ -27,7 +27,7 @@ export function outageOf(
 ): Outage {
   const { awaited, copies, successor } = successionOf(evidence, { sinceMs: -Infinity });
   const best = successor ?? copies.all.at(0);
-  const command = `slotcache groups failover ${group} --to ${best?.memberId ?? spare} --force`;
+  const words = `groups failover ${group} --to ${best?.memberId ?? spare} --force`;
   const isLoading = (id: string): boolean =>
     copies.absent.some((each) => each.id === id && each.isReachable && each.report?.isLoading);
   const names = awaited.map((id) => (isLoading(id) ? `${id} (loading)` : id)).join(' and ');
@@ -41,9 +41,9 @@ export function outageOf(
   const canBeFenced =
     master.isReachable || master.isGone || replicas.some((each) => each.isReachable && each.isConfirmed);
   const caution = canBeFenced ? '' : `make sure that ${master.id} has stopped and `;
-  const remedy = `Start the missing members, or ${caution}accept the loss with '${command}'`;
+  const remedy = `Start the missing members, or ${caution}accept the loss with 'slotcache ${words}'`;
   const sentences = [...(causes.length > 0 ? causes : [whyNotPromoted(evidence, best, successor)]), choice, remedy];
-  return { awaited, command, problem: `${sentences.join('. ')}.` };
+  return { awaited, command: `cachectl ${words}`, problem: `${sentences.join('. ')}.` };
 }
 
 function whyNotPromoted({ master }: GroupEvidence, best: Copy | undefined, successor: Copy | null): string {

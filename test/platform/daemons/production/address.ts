@@ -37,7 +37,7 @@ export function addressChapter(stage: Stage): void {
     await visitor.inspect('address');
     hook.isDown = false;
     await visitor.press('Call hook again');
-    await visitor.sees('cachectl clusters announce shop');
+    await visitor.sees('slotcache clusters announce shop');
     await visitor.press('Call hook again');
     await visitor.sees('it still has clients');
     const { addresses } = hook.accepted.get('shop')!;

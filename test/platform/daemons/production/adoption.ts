@@ -23,7 +23,7 @@ export function adoptionChapter(stage: Stage): void {
     const hosts = await testbed.call('GET /hosts');
     await replaceAdmin();
     await Promise.all(hosts.map((host) => rejoin(testbed, host)));
-    expect((await testbed.attempt('clusters create shop --yes')).err).toContain('try: cachectl clusters adopt shop');
+    expect((await testbed.attempt('clusters create shop --yes')).err).toContain('try: slotcache clusters adopt shop');
     await visitor.sees(/shop has \d+ nodes/);
     await visitor.inspect('orphans');
     await visitor.page.locator('.notice', { hasText: 'shop has' }).getByRole('button').click();

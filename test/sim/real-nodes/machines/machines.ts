@@ -67,7 +67,7 @@ const EVENTS = {
   'a shape': ({ operator, pick }) =>
     operator.cachectl(`shape --groups ${pick([1, 2, 3])} --replicas ${pick([1, 2, 2, 3])}`, pick([2000, 60_000])),
   async 'the advised shape'({ operator }) {
-    const [, line] = /idle.*'cachectl (.*?)'/.exec(String((await operator.status())?.notes)) ?? [];
+    const [, line] = /idle.*'slotcache (.*?)'/.exec(String((await operator.status())?.notes)) ?? [];
     if (line !== undefined) await operator.cachectl(line);
   },
   async 'a drain'({ operator, pick }, computer) {

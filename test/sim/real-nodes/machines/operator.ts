@@ -200,7 +200,7 @@ export class Operator {
       [/Open port/, () => all.forEach((each) => (each.isCardBlocked = false))],
       [/'rm -r \S+\/([\w-]+)'/, ([, id]) => subject!.erase(id)],
     ];
-    const commands = Array.from(text.matchAll(/'cachectl ([^'<]+)'/g), ([, line]) => line);
+    const commands = Array.from(text.matchAll(/'slotcache ([^'<]+)'/g), ([, line]) => line);
     return [
       ...steps
         .filter(([sign]) => sign.test(text))
