@@ -8,6 +8,7 @@ import type { Store } from './store';
 
 interface Context {
   readonly kind?: string;
+  readonly revalidate?: number | false;
   readonly tags?: readonly string[];
   readonly softTags?: readonly string[];
   readonly cacheControl?: { readonly revalidate: number | false; readonly expire?: number | undefined };
@@ -17,6 +18,7 @@ interface Value {
   readonly kind: string;
   readonly headers?: Readonly<Record<string, unknown>>;
   readonly pageData?: unknown;
+  readonly revalidate?: number;
 }
 
 interface Page {
@@ -54,14 +56,14 @@ export default class SlotcacheHandler {
 
   constructor(private readonly options: { readonly serverDistDir: string }) {}
 
-  async get(key: string, { kind, softTags = [], tags = [] }: Context): Promise<Page | null> {
+  async get(key: string, { kind, revalidate, softTags = [], tags = [] }: Context): Promise<Page | null> {
     const found = await withStore(async (store) => {
       const page = await store.read<Page>(store.buildOf(this.options.serverDistDir) + key, [...tags, ...softTags]);
       // Images have no tags, and their instance lives as long as the process.
       if (kind !== 'IMAGE' && (page === null || !this.begunMs.has(key))) this.begunMs.set(key, await store.begin());
       return page;
     });
-    return found?.isStale ? overdue(found.data) : (found?.data ?? null);
+    return found?.isStale ? overdue(found.data, revalidate || 1) : (found?.data ?? null);
   }
 
   async set(key: string, given: Value | null, { cacheControl, tags: ofFetch = [] }: Context): Promise<void> {
@@ -124,9 +126,13 @@ async function storeResult(key: string, pending: Promise<Result<ReadableStream>>
   await withStore((store) => store.write(key, { data, tags, beganMs }, expire));
 }
 
-/** This interface has no word for a stale entry. Next.js serves one whose time is up, and makes it anew in the background. */
-function overdue(page: Page): Page {
-  if (page.value?.kind === 'FETCH') return { ...page, lastModified: -Number.MAX_SAFE_INTEGER };
-  const lastModified = Math.min(page.lastModified, performance.timeOrigin + performance.now() - 2000);
-  return { ...page, lastModified, cacheControl: { revalidate: 1, expire: page.cacheControl?.expire } };
+/**
+ * This interface has no word for a stale entry. Next.js serves one whose time is up, and makes it anew in the background. It waits
+ * instead if the entry now seems older than an expiry of its tags in this process, so the date moves no further than it must.
+ * @param seconds the lifetime that a `fetch` names, which counts before that of its entry
+ */
+function overdue(page: Page, seconds: number): Page {
+  const lastModified = Math.min(page.lastModified, performance.timeOrigin + performance.now() - 1000 * seconds - 1);
+  if (page.value?.kind === 'FETCH') return { ...page, lastModified, value: { ...page.value, revalidate: seconds } };
+  return { ...page, lastModified, cacheControl: { revalidate: seconds, expire: page.cacheControl?.expire } };
 }

@@ -27,7 +27,7 @@ const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$
 const INLINE_VERBS = inlineCode(/^(cachectl|slotcache) (?!node|try|--)/);
 /** These have placeholders, or need a cluster in a special state. So they are only compared with the help. */
 const NOT_RUNNABLE =
-  / [A-Z]{4}| \/var\/| (create|set|restore|recover|--flush)$|^\w+ (url|backups(?! create)|machines \w|clusters s|(common|settings) unset|databases \w|dualwrite (?!show))/;
+  / [A-Z]{4}| \/var\/| (create|set|restore|recover|trace|--flush)$|^\w+ (url|backups(?! create)|machines \w|clusters s|(common|settings) unset|databases \w|dualwrite (?!show))/;
 
 /** The pages of a tour run one after the other, in one shell on a new machine. */
 const TOURS: Readonly<Record<string, readonly Step[]>> = {

@@ -25,7 +25,7 @@ export const install: Scenario = async (kubernetes, { checksTimes }) => {
   const commands = Array.from(notes.matchAll(/^ +(kubectl .*)$/gm), ([, line]) => outputOf(['sh', '-c', line]));
   const [password, status] = await Promise.all(commands);
   assert.equal(password, await release.secret('password'));
-  assert.match(status, /leader/);
+  assert.match(status, /^verdict +healthy/);
   await assert.rejects(release.call(['GET', 'greeting'], { password: '' }), /NOAUTH/);
   await assert.rejects(release.call(['PING'], { host: release.hostOf(`${release.fullname}-group-1-0`) }), /WRONGPASS/);
   const settings = String(await release.call(['CONFIG', 'GET', '*']));
