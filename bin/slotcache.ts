@@ -9,7 +9,7 @@ const PROGRAMS = new Map([
 
 /** Only a verb can follow the options of verbs. All other options are those of a cluster on this machine. */
 const OF_VERBS =
-  /^(?!-|try$)|^(-h|--(help|servers|password(-file)?|node-dir|admin|token|cluster|json|wide|timeout|tls|cacert|cert|key))(=|$)/;
+  /^(?!-)|^(-h|--(help|servers|password(-file)?|node-dir|admin|token|cluster|json|wide|timeout|tls|cacert|cert|key))(=|$)/;
 
 const first = process.argv.at(2);
 const program = PROGRAMS.get(first ?? '');

@@ -17,7 +17,7 @@ const ports = { proxy: freePort(), config: freePort(20), server: freePort(20) };
 beforeAll(async () => {
   build();
   const args = Object.entries(ports).flatMap(([name, port]) => [`--${name}-port`, String(port)]);
-  await new Daemon('dist/bin/slotcache.js', ['try', '--configs', '1', ...args], ROOT).says(/Ctrl-C/);
+  await new Daemon('dist/bin/slotcache.js', ['--configs', '1', ...args], ROOT).says(/Ctrl-C/);
   const client = await connectTo(ports.proxy);
   await client.command('MSET', 'user:1', 'x'.repeat(100_000), 'user:2', 'y', 'small', 'z');
   await client.close();
@@ -41,6 +41,7 @@ test('the help fits one screen, each of its verbs has a help, and the full help 
   const lines = help.trimEnd().split('\n');
   expect([lines.length <= 30, lines.filter(({ length }) => length > 80)]).toEqual([true, []]);
   for (const [verb] of help.matchAll(/(?<=^ {2})[a-z]+/gm)) expect(await outputOf(verb, '--help')).toMatch(/^Usage: /);
+  expect(await run('statsu')).toMatchObject({ code: 1, err: expect.stringMatching(/mean status.*Usage/s) });
   const all = await outputOf('help', '--all');
   expect(all).toMatch(/^ {2}failover .*^ {2}server, /ms);
   expect(all).not.toMatch(/^ {2}dumps /m);

@@ -8,46 +8,10 @@ import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { DUMP_VERBS, fail } from './dump/verbs';
 import { EXIT, Failure } from './failure';
+import { FRONT_HELP, OTHER_PROGRAMS_HELP } from './help';
 import { RECOVER_VERB } from './recover';
 import { LIST_SETTINGS, UNSET_SETTING } from './setting-verbs';
 import type { NamedVerb } from './verb';
-
-const FRONT_HELP = `Usage: slotcache <verb> [options]
-
-Start
-  try         run a whole cluster here (the default): --groups 2, --platform
-  node        run one machine of a cluster: --peers a,b,c --secret-file FILE
-  url         print the address for applications
-  import      copy the data of a Redis into the cluster, while it serves
-
-Look
-  status      is it well, how full and how busy, its machines, its last backup
-  top         a live view of requests, hits, hot keys and slow commands
-  keys        find the largest keys and prefixes: keys largest
-  events      what has changed lately
-  console     all this in a browser
-
-Change
-  settings    show or change them: settings set maxmemory-policy allkeys-lru
-  shape       add or remove groups, which are the shards: shape --groups 3
-  machines    list, drain and remove machines, and ask whether one may stop
-  users       the logins of applications
-  databases   keep a database in one group, as job queues need it
-  backups     list, create and restore backups
-
-On a machine of the cluster, these need no login. Elsewhere, give --servers.
-'slotcache <verb> --help' explains a verb, and 'slotcache help --all' lists all.
-`;
-
-/** bin/slotcache.ts starts these. */
-const OTHER_PROGRAMS_HELP = `
-Further verbs, each with its own --help:
-  try                                 a whole cluster on this machine
-  node                                one machine of a cluster
-  server, proxy, config, mirror       one daemon
-  admin, agent                        one daemon of the platform
-  ctl                                 the same as cachectl
-`;
 
 const FORMER_WORDS = ['dump', 'dumps', 'restore', 'recover'];
 const [DUMP, DUMPS, RESTORE] = DUMP_VERBS;
@@ -134,7 +98,7 @@ export function dressAsFront(program: Command, args: readonly string[], usesAdmi
     describe('backups', 'backups of the cluster; with --admin, --token or --cluster those of the platform');
   const full = program.createHelp();
   program.configureHelp({ visibleCommands: (command) => full.visibleCommands(command).filter(isCurrent) });
-  program.helpCommand(true);
+  program.helpCommand(true).showHelpAfterError(true);
   if (args.includes('--all')) program.addHelpText('after', OTHER_PROGRAMS_HELP);
   else program.helpInformation = () => FRONT_HELP;
 }

@@ -83,6 +83,9 @@ export async function runProgram(
     await parse(program, args);
     return EXIT.done;
   } catch (error) {
+    // Before it had verbs, slotcache ended with this code for an unknown word.
+    const lacksVerb = name === 'slotcache' && !program.commands.some((each) => args.includes(each.name()));
+    if (lacksVerb && error instanceof CommanderError && error.code === 'commander.unknownCommand') return EXIT.refused;
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
     const { exitCode, message } = failureOf(error);
     terminal.err(`${program.name()}: ${withChoicesListed(message)}\n`);

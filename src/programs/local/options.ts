@@ -3,22 +3,15 @@
  */
 import { parseArgs } from 'node:util';
 import { VERSION } from '../../base';
+import { LOCAL_FLAGS } from '../ctl/help';
 
-const USAGE = `Usage: slotcache [try] [options]
+const USAGE = `Usage: slotcache [options]
 
 Runs a whole cluster on this machine. 'slotcache --help' has the verbs for a cluster that runs.
 
-  --platform          with cache-admin and simulated hosts, which deploy and scale clusters
-  --cluster-clients   clients of Redis Cluster can go straight to the data nodes
-  --groups 2
-  --replicas 1        of each group
-  --configs 3         1, 3 or 5
-  --port 6380         of the proxy; the other ports move with it. With --platform only the admin's port moves
-  --proxy-port 6380
-  --config-port 6390
-  --server-port 7001
+${LOCAL_FLAGS}
 
-Ports in use are skipped. The data are removed at the end.`;
+Ports in use are skipped. With --platform, --port moves only the admin's port. The data are removed at the end.`;
 
 const PROXY_PORT = 6380;
 export const CONFIG_PORT = 6390;
@@ -50,7 +43,7 @@ export function readOptions(): Options {
 }
 
 function parseOptions() {
-  const { values } = parseArgs({ options: OPTIONS, args: process.argv.slice(process.argv[2] === 'try' ? 3 : 2) });
+  const { values } = parseArgs({ options: OPTIONS });
   if (values.help === true || values.version === true) {
     console.log(values.help === true ? USAGE : `slotcache v=${VERSION}`);
     process.exit(0);

@@ -24,7 +24,7 @@ interface Step {
 }
 
 const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$(mktemp -d)"`;
-const INLINE_VERBS = inlineCode(/^(cachectl|slotcache) (?!node|try|--)/);
+const INLINE_VERBS = inlineCode(/^(cachectl|slotcache) (?!node|--)/);
 /** These have placeholders, or need a cluster in a special state. So they are only compared with the help. */
 const NOT_RUNNABLE =
   / [A-Z]{4}| \/var\/| (create|set|restore|recover|trace|--flush)$|^\w+ (url|backups(?! create)|machines \w|clusters s|(common|settings) unset|databases \w|dualwrite (?!show))/;

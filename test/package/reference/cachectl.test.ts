@@ -70,7 +70,7 @@ The program \`cachectl\` takes the same verbs, and prints \`status\`, \`events\`
 | exit code | meaning |
 | --- | --- |
 | 0 | It is done. |
-| 1 | It was refused or has failed, or its outcome is unknown. |
+| 1 | It was refused or has failed, or its outcome is unknown. \`slotcache\` also has this code for an unknown verb. |
 | 2 | The command or its input is wrong. |
 | 3 | No config server or admin could answer. |
 | 4 | \`shape\` has reached its time limit. |

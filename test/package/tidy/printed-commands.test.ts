@@ -9,7 +9,7 @@ import { makeProgram, parse } from '../../../src/programs/ctl/program';
 const ROOT = join(import.meta.dirname, '../../..');
 /** bin/slotcache.ts starts other programs for these. */
 const OTHER_PROGRAMS =
-  /^(node|try|server|proxy|config|mirror|admin|agent|ctl|--(groups|replicas|port|platform|cluster-clients))\b/;
+  /^(node|server|proxy|config|mirror|admin|agent|ctl|--(groups|replicas|port|platform|cluster-clients))\b/;
 const QUOTED = /(?<=['`])(?:npx )?(slotcache|cachectl) ((?:\$\{[^}]*\}|[^'`\n])+)(?=['`])/g;
 const IN_SHELL = /(?:^|[;|&(] ?|until |-- |npx |sudo )(slotcache|cachectl) ((?:<[a-z-]+>|[^;|&<>#)\n])+)/gm;
 const WORD = /"[^"]*"|'[^']*'|\S+/g;
