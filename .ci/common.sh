@@ -79,10 +79,15 @@ use_newest_node() {
 # A running cluster of the last release is upgraded.
 export SLOTCACHE_LAST_RELEASE=$tools/release
 install_last_release() {
+  install_release .ci/last-release "$SLOTCACHE_LAST_RELEASE"
+}
+
+# install_release FILE_WITH_A_HASH FOLDER
+install_release() {
   local release
-  release=$(cat .ci/last-release)
+  release=$(cat "$1")
   git cat-file -e "$release" 2>/dev/null || git fetch -q origin "$release"
-  mkdir "$SLOTCACHE_LAST_RELEASE"
-  git archive "$release" | tar -x -C "$SLOTCACHE_LAST_RELEASE"
-  (cd "$SLOTCACHE_LAST_RELEASE" && npm ci --silent && npm run --silent build -- esm)
+  mkdir "$2"
+  git archive "$release" | tar -x -C "$2"
+  (cd "$2" && npm ci --silent && npm run --silent build -- esm)
 }
