@@ -4,7 +4,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ENDLESS_MINUTES } from '../../src/base';
 import { eventSentence } from '../../src/parts/documents';
+import { effectiveSettings } from '../../src/programs/ctl/effective-settings';
 import { namesAdmin } from '../../src/programs/ctl/front';
 import { runProgram, type ProgramName } from '../../src/programs/ctl/program';
 import { build, connectTo, Daemon, endAll, ROOT } from '../harness/daemon';
@@ -80,10 +82,22 @@ test('a setting has its effective value and its source, and no secret is listed'
   expect((await run('settings get')).out).toBe((await run('settings get', 'cachectl')).out);
 });
 
+test.each([
+  ['backup-every', 0, '6h', 'flags of the machines'],
+  ['backup-every', 90, '90m', 'settings set'],
+  ['backup-every', ENDLESS_MINUTES, 'never', 'settings set'],
+  ['backup-keep', 2160, '36h', 'settings set'],
+  ['backup-keep', 43_200, '30d', 'settings set'],
+])('%s of %i minutes is shown as %s', async (name, minutes, value, source) => {
+  const control = { read: async () => ({ [name]: minutes }) };
+  const login = { servers: [], password: '', schedule: { 'backup-every': '6h', 'backup-keep': '7d' } };
+  expect(await effectiveSettings(control as never, login, name)).toMatchObject([{ value, source }]);
+});
+
 test('the largest keys are found, and a backup is made and restored under one word', async () => {
   expect((await run('keys largest --top 1')).out).toMatch(/Largest keys\n.*\n +user:1 .*\n\nPrefixes\n.*\n +user:/);
   const file = join(makeFolder(), 'cache.dump');
-  expect((await run(`backups create ${file}`)).code).toBe(0);
+  expect(await run(`backups create ${file}`)).toMatchObject({ code: 0, err: expect.stringContaining('3 keys') });
   expect(await run(`backups restore ${file}`)).toMatchObject({ code: 1, err: expect.stringContaining('--replace') });
   expect((await run(`backups restore ${file} --flush`)).out).toBe('restored 3 keys\n');
   expect((await run('backups')).err).toContain('--backup-destination');
@@ -114,6 +128,8 @@ test.each([
     'Group 3 began to replace its master: a:1 is down (refused).',
   ],
   ['USER SET $1\u001b[2J', 'The user $1\\x1b[2J was created or changed.'],
+  [`SET backup-every ${ENDLESS_MINUTES}`, 'Scheduled backups were turned off.'],
+  [`SET backup-keep ${ENDLESS_MINUTES}`, 'Backups are now kept for ever.'],
   ['OF A NEWER VERSION', 'OF A NEWER VERSION'],
 ])('the event %s', (text, sentence) => expect(eventSentence(text)).toBe(sentence));
 

@@ -4,7 +4,7 @@
  * The config servers know the settings of the cluster, and the values that it keeps for its daemons. A daemon may have another
  * value from its flags or its file, so each one is asked. Only the settings that the cluster could keep are read: none is a secret.
  */
-import { decodeUtf8, groupBy, realTimers, within } from '../../base';
+import { decodeUtf8, ENDLESS_MINUTES, groupBy, realTimers, within } from '../../base';
 import { CLUSTER_SETTINGS } from '../../nodes/config';
 import { logIn, type ConfigClient, type NodeLogin } from '../../operations';
 import { isKeepable, KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
@@ -44,7 +44,7 @@ export async function effectiveSettings(
   login: Login | null,
   name?: string,
 ): Promise<EffectiveSetting[]> {
-  const own = Object.entries(await control.read('SETTINGS')).map(([each, value]) => ofCluster(each, value));
+  const own = Object.entries(await control.read('SETTINGS')).map(([each, value]) => ofCluster(each, value, login));
   const found = own.filter((each) => each.name === name?.toLowerCase());
   if (found.length > 0) return found;
   const ofDaemons = await Promise.all(
@@ -54,13 +54,28 @@ export async function effectiveSettings(
 }
 
 /** A cluster keeps the defaults of the version that has formed it, and its state does not tell those from a choice. */
-function ofCluster(name: string, value: number): EffectiveSetting {
-  if (value === 0 && /^backup-(every|keep)$/.test(name))
-    return { name, value: '0', of: 'cluster', source: 'flags of the machines', only: [] };
+function ofCluster(name: string, value: number, login: Login | null): EffectiveSetting {
+  if (name === 'backup-every' || name === 'backup-keep') {
+    const text = value === 0 ? (login?.schedule?.[name] ?? '0') : periodText(name, value);
+    return {
+      name,
+      value: text,
+      of: 'cluster',
+      source: value === 0 ? 'flags of the machines' : 'settings set',
+      only: [],
+    };
+  }
   const table: Partial<Record<string, { initial: number; ofNew?: number }>> = CLUSTER_SETTINGS;
   const { initial, ofNew = initial } = table[name] ?? {};
   const source = value === ofNew ? 'default' : value === initial ? 'settings set or former default' : 'settings set';
   return { name, value: String(value), of: 'cluster', source, only: [] };
+}
+
+/** Shows minutes as `settings set` takes them. */
+function periodText(name: 'backup-every' | 'backup-keep', minutes: number): string {
+  if (minutes === ENDLESS_MINUTES) return name === 'backup-every' ? 'never' : 'forever';
+  if (minutes % 60 !== 0) return `${minutes}m`;
+  return minutes % (24 * 60) === 0 ? `${minutes / (24 * 60)}d` : `${minutes / 60}h`;
 }
 
 async function settingsOf(

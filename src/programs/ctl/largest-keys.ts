@@ -24,13 +24,13 @@ export async function showLargestKeys(context: VerbContext, options: VerbOptions
   const loginAt = (member: string) => ({ ...checkedAddress(member), ...access });
   const { snapshots, view } = await backUp({ ...operation, loginAt, prefersReplicas: true });
   const parts: Analysis[] = [];
-  for await (const { group, pieces } of snapshots) {
+  let bytes = 0;
+  for await (const { pieces } of snapshots) {
     const analyzer = new Analyzer({ nowMs: realClock.wallMs(), model: undefined, rules: view.rules }, chosen);
-    let bytes = 0;
     for await (const piece of pieces) {
       analyzer.feed(piece);
       bytes += piece.length;
-      operation.report(`group ${group}: ${bytesText(bytes)} read`);
+      operation.report(`${bytesText(bytes)} read`);
     }
     parts.push(analyzer.finish());
   }

@@ -28,6 +28,8 @@ export interface ConfigLogin extends TlsFlags {
   readonly directory?: string;
   /** Where that machine keeps its scheduled backups. */
   readonly backups?: DestinationSettings;
+  /** Its flags for their schedule. A machine of 0.4.0 does not tell them. */
+  readonly schedule?: Readonly<Record<'backup-every' | 'backup-keep', string>>;
 }
 
 export function callerOptions(login: ConfigLogin, timeoutMs: number): CallerOptions {

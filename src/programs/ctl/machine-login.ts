@@ -22,7 +22,7 @@ import type { ConfigLogin, TcpAddress } from './login';
 
 type Access = TcpAddress & { readonly password: string };
 
-export interface MachineLogin extends Pick<ConfigLogin, 'backups'> {
+export interface MachineLogin extends Pick<ConfigLogin, 'backups' | 'schedule'> {
   readonly servers: readonly TcpAddress[];
   readonly password: string;
   /** The file of the authorities, relative to the directory. */

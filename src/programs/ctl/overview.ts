@@ -3,8 +3,9 @@
  *
  * An operator needs it most while something fails. So each part is asked for on its own, and one without an answer says why.
  */
-import { realClock, realTimers, sleep, sum, within } from '../../base';
+import { ENDLESS_MINUTES, MINUTE_MS, periodMs, realClock, realTimers, sleep, sum, within } from '../../base';
 import type { MachineListRow, StatusReply } from '../../nodes/config';
+import { FIRST_BACKUP_SHARE } from '../../operations/backup/retention';
 import { bytesText, cellText, countText, durationText, percentText, printable } from '../../parts/documents';
 import { api } from '../../platform/api';
 import { aligned, textOf } from './present';
@@ -50,7 +51,12 @@ async function lastBackupOf(context: VerbContext, cluster: string): Promise<Back
   if (login?.directory === undefined) return "not known here: only the machines of 'slotcache node' list their backups";
   if (login.backups === undefined) return "none: give 'slotcache node' a --backup-destination";
   const last = (await (await import('./dump/steps')).dumpsOf(context).history(cluster)).at(0);
-  return last === undefined ? 'none yet' : { name: last.name, 'at-ms': last.atMs, keys: last.keys ?? null };
+  if (last !== undefined) return { name: last.name, 'at-ms': last.atMs, keys: last.keys ?? null };
+  const minutes = (await context.control.read('SETTINGS'))['backup-every'] ?? 0;
+  const everyMs = minutes === 0 ? periodMs(login.schedule?.['backup-every']) : minutes * MINUTE_MS;
+  const isDue = everyMs !== null && minutes !== ENDLESS_MINUTES;
+  const due = isDue ? `; the first is due ${durationText(everyMs * FIRST_BACKUP_SHARE)} after the machines start` : '';
+  return `none in the destination yet${due}`;
 }
 
 /** The lines that follow the verdict. */
@@ -66,7 +72,7 @@ export function factsText({ groups, 'last-backup': backup }: Overview, status: S
   ]);
 }
 
-export function machinesText({ machines }: Overview): string {
+export function machinesText({ groups, machines }: Overview): string {
   if (typeof machines === 'string') return `machines  ${machines}`;
   const rows = machines.map((row) => ({
     host: row.host,
@@ -74,10 +80,18 @@ export function machinesText({ machines }: Overview): string {
     health: row.health + (row.state === '' || row.state === 'active' ? '' : `, ${row.state}`),
     'master-of': row.masters,
     'replica-of': row.groups.filter((group) => !row.masters.includes(group)),
-    'memory-for-data': row['data-bytes'] && bytesText(row['data-bytes']),
+    data: typeof groups === 'string' ? null : dataText(groups.filter(({ group }) => row.groups.includes(group))),
     release: row.release,
   }));
   return rows.length === 0 ? 'machines  none' : textOf({ machines: rows });
+}
+
+/** Replicas have the data and the limit of their master, so a machine is as full as its groups are. */
+function dataText(groups: readonly Rates[]): string | null {
+  if (groups.length === 0 || groups.some((group) => group['used-bytes'] === null)) return null;
+  const used = bytesText(sum(groups, (group) => group['used-bytes']!));
+  if (groups.some((group) => !group['max-bytes'])) return used;
+  return `${used} of ${bytesText(sum(groups, (group) => group['max-bytes']!))}`;
 }
 
 /** A cache is full when one of its groups is. */

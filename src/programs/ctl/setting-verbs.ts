@@ -129,7 +129,8 @@ async function showSetting(context: VerbContext, name: string, options: VerbOpti
     );
   if (rows.length > 1) return context.show(rows, settingsText(rows));
   const [{ of, source, value }] = rows;
-  context.show(of === 'cluster' ? Number(value) : value, printable(value));
+  const plain = of === 'cluster' ? (await context.control.read('SETTINGS'))[rows[0].name] : value;
+  context.show(plain, printable(value));
   context.say(`of the ${of}; source: ${source}`);
 }
 

@@ -24,6 +24,7 @@ export function loginOf(
   const password = internalPasswordOf(keys.used);
   const others = configs.map((seat) => seat.host).filter((other) => other !== host);
   const servers = others.length < configs.length ? [localAddress, ...others] : others;
+  const schedule = { 'backup-every': options['backup-every'], 'backup-keep': options['backup-keep'] };
   return {
     servers: servers.map((server) => ({ host: server, port: ports.config })),
     password,
@@ -36,7 +37,7 @@ export function loginOf(
     },
     application: { host, port: plainPort || tlsPort, tlsPort, password: applicationPasswordOf(keys.used) },
     machines: { hosts, cardPort: ports.card, firstGroupPort: ports.ofGroup(1), token: cardTokenOf(keys.used) },
-    ...(options['backup-destination'] !== '' && { backups: destinationSettingsOf(options) }),
+    ...(options['backup-destination'] !== '' && { backups: destinationSettingsOf(options), schedule }),
     ...(outage !== '' && { outage }),
     ...(split !== '' && { split }),
     ...(isRecovering === true && { isRecovering }),

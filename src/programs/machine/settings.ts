@@ -57,7 +57,7 @@ const table = {
     does: 'The first one, three or five machines; the same on all of them. A later machine names any that run.',
   }),
   'secret-file': text('', {
-    does: 'File with the secret of the cluster. A change of it is followed without a restart.',
+    does: 'File with the secret of the cluster, as from `openssl rand -hex 32`. A change of it is followed without a restart.',
   }),
   dir: text(USUAL_DIRECTORY, { does: 'Directory for the data, logs and credentials of this machine.' }),
   host: text('', {
@@ -92,7 +92,7 @@ const table = {
     does: 'Further names or IPv4 addresses under which cluster clients reach this machine, for its certificate.',
   }),
   'memory-limit': memory(0, {
-    does: 'Memory for all daemons together. 0: the limit of the container or unit, or three quarters of the machine.',
+    does: 'Memory for all daemons together, at least 640mb. 0: the limit of the container or unit, or three quarters of the machine.',
   }),
   'replace-after': integer(60, {
     does: 'Seconds after which the daemons of a silent machine are rebuilt on the others; 0 for never.',

@@ -153,7 +153,9 @@ function unattended(line: string): string {
   if (NOT_RUNNABLE.test(line)) {
     const [subcommand] = /^\w+( [a-z][a-z-]*){1,2}/.exec(line)!;
     const words = [`Usage: ${subcommand}`, ...(line.match(/--[a-z-]+/g) ?? [])];
-    return words.map((word) => `${subcommand} --help | grep -e '${word}'`).join('\n');
+    // The verbs for backups of the platform exist only if an admin is named.
+    const help = `{ ${subcommand} --help; CACHECTL_CLUSTER=orders ${subcommand} --help; }`;
+    return words.map((word) => `${help} | grep -e '${word}'`).join('\n');
   }
   // A change of master is refused until the replica is in sync. Exit code 2 would be a wrong usage.
   if (/groups (switch|failover)/.test(line)) return `until ${line}; do test $? = 1; sleep 1; done`;

@@ -171,14 +171,14 @@ export const CLUSTER_SETTINGS = {
     initial: 0,
     least: 0,
     most: ENDLESS_MINUTES,
-    does: 'The time between two backups of `slotcache node`, as in `6h`, `1d` or `never`. It is shown in minutes. 0: as the flags of the machines say.',
+    does: 'The time between two backups of `slotcache node`, as in `6h`, `1d` or `never`. JSON has it in minutes. 0: as the flags of the machines say.',
   },
   'backup-keep': {
     level: 4,
     initial: 0,
     least: 0,
     most: ENDLESS_MINUTES,
-    does: 'How long `slotcache node` keeps a backup, as in `30d` or `forever`. It is shown in minutes. 0: as the flags of the machines say.',
+    does: 'How long `slotcache node` keeps a backup, as in `30d` or `forever`. JSON has it in minutes. 0: as the flags of the machines say.',
   },
   'backup-keep-last': {
     level: 4,

@@ -99,7 +99,10 @@ export async function dump(context: VerbContext, path: string | undefined, optio
   };
   const saving =
     keep === undefined
-      ? open().then(async ({ pieces }) => void (await save(pieces)))
+      ? open().then(async ({ keys, pieces }) => {
+          await save(pieces);
+          if (context.isFront === true && keys !== undefined) context.say(`${countText(keys())} keys are saved`);
+        })
       : addToSeries(context, resolve(path!), Number(keep), open);
   await saving.catch(askForPassword('the data nodes', '--server-password-file'));
   context.say('the dump is complete');
@@ -240,7 +243,7 @@ export async function listDumps(context: VerbContext): Promise<void> {
     bytes,
   }));
   const shown = rows.map(({ bytes, ...row }) => ({ ...row, size: bytesText(bytes) }));
-  context.show(rows, rows.length === 0 ? `${dumps.destination.name} has no backup yet` : textOf(shown));
+  context.show(rows, rows.length === 0 ? `${dumps.destination.name} has no scheduled backup yet` : textOf(shown));
 }
 
 export async function deleteDump(context: VerbContext, name: string): Promise<void> {

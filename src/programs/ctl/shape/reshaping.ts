@@ -187,7 +187,9 @@ export class Reshaping {
     const obstacle = whyShapeFails(layout, wanted);
     if (obstacle !== null) throw new Failure(EXIT.refused, obstacle);
     const [before, after] = [layout, wanted].map((shape) => capacityOf(layout, shape));
-    return `; the capacity ${before === 0 ? 'becomes' : `goes from ${bytesText(before)} to`} ${bytesText(after)}`;
+    const change = `; the capacity ${before === 0 ? 'becomes' : `goes from ${bytesText(before)} to`} ${bytesText(after)}`;
+    if (after >= before || wanted.groups <= layout.groups) return change;
+    return `${change}, because more data nodes share the same machines. For more room, add machines or raise --memory-limit`;
   }
 
   private async followMoves({ list }: Facts): Promise<Outcome> {
