@@ -3,6 +3,8 @@
  */
 import { expect, test } from 'vitest';
 import { readWhole, replaceFile } from '../../../src/base';
+import { VIEW_FILE } from '../../../src/nodes/server/control/identity';
+import { ClusterView } from '../../../src/slots';
 import { rounds } from '../../rounds';
 import { valueAt, type Server } from '../../sim/real-nodes/process';
 import { play, type VirtualStage } from '../moves/virtual-stage';
@@ -100,6 +102,33 @@ slowTest('a confirmed value outlasts a loss of power at that moment, and no secr
     expect(textsAt(master, 'hz', 'rdb-version')).toEqual(['7', '11']);
   }),
 );
+
+test('a config server that starts with an older state takes no view and no setting back', () =>
+  play({}, async (stage) => {
+    await keep(stage, { hz: '7' });
+    const olderDisk = stage.configs[0].disk.crash(stage.random, 'process');
+    await keep(stage, { hz: '8' });
+    await stage.runFor(1000);
+    const master = stage.masterOf(1);
+    const { version } = master.node.controlPlane!.lastView!;
+    for (const each of [master, ...stage.configs]) each.kill('power');
+    stage.configs[0].disk = olderDisk;
+    for (const each of [master, stage.configs[0]]) each.start();
+    await stage.runFor(2000);
+    expect(stage.configs[0].node.plane.state.view.version).toBeLessThan(version);
+    expect([master.node.controlPlane!.lastView!.version, ...textsAt(master, 'hz')]).toEqual([version, '8']);
+    await stage.recover();
+    expect(await stage.viaProxy('SET a 1')).toEqual(['OK']);
+  }));
+
+test('the view is stored at once when a database gets a home', () =>
+  play({}, async (stage) => {
+    const master = stage.masterOf(1);
+    void stage.ask('DATABASES', 'SET', '2', 'whole');
+    await stage.runUntil(() => master.node.controlPlane!.lastView!.databases.modeOf(2) === 'whole');
+    await stage.runFor(20);
+    expect(ClusterView.parse(readWhole(master.disk, VIEW_FILE).toString()).databases.modeOf(2)).toBe('whole');
+  }));
 
 slowTest('a forgotten setting loads the data once more, and a missed change comes after the load', () =>
   play({}, async (stage) => {

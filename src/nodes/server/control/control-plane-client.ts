@@ -96,6 +96,10 @@ export class ControlPlaneClient implements ViewFollower {
   private ignoreBeforeMs = -Infinity;
   /** Why the last duty was refused; else ''. */
   private refusedDuty = '';
+  /** The version in the last answer of a leader. */
+  private leaderVersion = Infinity;
+  /** A first view that waits for such an answer; see `isOutdated`. */
+  private doubtedView: ClusterView | null = null;
   private unassignedAnswers = 0;
   private behindUntilMs = -Infinity;
   private storeInMs = STORE_EVERY_MS;
@@ -267,7 +271,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.leaveGroup('');
     this.ignoreBeforeMs = this.node.world.clock.monotonicMs();
     this.viewVersion = -1;
-    this.newestView = null;
+    this.newestView = this.doubtedView = null;
     this.link?.startOver();
   }
 
@@ -350,13 +354,18 @@ export class ControlPlaneClient implements ViewFollower {
    * that ends, and the leader waits for the renewals of the proxies, which should not queue behind this one.
    */
   view(view: ClusterView): void {
+    this.doubtedView = this.isOutdated(view) ? view : null;
+    if (this.doubtedView !== null) return;
     const { version } = view;
     const state = view.group(this.group)?.state ?? 'serving';
     this.viewVersion = Math.max(this.viewVersion, version);
     // The leader sends these settings too, but keys may expire as soon as this node has a role.
     if (this.newestView === null) this.kept.apply(view.common.filter(({ kind }) => kind === 'setting'));
     const before = this.newestView?.group(this.group) ?? null;
+    const homes = this.newestView?.databases.signature ?? '';
     if (version > this.knownVersion()) this.newestView = view;
+    // New homes put the next keys elsewhere. A recovery from the view before would not find them, so this cannot wait.
+    if (this.newestView!.databases.signature !== homes) this.identity.store(this.newestView);
     this.storedSettings.follow(this.newestView!);
     this.directChanges.review();
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
@@ -368,6 +377,16 @@ export class ControlPlaneClient implements ViewFollower {
     this.link?.viewInForce(version, state === 'serving');
   }
 
+  /**
+   * After a loss of power, a config server has an older view until a leader is elected. That must not replace the view and
+   * the settings in the files of this node, unless the leader has no newer one either.
+   */
+  private isOutdated({ cluster, version }: ClusterView): boolean {
+    const { formerView } = this.identity;
+    if (this.newestView !== null || formerView?.cluster !== cluster) return false;
+    return version < Math.min(Math.max(formerView.version, this.storedSettings.version), this.leaderVersion);
+  }
+
   renewed(sentMs: number, arrivedMs: number, reply: readonly Reply[]): void {
     const answer = readServerAnswer(reply);
     if (answer === null) {
@@ -375,6 +394,8 @@ export class ControlPlaneClient implements ViewFollower {
       return;
     }
     this.answeredMs = arrivedMs;
+    this.leaderVersion = answer.viewVersion;
+    if (this.doubtedView !== null) this.view(this.doubtedView);
     if (answer.clusterMs !== undefined) this.node.clusterClock?.agree(answer.clusterMs, sentMs, arrivedMs);
     this.behindUntilMs = answer.isBehind === true ? arrivedMs + BEHIND_MS : -Infinity;
     this.guard.answered(sentMs);

@@ -33,7 +33,7 @@ export class StoredSettings {
   /** The settings that the cluster has or had. One that cannot change while the node runs has its value for the next start. */
   private readonly kept = new Map<string, string | null>();
   /** The version of the newest entry that is known. */
-  private version = 0;
+  version = 0;
   private hasView = false;
   private written = '';
   private retryAtMs = -Infinity;

@@ -138,9 +138,9 @@ export class Availability {
     // A change of sides does not wait for a proxy whose lease has ended. The mirror may have missed its last writes.
     const isLate = this.delaysMs.has(proxy) || groups.some((group) => this.countOf(group, 'delay') > 0);
     if (this.hasChangedSides && isLate) return true;
-    // A proxy whose lease has ended closes each waiting client that has ever written to a group that has failed over meanwhile.
-    const hasFailover = GROUPS.some((group) => this.countOf(group, 'master') > 0);
-    if (this.hasDualWrite && this.delaysMs.has(proxy) && hasFailover) return true;
+    // A proxy whose lease has ended closes each waiting client that has ever written to a group that has a new master.
+    const hasNewMaster = GROUPS.some((group) => this.countOf(group, 'master', 'change', 'stop') > 0);
+    if (this.hasDualWrite && this.delaysMs.has(proxy) && hasNewMaster) return true;
     return this.hasDualWrite && this.harmed.has(this.cluster.external);
   }
 

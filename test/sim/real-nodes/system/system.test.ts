@@ -23,7 +23,9 @@ test('a failover in a move, and a dual write, break no promise', async () => {
 // In the third, they lose it just after a move, and the config servers lose their disks.
 // In the fourth, a server closes the connection of a blocked client while the network is cut.
 // In the fifth, the reset of a connection is lost in a partition, and a read still waits when all else is well again.
-test.each(rounds([], [2118, 830896442, 839248394, 844318498, 942502782]))('seed %i breaks no promise', async (seed) => {
+// In the sixth, all lose power just after a database has become whole, and then the config servers lose their disks.
+const SEEDS = [2118, 830896442, 839248394, 844318498, 942502782, 117667359];
+test.each(rounds([], SEEDS))('seed %i breaks no promise', async (seed) => {
   expect((await simulateSystem(seed)).fault).toBeNull();
 });
 
