@@ -221,7 +221,7 @@ export class RaftNode {
 
   /** @internal For how long a member has not kept up; 0 unless this node leads. */
   lagMsOf(node: NodeId): number {
-    return this.core.lagMsOf(node, this.world.clock.monotonicMs());
+    return this.core.lagMsOf(node, this.now());
   }
 
   /** @internal Saves the commit index soon, so that the next start applies these entries without a leader. */
