@@ -45,6 +45,8 @@ async function startPair(way: string): Promise<{ master: number; replica: number
   const daemon = await startServer(replica, ...faultFlags(), ...flags);
   await ask(master, 'SET', 'key', 'before');
   await expect.poll(() => ask(replica, 'GET', 'key')).toBe('before');
+  // A replica has the keys of its snapshot a moment before it counts as connected.
+  await expect.poll(() => ask(replica, 'INFO', 'replication')).toContain('master_link_status:up');
   return { master, replica, daemon };
 }
 
