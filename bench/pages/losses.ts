@@ -138,6 +138,12 @@ const LOSSES: readonly Loss[] = [
   ],
   ['Loading an RDB file', 'snapshot', ratio(/^loading/, 'time'), 'No cause has been established.'],
   [
+    'Four workers that share a cache',
+    'shared',
+    ratio(/^CPU ÷ Keyv/, 'CPU of Keyv with Redis'),
+    'A miss runs a script, which keeps loads and writes in order. V8 also compiles the code of the new server.',
+  ],
+  [
     'A hot read of a document from the shared cache',
     'shared',
     ratio(/^hot read of a document ÷/, 'time of lru-cache', 0),
