@@ -107,7 +107,8 @@ test('restarts do not put the next rewrite off', async () => {
   let disk = simulatedDisk();
   const settings = { 'auto-aof-rewrite-percentage': '100', 'auto-aof-rewrite-min-size': '1mb' };
   for (let round = 0; round < 8; round++) {
-    const { stored } = await start(disk, settings);
+    // The first round rewrites by command, which would be refused during an automatic rewrite.
+    const { stored } = await start(disk, round === 0 ? {} : settings);
     for (let i = 0; i < (round === 0 ? 20 : 16); i++)
       await stored.say(`SET ${i} ${new Random(i).identifier().repeat(1500)}`);
     await stored.say('CONFIG SET rdbcompression no');
