@@ -10,8 +10,8 @@ const { CRASH_LOG } = process.env;
 const { writeSync } = fs;
 
 function crashOnce(moment, record) {
-  // Times, new secrets, revisions and the files of a backup, differ when a step is repeated.
-  const stable = record.replace(/[\da-f]{64}|\d{13}|\["revisions".*|"usedBytes".*/g, '');
+  // Times, new secrets, revisions, and the keys and files of a backup differ when a step is repeated.
+  const stable = record.replace(/[\da-f]{64}|\d{13}|\["revisions".*|"keys":\d+|"usedBytes".*/g, '');
   const line = `${moment} ${createHash('sha1').update(stable).digest('hex')}\n`;
   if (fs.readFileSync(CRASH_LOG, 'utf8').includes(line)) return;
   writeSync(fs.openSync(CRASH_LOG, 'a'), line);

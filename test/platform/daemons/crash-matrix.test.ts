@@ -120,6 +120,11 @@ describe.each(['admin', 'agents', 'state'])('with crashes of the %s', (victim) =
   }
 
   async function check(): Promise<void> {
+    // Hosts keep their copies for a moment after a deletion. If the state is lost then, the deletion is adopted and ends again.
+    if (victim === 'state')
+      await until('all tasks end', async () =>
+        (await testbed.call('GET /clusters')).every(({ task }) => task === null),
+      );
     await expectNothingLeftOver(testbed);
     if (application === null) return;
     expect(application.errors).toEqual([]);
