@@ -14,12 +14,17 @@ import { freePort } from '../harness/ports';
 import { Authority, pemOf } from '../net/authority';
 import { Folder } from '../harness/folder';
 import { quantile, type Report } from '../harness/report';
-import { ourTarget, ServerProcess, type Settings } from './server-process';
+import { ServerProcess, type Settings } from './server-process';
 
 const CLIENTS = 8;
 const PAUSE_MS = 40;
 const SAMPLES_PER_MINUTE = 4;
 const GROWTH_MIB_MAX = 8;
+/**
+ * By itself, V8 collects the old generation of these daemons only every seven minutes or so, and 20 MiB of garbage would
+ * look like growth. So a signal that the daemons do not use makes them collect before each sample.
+ */
+const NODE = [process.execPath, '--expose-gc', '--import', `data:text/javascript,process.on('SIGURG', () => gc())`];
 const LARGE = Buffer.alloc(300_000, 'v');
 const SET_LARGE = encodeCommand(['SET', 'large', LARGE]);
 
@@ -61,7 +66,8 @@ export async function drillSoak(binDirectory: string, transport: string, minutes
   const start = async (name: string, settings: Settings): Promise<Daemon> => {
     const tlsPort = freePort();
     const all = { dir: folder.at(), transport, 'tls-port': String(tlsPort), ...files, ...settings };
-    const process = await ServerProcess.start(ourTarget(`${binDirectory}/cache-${name}.js`), all);
+    const target = { name, command: [...NODE, `${binDirectory}/cache-${name}.js`], isOurs: true };
+    const process = await ServerProcess.start(target, all);
     return { name, process, tlsPort, samples: [] };
   };
   const server = await start('server', { save: '' });
@@ -83,6 +89,7 @@ export async function drillSoak(binDirectory: string, transport: string, minutes
     for (let i = 0; i < minutes * SAMPLES_PER_MINUTE; i++) {
       const endMs = performance.now() + 60_000 / SAMPLES_PER_MINUTE - 1000;
       await Promise.all(Array.from({ length: CLIENTS }, () => visitUntil(endMs)));
+      for (const { process } of daemons) process.child.kill('SIGURG');
       await sleep(1000);
       for (const { process, samples } of daemons) samples.push(sampleOf(process.pid));
     }
