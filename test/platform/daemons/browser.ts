@@ -44,9 +44,11 @@ export class Visitor {
 
   static async open(adminUrl: string): Promise<Visitor> {
     const proxy = createServer(({ headers, method, url = '' }, response) => {
-      const forwarded = request(adminUrl + url.slice(PREFIX.length), { headers, method }, (answer) =>
-        pipeline(answer, response.writeHead(answer.statusCode!, answer.headers), () => undefined),
-      );
+      const forwarded = request(adminUrl + url.slice(PREFIX.length), { headers, method }, (answer) => {
+        // The page may have given up its request meanwhile, and `pipeline` throws if its destination is closed.
+        if (response.destroyed) answer.destroy();
+        else pipeline(answer, response.writeHead(answer.statusCode!, answer.headers), () => undefined);
+      });
       forwarded.on('error', () =>
         response.headersSent ? response.destroy() : response.writeHead(502).end('Bad Gateway'),
       );
