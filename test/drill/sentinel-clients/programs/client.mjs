@@ -11,8 +11,13 @@ const LIBRARIES = {
     const { Redis } = await import('ioredis');
     const timeouts = { connectTimeout: 1000, disconnectTimeout: 500, sentinelCommandTimeout: 1000 };
     const options = usesReplicas && { failoverDetector: true, ...timeouts };
-    const open = (role) =>
-      new Redis({ sentinels, name, password, sentinelPassword: password, role, ...options }).on('error', () => {});
+    const open = (role) => {
+      const cache = new Redis({ sentinels, name, password, sentinelPassword: password, role, ...options });
+      // This is the listener of the guide to production, which belongs to `failoverDetector`.
+      return cache.on('error', () => {
+        if (usesReplicas) queueMicrotask(() => cache.status === 'end' && cache.connect().catch(() => {}));
+      });
+    };
     const master = open('master');
     const reader = usesReplicas ? open('slave') : master;
     return { W: (n) => master.rpush(list, n), R: (key) => reader.get(key) };
