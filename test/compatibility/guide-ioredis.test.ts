@@ -7,6 +7,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import { COMMAND, CommandParser, defaultProtocolLimits } from '../../src/resp';
 import { blocksOf, textOf } from '../package/installed/pages';
 
 const PROGRAM = blocksOf(textOf('docs/guides/production.md'), 'js').find((block) =>
@@ -31,11 +32,15 @@ async function start() {
     return `*2\r\n+127.0.0.1\r\n+${port}\r\n`;
   };
   const server = createServer((socket) => {
+    const parser = new CommandParser(defaultProtocolLimits());
     let turn: Promise<unknown> = Promise.resolve();
     socket.on('error', () => undefined);
     socket.on('data', (bytes) => {
-      for (const command of String(bytes).split(/(?=\*\d+\r\n)/))
+      parser.feed(bytes, 0, bytes.length);
+      while (parser.next() === COMMAND) {
+        const command = String(Buffer.from(parser.buffer.subarray(parser.commandStart, parser.commandEnd)));
         turn = turn.then(async () => socket.write(await answer(socket, command)));
+      }
     });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

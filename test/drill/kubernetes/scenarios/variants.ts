@@ -4,8 +4,9 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import type { PeerCertificate } from 'node:tls';
-import { Cluster, Redis } from 'ioredis';
+import { Cluster } from 'ioredis';
 import { makeFolder } from '../../../harness/folder';
+import { openIoredis } from '../../../harness/ioredis';
 import { insist } from '../../../harness/until';
 import { Authority, pemOf } from '../../../net/authority';
 import { upTo } from '../../../harness/cluster';
@@ -113,9 +114,7 @@ export const directClients: Scenario = async (kubernetes) => {
   const password = await release.secret('password');
   const sentinels = [{ host, port: Number(port) }];
   const options = { sentinels, name, password, sentinelPassword: password, failoverDetector: true };
-  const [master, replica] = (['master', 'slave'] as const).map((role) =>
-    new Redis({ ...options, role }).on('error', () => undefined),
-  );
+  const [master, replica] = (['master', 'slave'] as const).map((role) => openIoredis({ ...options, role }));
   const count = async (expected: number, masterPort: number): Promise<void> => {
     await insist('the client has followed', () => master.ping().then(() => master.stream.remotePort === masterPort));
     for (const number of upTo(100)) assert.equal(await master.incr(`direct:${number}`), expected);

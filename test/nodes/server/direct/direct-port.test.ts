@@ -3,10 +3,11 @@
  */
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { Redis, type RedisOptions } from 'ioredis';
+import type { Redis, RedisOptions } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster, type ClusterOptions, type NodeName, type TestCluster } from '../../../../src/public/testing';
 import { parseSlots } from '../../../../src/slots';
+import { openIoredis } from '../../../harness/ioredis';
 import { freePort } from '../../../harness/ports';
 import { sleep } from '../../../harness/until';
 import { addressOf, startControl, startMirror } from '../../mirror/stage';
@@ -30,7 +31,7 @@ async function move(cluster: TestCluster, slots: string, group: number): Promise
 }
 
 function open(options: RedisOptions): Redis {
-  const client = new Redis(options as {}).on('error', () => undefined);
+  const client = openIoredis(options);
   onTestFinished(() => client.disconnect());
   return client;
 }
