@@ -32,6 +32,10 @@ const RELEASED = [
     commands: `mark-restore set-machine set-proxy-setting`,
     settings: `strict-subscribers`,
   },
+  {
+    commands: `rename-hosts reserve-stop`,
+    settings: `backup-every backup-keep backup-keep-last restore-placement`,
+  },
 ];
 
 const SETTING_LEVELS = Object.fromEntries(Object.entries(CLUSTER_SETTINGS).map(([name, { level }]) => [name, level]));
