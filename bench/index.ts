@@ -39,6 +39,7 @@ import { BenchError, stopAll } from './processes';
 import { benchRestore } from './restore';
 import { benchProxy } from './proxy';
 import { benchProduction } from './rates/production';
+import { benchQuorum } from './rates/quorum';
 import { benchSaving, benchTails } from './rates/tails';
 import { benchReclaim } from './reclaim';
 import { benchReplication } from './replication';
@@ -68,6 +69,7 @@ Questions
   basket       CPU in the workloads of applications: cache-server, Redis and Valkey; proxy and server together
   cluster      CPU and memory of all processes of a cluster, idle and under load, beside a Valkey Cluster
   production   three times slotcache node at fixed rates: CPU and latency, beside Valkey with Sentinel and HAProxy
+  quorum       three times slotcache node: CPU and latency of writes that wait for a replica, beside Valkey with WAIT
   tails        p99.9 in the first seconds, after a promotion, and while a server grows or evicts, beside Valkey
   saving       p99.9 during the first save of ten million keys, beside the time before it and Valkey
   unusual      CPU with unusual data and settings: cache-server and Redis
@@ -125,6 +127,7 @@ Options
   --quick      fewer requests and keys: for a first impression, not for publication
   --only TEXT  for basket, unusual, tails and cliffs: the workloads whose name contains TEXT; may be repeated
                for cluster: idle, proxy, file, direct, clients, clients-file or failover
+               for quorum: the columns default, async, wait or valkey
                for machines: reboot, crash, dump, move or restart
   --against D  for builds and documents: a built checkout of another version
   --calibrate  the peer against itself: any difference is noise
@@ -165,6 +168,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['basket', benchBasket],
   ['cluster', benchCluster],
   ['production', benchProduction],
+  ['quorum', benchQuorum],
   ['tails', benchTails],
   ['saving', benchSaving],
   ['unusual', benchUnusual],

@@ -28,11 +28,19 @@ export interface Latencies {
   readonly wasPaused: boolean;
 }
 
-export async function loadProgram(): Promise<string> {
-  const program = join(scratchDirectory(), 'load');
+/** Returns the path of a compiled C program of this folder. */
+export async function loadProgram(name: 'batches' | 'load' = 'load'): Promise<string> {
+  const program = join(scratchDirectory(), name);
   if (!existsSync(program))
-    await run('cc', ['-O2', '-o', program, resolve('bench/rates/load.c')], 'install it (Debian package gcc)');
+    await run('cc', ['-O2', '-o', program, resolve(`bench/rates/${name}.c`)], 'install it (Debian package gcc)');
   return program;
+}
+
+/** Returns the first and the last arguments of those programs. */
+export function targetOf(to: URL | number): { address: string[]; login: string[] } {
+  const { hostname, password, port, username } = typeof to === 'number' ? new URL(`redis://127.0.0.1:${to}`) : to;
+  const login = password === '' ? [] : [username || 'default', decodeURIComponent(password)];
+  return { address: [hostname, port], login };
 }
 
 /**
@@ -41,10 +49,9 @@ export async function loadProgram(): Promise<string> {
  */
 export async function send(to: URL | number, traffic: Traffic, during?: () => Promise<unknown>): Promise<Latencies> {
   const program = await loadProgram();
-  const { hostname, password, port, username } = typeof to === 'number' ? new URL(`redis://127.0.0.1:${to}`) : to;
+  const { address, login } = targetOf(to);
   const numbers = [traffic.perSecond, traffic.seconds, traffic.keys, traffic.valueBytes, traffic.writePercent];
-  const login = password === '' ? [] : [username || 'default', decodeURIComponent(password)];
-  const load = new Child([program, hostname, port, ...numbers.map(String), ...login]);
+  const load = new Child([program, ...address, ...numbers.map(String), ...login]);
   if (during !== undefined) {
     await load.says(/begun/);
     await during().finally(() => load.kill('SIGTERM'));

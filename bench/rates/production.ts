@@ -158,7 +158,7 @@ function sidesOf(machines: readonly Machine[]): Promise<Side[]> {
 }
 
 /** The question also makes the proxies watch each other, as they do for any client of Sentinel. */
-async function directUrlOf(machine: Machine): Promise<URL> {
+export async function directUrlOf(machine: Machine): Promise<URL> {
   const { name } = JSON.parse(await machine.cachectl('url', '--sentinel', '--direct', '--json')) as { name: string };
   const client = await machine.connect();
   const asking = client.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name) as Promise<string[]>;
@@ -198,7 +198,10 @@ function rowOf(title: string, sides: readonly number[], digits: number, target: 
   return [title, ...sides.map((side) => figure(side, digits)), figure(ratio, 2), ...judge(ratio, target)];
 }
 
-async function startSentinelSetup(valkey: Program): Promise<{ processes: ServerProcess[]; sides: Side[] }> {
+/** The processes are the master, two replicas and three Sentinels. `masterPort` is the master's port for TLS. */
+export async function startValkeyWithSentinels(
+  valkey: Program,
+): Promise<{ processes: ServerProcess[]; masterPort: number; cert: string }> {
   const { cert, settings } = await newCertificate();
   const tls = [...settings, '--tls-ca-cert-file', cert, '--tls-replication', 'yes'];
   const start = (program: Program, tlsPort = freePort()): Promise<ServerProcess> =>
@@ -219,6 +222,11 @@ async function startSentinelSetup(valkey: Program): Promise<{ processes: ServerP
   }
   for (const sentinel of processes.slice(3))
     await until(async () => (await infoOf(sentinel))?.master0.includes('slaves=2,sentinels=3'));
+  return { processes, masterPort, cert };
+}
+
+async function startSentinelSetup(valkey: Program): Promise<{ processes: ServerProcess[]; sides: Side[] }> {
+  const { cert, masterPort, processes } = await startValkeyWithSentinels(valkey);
   const balancer = await ServerProcess.start(haproxy(masterPort, cert));
   const pids = processes.map(({ pid }) => pid);
   const sides = [
