@@ -16,6 +16,7 @@ import { FAILPOINTS, setFailpoint } from '../../src/base/failpoints';
 import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/public/sim';
 import { failUsage, readArguments } from '../program-arguments';
 import type { RealVerdict } from './real-nodes/cluster';
+import { LINEARIZABLE_PROBES, simulateLinearizable } from './real-nodes/linearizable/linearizable';
 import { MACHINES_PROBES, simulateMachines } from './real-nodes/machines/machines';
 import { MAINTENANCE_PROBES, simulateMaintenance } from './real-nodes/maintenance/maintenance';
 import { MOVES_PROBES, simulateMoves } from './real-nodes/moves/simulation';
@@ -23,13 +24,14 @@ import { SERVICE_PROBES, simulateService } from './real-nodes/service/service';
 import { DIRECT_PROBES } from './real-nodes/system/cluster-clients';
 import { simulateDirect, simulateSystem, SYSTEM_PROBES } from './real-nodes/system/system';
 
-/** The last six stages have real nodes. They are much slower, so they run only on request. */
-type Stage = ModelStage | 'system' | 'direct' | 'moves' | 'maintenance' | 'machines' | 'service';
+/** The last seven stages have real nodes. They are much slower, so they run only on request. */
+type Stage = ModelStage | 'system' | 'direct' | 'linearizable' | 'moves' | 'maintenance' | 'machines' | 'service';
 type Run = (stage: Stage, seed: number) => Promise<RealVerdict>;
 const PROBES = {
   ...MODEL_PROBES,
   system: SYSTEM_PROBES,
   direct: DIRECT_PROBES,
+  linearizable: LINEARIZABLE_PROBES,
   moves: MOVES_PROBES,
   maintenance: MAINTENANCE_PROBES,
   machines: MACHINES_PROBES,
@@ -51,7 +53,7 @@ Options
   --minutes N   how long it runs (${DEFAULT_MINUTES})
   --seeds N     how many seeds it runs, instead of --minutes
   --seed S      the first seed (default: from the clock); alone: only this one
-  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system, direct, moves, maintenance, machines or service
+  --stage NAME  one of ${STAGES.join(', ')}; may be repeated (default: these); or, with real nodes, system, direct, linearizable, moves, maintenance, machines or service
   --events N    how many events a seed has (5000)
   --jobs N      how many seeds run at once (default: one for each core)
   --bug NAME    switch on this failpoint
@@ -130,6 +132,7 @@ async function workInChild(): Promise<void> {
 async function runHere(stage: Stage, seed: number): Promise<RealVerdict> {
   if (stage === 'system') return simulateSystem(seed, {}, values.log ? console.log : null);
   if (stage === 'direct') return simulateDirect(seed, values.log ? console.log : null);
+  if (stage === 'linearizable') return simulateLinearizable(seed, {}, values.log ? console.log : null);
   if (stage === 'maintenance') return simulateMaintenance(seed, {}, values.log ? console.log : null);
   if (stage === 'machines') return simulateMachines(seed, {}, values.log ? console.log : null);
   if (stage === 'service') return simulateService(seed, values.log ? console.log : null);

@@ -33,6 +33,7 @@ export class VirtualNetwork extends SimulatedNetwork {
   /** Chooses how many of the remaining bytes of a write arrive together. */
   pieceBytes = (remaining: number): number => remaining;
   onWrite: (connection: VirtualConnection, bytes: Uint8Array) => void = () => undefined;
+  onRead: (connection: VirtualConnection, bytes: Uint8Array) => void = () => undefined;
 
   constructor(
     time: SimulatedTime,
@@ -166,8 +167,8 @@ export class VirtualConnection implements Connection, SocketEvents {
   /** Whether a test keeps arrived bytes back. It calls `deliver` to let them through. */
   isHeld = (): boolean => false;
   private socket!: SimulatedSocket;
-  /** What has arrived and was not read yet. Null is the end of the stream. */
-  private readonly inbox: (Buffer | null)[] = [];
+  /** What has arrived and was not read yet. After 'finished', the peer may still read. */
+  private readonly inbox: (Buffer | 'finished' | 'closed')[] = [];
   private unreadBytes = 0;
   private isPaused = false;
   private isFinished = false;
@@ -215,7 +216,7 @@ export class VirtualConnection implements Connection, SocketEvents {
   }
 
   finish(): void {
-    if (!this.isFinished) this.socket.send(null);
+    if (!this.isFinished) this.socket.send('finished');
     this.isFinished = true;
   }
 
@@ -243,12 +244,12 @@ export class VirtualConnection implements Connection, SocketEvents {
   }
 
   arrived(payload: unknown): void {
-    this.inbox.push(payload as Buffer | null);
+    this.inbox.push(payload as Buffer | 'finished' | 'closed');
     this.deliver();
   }
 
   closed(isRefused: boolean): void {
-    if (this.isOpen) return this.arrived(null);
+    if (this.isOpen) return this.arrived('closed');
     const [message, code] = isRefused ? ['connection refused', 'ECONNREFUSED'] : ['connection reset', 'ECONNRESET'];
     this.handler.closed(Object.assign(new Error(message), { code }));
   }
@@ -256,7 +257,9 @@ export class VirtualConnection implements Connection, SocketEvents {
   deliver(): void {
     while (this.inbox.length > 0 && this.isOpen && !this.isPaused && !this.isHeld()) {
       const bytes = this.inbox.shift()!;
-      if (bytes === null) return this.destroy();
+      if (bytes === 'finished' && !this.isFinished && this.handler.inputEnded?.() === true) continue;
+      if (typeof bytes === 'string') return this.destroy();
+      this.host.network.onRead(this, bytes);
       this.handler.received(bytes, 0, bytes.length);
       // The buffer is only valid during the call. It is overwritten to find code that did not copy it.
       bytes.fill('X');

@@ -236,7 +236,7 @@ export class Server extends Process<DataNode> {
       'cluster-clients': group !== EXTERNAL && cluster.layout.hasClusterClients === true,
       'repl-diskless-sync-delay': 0,
       'replica-priority': this.priority,
-      'write-quorum': Number(layout.hasQuorum),
+      ...(layout.hasQuorum && { 'write-quorum': 1 }),
       // A few hundred entries then make a stream large, and a move sends it in parts.
       'stream-node-max-entries': 1,
     };

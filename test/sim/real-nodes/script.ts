@@ -7,6 +7,7 @@ import type { Host } from '../virtual-network';
 import { HOST } from './process';
 
 const SELECT_AGAIN_MS = 150;
+const NO_REPLY = 'no reply';
 
 export type Words = readonly (string | number)[];
 /**
@@ -16,7 +17,10 @@ export type Words = readonly (string | number)[];
 export type Script = Generator<readonly Words[] | number, void, Reply[]>;
 
 export interface ScriptOptions {
-  /** After so long without a reply, the client closes the connection. */
+  /**
+   * After so long without a connection or a reply, the client gives up. As with a real socket, its peer then sees only the
+   * end of the input, and gets a reset when it sends something.
+   */
   readonly patienceMs?: number;
   /** The reason is null if the script has come to its end. */
   readonly ended?: (reason: string | null) => void;
@@ -34,9 +38,13 @@ export function runScript(host: Host, port: number, script: Script, { ended, pat
     if (isOver) return;
     isOver = true;
     cancel?.();
-    connection?.destroy();
+    if (reason === NO_REPLY) connection?.finish();
+    else connection?.destroy();
     if (owed > 0) script.next([...replies, ...Array<Reply>(owed).fill(new ReplyError(`CLOSED ${reason}`))]);
     ended?.(reason);
+  };
+  const beginWaiting = (): void => {
+    cancel = patienceMs === undefined ? null : timers.after(patienceMs, () => end(NO_REPLY));
   };
   const advance = (): void => {
     cancel?.();
@@ -45,10 +53,11 @@ export function runScript(host: Host, port: number, script: Script, { ended, pat
     if (done === true) return end(null);
     if (typeof value === 'number') return void (cancel = timers.after(value, advance));
     owed = value.length;
-    cancel = patienceMs === undefined ? null : timers.after(patienceMs, () => end('no reply'));
+    beginWaiting();
     connection!.write(Buffer.concat(value.map((words) => encodeCommand(words))));
   };
   const received = (buffer: Uint8Array, start: number, stop: number): void => {
+    if (isOver) return connection!.destroy();
     parser.feed(buffer, start, stop);
     while (!isOver && parser.next() === REPLY) {
       replies.push(decodeReply(parser.buffer, parser.start, parser.end));
@@ -56,9 +65,11 @@ export function runScript(host: Host, port: number, script: Script, { ended, pat
       if (owed === 0) advance();
     }
   };
+  beginWaiting();
   host.connect({ host: HOST, port }, { received, closed: () => end('a closed connection') }, (opened) => {
     connection = opened;
-    advance();
+    if (isOver) opened.destroy();
+    else advance();
   });
 }
 

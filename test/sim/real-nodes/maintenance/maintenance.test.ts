@@ -104,7 +104,7 @@ const CASES: Record<string, Case> = {
     members: 3,
     hasQuorum: true,
     steps: 'cut links 0 5000, kill 0 2000',
-    bug: 'unchanged-write-not-held',
+    bug: 'unconfirmed-write-shown',
     breaks: /lost/,
   },
   'only the replicas can form a quorum': {

@@ -155,10 +155,6 @@ export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
       { action: 'attested kill', afterMs: 400, forMs: 2000 },
     ]),
   },
-  'quorum-error-repeated': {
-    breaks: /twice/,
-    plan: aimed([{ action: 'pause', victim: 'replica', forMs: 8000 }], { hasQuorum: true }),
-  },
   'move-limits-fixed': {
     breaks: /liveness/,
     plan: { ...aimed([MOVE]), latencyMs: 20, settings: { 'move-hold-ms': 10 } },

@@ -1,0 +1,137 @@
+/**
+ * Clients: they record their calls in the histories. Each has one call under way at a time, and a way to the data: a proxy,
+ * the direct name, or the protocol of Redis Cluster. No partition ever cuts a client off.
+ *
+ * A client that has waited for its patience closes its connection, and goes on elsewhere. The network is watched for the
+ * values of writes, because only a write that was delayed on its way to a data node may run late.
+ */
+import type { Reply } from '../../../../src/resp';
+import type { VirtualConnection } from '../../virtual-network';
+import { anyOf, type Cluster } from '../cluster';
+import { runScript, type Script } from '../script';
+import { followUpOf, ROLES, type Call, type History, type Role } from './history';
+
+export type Way = 'proxy' | 'direct name' | 'cluster';
+
+const RECONNECT_MS = 50;
+const SENTINEL_PATIENCE_MS = 500;
+const PATIENCES_MS = [1000, 1000, 1500, 2500, 10_000];
+/** Clients send more for a while around a fault, because that is when races happen. */
+const EAGER_PAUSE_MS_MAX = 20;
+const EAGER_MS = 150;
+
+interface Client {
+  readonly name: string;
+  readonly history: History;
+  readonly way: Way;
+  readonly role: Role;
+  readonly patienceMs: number;
+  readonly pauseMsMax: number;
+  readonly calls: Call[];
+  /** Where it was connected last, and where MOVED has sent it. */
+  port: number | null;
+  movedTo: number | null;
+}
+
+export class Clients {
+  isStopped = false;
+  private readonly all: Client[] = [];
+  private eagerUntilMs = 0;
+  /** By the value of a write, when it was last sent to a data node, and when one last read it. */
+  private readonly sentMs = new Map<number, number>();
+  private readonly readMs = new Map<number, number>();
+
+  constructor(private readonly cluster: Cluster) {
+    cluster.network.onWrite = (connection, bytes) => this.note(this.sentMs, connection, bytes);
+    cluster.network.onRead = ({ peer }, bytes) => this.note(this.readMs, peer, bytes);
+  }
+
+  /** A call that began before this time and has not ended. */
+  waitingSince(timeMs: number): Call | undefined {
+    const last = this.all.flatMap(({ calls }) => calls.at(-1) ?? []);
+    return last.find(({ calledMs, endedMs }) => calledMs < timeMs && endedMs === Infinity);
+  }
+
+  add(history: History, way: Way, role: Role, pauseMsMax: number): void {
+    const name = `${role} ${this.all.length} (${way})`;
+    const patienceMs = anyOf(this.cluster.random, PATIENCES_MS);
+    this.all.push({ name, history, way, role, patienceMs, pauseMsMax, calls: [], port: null, movedTo: null });
+    this.connect(this.all.at(-1)!);
+  }
+
+  hurry(): void {
+    this.eagerUntilMs = this.cluster.time.nowMs + EAGER_MS;
+  }
+
+  /** Whether the older write left before its sender could know that the client had gone, and was read after the newer one began. */
+  wasDelayed(older: Call, newer: Call): boolean {
+    const knownMs = older.endedMs + this.cluster.layout.latencyMs + 1;
+    const isExcused = this.sentMs.get(older.id)! <= knownMs && this.readMs.get(older.id)! >= newer.calledMs;
+    if (isExcused) this.cluster.probes.saw('late writes excused');
+    else
+      this.cluster.trace(
+        `${older.id} was sent at ${this.sentMs.get(older.id)}, and read at ${this.readMs.get(older.id)}`,
+      );
+    return isExcused;
+  }
+
+  private note(times: Map<number, number>, { host, peer }: VirtualConnection, bytes: Uint8Array): void {
+    const { outside, proxies, servers, time } = this.cluster;
+    if (host !== outside && !proxies.some((proxy) => proxy.host === host)) return;
+    if (!servers.some((server) => server.host === peer.host)) return;
+    for (const [, id] of Buffer.from(bytes)
+      .toString('latin1')
+      .matchAll(/value-(\d+)/g))
+      times.set(Number(id), time.nowMs);
+  }
+
+  private connect(client: Client): void {
+    const { outside, proxies, random, servers, time } = this.cluster;
+    if (this.isStopped) return;
+    const again = (): void => void time.after(random.below(RECONNECT_MS), () => this.connect(client));
+    const work = (port: number): void => {
+      client.port = port;
+      client.movedTo = null;
+      runScript(outside, port, this.work(client), { ended: again, patienceMs: client.patienceMs });
+    };
+    // One in four stays, as behind a balancer that has not noticed anything.
+    const elsewhere = (all: readonly { port: number }[]): number =>
+      anyOf(random, random.below(4) === 0 ? all : all.filter(({ port }) => port !== client.port)).port;
+    if (client.way === 'proxy') return work(elsewhere(proxies));
+    if (client.way === 'cluster') return work(client.movedTo ?? elsewhere(servers));
+    let answer: Reply = null;
+    function* ask(): Script {
+      [answer] = yield [['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster-direct']];
+    }
+    const ended = (): void => (Array.isArray(answer) ? work(Number(answer[1])) : again());
+    runScript(outside, elsewhere(proxies), ask(), { ended, patienceMs: SENTINEL_PATIENCE_MS });
+  }
+
+  private *work(client: Client): Script {
+    const { cluster } = this;
+    const { probes, proxies, random, time } = cluster;
+    const { calls, history, name, port, role } = client;
+    const isAtProxy = proxies.some((proxy) => proxy.port === port);
+    for (;;) {
+      const followUp = followUpOf(calls.at(-1), calls.at(-2));
+      const untilMs = time.nowMs + (followUp === null ? random.below(client.pauseMsMax) : 0);
+      do yield random.below(EAGER_PAUSE_MS_MAX);
+      while (time.nowMs < untilMs && (time.nowMs > this.eagerUntilMs || client.pauseMsMax > 1000));
+      if (this.isStopped) return;
+      const call = history.begin(followUp ?? anyOf(random, ROLES[role]), name, time.nowMs);
+      calls.push(call);
+      const replies = yield call.commands;
+      history.end(call, replies.at(-1)!, time.nowMs);
+      if (cluster.print !== null) cluster.trace(`{${history.tag}} at ${port}: ${String(call)}: ${replies.join(' ')}`);
+      probes.saw(`${call.isRead ? 'reads' : 'writes'} ${call.outcome}`);
+      if (call.isAcknowledged) probes.saw(`replies ${isAtProxy ? 'of proxies' : `by ${client.way}`}`);
+      if (call.kind === 'pop' && call.seen !== null) probes.saw('jobs');
+      const error = replies.find((reply) => reply instanceof Error);
+      if (error === undefined) continue;
+      if (error.message.startsWith('MOVED')) client.movedTo = Number(error.message.split(':').at(-1));
+      // Some clients keep their connection after an error.
+      if (client.movedTo !== null || random.below(2) === 0) return;
+      yield RECONNECT_MS;
+    }
+  }
+}
