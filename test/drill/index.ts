@@ -29,6 +29,8 @@ import { KubernetesDrill } from './kubernetes/drill';
 import { SCENARIOS as KUBERNETES_SCENARIOS } from './kubernetes/scenarios';
 import { LIMIT_SCENARIOS } from './limits/scenarios';
 import { Stage } from './limits/stage';
+import { drillLinearizable } from './linearizable/linearizable';
+import { SCENARIOS as LINEARIZABLE_SCENARIOS } from './linearizable/scenarios';
 import { drillMoves, MOVE_VARIANTS } from './moves/moves';
 import { drillPower } from './power';
 import { drillQuorum, QUORUMS, type Quorum } from './quorum';
@@ -61,6 +63,8 @@ Drills (default: all), each with its policies
   admin     cache-admin loses its directory, and is recovered (Linux): ${Object.keys(RECOVERIES).join(', ')}
   availability  faults of a cluster with default settings, under writers and blocked consumers (Linux):
 ${scenarioLines(SCENARIOS)}
+  linearizable  what ioredis sees of three machines with default settings, and the pauses of its writes (root on Linux):
+${scenarioLines(LINEARIZABLE_SCENARIOS)}
   limits        memory-limit, and what heavy clients cost the others (Linux):
 ${scenarioLines(LIMIT_SCENARIOS)}
   health        the verdict of a cluster with passwords and TLS (openssl, redis-benchmark):
@@ -79,7 +83,7 @@ Options
   --new-image      kubernetes: build the image of that sandbox again
   --seed S         the first seed (1)
   --policy P,…     only these policies
-  --no-limits      control, availability, health, kubernetes: a figure above its limit is no failure; errors and lost writes still are
+  --no-limits      control, availability, linearizable, health, kubernetes: a figure above its limit is no failure; errors and lost writes still are
   --json           print each report as a line of JSON, with its figures as numbers
   --peer           the same with redis-server, only to measure it
   --server SCRIPT  the cache-server to drill (dist/bin/cache-server.js)
@@ -204,6 +208,11 @@ const DRILLS: Readonly<Record<string, Drill>> = {
         seconds: numberOf(values.seconds),
         loops: numberOf(values.loops),
       }),
+  },
+  linearizable: {
+    rounds: 1,
+    variants: Object.keys(LINEARIZABLE_SCENARIOS),
+    run: (_target, scenario, _rounds, seed) => drillLinearizable(scenario, { seed, checksTimes }),
   },
   limits: {
     rounds: 1,

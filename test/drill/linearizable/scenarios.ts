@@ -1,0 +1,154 @@
+/** The faults of the drill `linearizable`, and the clusters that get them. */
+import { readFileSync } from 'node:fs';
+import type { Machine } from '../../harness/machines';
+import { sleep } from '../../harness/until';
+
+/** The machines with each part at the start of a fault. */
+export interface Places {
+  readonly all: readonly Machine[];
+  readonly master: Machine;
+  readonly replicas: readonly Machine[];
+  /** The one whose proxy has the usual name. */
+  readonly proxy: Machine;
+  /** Cuts a machine off from the others, but not from the clients. Returns what mends that. */
+  readonly isolate: (machine: Machine) => () => void;
+}
+
+export interface Fault {
+  readonly victim: (places: Places) => Machine;
+  /** Returns a function if something must be mended. */
+  readonly begin: (victim: Machine, places: Places) => unknown;
+  readonly forMs: number;
+  /** The longest pause of writes that is promised. */
+  readonly pauseMsMax?: number;
+}
+
+export interface Scenario {
+  readonly does: string;
+  readonly flags?: readonly string[];
+  /** The delay of each packet between two machines. */
+  readonly delayMs?: number;
+  readonly faults: readonly FaultName[];
+}
+
+const DOWN_AFTER_MS = 3000;
+/** This is long enough for a failover, and for writes at the successor. */
+const SILENT_MS = 6000;
+
+const master = (places: Places): Machine => places.master;
+const proxy = (places: Places): Machine => places.proxy;
+const first = ({ replicas }: Places): Machine => replicas[0];
+const second = ({ replicas }: Places): Machine => replicas[1];
+
+/** The machine starts the process again. */
+const KILL = { begin: (victim: Machine) => signal(victim, 'cache-server', 'SIGKILL'), forMs: 2000 };
+const FREEZE = { begin: (victim: Machine) => freeze(victim, 'cache-server'), forMs: SILENT_MS };
+const ISOLATE = { begin: (victim: Machine, { isolate }: Places) => isolate(victim), forMs: 8000 };
+
+export const FAULTS = {
+  'the first of two replicas is killed': { ...KILL, victim: first, pauseMsMax: 100 },
+  'the second of two replicas is killed': { ...KILL, victim: second, pauseMsMax: 100 },
+  'the first of two replicas is frozen': { ...FREEZE, victim: first, pauseMsMax: 100 },
+  'the second of two replicas is frozen': { ...FREEZE, victim: second, pauseMsMax: 100 },
+  'the last replica is killed': { ...KILL, victim: first, pauseMsMax: 1000 },
+  "the last replica's machine crashes": { victim: first, begin: crash, forMs: 3000, pauseMsMax: 1000 },
+  'the last replica is frozen': { ...FREEZE, victim: first, pauseMsMax: DOWN_AFTER_MS + 1000 },
+  "the named proxy's machine is isolated": { ...ISOLATE, victim: proxy, forMs: 10_000, pauseMsMax: 6000 },
+  'the named proxy is frozen': { victim: proxy, begin: (victim) => freeze(victim, 'cache-proxy'), forMs: SILENT_MS },
+  'the master is killed': { ...KILL, victim: master },
+  'the master is frozen': { ...FREEZE, victim: master },
+  "the master's machine crashes": { victim: master, begin: crash, forMs: 3000 },
+  "the master's machine is isolated": { ...ISOLATE, victim: master },
+  'a replica is frozen, and then the master is killed': {
+    victim: master,
+    async begin(victim, places) {
+      const thaw = freeze(first(places), 'cache-server');
+      await sleep(DOWN_AFTER_MS + 1500);
+      signal(victim, 'cache-server', 'SIGKILL');
+      return thaw;
+    },
+    forMs: 0,
+  },
+  'all machines crash': {
+    victim: master,
+    begin(_, { all }) {
+      const restarts = all.map(crash);
+      return () => restarts.forEach((restart) => restart());
+    },
+    forMs: 500,
+  },
+  'a switch': { victim: master, begin: (victim) => victim.cachectl('groups', 'switch', '1'), forMs: 500 },
+  // The other faults know only group 1, so this one must come last.
+  'a move to a new group': { victim: master, begin: (victim) => victim.cachectl('shape', '--groups', '2'), forMs: 500 },
+} satisfies Record<string, Fault>;
+export type FaultName = keyof typeof FAULTS;
+
+export const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  'lost-replica': {
+    does: 'each of two replicas is killed, and frozen',
+    faults: [
+      'the first of two replicas is killed',
+      'the second of two replicas is killed',
+      'the first of two replicas is frozen',
+      'the second of two replicas is frozen',
+    ],
+  },
+  'lost-proxy': {
+    does: 'the proxy with the usual name is isolated, and frozen',
+    faults: ["the named proxy's machine is isolated", 'the named proxy is frozen'],
+  },
+  'two-replicas': {
+    does: 'the master is killed, frozen, isolated and switched; all crash; slots move',
+    faults: [
+      'the master is killed',
+      'the master is frozen',
+      "the master's machine is isolated",
+      'a switch',
+      'all machines crash',
+      'a move to a new group',
+    ],
+  },
+  'one-replica': {
+    does: 'the only replica is killed and frozen, and so is its master',
+    flags: ['--replicas', '1'],
+    faults: [
+      'the last replica is killed',
+      "the last replica's machine crashes",
+      'the last replica is frozen',
+      "the master's machine is isolated",
+      'a replica is frozen, and then the master is killed',
+    ],
+  },
+  'cluster-clients': {
+    does: 'faults of the master, and a move, under clients of Redis Cluster',
+    flags: ['--cluster-clients', 'yes'],
+    faults: [
+      "the master's machine is isolated",
+      'the master is killed',
+      'the master is frozen',
+      'a move to a new group',
+    ],
+  },
+  'slow-links': {
+    does: 'faults of the master while each packet between the machines takes 10 ms',
+    delayMs: 10,
+    faults: ["the master's machine crashes", "the master's machine is isolated", 'the master is frozen', 'a switch'],
+  },
+};
+
+function signal({ host, pids }: Machine, program: string, name: NodeJS.Signals): number[] {
+  const found = pids.filter((pid) => readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes(program));
+  if (found.length === 0) throw new Error(`${host} runs no ${program}`);
+  for (const pid of found) process.kill(pid, name);
+  return found;
+}
+
+function freeze(machine: Machine, program: string): () => void {
+  const frozen = signal(machine, program, 'SIGSTOP');
+  return () => machine.pids.forEach((pid) => frozen.includes(pid) && process.kill(pid, 'SIGCONT'));
+}
+
+function crash(machine: Machine): () => void {
+  machine.crash();
+  return () => machine.start();
+}
