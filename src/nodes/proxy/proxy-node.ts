@@ -27,11 +27,13 @@ import {
 import { makeBatch, ReplyWriter, type CommandBatch, type CommandParser, type ProtocolLimits } from '../../resp';
 import { SlotRouter, type ClusterView } from '../../slots';
 import { REPORT_EVERY_MS, type Connect } from '../../parts/views';
+import { Absence } from './clients/absence';
 import { Admission } from './clients/admission';
 import { Drain } from './clients/drain';
 import { ParkedSessions } from './clients/parked-sessions';
 import { PartialReplies } from './clients/partial-replies';
 import { Pause } from './clients/pause';
+import { DOUBT_MS, LATE_MS } from './clients/presence';
 import { Session } from './clients/session';
 import { HANDLING_BY_NAME } from './commands/handlers';
 import { ScriptCache } from './commands/script-cache';
@@ -124,6 +126,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly workers: Workers = new Workers(this);
   /** @internal */ readonly clientPause: Pause = new Pause(this);
   /** @internal */ readonly drain: Drain = new Drain(this);
+  /** @internal */ readonly absence: Absence = new Absence(this);
   /** @internal */ readonly access: AccessControl = new AccessControl(this);
   /** @internal */ readonly selfCheck: SelfCheck = new SelfCheck(this);
   /** @internal */ readonly external: ExternalServer;
@@ -155,6 +158,8 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** The connection to the config servers; null if the proxy follows none. @internal */
   readonly controlPlane: ControlPlaneClient | null;
 
+  /** When the present turn began, monotonic ms. @internal */
+  turnStartMs = 0;
   /** @internal */ middleware: readonly Middleware[] | null = null;
   /** @internal */ login: Login | null = null;
   /** @internal */ tenants: Tenants | null = null;
@@ -162,7 +167,6 @@ export class ProxyNode extends DeprecatedProxyNode {
   private readonly roleSockets: readonly (readonly [PortRole, Listeners])[];
   private nextSessionId = 1;
   private hasView = false;
-  private turnStartMs = 0;
   private readonly admission = new Admission(this);
   private reserve: Reserve | null = null;
   private readonly cancelBackground: (() => void)[] = [];
@@ -394,6 +398,7 @@ export class ProxyNode extends DeprecatedProxyNode {
 
   /** The proxy has got a lease, or its lease is about to end. @internal */
   leaseChanged(): void {
+    if (this.mayServe) this.absence.leaseReturned();
     this.backends.leaseChanged();
     this.fence.release();
     this.pinned.review();
@@ -419,6 +424,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   private accept(connection: Connection, role: PortRole | null = null): ConnectionHandler {
     const { maxclients, 'config-servers': configServers } = this.settings.values;
     this.statistics.connectionsReceived++;
+    this.beginTurn();
     if (this.sessions.size < maxclients || configServers.length === 0) return this.admit(connection, role, false);
     this.reserve ??= new Reserve(this.world.timers, {
       count: () => this.sessions.size,
@@ -438,6 +444,9 @@ export class ProxyNode extends DeprecatedProxyNode {
     const session = new Session(id, this, connection, role);
     if (!isPlain) session.handTo(new GatewayClient(this, session));
     this.sessions.set(session.id, session);
+    this.absence.accepted(session);
+    const { lastWaitMs } = this.admission;
+    if (lastWaitMs >= LATE_MS) session.presence.doubt(session.createdMs + lastWaitMs + DOUBT_MS);
     return session;
   }
 
@@ -492,6 +501,7 @@ export class ProxyNode extends DeprecatedProxyNode {
   private startBackground(): void {
     if (this.cancelBackground.length > 0) return;
     const { timers, clock } = this.world;
+    this.absence.start(clock.monotonicMs());
     this.cancelBackground.push(
       timers.every(CHECK_EVERY_MS, () => this.checkTimeouts(clock.monotonicMs())),
       timers.every(SIBLINGS_EVERY_MS, () => this.siblings.refresh()),
@@ -505,10 +515,12 @@ export class ProxyNode extends DeprecatedProxyNode {
   }
 
   private checkTimeouts(nowMs: number): void {
+    this.absence.turnBegins(nowMs);
     this.controlPlane?.checkLease(nowMs);
+    this.absence.check();
     const timeoutMs = this.settings.values['timeout'] * 1000;
     for (const session of this.sessions.values()) {
-      session.checkReading();
+      session.checkReading(nowMs);
       session.flow.review(nowMs);
       const isIdle = session.owed === 0 && !session.isWaiting && !session.isSubscriber && !session.isMonitor;
       if (timeoutMs > 0 && isIdle && nowMs - session.lastActiveMs > timeoutMs) session.kill();
@@ -536,6 +548,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     if (!this.endOfTurn.inTurn) {
       this.turnStartMs = this.world.clock.monotonicMs();
       this.turn.join(this.endOfTurn);
+      this.absence.turnBegins(this.turnStartMs);
       this.controlPlane?.checkLease(this.turnStartMs);
       this.memory.account.check(this.turnStartMs);
     }
@@ -547,7 +560,9 @@ export class ProxyNode extends DeprecatedProxyNode {
    * have ended, and the replies that were read may have to wait. @internal
    */
   beforeSending(): void {
-    this.controlPlane?.checkLease(this.world.clock.monotonicMs());
+    const nowMs = this.world.clock.monotonicMs();
+    this.controlPlane?.checkLease(nowMs);
+    this.absence.beforeSending(nowMs);
   }
 
   /** @internal */ endTurn(): void {
@@ -558,6 +573,7 @@ export class ProxyNode extends DeprecatedProxyNode {
         this.backends.isSettled && this.pinned.isSettled && this.heldSlots.isSettled,
       );
     const nowMs = this.world.clock.monotonicMs();
+    this.absence.noteAwake(nowMs);
     this.statistics.sawTurn(nowMs - this.turnStartMs);
     this.tracing.slowLog.endTurn(this.turnStartMs, nowMs);
     if (this.discardedReplies.length > 0) this.discardedReplies.clear();

@@ -72,19 +72,20 @@ test('config servers of another cluster are shown and ignored', () => {
 test.each(['reported as busy', 'silent with the config servers', 'paused with the proxy'])(
   'clients wait for a master that is %s',
   (cause) => {
-    const { a, client, cluster, replies } = start();
+    // After a longer pause than this test makes, the proxy would close its clients.
+    const { a, client, cluster, replies } = start({ 'hold-timeout': 2000, 'server-timeout': 2000 });
     const other = cluster.client();
     a.isHeld = true;
     cluster.ask(client, WRITE, 600);
     cluster.ask(other, WRITE);
     if (cause.startsWith('reported')) cluster.grant('a:6379');
     if (cause.startsWith('silent')) cluster.config.state = 'silent';
-    if (cause.startsWith('paused')) cluster.time.freeze(60_000);
+    if (cause.startsWith('paused')) cluster.time.freeze(2500);
     else cluster.pass(10_000);
     cluster.grant();
     expect(cluster.ask(cluster.client(), `GET ${UPPER}\r\n`, 600)).toBe('+c\r\n');
     a.release();
-    cluster.pass(20);
+    cluster.pass(60);
     expect([replies(), other.text]).toEqual(['+a', '+a\r\n']);
   },
 );

@@ -8,6 +8,7 @@ import { connect as connectTls } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startGateway, type Middleware } from 'slotcache';
 import { startServer } from 'slotcache/testing';
+import { LATE_MS } from '../../../src/nodes/proxy/clients/presence';
 import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 import { sleep } from '../../harness/until';
@@ -23,6 +24,18 @@ async function repliesTo(socket: Socket, commands: string): Promise<string> {
   await once(socket, 'close');
   return text;
 }
+
+test('a write that slow middleware has kept does not run, but a read does', async () => {
+  const server = await startServer();
+  const verySlow: Middleware = (_, next) => sleep(LATE_MS + 50).then(() => next());
+  const port = freePort();
+  const gateway = await startGateway({ servers: [server.url], use: [verySlow], settings: { port } });
+  onTestFinished(() => gateway.stop().then(() => server.stop()));
+  watchInvariants(gateway.node);
+  const replies = ['SET k old\r\n', 'GET other\r\n'].map((text) => repliesTo(connect(port, '127.0.0.1'), text));
+  expect(await Promise.all(replies)).toEqual(['', '$-1\r\n']);
+  expect(server.command('GET', 'k')).toBeNull();
+});
 
 const CASES = [false, true].flatMap((isTls) => [[], [slow]].map((use) => ({ isTls, use })));
 

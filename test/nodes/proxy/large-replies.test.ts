@@ -38,7 +38,7 @@ test('it waits behind a slow reply for any time', async () => {
   const replies = Promise.all([client.command('GET', THREE), client.command('GET', ONE)]);
   const [session] = cluster.proxy.sessions.values();
   await until(() => session.keptBytes > 0);
-  for (let i = 0; i < 100; i++) session.checkReading();
+  for (let i = 0; i < 100; i++) session.checkReading(0);
   cluster.ownerOf(THREE).release();
   expect((await replies)[1] === VALUE).toBe(true);
 });
@@ -50,6 +50,6 @@ test('a client that does not read it is closed', async () => {
   const session = [...cluster.proxy.sessions.values()][1];
   await until(() => session.connection.unsentBytes > 0);
   expect(session.isClosed).toBe(false);
-  for (let i = 0; i < 10; i++) session.checkReading();
+  for (let i = 0; i < 10; i++) session.checkReading(0);
   expect(session.isClosed).toBe(true);
 });

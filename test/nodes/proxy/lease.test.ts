@@ -105,7 +105,7 @@ function freeze(when: 'before' | 'after', next: FakeGroup): string {
   cluster.ask(client, WRITE);
   cluster.a.release();
   cluster.config.renewal = '*3\r\n:0\r\n:1\r\n+not yet\r\n';
-  cluster.time.timers.after(when === 'before' ? 0 : 1, () => cluster.time.freeze(6000));
+  cluster.time.timers.after(when === 'before' ? 0 : 1, () => cluster.time.freeze(2500));
   cluster.pass(20);
   cluster.pass(20);
   cluster.push(next);

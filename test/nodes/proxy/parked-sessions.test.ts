@@ -43,7 +43,7 @@ test('planned change: commands in flight finish, new ones wait and go to the new
   cluster.push({ epoch: 2, master: 'b' });
   cluster.pass(20);
   expect(second.text).toBe('+b\r\n+c\r\n+PONG\r\n+b\r\n');
-  expect(cluster.b.commands).toEqual([`SET ${LOWER} 1`, `MGET ${LOWER}`, `GET ${LOWER}`]);
+  expect(cluster.b.commands).toEqual([`SET ${LOWER} 1`, `GET ${LOWER}`, `MGET ${LOWER}`]);
   expect(cluster.a.commands.length).toBe(2);
   expect(cluster.proxy.parkedSessions.bytesKept).toBe(0);
 });

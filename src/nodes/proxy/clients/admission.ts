@@ -14,6 +14,8 @@ const WAIT_MS_MAX = 10_000;
 export class Admission {
   /** When the next connection may begin, monotonic ms. */
   private nextMs = -Infinity;
+  /** How long the connection that was admitted last is not read from, ms. */
+  lastWaitMs = 0;
 
   constructor(private readonly node: ProxyNode) {}
 
@@ -23,12 +25,14 @@ export class Admission {
     const count = isInsider ? 0 : sessions.size;
     const refusal = refusalOf(connection, settings.values, 'cache-proxy', count, this.node.requiresPassword());
     const rate = isInsider ? 0 : settings.values['accept-rate-max'];
+    this.lastWaitMs = 0;
     if (refusal !== null || rate === 0) return refusal;
     const nowMs = world.clock.monotonicMs();
     const waitMs = Math.max(-BURST_MS, this.nextMs - nowMs);
     if (waitMs > WAIT_MS_MAX) return TOO_MANY_NEW_CLIENTS;
     this.nextMs = nowMs + waitMs + 1000 / rate;
     if (waitMs <= 0) return null;
+    this.lastWaitMs = waitMs;
     connection.pauseReading();
     world.timers.after(Math.ceil(waitMs), () => connection.resumeReading());
     return null;

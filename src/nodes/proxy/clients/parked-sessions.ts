@@ -3,7 +3,7 @@
  *
  * The proxy cannot send commands to a server while its group changes the master, while the server is unreachable or
  * does not keep up, or while the proxy lacks a lease. Then a command for this server waits in its session together with
- * everything that the client sent after it, so the order is kept. The client is not read from meanwhile. Commands for
+ * everything that the client sent after it, so the order is kept. Little more is read from it (presence.ts). Commands for
  * other groups are not affected. While a master changes, this happens:
  *
  *     planned change     the group is `switching`. New commands are parked; those in flight may finish. Then
@@ -17,12 +17,15 @@
  * `hold-bytes` applies as soon as a server is away, also to commands that were parked while it was only full or being
  * connected. The timeout runs from the first command that is parked for a server (`Backend.commandWaits`).
  */
-import { assert, sum } from '../../../base';
+import { assert, MIB, sum } from '../../../base';
 import type { Flushable } from '../../../net';
 import { HELD_TOO_MUCH } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import type { Session } from './session';
+
+/** A session has more only after presence.ts has read on. That must not take the room of other clients. */
+const UNREAD_BYTES_COUNTED = MIB;
 
 export class ParkedSessions implements Flushable {
   inTurn = false;
@@ -48,6 +51,8 @@ export class ParkedSessions implements Flushable {
       !server.isAway || this.bytesKept + commandEnd - commandStart <= this.node.settings.values['hold-bytes'];
     if (!mayWait) return session.refuse(HELD_TOO_MUCH);
     session.park('server');
+    // A server that is only slow, or is being connected, is no reason to distrust a client that has closed its sending side.
+    if (!server.isAllowed || server.state === 'broken') session.presence.noteDelay();
     this.sessions.set(session, { server, version: this.node.knownVersion, bytes: 0 });
     server.commandWaits();
   }
@@ -57,7 +62,7 @@ export class ParkedSessions implements Flushable {
     const entry = this.sessions.get(session);
     if (entry === undefined || !entry.server.isAway) return;
     this.bytesKept -= entry.bytes;
-    entry.bytes = session.parkedCommand!.commandEnd + session.parser.bufferedBytes;
+    entry.bytes = session.parkedCommand!.commandEnd + Math.min(session.parser.bufferedBytes, UNREAD_BYTES_COUNTED);
     this.bytesKept += entry.bytes;
   }
 

@@ -1,11 +1,11 @@
 /**
  * Pause: CLIENT PAUSE, for the clients of this proxy. A pause never shortens or weakens an earlier one.
  */
-import { FLAG_MAY_REPLICATE, FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandSpec } from '../../../commands';
+import type { CommandSpec } from '../../../commands';
 import type { ProxyNode } from '../proxy-node';
+import { MAY_WRITE } from '../routing/command-facts';
 import type { Session } from './session';
 
-const MAY_WRITE = FLAG_WRITE | FLAG_MAY_REPLICATE | FLAG_RUNS_SCRIPT;
 /** Timers cannot wait much longer. */
 const PAUSE_MS_MAX = 2 ** 30;
 
@@ -39,6 +39,7 @@ export class Pause {
   parks(session: Session, spec: CommandSpec): boolean {
     if (this.mode === 'none' || (this.mode === 'writes' && (spec.flags & MAY_WRITE) === 0)) return false;
     session.park('pause');
+    session.presence.noteDelay();
     this.sessions.push(session);
     return true;
   }

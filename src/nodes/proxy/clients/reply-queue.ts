@@ -241,6 +241,8 @@ export abstract class ReplyQueue implements Flushable {
 
   /** Drops the outstanding replies of a ticket, and all later tickets. */
   private dropFrom(first: Ticket): void {
+    // A session that was closing already has not joined the turn for its end.
+    this.node.turn.join(this);
     for (let ticket; ticket !== first;) {
       ticket = this.tickets.pop()!;
       ticket.session = null;

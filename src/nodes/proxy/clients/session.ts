@@ -12,8 +12,9 @@
  *
  *   open       The usual phase.
  *   ended      The client sends no more (`inputEnded()`), but may still read. Its commands run, and get their replies.
- *              After the last: closing. A command that blocks kills it, because the client may have left.
- *   gone       The client has disconnected, but those commands are still forwarded. After the last: closed.
+ *              After the last: closing. The client may also have left. So a command that blocks kills it, and a write
+ *              that is late closes it (presence.ts).
+ *   gone       The client has disconnected, but those commands are still forwarded, unless they are late. After the last: closed.
  *   draining   The proxy stops (`closeWhenAnswered()`), while commands are in the middleware. They finish, and no other
  *              enters. After the last: closing. Without such commands, the session is closing at once.
  *   closing    After `close()`, as for QUIT or a protocol error. No command begins, not even a parked one. A task goes
@@ -35,8 +36,9 @@
  *
  * With barrier, server, pause and callback, the command is *parked*: the session keeps a copy, and dispatches that again
  * from the start. In any wait, the session stops reading its socket, so that one client cannot fill the memory. It reads
- * on in two cases. A client that does not read its replies may do so only after it has written its whole pipeline; it is
+ * on in three cases. A client that does not read its replies may do so only after it has written its whole pipeline; it is
  * closed at `client-query-buffer-limit`. During a task such as BLPOP, a megabyte is read, so that a disconnection is noticed.
+ * For the same reason, presence.ts reads on while writes are held.
  */
 import { assert, EMPTY_BUFFER, isFailpointOn } from '../../../base';
 import type { CommandSpec } from '../../../commands';
@@ -55,12 +57,14 @@ import type { PortRole } from '../discovery/card';
 import type { GatewayClient } from '../gateway/gateway-client';
 import type { Relay } from '../gateway/relay';
 import type { ProxyNode } from '../proxy-node';
+import { mayWrite } from '../routing/command-facts';
 import type { Backend } from '../servers/backend';
 import { SHARED_PAIR } from '../servers/lanes';
 import { RETRIES_MAX } from '../servers/retries';
 import { clientInfoLine, ClientState } from './client-state';
 import { Flow } from './flow';
 import { LARGE_BYTES_MIN, LARGE_FRACTION, LargeReplies } from './large-replies';
+import { DOUBT_MS, LATE_MS, Presence } from './presence';
 import { takeTicket, type Ticket } from './ticket';
 import { isWellFormed, reencode } from './well-formed';
 
@@ -108,6 +112,8 @@ export class Session extends ClientState implements ConnectionHandler {
   /** @internal Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
   mayGather = false;
   readonly flow: Flow = new Flow(this.node, this);
+  /** @internal */ readonly presence: Presence = new Presence(this.node, this);
+  /** @internal */ isReadingPaused = false;
   readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   gateway: GatewayClient | null = null;
 
@@ -115,7 +121,6 @@ export class Session extends ClientState implements ConnectionHandler {
   private largeReplies: LargeReplies | null = null;
   /** The commands that were parsed since the client last had all its replies; counted up to 2. */
   private commandsAtOnce = 0;
-  private isReadingPaused = false;
   /** The buffer that is being read. A run is a range of it. */
   private chunk: Uint8Array = EMPTY_BUFFER;
   /** The backend of the run [runStart, runEnd) of `chunk`; null if there is no run. */
@@ -154,6 +159,8 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.cacheReader !== null) node.localCache.received(this.cacheReader);
     this.mayGather = this.head === null;
     if (this.mayGather && !this.isWaiting && this.parser.unreadBytes === 0) this.commandsAtOnce = 0;
+    if (this.isIdle) this.presence.begin(this.lastActiveMs);
+    else this.presence.review(this.lastActiveMs);
     this.flow.received(end - start);
     if (this.wait === 'flow' && this.flow.mayProceed) this.wait = null;
     this.parser.feed(buffer, start, end);
@@ -256,6 +263,7 @@ export class Session extends ClientState implements ConnectionHandler {
   beginRelayed(scriptLimits: string, nowMs: number): void {
     this.scriptLimits = scriptLimits;
     this.lastActiveMs = nowMs;
+    if (this.gateway !== null) this.presence.review(nowMs);
     this.flow.commands++;
   }
 
@@ -269,11 +277,12 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.lastSpec !== spec) this.lastSpec = spec;
   }
 
-  /** Whether this server takes the command now. If not, the command has been parked or refused. */
+  /** Whether this server takes the command now. If not, the command has been parked, refused or dropped. */
   admits(backend: Backend | null): backend is Backend {
     this.endRun();
     if (backend === null) this.refuse(this.node.noOwner);
-    else if (backend.takesCommands) return true;
+    else if (backend.takesCommands)
+      return !this.presence.isLate || !mayWrite(this.lastSpec!) || this.presence.admitsWrite();
     else if (this.flow.fallsBack(backend)) return false;
     else if (backend.isParking) this.node.parkedSessions.add(this, backend);
     else this.refuse(backend.refusal());
@@ -460,7 +469,7 @@ export class Session extends ClientState implements ConnectionHandler {
   /** Dispatches the parked command again, and then the commands after it. Not while a command is being dispatched. */
   resume(): void {
     const { parkedCommand, node } = this;
-    node.beginTurn();
+    this.presence.review(node.beginTurn());
     this.parkedCommand = null;
     this.wait = null;
     if (!isFailpointOn('resumed-session-stays-listed')) node.parkedSessions.remove(this);
@@ -475,7 +484,7 @@ export class Session extends ClientState implements ConnectionHandler {
       this.parkedCommand !== null ||
       (this.isDeferred && !flow.isBackedUp) ||
       (this.hasTask && this.parser.bufferedBytes > (this.blocked === null ? 0 : BLOCKED_INPUT_BYTES_MAX));
-    const mustPause = mustWait || !node.memory.clients.mayRead(this);
+    const mustPause = (mustWait && !this.presence.readsOn) || !node.memory.clients.mayRead(this);
     // If both were paused, a client that writes before it reads could never go on.
     if (flow.hasOwnLane) node.lanes.setPaused(this.pair, !mustWait && flow.isOverflowing);
     if (mustPause === this.isReadingPaused) return;
@@ -491,6 +500,7 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.isClosed) return wire.clear();
     if (node.fence.holds(this)) return this.checkOutput();
     if (this.wait !== null && this.isWaitOver) this.resume();
+    if (wire.length > 0 || this.out !== wire) this.presence.served(node.turnStartMs);
     if (this.head !== null && this.out === wire && node.partialReplies.holds(this, wire.length)) return;
     node.statistics.outputBytes += wire.length;
     node.statistics.writes++;
@@ -539,9 +549,10 @@ export class Session extends ClientState implements ConnectionHandler {
   }
 
   drained(): void {
+    if (this.isDeferred && this.flow.isBackedUp) this.presence.noteFlow();
     if (!this.isDeferred || !this.flow.mayProceed) return this.regulateReading();
     this.wait = null;
-    this.node.beginTurn();
+    this.presence.review(this.node.beginTurn());
     this.performAll();
   }
 
@@ -593,7 +604,10 @@ export class Session extends ClientState implements ConnectionHandler {
   }
 
   /** Must be called every CHECK_EVERY_MS. The room for large replies ends when they are sent, or are not read. */
-  checkReading(): void {
+  checkReading(nowMs: number): void {
+    // The memory limit keeps this client from being read.
+    if (this.isReadingPaused && this.wait === null && nowMs - this.lastActiveMs >= LATE_MS)
+      this.presence.doubt(nowMs + DOUBT_MS);
     if (this.largeReplies !== null && (this.unsentBytes === 0 || this.largeReplies.checkStalled(this.connection)))
       this.largeReplies = null;
     this.checkOutput();
@@ -628,6 +642,11 @@ export class Session extends ClientState implements ConnectionHandler {
     return this.phase === 'killed' || this.phase === 'closed';
   }
 
+  /** A client whose write was dropped must not take an error for its reply, because it may send the write again. */
+  override closesOnLoss(database: number): boolean {
+    return this.presence.isGivenUp || super.closesOnLoss(database);
+  }
+
   /** Ends the connection after the replies to the commands that have begun. */
   close(): void {
     if (this.isGone) return this.kill();
@@ -656,6 +675,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
   inputEnded(): boolean {
+    this.presence.hasInputEnded = true;
     if (this.blocked !== null || (this.isIdle && this.unsentBytes === 0)) return false;
     if (this.phase === 'open') this.phase = 'ended';
     this.node.beginTurn();
@@ -666,6 +686,7 @@ export class Session extends ClientState implements ConnectionHandler {
   /** The connection has ended. */
   closed(): void {
     if (this.phase === 'closed') return;
+    this.presence.hasInputEnded = true;
     this.phase = this.hasCommandsLeft ? 'gone' : 'closed';
     if (this.isGone) return this.drained();
     this.parser.stop();

@@ -42,7 +42,7 @@ export function block(call: LocalCall): void {
   const isStream = spec.family === 'stream';
   const timeoutAt = isStream ? blockTimeoutAt(args) : (TIMEOUT_AT[spec.name] ?? args.argc - 1);
   if (timeoutAt === 0) return node.dispatch.forward(session, master);
-  if (!session.passesBarrier()) return;
+  if (!session.passesBarrier() || (spec.isWrite && !session.presence.admitsWrite())) return;
   const timeoutMs = (isStream ? timeoutMsOf : timeoutMsOfSeconds)(call.arg(timeoutAt), node.world.clock.wallMs());
   const untilMs = node.beginTurn() + (Number(timeoutMs) || Infinity);
   const command = new BlockedCommand(call, typeof timeoutMs === 'string' ? null : timeoutAt, untilMs);
@@ -100,7 +100,12 @@ class BlockedCommand implements BlockingTask {
     const { node, session } = this;
     node.pinned.acquire(session, this.locate, (link) => {
       if (session.blocked !== this) return typeof link === 'string' || node.pinned.release(link);
-      return typeof link === 'string' ? session.endTask(this.lost?.error ?? errorLine(link)) : this.send(link);
+      if (typeof link === 'string') return session.endTask(this.lost?.error ?? errorLine(link));
+      // The end of the input ends a blocked session by itself, but only if the proxy has seen it.
+      if (session.presence.hasInputEnded || !this.spec.isWrite || session.presence.verdict() === 'run')
+        return this.send(link);
+      node.pinned.release(link);
+      node.world.timers.after(RETRY_AFTER_MS, () => this.attempt());
     });
   }
 

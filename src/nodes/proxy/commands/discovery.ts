@@ -17,6 +17,8 @@ import { replyValue, type LocalCall, type LocalCommand, type LocalCommands, type
 
 const LAST_SLOT = CLUSTER_SLOT_COUNT - 1;
 const NOT_READY = 'ERR this proxy cannot serve all groups now';
+/** Redis has this text for a name that it does not know, and clients then ask the next Sentinel. */
+const NO_MASTER = 'ERR No such master with that name';
 const NOT_A_SIBLING = 'ERR only proxies of the same cluster, or with the same requirepass, get the card';
 
 export const discoveryCommands: LocalCommands = {
@@ -63,19 +65,25 @@ export const discoveryCommands: LocalCommands = {
     const { host, port } = sentinel.masterFor(session);
     replyValue(reply, ['slave', host, port, 'connected', 0]);
   },
-  'SENTINEL GET-MASTER-ADDR-BY-NAME': asSentinel(({ node, session }, name) => {
-    const { host, port } = node.sentinel.masterNamed(session, name);
-    return [host, String(port)];
-  }),
+  'SENTINEL GET-MASTER-ADDR-BY-NAME': asSentinel(
+    ({ node, session }, name) => {
+      const { host, port } = node.sentinel.masterNamed(session, name);
+      return [host, String(port)];
+    },
+    (reply) => reply.nullArray(),
+  ),
   'SENTINEL MASTER': asSentinel(describeMaster),
-  'SENTINEL MASTERS': asSentinel((call) => call.node.sentinel.listedNames.map((name) => describeMaster(call, name))),
+  'SENTINEL MASTERS': asSentinel(
+    (call) => call.node.sentinel.listedNames.map((name) => describeMaster(call, name)),
+    (reply) => reply.array(0),
+  ),
   'SENTINEL REPLICAS': asSentinel(describeReplicas),
   'SENTINEL SENTINELS': asSentinel((call) => {
     const others = otherSentinels(call);
     return others.map((each) =>
       monitored(each, each.id, each.isGone ? 's_down,sentinel,disconnected' : 'sentinel', others.length),
     );
-  }),
+  }, null),
   'SENTINEL SLAVES': asSentinel(describeReplicas),
 };
 
@@ -89,7 +97,8 @@ export function sentinelInfo(call: LocalCall): void {
   const fields: Fields = { sentinel_masters: listedNames.length, sentinel_tilt: 0 };
   for (const [i, name] of listedNames.entries()) {
     const { host, port } = node.sentinel.masterNamed(session, name);
-    fields[`master${i}`] = `name=${name},status=ok,address=${host}:${port},${counts}`;
+    fields[`master${i}`] =
+      `name=${name},status=${node.sentinel.namesNoMaster ? 'sdown' : 'ok'},address=${host}:${port},${counts}`;
   }
   const sections = {
     server: { ...server, fields: () => ({ ...server.fields(node), redis_mode: 'sentinel' }) },
@@ -110,13 +119,18 @@ function inCluster(handler: (call: LocalCall, nodes: readonly ProxyAddress[]) =>
   };
 }
 
-function asSentinel(valueOf: (call: LocalCall, name: string) => ReplyValue): LocalCommand {
+/** @param withoutMaster writes the reply of a proxy that names no master; null if that gives the usual one */
+function asSentinel(
+  valueOf: (call: LocalCall, name: string) => ReplyValue,
+  withoutMaster: ((reply: LocalCall['reply']) => void) | null = (reply) => reply.error(NO_MASTER),
+): LocalCommand {
   return (call) => {
     const { sentinel, siblings } = call.node;
     if (!siblings.admits(call.session)) return;
     const name = call.byteStringsFrom(2)[0] ?? sentinel.listedNames[0];
     sentinel.noteName(name);
-    replyValue(call.reply, valueOf(call, name));
+    if (withoutMaster !== null && sentinel.namesNoMaster) withoutMaster(call.reply);
+    else replyValue(call.reply, valueOf(call, name));
   };
 }
 

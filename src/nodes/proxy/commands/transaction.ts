@@ -187,6 +187,7 @@ export class Transaction {
     const locate = (): Backend | null => node.dispatch.placement.serverOf(places, database, reply.protocol);
     const master = locate();
     if (master !== null && !node.fence.allows(master.id)) return void session.admits(master);
+    if (!session.presence.admitsWrite()) return;
     const link = watch.takeLink(locate);
     if (link === null) return reply.nullArray();
     session.writtenGroups.add(master!.group.id);

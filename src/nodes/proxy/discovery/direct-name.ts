@@ -46,9 +46,10 @@ export class DirectName {
 
   /** The address of the master for this client; null if it must use a proxy. */
   masterFor(session: Session): ProxyAddress | null {
-    const { mayServe, sentinel } = this.node;
+    const { absence, mayServe, sentinel } = this.node;
     // A proxy that is cut off may have missed a change of master.
-    return mayServe || sentinel.health !== 0 ? this.addressFor(session, this.group?.master ?? null) : null;
+    const isCutOff = absence.isIsolated || (!mayServe && sentinel.health === 0);
+    return isCutOff ? null : this.addressFor(session, this.group?.master ?? null);
   }
 
   /** The replicas that are in sync. Without config servers nobody knows them, so there are none. */
@@ -79,7 +80,7 @@ export class DirectName {
     const master = this.group?.master ?? null;
     if (master?.id === former?.id) return;
     this.published = master;
-    sentinel.publishSwitch(sentinel.asked(this.names), (session) =>
+    sentinel.publishSwitch(sentinel.asked(this.names), isLost, (session) =>
       [former, master].map((each) => this.addressFor(session, each) ?? sentinel.masterFor(session)),
     );
     if (isLost && former !== null) this.publishLoss(former);

@@ -60,6 +60,14 @@ export class Sentinel {
     return drain.isLeaving || (drain.isFinishing && workers.channel === null) ? GONE : (this.readyChecks ?? 0);
   }
 
+  /** Whether this proxy knows no master that serves. A client that gets no name asks the next Sentinel. */
+  get namesNoMaster(): boolean {
+    const { absence, settings } = this.node;
+    return (
+      absence.isIsolated && (this.master?.health ?? GONE) <= 0 && settings.values['announce-balancers'].length === 0
+    );
+  }
+
   /** Anybody may ask this. Readiness counts its checks and may ask the masters, so questions in quick succession share one. */
   isReady(): boolean {
     const nowMs = this.node.world.clock.monotonicMs();
@@ -142,9 +150,18 @@ export class Sentinel {
     return names.filter((name) => this.askedNames.has(name));
   }
 
-  /** @param endsFor returns the former master of a client, and its new one */
-  publishSwitch(names: readonly string[], endsFor: (session: Session, name: string) => readonly ProxyAddress[]): void {
+  /**
+   * ioredis reconnects at a message about any name, and forgets its WATCH then. So it is told only of a loss. In a planned
+   * change, the former master closes its clients itself, between their transactions.
+   * @param endsFor returns the former master of a client, and its new one
+   */
+  publishSwitch(
+    names: readonly string[],
+    isLost: boolean,
+    endsFor: (session: Session, name: string) => readonly ProxyAddress[],
+  ): void {
     this.publish(SWITCH_CHANNEL, names, (session, name) => {
+      if (!isLost && session.libraryName.startsWith('ioredis')) return null;
       const [former, next] = endsFor(session, name).map(wordsOf);
       return former === next && this.direct.names.includes(name) ? null : `${name} ${former} ${next}`;
     });
@@ -180,13 +197,10 @@ export class Sentinel {
   }
 
   private publishChoice(former: SiblingLink | null, isLost: boolean): void {
-    const { direct, node } = this;
-    // ioredis reconnects at a message about any name, so a planned change spares direct clients those that nobody uses.
-    const isSpared = !isLost && this.asked(direct.names).length > 0;
-    const namesInUse = isSpared ? this.asked(this.namesInUse) : this.namesInUse;
+    const { direct, namesInUse, node } = this;
     if (namesInUse.length > 0 && this.askedNames.size > 0)
       node.world.log('notice', `Clients of Sentinel are sent to ${this.master?.address ?? 'this proxy'}`);
-    this.publishSwitch(namesInUse, (session, name) => {
+    this.publishSwitch(namesInUse, isLost, (session, name) => {
       const dataNode = direct.names.includes(name) ? direct.masterFor(session) : null;
       return [former, this.master].map((link) => dataNode ?? this.masterFor(session, link));
     });

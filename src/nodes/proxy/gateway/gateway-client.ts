@@ -351,6 +351,7 @@ export class GatewayClient {
     if (this.mutedCommands > 0) this.mutedCommands--;
     else this.outgoing.constant(result);
     exchange.isWritten = true;
+    this.session.presence.served(this.node.beginTurn());
     this.hasSentCommands ||= exchange.caller !== null;
     if (exchange.message.name === 'RESET' && !isError(result)) this.loggedOut();
     if (this.isDismissed) this.session.close();

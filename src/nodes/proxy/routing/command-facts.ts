@@ -5,7 +5,10 @@ import { stringOfBytes } from '../../../base';
 import {
   commands,
   findKeys,
+  FLAG_MAY_REPLICATE,
   FLAG_READONLY,
+  FLAG_RUNS_SCRIPT,
+  FLAG_WRITE,
   KeyPositions,
   type CommandArguments,
   type CommandSpec,
@@ -16,11 +19,17 @@ const PLAIN_READS = commands.all.map(
   ({ declaration, family, flags }) =>
     (flags & FLAG_READONLY) !== 0 && family !== 'scripting' && declaration.proxy !== 'master only',
 );
+export const MAY_WRITE = FLAG_WRITE | FLAG_MAY_REPLICATE | FLAG_RUNS_SCRIPT;
 const positions = new KeyPositions();
 
 /** Whether any member of a group may run the command, any number of times. */
 export function isPlainRead(spec: CommandSpec): boolean {
   return PLAIN_READS[spec.id];
+}
+
+/** Whether the command may change data or publish a message. */
+export function mayWrite({ flags, name }: CommandSpec): boolean {
+  return (flags & MAY_WRITE) !== 0 || name === 'EXEC';
 }
 
 /** How many arguments follow the keys of a command that is divided by key. Each part needs them: the path of JSON.MGET. */

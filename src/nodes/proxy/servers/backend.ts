@@ -457,6 +457,11 @@ export class Backend extends Pipeline implements LinkOwner {
     return this.owed === 0 || (this.group.state === 'serving' && !this.isRetiring);
   }
 
+  /** Whether the outcome of each command would be known after `sever`. */
+  get losesNoReply(): boolean {
+    return this.owed === this.unwritten || this.link?.name != null;
+  }
+
   /** Cuts the connection: no reply passes any more. */
   sever(unknown = outcomeUnknown(this.id), unsent = this.whyNotReady()): void {
     if (this.state === 'closed') return;

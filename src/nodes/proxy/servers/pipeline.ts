@@ -58,7 +58,7 @@ export abstract class Pipeline implements Flushable {
   private readonly inFlight = new Denque<Ticket>();
   private parser = new ReplyParser();
   /** The part of `owed` whose commands are still in `out`. */
-  private unwritten = 0;
+  protected unwritten = 0;
   private queuedMs = 0;
   private database = 0;
   /** Commands for whose keys the size of the reply is counted. */

@@ -6,7 +6,7 @@
  * owners of their keys, in order, and so are the reads that should have seen them. This goes on until `hold-timeout`.
  *
  * What always holds: a command is not repeated if a later write of its client in the same slot may have run. Then the
- * client gets the refusal.
+ * client gets the refusal. Nor is a write repeated for a client that may have given up (clients/presence.ts).
  */
 import { Output } from '../../../base';
 import { commands, needsAllSlots, resolve, type CommandSpec } from '../../../commands';
@@ -19,7 +19,7 @@ import { mergeReplies } from '../commands/merge';
 import { digestIn } from '../commands/script-cache';
 import { Division } from '../commands/split';
 import type { ProxyNode } from '../proxy-node';
-import { isPlainRead } from '../routing/command-facts';
+import { isPlainRead, mayWrite } from '../routing/command-facts';
 import type { Backend } from './backend';
 import { announceCaller } from './caller';
 import { isScript } from './outcomes';
@@ -44,6 +44,7 @@ export function repeatIfRefused(node: ProxyNode, server: Backend, ticket: Ticket
   if (node.external.isAt(server.member)) node.external.route!.refresh();
   const repetition = new Repetition(node, client, server);
   client.raiseBarrier();
+  client.presence.noteDelay();
   server.divert(
     (each) => each.client === client && each.receiver?.isBeforeExec !== true,
     (each, sent) => repetition.add(each, BatchedCommand.copyOf(sent)),
@@ -175,8 +176,11 @@ class Repetition {
     const plans = this.open.map((attempt) => ({ attempt, servers: this.serversOf(attempt) }));
     const awaited = plans.flatMap(({ servers }) => servers).find((each) => each?.isParking === true && !each.isReady);
     awaited?.commandWaits();
-    for (const { attempt, servers } of awaited === undefined ? plans : []) {
-      if (servers.every((each): each is Backend => each?.isReady === true)) this.send(attempt, servers);
+    const writes = plans.some(({ attempt }) => mayWrite(attempt.spec));
+    const verdict = awaited !== undefined ? 'wait' : writes ? this.session.presence.verdict() : 'run';
+    for (const { attempt, servers } of verdict === 'wait' ? [] : plans) {
+      if (verdict === 'run' && servers.every((each): each is Backend => each?.isReady === true))
+        this.send(attempt, servers);
       else attempt.isFinal = true;
     }
     if (this.owed === 0) this.passOn();

@@ -10,6 +10,8 @@
  * too, the next master is asked about it. Every other command gets an error: UNKNOWNOUTCOME if it was written, else
  * CLUSTERDOWN.
  *
+ * No write is sent again for a client that may have given up (clients/presence.ts).
+ *
  * Retries wait like parked commands, and are sent before those. So the commands of a client keep their order.
  */
 import Denque from 'denque';
@@ -22,7 +24,7 @@ import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
 import { digestIn } from '../commands/script-cache';
 import { isUnconfirmed } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { eachKeyName, isPlainRead } from '../routing/command-facts';
+import { eachKeyName, isPlainRead, mayWrite } from '../routing/command-facts';
 import type { Backend } from './backend';
 import { announceCaller } from './caller';
 import { errorOf } from './link';
@@ -36,8 +38,6 @@ export const RETRIES_MAX = 2;
 export const RETRY_AFTER_MS = 25;
 /** How long a question waits until the other replicas follow a new master that needs a quorum. */
 const REPLICAS_MS_MAX = 1000;
-const LOGGED_WRITES_MAX = 100;
-const LOGGED_KEY_BYTES_MAX = 64;
 /** More keys count as any key, and longer ones as their beginning. That can only keep a read from being repeated. */
 const COMPARED_KEYS_MAX = 16 * 1024;
 const COMPARED_KEY_BYTES_MAX = 256;
@@ -113,8 +113,10 @@ class Retry implements ReplyReceiver {
     const { command, ticket } = this.orphan;
     if (backend === null || this.session === null) return this.take(0, this.error, 0, this.error.length);
     assert(this.losses <= RETRIES_MAX, 'a command is sent again at most RETRIES_MAX times');
-    if (this.transaction !== undefined) return this.transaction.sendTo(backend, ticket.database, this);
     const spec = resolve(commands, command)!;
+    if (mayWrite(spec) && this.session.presence.verdict() === 'drop')
+      return this.take(0, this.error, 0, this.error.length);
+    if (this.transaction !== undefined) return this.transaction.sendTo(backend, ticket.database, this);
     if (isScript(spec) && !announceCaller(node, backend, this.session))
       return this.take(0, this.error, 0, this.error.length);
     if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(command, 1), backend);
@@ -137,6 +139,8 @@ function lossesOf({ receiver }: Ticket): number {
 interface Loss {
   readonly from: Pick<Backend, 'group' | 'lane'>;
   readonly layout: number;
+  /** The clients whose writes may be sent again. */
+  readonly writers: readonly Session[];
   /** The first command about which the master is asked; null if there is no question. */
   readonly place: CommandPlace | null;
   /** The master is null if none is ready in time, or if the group has lost keys. */
@@ -163,13 +167,15 @@ export class Retries {
     node.beginTurn();
     const orphans = all.filter(({ ticket }) => ticket.client !== null);
     const own = all.filter(({ ticket }) => ticket.client === null);
+    const writes = orphans.filter(({ command }) => mayWrite(resolve(commands, command)!));
+    const writers = [...new Set(writes.map(({ ticket }) => ticket.client!))];
+    for (const { ticket } of orphans) ticket.client!.presence.noteDelay();
     if (connection !== null && orphans.some(({ command }) => !isPlainRead(resolve(commands, command)!))) {
       const { number } = orphans[0];
       for (const { ticket } of orphans) ticket.client!.raiseBarrier();
-      this.awaitMaster(from, { connection, number }, (master, answer) => {
+      this.awaitMaster(from, { connection, number }, writers, (master, answer) => {
         const outcomes = outcomesOf(answer, number, orphans.at(-1)!.number + 1 - number);
         const retries = this.decide(orphans, errors, mayRetry, outcomes);
-        logResent(node, from.id, retries);
         for (const retry of retries) retry.sendTo(node, master);
       });
       this.decide(own, errors, false, null);
@@ -177,7 +183,7 @@ export class Retries {
     }
     const retries = this.decide(all, errors, mayRetry, null);
     if (retries.length > 0)
-      this.awaitMaster(from, null, (master) => retries.forEach((retry) => retry.sendTo(node, master)));
+      this.awaitMaster(from, null, writers, (master) => retries.forEach((retry) => retry.sendTo(node, master)));
   }
 
   /**
@@ -202,7 +208,7 @@ export class Retries {
         done(typeof outcome === 'string' ? reply : asBuffer(outcome), outcome === 'no effect' ? master!.group : null);
       };
       if (place === null) return settle(null, null);
-      this.awaitMaster(link, place, settle);
+      this.awaitMaster(link, place, [], settle);
       this.review();
     });
   }
@@ -224,9 +230,9 @@ export class Retries {
     }
   }
 
-  private awaitMaster(from: Loss['from'], place: Loss['place'], done: Loss['done']): void {
+  private awaitMaster(from: Loss['from'], place: Loss['place'], writers: Loss['writers'], done: Loss['done']): void {
     const { layout } = this.node.backends;
-    this.waiting.add({ from, layout, place, done, isAsking: false, refusals: 0, lostQuestions: 0 });
+    this.waiting.add({ from, layout, place, writers, done, isAsking: false, refusals: 0, lostQuestions: 0 });
   }
 
   private masterFor({ from, layout }: Loss): Backend | null {
@@ -236,6 +242,7 @@ export class Retries {
 
   private ask(loss: Loss, master: Backend): void {
     const { node } = this;
+    if (awaitsWriters(loss)) return this.askLater(loss);
     if (loss.place === null || !serverCan(master.member, 'numbered-commands')) return this.end(loss, master, null);
     loss.isAsking = true;
     master.request(['SLOTCACHE', 'OUTCOMES', loss.place.connection, loss.place.number], (answer) => {
@@ -244,12 +251,19 @@ export class Retries {
       loss.refusals++;
       const awaitsReplicas =
         (error.startsWith('NOREPLICAS') || isUnconfirmed(error)) && loss.refusals * RETRY_AFTER_MS < REPLICAS_MS_MAX;
-      if (isMaster && !awaitsReplicas && !mayPass(node, error, loss.refusals)) return this.end(loss, master, answer);
+      const isFinal = isMaster && !awaitsReplicas && !mayPass(node, error, loss.refusals);
+      if (isFinal && !awaitsWriters(loss)) return this.end(loss, master, answer);
       if (!isMaster && ++loss.lostQuestions > RETRIES_MAX) return this.end(loss, null, null);
-      node.world.timers.after(RETRY_AFTER_MS, () => {
-        loss.isAsking = false;
-        this.review();
-      });
+      this.askLater(loss);
+    });
+  }
+
+  private askLater(loss: Loss): void {
+    loss.isAsking = true;
+    for (const writer of loss.writers) writer.raiseBarrier();
+    this.node.world.timers.after(RETRY_AFTER_MS, () => {
+      loss.isAsking = false;
+      this.review();
     });
   }
 
@@ -286,17 +300,9 @@ export class Retries {
   }
 }
 
-/** An operator who replays the discarded writes of a former master must leave these out. */
-function logResent({ world }: ProxyNode, server: string, retries: readonly Retry[]): void {
-  const resent = retries.filter((retry) => retry.isResent);
-  if (resent.length === 0) return;
-  const shown = resent.slice(0, LOGGED_WRITES_MAX).map(({ orphan: { command } }) => {
-    const spec = resolve(commands, command)!;
-    const [key] = eachKeyName(spec, command, LOGGED_KEY_BYTES_MAX);
-    return key === undefined ? spec.name : `${spec.name} ${JSON.stringify(key)}`;
-  });
-  const advice = 'Do not replay them from its file of lost writes';
-  world.log('notice', `The last ${resent.length} writes for ${server} are sent again. ${advice}: ${shown.join(', ')}`);
+/** Whether the proxy must first find out if a client is still there. It asks about all of them at once. */
+function awaitsWriters({ writers }: Loss): boolean {
+  return writers.map(({ presence }) => presence.verdict()).includes('wait');
 }
 
 /** Decides about the orphans and counts the writes among them. Those without a fate get an error. */

@@ -1,0 +1,122 @@
+/**
+ * Writes whose clients may have given up, and proxies that were away, with real nodes on virtual time.
+ */
+import { expect, onTestFinished, test } from 'vitest';
+import { setFailpoint } from '../../../src/base/failpoints';
+import type { Connection } from '../../../src/net';
+import { play, type VirtualStage } from '../../cluster/moves/virtual-stage';
+import { rounds } from '../../rounds';
+import { HOST } from '../../sim/real-nodes/process';
+
+const slowTest = test.runIf(rounds(false, true));
+/** More than the proxy reads of a client that waits, so the end of the input lies behind unread bytes. */
+const LONG_PIPELINE = `SET pad ${'x'.repeat(1000)}\r\n`.repeat(200);
+
+const END = '';
+
+function scene(scenario: (stage: VirtualStage) => Promise<void>) {
+  return play({ priorities: [100, 100] }, async (stage) => {
+    await stage.viaProxy('SET k first');
+    await scenario(stage);
+  });
+}
+
+/** Connects to the first proxy. Each text is sent as a packet of its own. */
+async function open(stage: VirtualStage, ...texts: string[]) {
+  const client = {
+    text: '',
+    isClosed: false,
+    connection: null as Connection | null,
+    send: (text: string) => client.connection!.write(Buffer.from(text)),
+    giveUp: () => client.connection!.finish(),
+  };
+  const handler = {
+    received: (bytes: Uint8Array, start: number, end: number) =>
+      void (client.text += Buffer.from(bytes.subarray(start, end)).toString()),
+    closed: () => void (client.isClosed = true),
+  };
+  stage.outside.connect({ host: HOST, port: stage.proxies[0].port }, handler, (each) => (client.connection = each));
+  await stage.runUntil(() => client.connection !== null, 1000, 'no connection');
+  for (const text of texts)
+    if (text === END) client.giveUp();
+    else client.send(text);
+  await stage.runFor(20);
+  return client;
+}
+
+async function valuesAfterFailover(stage: VirtualStage): Promise<unknown[]> {
+  stage.masterOf(1).pause(20_000);
+  const early = [
+    await open(stage, 'SET sent old\r\n'),
+    await open(stage, 'MULTI\r\nSET queued old\r\nEXEC\r\n'),
+    await open(stage, `${'GET k\r\n'.repeat(100)}SET deferred old\r\n`),
+    await open(stage, 'SET hidden old\r\n', LONG_PIPELINE, LONG_PIPELINE),
+  ];
+  await stage.runFor(600);
+  const parked = [
+    await open(stage, 'SET parked old\r\n'),
+    await open(stage, 'SET far old\r\n', LONG_PIPELINE, 'PING\r\n'),
+  ];
+  const patient = await open(stage, LONG_PIPELINE, LONG_PIPELINE, 'SET patient new\r\n');
+  for (const client of [...early, ...parked]) client.giveUp();
+  await stage.runFor(4000);
+  expect(patient.text).toBe('+OK\r\n'.repeat(401));
+  expect([...early, ...parked].map(({ isClosed, text }) => isClosed && !text.includes('-'))).toEqual(
+    Array(6).fill(true),
+  );
+  return stage.viaProxy(...['sent', 'queued', 'deferred', 'hidden', 'parked', 'far'].map((key) => `GET ${key}`));
+}
+
+test('a failover neither resends nor releases the writes of clients that have given up', () =>
+  scene(async (stage) => expect(await valuesAfterFailover(stage)).toEqual(Array(6).fill(null))));
+
+slowTest('without that rule, each of those writes comes back', () =>
+  scene(async (stage) => {
+    onTestFinished(() => setFailpoint(null));
+    setFailpoint('abandoned-write-resent');
+    expect(await valuesAfterFailover(stage)).toEqual(Array(6).fill('old'));
+  }),
+);
+
+test('a pause drops the write of a client that has left, and a short stall closes no client that has stayed', () =>
+  scene(async (stage) => {
+    const [proxy] = stage.proxies;
+    proxy.node.pause('writes', 100);
+    (await open(stage, 'SET k paused\r\n')).giveUp();
+    await stage.runFor(200);
+    const [left, stayed] = [await open(stage), await open(stage)];
+    proxy.pause(1100);
+    left.send('SET k stalled\r\n');
+    stayed.send('INCR n\r\n');
+    left.giveUp();
+    await stage.runFor(1100);
+    // The simulated network has no backlog, so this client comes when the proxy would accept one from there.
+    await open(stage, 'SET k backlog\r\n', END);
+    await stage.runFor(500);
+    expect([stayed.text, stayed.isClosed, await stage.viaProxy('GET k')]).toEqual([':1\r\n', false, ['first']]);
+
+    proxy.pause(4000);
+    stayed.send('INCR n\r\n');
+    await stage.runFor(4500);
+    expect([stayed.isClosed, await stage.viaProxy('GET n')]).toEqual([true, ['1']]);
+  }));
+
+test('an isolated proxy closes its clients and names no master, but not if only the config servers are down', () =>
+  scene(async (stage) => {
+    const [proxy] = stage.proxies;
+    const question = 'SENTINEL GET-MASTER-ADDR-BY-NAME mymaster';
+    const client = await open(stage, `${question}\r\n`);
+    await stage.runFor(2000);
+    for (const config of stage.configs) config.pause(6000);
+    await stage.runFor(6000);
+    await stage.recover();
+    expect(client.isClosed).toBe(false);
+
+    proxy.cutFrom(stage.all.filter((each) => each !== proxy));
+    await stage.runFor(4500);
+    const answers = await stage.tell(proxy, question, 'SENTINEL MASTERS', 'SENTINEL MASTER mymaster');
+    expect([client.isClosed, ...answers]).toEqual([true, null, [], expect.stringContaining('No such master')]);
+    stage.network.healAll();
+    await stage.runUntil(() => proxy.node.mayServe, 60_000, 'no lease');
+    expect(await stage.tell(proxy, question)).toEqual([[HOST, expect.any(String)]]);
+  }));
