@@ -1,71 +1,73 @@
 /**
- * The ioredis client of the guide to production, at a mock that is both its Sentinel and its master, and that chooses
- * the moment of a switch.
+ * The ioredis client of the guide to production and its options for BullMQ, run from the text of that page.
  */
-import { once } from 'node:events';
-import { createServer, type AddressInfo, type Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { COMMAND, CommandParser, defaultProtocolLimits } from '../../src/resp';
+import { startCluster, type TestCluster } from '../../src/public/testing';
+import { sleep } from '../harness/until';
 import { blocksOf, textOf } from '../package/installed/pages';
+import { rounds } from '../rounds';
 
-const PROGRAM = blocksOf(textOf('docs/guides/production.md'), 'js').find((block) =>
-  block.includes('failoverDetector'),
-)!;
+const GUIDE = textOf('docs/guides/production.md');
+const PROGRAM = blocksOf(GUIDE, 'js').find((block) => block.includes('ioredis'))!;
+const FOR_BULLMQ = /For BullMQ, pass `(.*?)`/.exec(GUIDE)![1];
+const NAMES = ['mymaster', 'mymaster-direct'];
 const AsyncFunction = (async () => undefined).constructor as FunctionConstructor;
-const CHANNEL = '$14\r\n+switch-master\r\n';
 
-async function start() {
-  const mock = { subscribers: [] as Socket[], switchesAtNextQuestion: false };
-  const answer = async (socket: Socket, command: string): Promise<string> => {
-    if (/hello/i.test(command)) return "-ERR unknown command 'HELLO'\r\n";
-    if (/subscribe/i.test(command)) return (mock.subscribers.push(socket), `*3\r\n$9\r\nsubscribe\r\n${CHANNEL}:1\r\n`);
-    if (!command.includes('get-master-addr-by-name')) return '+OK\r\n';
-    if (mock.switchesAtNextQuestion) {
-      mock.switchesAtNextQuestion = false;
-      // The subscription is closed by the client as soon as it has the message.
-      const [subscriber] = mock.subscribers;
-      subscriber.write(`*3\r\n$7\r\nmessage\r\n${CHANNEL}$1\r\nm\r\n`);
-      await once(subscriber, 'close');
-    }
-    return `*2\r\n+127.0.0.1\r\n+${port}\r\n`;
-  };
-  const server = createServer((socket) => {
-    const parser = new CommandParser(defaultProtocolLimits());
-    let turn: Promise<unknown> = Promise.resolve();
-    socket.on('error', () => undefined);
-    socket.on('data', (bytes) => {
-      parser.feed(bytes, 0, bytes.length);
-      while (parser.next() === COMMAND) {
-        const command = String(Buffer.from(parser.buffer.subarray(parser.commandStart, parser.commandEnd)));
-        turn = turn.then(async () => socket.write(await answer(socket, command)));
-      }
-    });
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
-  const env = { CACHE_SENTINELS: `127.0.0.1:${port}`, CACHE_MASTER_NAME: 'm', CACHE_PASSWORD: 'secret' };
-  const run = new AsyncFunction('Redis', 'process', 'console', `${PROGRAM.replace(/^import .*/, '')}\nreturn cache;`);
-  const cache: Redis = await run(Redis, { env }, { warn: () => undefined });
-  onTestFinished(() => void (cache.disconnect(), server.close()));
-  await expect.poll(() => mock.subscribers.length).toBe(1);
-  return { cache, mock };
+async function runGuide(cluster: TestCluster, name: string): Promise<{ cache: Redis; connection: {} }> {
+  const addresses = cluster.sentinelOptions().sentinels.map(({ host, port }) => `${host}:${port}`);
+  const env = { CACHE_SENTINELS: addresses.join(), CACHE_MASTER_NAME: name };
+  const body = `${PROGRAM.replace(/^import .*/, '')}\nreturn { cache, connection: ${FOR_BULLMQ} };`;
+  const made = await new AsyncFunction('Redis', 'process', 'console', body)(Redis, { env }, { warn: () => undefined });
+  onTestFinished(() => made.cache.disconnect());
+  return made;
 }
 
-test('the client survives a switch that is announced while it asks for the master', async () => {
-  const { cache, mock } = await start();
-  mock.switchesAtNextQuestion = true;
-  cache.stream.destroy();
-  await expect.poll(() => mock.subscribers.length, { timeout: 4000 }).toBe(2);
-  expect(await cache.ping()).toBe('OK');
-});
+/** With `failoverDetector`, ioredis reconnects at each announcement that it gets, whatever the name in it is. */
+async function openListening(cluster: TestCluster, name: string): Promise<Redis> {
+  const client = new Redis({ ...cluster.sentinelOptions(), name, failoverDetector: true }).on('error', () => undefined);
+  onTestFinished(() => client.disconnect());
+  await new Promise((resolve) => client.once('failoverSubscribed', resolve));
+  return client;
+}
 
-test('the client stays closed if the application closes it while it asks for the master', async () => {
-  const { cache } = await start();
-  cache.stream.destroy();
-  await new Promise((resolve) => cache.once('connecting', resolve));
-  cache.disconnect();
-  await sleep(300);
-  expect(cache.status).toBe('end');
+async function switchMaster(cluster: TestCluster): Promise<void> {
+  await cluster.control('GROUP', 'SWITCH', 1);
+  await cluster.settled();
+}
+
+test.each(rounds([400], [400, 6000]))(
+  'no client loses a WATCH that it keeps for %d ms after a switch',
+  async (waitMs) => {
+    await using cluster = await startCluster({ directClients: true, configs: 1, groups: 1 });
+    const { cache: other } = await runGuide(cluster, NAMES[0]);
+    const clients: Redis[] = [];
+    for (const name of NAMES) clients.push((await runGuide(cluster, name)).cache, await openListening(cluster, name));
+    for (const client of clients) await client.watch('k');
+    await other.set('k', 'changed');
+    await switchMaster(cluster);
+    await sleep(waitMs);
+    for (const client of clients) expect(await client.multi().set('k', 'unguarded').exec()).toBeNull();
+    for (const client of clients) expect(await client.get('k')).toBe('changed');
+  },
+);
+
+test.each(rounds([NAMES[1]], NAMES))('BullMQ under %s runs its jobs after a switch and after a crash', async (name) => {
+  await using cluster = await startCluster({ directClients: true, configs: 1, groups: 1, replicas: 2 });
+  const { connection } = await runGuide(cluster, name);
+  const done = new Set<string>();
+  const queue = new Queue('{jobs}', { connection }).on('error', () => undefined);
+  const worker = new Worker('{jobs}', async (job) => void done.add(job.name), { connection });
+  worker.on('error', () => undefined);
+  const events = { start: () => undefined, switch: () => switchMaster(cluster), crash: () => cluster.kill('1 master') };
+  try {
+    for (const [event, happen] of Object.entries(events)) {
+      await happen();
+      await queue.add(event, {});
+      await expect.poll(() => done, { timeout: 30_000 }).toContain(event);
+    }
+  } finally {
+    await Promise.all([worker.close(true), queue.close()]);
+  }
 });

@@ -32,7 +32,7 @@ import { JointUses } from './joint-uses';
 import { refusalForClusterUser, shareUsers } from './rights';
 
 const WAIT_MS_MAX = 3000;
-/** A dismissed client has so long to take its last replies. */
+/** A dismissed client has so long to take its last replies, and to read the keys that it watches. */
 const LINGER_MS = 5000;
 /** The ports stay closed for so long after a move or an import, because the next attempt may follow. */
 const QUIET_MS = 3000;
@@ -56,6 +56,8 @@ export class DirectPort {
   /** Whether the user `default` of the cluster has no password. */
   private isOpenToAll = false;
   private lastFailure = '';
+  /** The dismissed clients that have kept their WATCH for longer than LINGER_MS. */
+  private readonly overdue = new WeakSet<Session>();
   private readonly sockets: Listeners;
   private readonly uses: JointUses;
   private readonly events: EventsSetting;
@@ -148,25 +150,32 @@ export class DirectPort {
   /**
    * Answers the command of a dismissed client that has sent WATCH, unless it reads one key. Its EXEC fails, so that it
    * begins again with WATCH. If it were closed before, ioredis would send the rest on a connection that watches nothing.
+   * So one that is overdue stays too, until its EXEC or its first error.
    */
   answersWatcher(session: Session, spec: CommandSpec): boolean {
     const { reply, transaction } = session;
     const { flags, id, name } = spec;
+    const isOverdue = this.overdue.has(session);
     if (transaction?.queues(spec) === true) reply.queued();
     else if (name === 'EXEC') reply.nullArray();
     else if (/^(?:DISCARD|UNWATCH|WATCH)$/.test(name)) reply.ok();
-    else if (name === 'MULTI' || name === 'QUIT' || ((flags & FLAG_READONLY) !== 0 && REACHES[id] === 'key'))
-      return false;
-    else reply.error(WATCH_LOST);
+    else if (name === 'MULTI' || name === 'QUIT') return false;
+    else if (!isOverdue && (flags & FLAG_READONLY) !== 0 && REACHES[id] === 'key') return false;
+    else {
+      reply.error(WATCH_LOST);
+      if (isOverdue) this.closeLater(session, DIRECT_NOTICE_MS);
+      if (isOverdue) this.killLater(session);
+    }
     if (name === 'EXEC' || name === 'DISCARD' || (name === 'UNWATCH' && transaction === null)) {
       session.endTransaction();
-      this.closeLater(session, 0);
+      session.closeWhenAnswered();
+      this.killLater(session);
     }
     return true;
   }
 
   private dismiss(candidates: readonly Session[], noticeMs: number): void {
-    const { pauses, sessions, world } = this.node;
+    const { pauses, world } = this.node;
     const clients = candidates.filter(({ isDismissed }) => !isDismissed);
     if (clients.length === 0) return;
     world.log('notice', `Sending ${clients.length} direct clients back to their Sentinels`);
@@ -174,16 +183,23 @@ export class DirectPort {
       session.isDismissed = true;
       if (session.parked !== null && REACHES[session.parked.spec.id] !== 'nothing') session.restartBlocked();
       if (session.watcher === null) this.closeLater(session, noticeMs);
+      this.killLater(session);
     }
     pauses.resumeAll();
-    world.timers.after(LINGER_MS, () => clients.forEach(({ id }) => sessions.get(id)?.kill()));
   }
 
-  /** ioredis may reconnect when the change is published. It is kept until then, or that could cut its next WATCH off. */
-  private closeLater(session: Session, noticeMs: number): void {
+  private killLater({ id }: Session): void {
     const { sessions, world } = this.node;
-    const { id, libraryName } = session;
-    const delayMs = noticeMs + (libraryName.startsWith('ioredis') ? 2 * DIRECT_NOTICE_MS : 0);
+    world.timers.after(LINGER_MS, () => {
+      const session = sessions.get(id);
+      if (session?.watcher != null && !session.closing && !session.isSubscriber) this.overdue.add(session);
+      else session?.kill();
+    });
+  }
+
+  private closeLater(session: Session, delayMs: number): void {
+    const { sessions, world } = this.node;
+    const { id } = session;
     if (delayMs === 0) session.closeWhenAnswered();
     else world.timers.after(delayMs, () => sessions.get(id)?.closeWhenAnswered());
   }

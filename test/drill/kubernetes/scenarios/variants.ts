@@ -4,9 +4,8 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import type { PeerCertificate } from 'node:tls';
-import { Cluster } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
 import { makeFolder } from '../../../harness/folder';
-import { openIoredis } from '../../../harness/ioredis';
 import { insist } from '../../../harness/until';
 import { Authority, pemOf } from '../../../net/authority';
 import { upTo } from '../../../harness/cluster';
@@ -113,8 +112,10 @@ export const directClients: Scenario = async (kubernetes) => {
   const [, host, port, name] = /(\S+-sentinel\S+):(\d+)\s+(\S+)/.exec(notes)!;
   const password = await release.secret('password');
   const sentinels = [{ host, port: Number(port) }];
-  const options = { sentinels, name, password, sentinelPassword: password, failoverDetector: true };
-  const [master, replica] = (['master', 'slave'] as const).map((role) => openIoredis({ ...options, role }));
+  const options = { sentinels, name, password, sentinelPassword: password, socketTimeout: 4000 };
+  const [master, replica] = (['master', 'slave'] as const).map((role) =>
+    new Redis({ ...options, role }).on('error', () => undefined),
+  );
   const count = async (expected: number, masterPort: number): Promise<void> => {
     await insist('the client has followed', () => master.ping().then(() => master.stream.remotePort === masterPort));
     for (const number of upTo(100)) assert.equal(await master.incr(`direct:${number}`), expected);

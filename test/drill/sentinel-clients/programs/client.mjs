@@ -9,14 +9,11 @@ const usesReplicas = way === 'replicas';
 const LIBRARIES = {
   async ioredis() {
     const { Redis } = await import('ioredis');
-    const timeouts = { connectTimeout: 1000, disconnectTimeout: 500, sentinelCommandTimeout: 1000 };
-    const options = usesReplicas && { failoverDetector: true, ...timeouts };
+    const timeouts = { connectTimeout: 1000, sentinelCommandTimeout: 1000, socketTimeout: 4000 };
+    const options = usesReplicas && timeouts;
     const open = (role) => {
       const cache = new Redis({ sentinels, name, password, sentinelPassword: password, role, ...options });
-      // This is the listener of the guide to production, which belongs to `failoverDetector`.
-      return cache.on('error', () => {
-        if (usesReplicas) queueMicrotask(() => cache.status === 'end' && cache.connect().catch(() => {}));
-      });
+      return cache.on('error', () => {});
     };
     const master = open('master');
     const reader = usesReplicas ? open('slave') : master;

@@ -1,12 +1,11 @@
 /**
  * The tenants of a gateway can use the Sentinel mode of their clients.
  */
-import type { Redis, RedisOptions } from 'ioredis';
+import { Redis, type RedisOptions } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { keyPrefix, startGateway } from 'slotcache';
 import type { Login } from 'slotcache/proxy';
 import { startCluster } from 'slotcache/testing';
-import { openIoredis } from '../../../harness/ioredis';
 import { freePort } from '../../../harness/ports';
 import { watchInvariants } from '../../../invariants';
 import { TextClient } from '../../../net/text-client';
@@ -39,7 +38,7 @@ test.each(['port', 'sentinel'] as const)('a tenant that asks at the %s follows t
   const open = (options: Pick<RedisOptions, 'role' | 'username'> = {}): Redis => {
     const sentinels = pair.map((each) => ({ host, port: each[kind] }));
     const own = { username: 'ada', password: 'right', sentinelUsername: 'ada', sentinelPassword: 'right' };
-    const client = openIoredis({ sentinels, name: 'mymaster', failoverDetector: true, ...own, ...options });
+    const client = new Redis({ sentinels, name: 'mymaster', ...own, ...options }).on('error', () => undefined);
     onTestFinished(() => client.disconnect());
     return client;
   };

@@ -3,11 +3,10 @@
  */
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import type { Redis, RedisOptions } from 'ioredis';
+import { Redis, type RedisOptions } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster, type ClusterOptions, type NodeName, type TestCluster } from '../../../../src/public/testing';
 import { parseSlots } from '../../../../src/slots';
-import { openIoredis } from '../../../harness/ioredis';
 import { freePort } from '../../../harness/ports';
 import { sleep } from '../../../harness/until';
 import { addressOf, startControl, startMirror } from '../../mirror/stage';
@@ -31,7 +30,7 @@ async function move(cluster: TestCluster, slots: string, group: number): Promise
 }
 
 function open(options: RedisOptions): Redis {
-  const client = openIoredis(options);
+  const client = new Redis(options as {}).on('error', () => undefined);
   onTestFinished(() => client.disconnect());
   return client;
 }
@@ -125,7 +124,6 @@ test.each([false, true])(
       expect(await reach(writer)).toBe(cluster.port);
       await move(cluster, '512-1023', 2);
       expect(await reach(open(options))).toBe(directPortOf(cluster, '2 master'));
-      if (failoverDetector) await expect.poll(() => reach(writer)).toBe(directPortOf(cluster, '2 master'));
     };
     await Promise.all([...work, events().finally(() => (isOver = true))]);
     await writer.rpush('jobs', 'one');
@@ -168,7 +166,8 @@ test.each([false, true])(
 test('the change to a proxy is published, and a client that does not follow is closed without another reply', async () => {
   await using cluster = await start({ groups: 2 });
   const port = directPortOf(cluster, '1 master');
-  const listener = once(cluster.port);
+  // ioredis is not told of a planned change, so this client does not give its name.
+  const listener = once(cluster.port, { disableClientInfo: true });
   const messages: string[] = [];
   await listener.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME);
   await listener.on('pmessage', (_, channel, line) => messages.push(`${channel} ${line}`)).psubscribe('+*');
