@@ -37,7 +37,6 @@ export interface CallSession {
   readonly role?: 'sentinel' | 'replica' | null;
   name: string;
   libraryName: string;
-  /** @internal */ knowsQuorumError?: boolean;
   libraryVersion: string;
   /** @internal Whether the client has sent CLIENT CAPA redirect. */
   followsRedirects?: boolean;

@@ -14,10 +14,7 @@ const BAD_CLIENT_ID = 'ERR Invalid client ID';
 
 export const commonClientHandlers = {
   'CLIENT CAPA'(call) {
-    for (let i = 2; i < call.argc; i++) {
-      if (call.is(i, 'redirect')) call.session.followsRedirects = true;
-      if (call.is(i, 'quorum-error')) call.session.knowsQuorumError = true;
-    }
+    for (let i = 2; i < call.argc; i++) if (call.is(i, 'redirect')) call.session.followsRedirects = true;
     call.reply.ok();
   },
 

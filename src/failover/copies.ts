@@ -93,12 +93,15 @@ export class Copies {
     // A restarted master has left its stream, even if the next one is not recorded yet.
     const isLeft = lineage.some(({ keptUntil, stream }) => stream === candidate.stream && keptUntil !== undefined);
     const report = member.report!;
+    // A replica joins the stream of a new master before it has got the rest of the former one.
+    const keptUntil = lineage.find(({ stream }) => stream === report.formerStream)?.keptUntil ?? 0;
     const hasFollowed =
       (!candidate.isRestarted && !member.isOutOfSync && !report.isLeftBehind) ||
       isFailpointOn(candidate.isRestarted ? 'restarted-replica-in-sync' : 'unlinked-replica-in-sync');
     const isInSync =
       hasFollowed &&
       !isLeft &&
+      candidate.offset >= keptUntil &&
       !report.isSyncing &&
       candidate.stream === this.streams.at(-1) &&
       !isBelowFloor(report, this.group, lastSeen) &&

@@ -16,6 +16,13 @@ import type { LastSeenPosition, MemberStatus, Position } from './report';
 /** A member with its `host:port`. */
 export type NamedStatus = MemberStatus & { readonly id: string };
 
+/** What a master with `write-quorum auto` promises: each acknowledged write is below the floor, or on one of these replicas. */
+export interface Confirmers {
+  /** The processes of the replicas. Without any, the master acknowledges alone, and promises nothing. */
+  readonly runIds: readonly string[];
+  readonly floor: Position;
+}
+
 /** The part of the evidence that is about data. */
 export interface DataEvidence {
   /** During a change of master, this is the former one. */
@@ -29,6 +36,8 @@ export interface DataEvidence {
   readonly lastSeen: LastSeenPosition | null;
   /** The `write-quorum` of that process. */
   readonly writeQuorum: number;
+  /** What is recorded for that process; null if nothing is. */
+  readonly confirmers?: Confirmers | null;
   readonly lagLimitBytes: number;
 }
 

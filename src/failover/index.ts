@@ -5,7 +5,7 @@
  */
 export type { Copy } from './copies';
 export { Detector, type DownReason } from './detector';
-export { isRestarted, type GroupEvidence, type MemberEvidence, type Trouble } from './evidence';
+export { isRestarted, type Confirmers, type GroupEvidence, type MemberEvidence, type Trouble } from './evidence';
 export { fenceOf } from './fence';
 export { isBelowFloor, promisedOffset } from './floor';
 export {

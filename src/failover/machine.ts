@@ -29,7 +29,7 @@
 import { assert, isFailpointOn } from '../base';
 import type { Candidate } from './choose';
 import { Copies, type Copy } from './copies';
-import type { DataEvidence } from './evidence';
+import type { Confirmers, DataEvidence } from './evidence';
 import type { ReplicationHistory } from './replication-history';
 import {
   candidateOf,
@@ -85,6 +85,8 @@ export interface FailoverInput {
   readonly lastSeen: LastSeenPosition | null;
   /** The `write-quorum` of the former master. */
   readonly writeQuorum?: number;
+  /** Who has confirmed the writes of the former master. @internal */
+  readonly confirmers?: Confirmers | null;
   /** Whether the group has waited long enough for members that may have newer data. */
   readonly isOverdue?: boolean;
   readonly member: (memberId: string) => MemberStatus;
@@ -348,10 +350,10 @@ export class FailoverMachine {
     return this.copies?.all.find(({ memberId }) => memberId === this.chosen!.memberId);
   }
 
-  private evidenceOf({ lastSeen, member, writeQuorum = 0 }: FailoverInput): DataEvidence {
+  private evidenceOf({ confirmers = null, lastSeen, member, writeQuorum = 0 }: FailoverInput): DataEvidence {
     const { floor = null, formerMaster, formerRunId: masterRunId, lagLimitBytes, lineage, others } = this.plan;
     const [master, ...replicas] = [formerMaster, ...others].map((id) => ({ ...member(id), id }));
-    return { master, masterRunId, replicas, lineage, floor, lastSeen, writeQuorum, lagLimitBytes };
+    return { master, masterRunId, replicas, lineage, floor, lastSeen, writeQuorum, confirmers, lagLimitBytes };
   }
 
   private restore(copy: Copy, input: FailoverInput): FailoverWork[] {

@@ -93,6 +93,8 @@ export interface MemberStatus {
   readonly isGone?: boolean;
   /** It keeps no files, so its data end with its process. */
   readonly isVolatile?: boolean;
+  /** Its process is one of the recorded confirmers of its master. @internal */
+  readonly isConfirmer?: boolean;
   /** Milliseconds since its last reply. */
   readonly silentMs?: number;
   /** Its newest report and when that was requested; null and −Infinity for none. */

@@ -11,12 +11,15 @@
  *
  * With `write-quorum k`, a replica in sync is not enough, because the last confirmed write may be on k others. So fewer
  * than k replicas may be unaccounted for, and no priority outranks an offset. Then none of them needs to be in sync, either.
+ *
+ * With `write-quorum auto`, the record of the confirmers takes the place of being in sync. The last confirmed write may be
+ * on any one of them, so all must answer, and a successor needs as much as each. If the master was alone, it is awaited.
  */
 import { isFailpointOn } from '../base';
 import { isWithinLagLimit, preferredOf } from './choose';
 import { compareCopies, Copies, type Copy } from './copies';
 import type { DataEvidence, NamedStatus } from './evidence';
-import { promisedOffset } from './floor';
+import { isBelowFloor, promisedOffset } from './floor';
 import type { Position } from './report';
 
 /** A silent process without files may be paused or cut off. After so long, its machine is taken for lost. */
@@ -67,12 +70,37 @@ function awaitedOf(group: DataEvidence, copies: Copies): string[] {
     return !hasAtMost || !isCertain || best === undefined || !copies.reaches(best, hasAtMost);
   };
   const isWitness = ({ id }: NamedStatus): boolean => copies.all.some((one) => one.memberId === id && !one.isRestarted);
-  const unaccounted = replicas.filter((member) => !isWitness(member) && mayHaveGotMore(member));
+  const unaccounted = replicas.filter((member) => !isWitness(member) && (member.isConfirmer || mayHaveGotMore(member)));
   const hasQuorum = writeQuorum === 0 || unaccounted.length < writeQuorum || isFailpointOn('quorum-not-awaited');
-  if (hasQuorum && (copies.all.some(({ isInSync }) => isInSync) || hasAllAcknowledged(group, copies))) return [];
+  const isCovered = isConfirming(group)
+    ? copies.all.some((copy) => hasAllConfirmed(copy, group, copies))
+    : hasQuorum && (copies.all.some(({ isInSync }) => isInSync) || hasAllAcknowledged(group, copies));
+  if (isCovered) return [];
   return [master, ...unaccounted]
-    .filter((member) => copies.absent.includes(member) && mayBringData(member, writeQuorum))
+    .filter((member) => copies.absent.includes(member) && mayBringData(member, writeQuorum > 0 || isConfirming(group)))
     .map(({ id }) => id);
+}
+
+/** Whether the master had `write-quorum auto`. A record outlasts a change to a number by a moment. */
+function isConfirming({ confirmers, writeQuorum }: DataEvidence): boolean {
+  return confirmers != null && writeQuorum === 0 && !isFailpointOn('confirmer-not-awaited');
+}
+
+/** Whether the confirmers prove that this copy has each acknowledged write. */
+function hasAllConfirmed(copy: Copy, group: DataEvidence, copies: Copies): boolean {
+  const { confirmers, lastSeen, master, replicas } = group;
+  if (!isConfirming(group) || confirmers!.runIds.length === 0) return false;
+  // A process that has restarted, or has given its data up for a snapshot, no longer knows what it has confirmed.
+  const isMatched = (runId: string): boolean =>
+    copies.all.some(
+      (one) => one.runId === runId && one.isHealthy && one.generation >= 0 && compareCopies(copy, one) >= 0,
+    );
+  const { report } = [master, ...replicas].find(({ id }) => id === copy.memberId)!;
+  return (
+    confirmers!.runIds.every(isMatched) &&
+    copies.reaches(copy, confirmers!.floor) &&
+    !isBelowFloor(report!, group, lastSeen)
+  );
 }
 
 /**
@@ -88,9 +116,9 @@ function hasAllAcknowledged({ floor, master, masterRunId, writeQuorum }: DataEvi
   return isWhole && copies.reaches(best, { stream: report.stream, offset: promisedOffset(report, floor) });
 }
 
-function mayBringData({ isGone, isVolatile, silentMs = 0 }: NamedStatus, writeQuorum: number): boolean {
+function mayBringData({ isGone, isVolatile, silentMs = 0 }: NamedStatus, losesNothing: boolean): boolean {
   if (isVolatile !== true || isFailpointOn('volatile-member-awaited')) return true;
-  return isGone !== true && (writeQuorum > 0 || silentMs < VOLATILE_WAIT_MS);
+  return isGone !== true && (losesNothing || silentMs < VOLATILE_WAIT_MS);
 }
 
 function isPromotable(copy: Copy, group: DataEvidence, copies: Copies, rules: SuccessionRules): boolean {
@@ -117,8 +145,9 @@ function withEnoughData(
     if (whole.length > 0) return whole;
   }
   const inSync = promotable.filter((copy) => copy !== master && copy.isInSync);
-  const mayLag = inSync.length > 0 && group.writeQuorum === 0;
-  const newest = reaching(mayLag || acceptsLoss ? promotable[0] : copies.all[0]);
+  const mayLag = inSync.length > 0 && group.writeQuorum === 0 && !isConfirming(group);
+  const isEnough = mayLag || acceptsLoss || promotable.some((copy) => hasAllConfirmed(copy, group, copies));
+  const newest = reaching(isEnough ? promotable[0] : copies.all[0]);
   if (!mayLag) return newest;
   // Among replicas in sync the priority decides, as in Redis. But none of them wins against more data from a restart.
   const rival = promotable.find((copy) => !inSync.includes(copy));

@@ -37,15 +37,23 @@ export const CAPABILITY_LEVELS = {
   'machine-changes': 4,
   /** Without `cluster-clients` too, the view has the topology of a group whose members announce direct ports. */
   'direct-ports': 4,
+  /** The state says which replicas confirm the writes of a master. */
+  confirmers: 5,
 } as const;
 
 /** Those of every cache-server that has a node id, as since version 0.2.0. */
 const OF_IDENTIFIED_SERVERS = ['homes', 'group-lease', 'durable-moves', 'numbered-commands', 'routed-views'] as const;
 /**
  * With `sync-report`, INFO says whether the node keeps files, and how far it has acknowledged writes. With `member-info`,
- * INFO MEMBER has only the fields that a config server reads.
+ * INFO MEMBER has only the fields that a config server reads. With `confirmers`, the node knows `write-quorum auto`.
  */
-export const SERVER_CAPABILITIES = [...OF_IDENTIFIED_SERVERS, 'sync-report', 'member-info', 'cluster-clients'] as const;
+export const SERVER_CAPABILITIES = [
+  ...OF_IDENTIFIED_SERVERS,
+  'sync-report',
+  'member-info',
+  'cluster-clients',
+  'confirmers',
+] as const;
 
 /** Those of every proxy or mirror that says HOMES, as version 0.2.0 does. */
 const OF_HOMES_FOLLOWERS = ['homes', 'dual-write-options'] as const;

@@ -118,7 +118,7 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal */ readonly skippedData: SkippedData = new SkippedData(this);
   /** The role of this node, and its replicas. */
   readonly replication: Replication;
-  /** @internal Holds replies for `write-quorum`; null while that is 0. */
+  /** @internal Holds replies for `write-quorum`; null while no replica has to confirm writes. */
   quorum: WriteQuorum | null = null;
   /** @internal Rewrites what commands propagate for older replicas; null if there are none. */
   downgrader: Downgrader | null = null;
@@ -229,7 +229,7 @@ export class DataNode extends DeprecatedDataNode {
     this.gracefulShutdown = new Shutdown(this);
     this.keyEvents = new KeyEvents(this);
     this.tracing = new Tracing(this);
-    this.keyspace.removals = new Removals(settings, this.journal, this.keyEvents, this.tracing.tracking);
+    this.keyspace.removals = new Removals(this, this.keyEvents, this.tracing.tracking);
     this.scripting = new Scripting(this, this.suspension);
     this.dispatch = new Dispatch(this);
     this.hitEstimator = new HitEstimator(this);

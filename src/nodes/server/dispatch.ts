@@ -61,12 +61,10 @@ import { RenamedCommands } from './settings/renamed-commands';
 import type { Transaction } from './transaction';
 
 const TOUCHES_KEYS = FLAG_WRITE | FLAG_READONLY | FLAG_MAY_REPLICATE;
-/** The flags of a script that does not declare whether it writes. */
-const WRITING_SCRIPT = FLAG_RUNS_SCRIPT | FLAG_MAY_REPLICATE;
 /** The keys that these commands find expired are unrelated, so their DELs need no MULTI. */
 const FINDS_ANY_KEYS = commands.all.map(({ name }) => name === 'SCAN' || name === 'RANDOMKEY');
 const LISTS_KEYS: ReadonlySet<string> = new Set(['DBSIZE', 'KEYS', 'RANDOMKEY', 'SCAN']);
-/** In place of the position of a reply: `write-quorum` was 0 when the command began. */
+/** In place of the position of a reply: no replica had to confirm writes when the command began. */
 const NO_QUORUM = -1;
 
 export type Interceptor = (spec: CommandSpec, args: CommandArguments, client: { kill(): void }) => string | null;
@@ -215,28 +213,8 @@ export class Dispatch {
       session.queue(transaction, spec, args, flags);
       return;
     }
-    if (node.quorum === null) this.perform(session, spec, handler, args);
-    else this.performWithQuorum(session, spec, handler, args);
-    if (node.blocking.isAnyReady && !node.suspension.isActive) this.serveBlocked();
-  }
-
-  /** A write that changes nothing says that the data were as wanted already. So it waits until those are confirmed. */
-  private performWithQuorum(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {
-    const { lastWriteOffset, repliedBytes, reply } = session;
-    const { errors } = reply;
-    const mayWrite = this.mayWrite(session, spec, args);
     this.perform(session, spec, handler, args);
-    if (!mayWrite || session.lastWriteOffset !== lastWriteOffset || reply.errors !== errors) return;
-    const { journal, quorum } = this.node;
-    if (quorum === null || quorum.isAllConfirmed || isFailpointOn('unchanged-write-not-held')) return;
-    session.lastWriteOffset = journal.offset;
-    if (!session.isSuspended) quorum.hold(session, repliedBytes);
-  }
-
-  private mayWrite({ transaction }: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
-    if ((spec.flags & FLAG_RUNS_SCRIPT) === 0) return (spec.flags & FLAG_WRITE) !== 0;
-    const flags = spec.name === 'EXEC' ? (transaction?.flags ?? 0) : this.node.scripting.flagsOf(spec, args);
-    return (flags & FLAG_WRITE) !== 0 || (flags & WRITING_SCRIPT) === WRITING_SCRIPT;
+    if (node.blocking.isAnyReady && !node.suspension.isActive) this.serveBlocked();
   }
 
   /** A replica names its master instead of refusing a write, as in Valkey. */
@@ -404,8 +382,10 @@ export class Dispatch {
       // SLOTCACHE WRITTEN changes it only for WAIT.
       const hasWritten =
         hasPropagated || (session.lastWriteOffset !== lastWriteOffset && spec.name !== 'SLOTCACHE WRITTEN');
-      if (hasWritten && !this.call.isReplay) {
-        this.holdReply(session, repliesBefore);
+      if (!this.call.isReplay) {
+        if (hasPropagated) quorum?.keys.addCommand(spec, args, journal.offset);
+        if (hasWritten) this.holdReply(session, repliesBefore);
+        else if (quorum !== null && quorum.keys.hasAny) this.holdIfUnconfirmed(session, spec, args, repliesBefore);
       }
     }
     if (this.compression.isBehind) this.compression.catchUp();
@@ -450,7 +430,35 @@ export class Dispatch {
     const { diskHold, journal, quorum } = this.node;
     session.lastWriteOffset = journal.offset;
     diskHold.add(session);
-    if (replyStart !== NO_QUORUM && !journal.isInUnit && !session.isSuspended) quorum?.hold(session, replyStart);
+    if (replyStart === NO_QUORUM || journal.isInUnit || session.isSuspended) return;
+    session.seenOffset = 0;
+    quorum?.hold(session, replyStart, journal.offset);
+  }
+
+  /** The reply to a blocked command that has timed out says that its keys are empty. */
+  timedOut(session: Session, { args, spec }: Parked, replyStart: number): void {
+    const { quorum } = this.node;
+    if (quorum?.keys.hasAny !== true) return;
+    this.holdUntil(session, replyStart, quorum.keys.offsetOf(spec, args));
+  }
+
+  /** The commands of a script or a transaction add up, and its reply waits for the last write that any has seen. */
+  private holdIfUnconfirmed(session: Session, spec: CommandSpec, args: CommandArguments, replyStart: number): void {
+    const { journal, quorum } = this.node;
+    if (quorum === null) return;
+    const offset = Math.max(session.seenOffset, quorum.keys.offsetOf(spec, args));
+    const isNested = journal.isInUnit || session.isSuspended;
+    session.seenOffset = isNested ? offset : 0;
+    if (!isNested) this.holdUntil(session, replyStart, offset);
+  }
+
+  /** Lets a reply that has changed nothing wait until the write at this offset is confirmed. */
+  holdUntil(session: Session, replyStart: number, offset: number): void {
+    const { controlPlane, journal, quorum } = this.node;
+    if (quorum === null || offset <= quorum.confirmedOffset || isFailpointOn('unconfirmed-write-shown')) return;
+    // A confirmation that comes after the end of the lease is too late for the failover.
+    if (controlPlane !== null) session.holdReplies().awaitsLease = true;
+    quorum.hold(session, replyStart, Math.min(offset, journal.offset));
   }
 
   private propagateUnchanged(session: Session, spec: CommandSpec, args: ReceivedCommand): void {

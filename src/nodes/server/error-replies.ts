@@ -6,9 +6,9 @@ export const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmem
 export const BAD_PAYLOAD = 'ERR DUMP payload version or checksum are wrong';
 
 export const TOO_FEW_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
-/** For writes of clients to a master without a lease. They were not run. */
+/** For reads and writes of clients at a master without a lease. They were not run. */
 export const READ_WITHOUT_LEASE =
-  "CLUSTERDOWN The lease of this master has lapsed, and master-serve-stale-data is set to 'no'.";
+  'CLUSTERDOWN This master has no lease, so another server may have newer data: ask the control plane who is master.';
 export const LEASE_LAPSED =
   'CLUSTERDOWN The lease of this master has lapsed, or it never had one. Nothing was written: ask the control plane who is master.';
 export const MASTER_DOWN = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
@@ -31,11 +31,11 @@ export function tooFewOnline(online: number, needed: number): string {
   return `NOREPLICAS Nothing was written: ${online} replicas online, and write-quorum is ${needed}.`;
 }
 
-/** After its code, this replaces the reply to a write at this stream offset that fewer replicas have acknowledged than `write-quorum`. */
+/** This replaces a reply that acknowledges or shows a write which fewer replicas have acknowledged than `write-quorum`. */
 export function notAcknowledged(offset: number, acknowledged: number, online: number, needed: number): string {
   return (
-    `Done here, but acknowledged by ${acknowledged} of ${online} online replicas, and write-quorum is ` +
-    `${needed}: the write, at offset ${offset}, may or may not survive.`
+    `UNKNOWNOUTCOME Done here, but acknowledged by ${acknowledged} of ${online} online replicas, and write-quorum is ` +
+    `${needed}: the write that this command has made or seen, at offset ${offset}, may or may not survive.`
   );
 }
 

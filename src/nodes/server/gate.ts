@@ -37,8 +37,10 @@ export class Gate {
   leaseRefusal: string | null = null;
   /** Tells clients, after `leaseRefusal`, why no config server answers. @internal */
   outageNote = '';
-  /** The error reply to reads while a master that has no lease must not answer them; else null. */
+  /** The error reply to reads while a master refuses writes for want of a lease; else null. */
   readRefusal: string | null = null;
+  /** The lease has lapsed a moment ago, so reads are paused like writes. */
+  awaitsLease = false;
   /** The node is a replica that refuses writes of clients. */
   isReadOnly = false;
   /** The node is a replica that has lost its master and must not serve old data. */
@@ -75,7 +77,7 @@ export class Gate {
     if (this.isLoading && (ofAll & FLAG_LOADING) === 0) return LOADING;
     if (this.isAsyncLoading && (ofAny & FLAG_NO_ASYNC_LOADING) !== 0) return LOADING;
     const isRead = (ofAny & (FLAG_READONLY | FLAG_RUNS_SCRIPT)) !== 0;
-    return this.busyRefusal ?? (isRead && !this.isReadOnly ? this.readRefusal : null);
+    return this.busyRefusal ?? (isRead ? this.readRefusal : null);
   }
 
   get reasonAgainstWrites(): string | null {

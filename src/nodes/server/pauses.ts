@@ -4,7 +4,7 @@
  * A session whose command is held keeps a copy of it and joins `sessions`. When a pause ends, all of them try again.
  */
 import type { World } from '../../base';
-import { FLAG_MAY_REPLICATE, FLAG_WRITE, type CommandSpec } from '../../commands';
+import { FLAG_MAY_REPLICATE, FLAG_READONLY, FLAG_RUNS_SCRIPT, FLAG_WRITE, type CommandSpec } from '../../commands';
 import type { Session } from './session';
 
 /** Which commands CLIENT PAUSE holds back. */
@@ -15,6 +15,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 
 interface PausesHost {
   readonly world: World;
+  readonly states: { readonly awaitsLease: boolean };
   readonly replication: { updateStates(): void };
   resumeLater(session: Session): void;
 }
@@ -44,7 +45,8 @@ export class Pauses {
     if (this.mode === 'all') return !spec.name.startsWith('CLIENT ');
     // EXEC writes if one of the queued commands does.
     if (transaction !== null && spec.name === 'EXEC') flags |= transaction.flags;
-    return (flags & (FLAG_WRITE | FLAG_MAY_REPLICATE)) !== 0;
+    const reads = this.node.states.awaitsLease ? FLAG_READONLY | FLAG_RUNS_SCRIPT : 0;
+    return (flags & (FLAG_WRITE | FLAG_MAY_REPLICATE | reads)) !== 0;
   }
 
   begin(mode: 'writes' | 'all', durationMs: number): void {

@@ -3,29 +3,31 @@
  */
 import type { Bytes } from '../../base';
 import type { KeyEvents } from '../../parts/call';
-import { fixedWord, type Database, type Journal, type RemovalListener } from '../../storage';
-import type { ServerSettings } from './settings';
+import { fixedWord, type Database, type RemovalListener } from '../../storage';
+import type { DataNode } from './data-node';
 import type { Tracking } from './tracing/tracking';
 
 const UNLINK = fixedWord('UNLINK');
 
 export class Removals implements RemovalListener {
   constructor(
-    private readonly settings: ServerSettings,
-    private readonly journal: Journal,
+    private readonly node: Pick<DataNode, 'journal' | 'quorum' | 'settings'>,
     private readonly events: KeyEvents,
     private readonly tracking: Tracking,
   ) {}
 
   keyRemoved(database: Database, key: Bytes, isEvicted = false): void {
-    const isLazy = this.settings.values[isEvicted ? 'lazyfree-lazy-eviction' : 'lazyfree-lazy-expire'];
-    this.journal.keyRemoved(database, key, isEvicted, isLazy ? UNLINK : undefined);
+    const { journal, quorum, settings } = this.node;
+    const isLazy = settings.values[isEvicted ? 'lazyfree-lazy-eviction' : 'lazyfree-lazy-expire'];
+    journal.keyRemoved(database, key, isEvicted, isLazy ? UNLINK : undefined);
+    // A successor would find an expired key expired too, but it would still have an evicted one.
+    if (isEvicted) quorum?.keys.addKey(key.buffer, key.start, key.end, journal.offset);
     this.tracking.invalidate(key);
     this.events.notify(isEvicted ? 'evicted' : 'expired', database, key);
   }
 
   fieldRemoved(database: Database, key: Bytes, field: Bytes): void {
-    this.journal.fieldRemoved(database, key, field);
+    this.node.journal.fieldRemoved(database, key, field);
     this.tracking.invalidate(key);
     this.events.noteField(field);
   }

@@ -25,6 +25,7 @@ interface CommandRunner {
   resolve(session: Session, args: ReceivedCommand): CommandSpec | null;
   execute(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
   retry(session: Session, parked: Parked): void;
+  timedOut(session: Session, parked: Parked, replyStart: number): void;
 }
 
 export interface SessionHost {

@@ -51,8 +51,6 @@ export class ClientState {
   isMonitor = false;
   /** @internal Whether a daemon of the cluster has opened it. */
   isOfDaemon = false;
-  /** It is a proxy that passes the UNKNOWNOUTCOME of `write-quorum` on. @internal */
-  knowsQuorumError = false;
   /** The version of the view by which a proxy routes, or −1 if it has not told. It is null for other clients. */
   routedVersion: number | null = null;
   /** @internal Null unless a proxy has asked for numbers for its commands. */
@@ -123,6 +121,8 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
    * Stream offset after the client's last write. 0: no write; Infinity: it may be lost, as the node became a replica.
    */
   lastWriteOffset = 0;
+  /** @internal The offset of the last unconfirmed write that the running command has seen; else 0. */
+  seenOffset = 0;
   /** No more commands are read: after QUIT, a protocol error, or a CLIENT KILL of the client itself. */
   closing = false;
   /** The session stays in the node's list until its socket reports that it has closed. */
@@ -162,7 +162,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.database = node.keyspace.database(0);
     this.createdMs = node.world.clock.monotonicMs();
     this.lastActiveMs = this.createdMs;
-    storeAsDoubles(this, 'inputBytes', 'outputBytes', 'lastWriteOffset');
+    storeAsDoubles(this, 'inputBytes', 'outputBytes', 'lastWriteOffset', 'seenOffset');
     this.mayDefer = connection.writeShort !== undefined || connection.isTls === true;
   }
 
@@ -487,7 +487,9 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     node.statistics.ran(parked.spec.id);
     if (this.replyMode !== REPLY_ON) this.mute();
     if (error === null) {
+      const replyStart = this.repliedBytes;
       parked.replyTimeout(this.reply);
+      node.dispatch.timedOut(this, parked, replyStart);
     } else {
       this.reply.error(error);
       node.statistics.failedCalls[parked.spec.id]++;

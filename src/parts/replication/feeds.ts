@@ -5,7 +5,7 @@
  * (`relay`). They are copied once, to the backlog. At the end of the turn each replica that is online is sent the new
  * part with one write and no copy. If its connection has too much to send, it gets nothing until the connection has
  * `drained`; the rest waits in the backlog. The owner disconnects replicas for which more waits than the settings
- * allow.
+ * allow. A replica that `takesBatches` is sent a dense stream only every few milliseconds.
  *
  * A master also sends messages that are not changes (PING, REPLCONF GETACK). They are inserted between two commits
  * and advance the journal's offset.
@@ -45,12 +45,15 @@ const GET_ACK: Uint8Array = encodeCommand(['REPLCONF', 'GETACK', '*']);
 const BLANK_LINE = ascii('\n');
 const CAUGHT_UP_LINE = ascii(`${CAUGHT_UP}\r\n`);
 const KEEP_ALIVE_MS = 1000;
+/** A batch leaves after so long, or when it is so large that waking the replica costs little beside it. */
+const BATCH_MS = 5;
+const BATCH_BYTES = 128 * 1024;
 
 export class Feeds implements JournalSink {
   /** A replica was added or removed, or has changed its state. */
   onChange: () => void = () => undefined;
   /** A replica has acknowledged a higher offset. */
-  onAcknowledged: () => void = () => undefined;
+  onAcknowledged: (feed: ReplicaFeed) => void = () => undefined;
   /** The replicas in the order in which they connected. */
   readonly all: ReplicaFeed[] = [];
   /** Null until the first replica connects, and again some time after the last one has gone. */
@@ -64,6 +67,13 @@ export class Feeds implements JournalSink {
   private isReading = false;
   /** The end of the backlog when replicas were last sent new bytes. */
   private sentEnd = -1;
+  /** When the last batch was sent, and whether a timer will send the next. */
+  private batchMs = -Infinity;
+  private isBatchPlanned = false;
+  private readonly sendBatch = (): void => {
+    this.isBatchPlanned = false;
+    this.send(true);
+  };
   private willContinue = false;
   private lastPingMs = 0;
   private lastKeepAliveMs = 0;
@@ -128,21 +138,24 @@ export class Feeds implements JournalSink {
     this.makeBacklog(offset);
   }
 
-  /** Inserts REPLCONF GETACK into the stream, which replicas answer at once. Not while a command runs. */
-  requestAcknowledgements(): void {
-    if (this.all.length > 0) this.insert(GET_ACK);
+  /**
+   * Inserts REPLCONF GETACK into the stream, which replicas answer at once. Not while a command runs.
+   * @param isUrgent whether even those that take batches get it now
+   */
+  requestAcknowledgements(isUrgent = true): void {
+    if (this.all.length > 0) this.insert(GET_ACK, isUrgent);
   }
 
   /**
    * Inserts a message of this master into the stream. A replica must not do this, because the stream belongs to its
    * master.
    */
-  insert(message: Uint8Array): void {
+  insert(message: Uint8Array, isUrgent = true): void {
     const { backlog, journal } = this;
     if (!this.isReading || backlog === null || !this.settle()) return;
     backlog.write(message, 0, message.length);
     journal.moveTo(journal.offset + message.length);
-    this.send();
+    this.send(isUrgent);
   }
 
   resizeBacklog(bytes: number): void {
@@ -171,13 +184,28 @@ export class Feeds implements JournalSink {
   // ── what goes out ────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Sends new bytes to all replicas at the end of a turn. Fast if there are none. */
-  send(): void {
+  send(isUrgent = false): void {
     const { all, backlog } = this;
-    if (backlog === null || backlog.end === this.sentEnd) return;
+    if (backlog === null || (backlog.end === this.sentEnd && !isUrgent)) return;
     this.sentEnd = backlog.end;
+    let hasSentBatch = false;
     for (let i = 0; i < all.length; i++) {
-      if (all[i].state === 'online') this.sendTo(all[i], backlog);
+      const feed = all[i];
+      if (feed.state !== 'online' || (feed.takesBatches && !isUrgent && this.putsOff(feed, backlog))) continue;
+      hasSentBatch ||= feed.takesBatches;
+      this.sendTo(feed, backlog);
     }
+    if (hasSentBatch) this.batchMs = this.world.clock.monotonicMs();
+  }
+
+  /** Whether the new bytes wait for the next batch. After a quiet moment they do not, because a timer costs as much. */
+  private putsOff(feed: ReplicaFeed, backlog: Backlog): boolean {
+    if (backlog.end - feed.position >= BATCH_BYTES) return false;
+    if (this.isBatchPlanned) return true;
+    if (this.world.clock.monotonicMs() - this.batchMs >= BATCH_MS) return false;
+    this.isBatchPlanned = true;
+    this.world.timers.after(BATCH_MS, this.sendBatch);
+    return true;
   }
 
   /** The connection of a replica has sent everything that it had. */
@@ -264,7 +292,7 @@ export class Feeds implements JournalSink {
     if (!feed.hasAcknowledged) feed.movedAtMs = feed.ackedAtMs;
     feed.hasAcknowledged = true;
     if (feed.state === 'received') this.putOnline(feed);
-    this.onAcknowledged();
+    this.onAcknowledged(feed);
   }
 
   /** Disconnects a replica. */
@@ -357,6 +385,14 @@ export class Feeds implements JournalSink {
     let count = 0;
     for (const feed of this.all) if (feed.state === 'online' && feed.ackedOffset >= offset) count++;
     return count;
+  }
+
+  /** Returns the highest offset that so many replicas have acknowledged; 0 if fewer are online. @internal */
+  offsetAcknowledgedBy(count: number): number {
+    let highest = 0;
+    for (const { ackedOffset } of this.all)
+      if (ackedOffset > highest && this.countAcknowledged(ackedOffset) >= count) highest = ackedOffset;
+    return highest;
   }
 
   /** Returns how many replicas have everything up to this offset on disk. */

@@ -60,6 +60,17 @@ export const TAKES_STALE = 'slotcache-stale';
 export const TELL_END = 'slotcache-tell-end';
 export const CAUGHT_UP = 'caught-up';
 
+/** With this capability, a member of a group tells its master which node and which process it is. */
+export function memberCapability(nodeId: string, runId: string): string {
+  return `slotcache-member:${nodeId}:${runId}`;
+}
+
+/** Reads that capability. Returns null for any other. */
+export function memberIn(capability: string): { readonly nodeId: string; readonly runId: string } | null {
+  const [, nodeId, runId] = /^slotcache-member:(\w+):(\w+)$/.exec(capability) ?? [];
+  return runId === undefined ? null : { nodeId, runId };
+}
+
 /** Errors in reply to PING that only ask for authentication: the master is alive. */
 const ALIVE = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];
 const LATER = ['-NOMASTERLINK', '-LOADING'];

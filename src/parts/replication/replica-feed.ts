@@ -49,6 +49,11 @@ export class ReplicaFeed {
   /** What the replica sent by REPLCONF. */
   listeningPort = 0;
   announcedAddress = '';
+  /** @internal The node and the process of a member of the group; '' for other replicas. */
+  nodeId = '';
+  /** @internal */ runId = '';
+  /** @internal No reply waits for it at present, so new bytes may wait a moment for more. */
+  takesBatches = false;
   knowsEndMark = false;
   knowsPsync2 = false;
   /** It reads the stream but keeps no data, so it is no good replica, and a shutdown does not wait for it. */

@@ -4,7 +4,8 @@
  * It is an array, and a value means what its position says:
  *
  *     to a proxy       lease-ms  view-version  [refusal  [cluster  busy-members]]
- *     to a data node   lease-ms  view-version  duty  group  epoch  master-host  master-port  fork-stream  fork-offset  [cluster  [is-behind  [time]]]
+ *     to a data node   lease-ms  view-version  duty  group  epoch  master-host  master-port  fork-stream  fork-offset  [cluster  [is-behind  [time
+ *                      [confirmers-number  candidates]]]]
  *
  * Values that a duty does not need are '', 0 or −1. Writer and reader stand side by side here, because config servers, proxies and
  * data nodes of different versions must understand each other. A reader accepts an answer as a whole or not at all: a data node must
@@ -39,6 +40,19 @@ export interface ServerLeaseAnswer {
   readonly isBehind?: boolean;
   /** The time of day that most machines have, in Unix milliseconds. @internal */
   readonly clusterMs?: number | undefined;
+  /** The replicas that may confirm writes. A master gets them only if all daemons of its group know `write-quorum auto`. @internal */
+  readonly candidates?: readonly ConfirmerCandidate[] | undefined;
+  /** The number of the master's request by which its confirmers were recorded; 0 if none are. @internal */
+  readonly confirmersNumber?: number | undefined;
+}
+
+/** A replica that a failover could promote. */
+export interface ConfirmerCandidate {
+  readonly runId: string;
+  /** Of replicas with equal data, that with the lowest rank is promoted. */
+  readonly rank: number;
+  /** Whether the config servers count it as in sync. */
+  readonly isInSync: boolean;
 }
 
 export interface ProxyLeaseAnswer {
@@ -68,7 +82,10 @@ export function dutyWord(duty: Duty): string {
 
 export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string | number)[] {
   const { leaseMs, viewVersion, duty, group, epoch, host, port, forkStream, forkOffset, cluster } = answer;
-  const { clusterMs, isBehind = false } = answer;
+  const { candidates, clusterMs = 0, confirmersNumber = 0, isBehind = false } = answer;
+  const listed = candidates?.map(({ isInSync, rank, runId }) => `${runId}:${rank}:${Number(isInSync)}`).join(' ');
+  const extras = [Number(isBehind), clusterMs, confirmersNumber, ...(listed === undefined ? [] : [listed])];
+  while (extras.at(-1) === 0) extras.pop();
   return [
     leaseMs,
     viewVersion,
@@ -79,9 +96,7 @@ export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string |
     port,
     forkStream,
     forkOffset,
-    ...(cluster ? [cluster] : []),
-    ...(cluster && (isBehind || clusterMs !== undefined) ? [Number(isBehind)] : []),
-    ...(cluster && clusterMs !== undefined ? [clusterMs] : []),
+    ...(cluster ? [cluster, ...extras] : []),
   ];
 }
 
@@ -102,10 +117,20 @@ export function readServerAnswer(values: readonly Reply[]): ServerLeaseAnswer | 
     ...(values.length > 9 && { cluster: textOf(values[9]) }),
     ...(values.length > 10 && { isBehind: wholeOf(values[10]) === 1 }),
     ...(wholeOf(values[11]) > 0 && { clusterMs: wholeOf(values[11]) }),
+    ...(wholeOf(values[12]) > 0 && { confirmersNumber: wholeOf(values[12]) }),
+    ...(values.length > 13 && { candidates: candidatesIn(textOf(values[13])) }),
   };
   if (answer.leaseMs < 0 || answer.viewVersion < 0) return null;
   if (duty === 'follow' && (answer.host === '' || answer.port < 1 || answer.port > PORT_MAX)) return null;
   return answer;
+}
+
+function candidatesIn(text: string): ConfirmerCandidate[] {
+  return Array.from(text.matchAll(/(\w+):(\d+):([01])/g), ([, runId, rank, isInSync]) => ({
+    runId,
+    rank: Number(rank),
+    isInSync: isInSync === '1',
+  }));
 }
 
 export function writeProxyAnswer(

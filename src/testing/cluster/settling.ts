@@ -59,7 +59,25 @@ export class Settling {
         return `${replica.name} is not shown to direct clients yet`;
       if (this.awaitsDirectPort(replica)) return `${replica.name} has not announced its direct port yet`;
     }
-    return '';
+    return this.hasConfirmers(id, plane.state)
+      ? ''
+      : `the replicas that confirm the writes of group ${id} are not recorded yet`;
+  }
+
+  /** A failover needs an answer of each recorded confirmer, so the record must have only replicas that work. */
+  private hasConfirmers(group: number, { members }: ConfigNode['plane']['state']): boolean {
+    const { formation } = this;
+    const [master] = formation.membersOf(group, 'master');
+    const working = formation
+      .membersOf(group, 'replica')
+      .filter((each) => each.reaches(master) && each.node.settings.values['replica-priority'] > 0);
+    const due = working.filter((each) => formation.hasQuorum(each));
+    if (due.length === 0 || master.node.settings.values['write-quorum'] !== 'auto') return true;
+    const runIds = members.get(addressText(master))?.confirmers?.runIds ?? [];
+    return (
+      due.every(({ node }) => runIds.includes(node.runId)) &&
+      runIds.every((runId) => working.some(({ node }) => node.runId === runId))
+    );
   }
 
   private awaitsDirectPort(server: ClusterNode<DataNode>): boolean {

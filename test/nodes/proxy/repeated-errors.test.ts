@@ -10,20 +10,16 @@ const codeOf = (reply: unknown) => (reply instanceof Error ? reply.message.split
 
 test('the timeout of a quorum is UNKNOWNOUTCOME, and closes no client of a whole database', async () => {
   await using cluster = await startCluster({ ...CALM, groups: 1, databases: { 1: 'whole' } });
-  const [direct, oldProxy, proxied] = await Promise.all(
-    ([1, 1, 'proxy'] as const).map((name) => connect(cluster.node(name))),
-  );
+  const [direct, proxied] = [await connect(cluster.node(1)), await connect(cluster.node('proxy'))];
   await direct.ask('CONFIG SET write-quorum 1 write-quorum-timeout 50');
-  await oldProxy.ask(`SLOTCACHE ROUTED ${/slotcache_view:(\d+)/.exec(String(await direct.ask('INFO')))![1]}`);
   await proxied.ask('SELECT 1');
   await cluster.freeze('1 replica');
   for (const { ask } of [direct, proxied]) expect(await ask('INCR count')).toMatch(/^-UNKNOWNOUTCOME Done here/);
   for (const line of ['WATCH other', 'MULTI', 'INCR count']) await proxied.ask(line);
   expect(await proxied.ask('EXEC')).toMatch(/^-UNKNOWNOUTCOME Done here/);
-  expect(await oldProxy.ask('INCR count')).toMatch(/^-NOREPLICAS Done here/);
-  await direct.ask('CONFIG SET write-quorum-error noreplicas');
-  for (const { ask } of [direct, proxied]) expect(await ask('INCR count')).toMatch(/^-NOREPLICAS Done here/);
-  expect(await proxied.ask('GET count')).toBe('3');
+  expect(await proxied.ask('GET count')).toMatch(/^-UNKNOWNOUTCOME .* has made or seen/);
+  await cluster.heal();
+  await expect.poll(() => proxied.ask('GET count')).toBe('2');
 });
 
 test('a pipeline that has run in another group is not repeated', async () => {

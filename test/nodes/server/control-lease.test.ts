@@ -4,6 +4,7 @@
  */
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../../src/base/failpoints';
+import { ANY_FEED } from './fake-replicas';
 import { LEASE_MS, ManagedNode, textOf } from './managed';
 
 const REFUSED = /^CLUSTERDOWN The lease of this master has lapsed/;
@@ -41,12 +42,12 @@ function freezeInNextWrite({ node, time }: ManagedNode, ms: number): void {
 }
 
 describe('pending', () => {
-  test('accepts reads, but neither writes nor replicas', async () => {
+  test('accepts neither reads, writes nor replicas', async () => {
     const node = await begin();
     expect(await node.ask('SET key value')).toMatch(REFUSED);
     expect(await node.ask('PSYNC ? -1')).toMatch(/^NOMASTERLINK/);
     expect(await node.ask('SYNC')).toMatch(/^NOMASTERLINK/);
-    expect(await node.ask('GET key')).toBe('null');
+    expect(await node.ask('GET key')).toMatch(/^CLUSTERDOWN/);
     expect(await node.field('slotcache_managed')).toBe('1');
     expect(await node.field('slotcache_duty')).toBe('pending');
   });
@@ -87,7 +88,7 @@ describe('pending', () => {
 });
 
 describe('without a lease', () => {
-  test('writes are paused and run under a new lease, without an error for the client', async () => {
+  test('reads and writes are paused and run under a new lease, without an error for the client', async () => {
     const node = await beginMaster();
     const writer = node.client();
     node.config.stopAnswering();
@@ -97,12 +98,12 @@ describe('without a lease', () => {
     transaction('MULTI');
     transaction('SET other value');
     const exec = transaction('EXEC');
+    const read = node.client()('GET third');
     await node.pass(200);
-    expect([textOf(write), textOf(exec)]).toEqual(['nothing', 'nothing']);
-    expect(await node.ask('GET key')).toBe('null');
+    expect([write, exec, read].map(textOf)).toEqual(['nothing', 'nothing', 'nothing']);
     node.config.answerAgain();
     await node.pass(600);
-    expect([textOf(write), textOf(exec)]).toEqual(['OK', 'OK']);
+    expect([write, exec, read].map(textOf)).toEqual(['OK', 'OK', 'null']);
   });
 
   test('after a while writes are refused, and did not run', async () => {
@@ -114,18 +115,18 @@ describe('without a lease', () => {
     await node.pass(HELD_BACK_MS + 100);
     expect(textOf(write)).toMatch(REFUSED);
     expect(await node.ask('DEL key')).toMatch(REFUSED);
-    expect(await node.ask('EXISTS key')).toBe('0');
+    expect(node.node.keyspace.database(0).size).toBe(0);
     expect(await node.field('slotcache_lease_ms')).toBe('0');
   });
 
-  test('reads are refused if master-serve-stale-data is off', async () => {
-    const node = await beginMaster({ 'master-serve-stale-data': 'no' });
-    expect(await node.ask('GET key')).toBe('null');
-    node.config.stopAnswering();
-    await node.pass(LEASE_MS + 100);
-    expect(await node.ask('GET key')).toMatch(/^CLUSTERDOWN.*master-serve-stale-data/);
+  test('after a while reads are refused too, whatever a former setting says', async () => {
+    const node = await beginMaster();
     expect(await node.ask('CONFIG SET master-serve-stale-data yes')).toBe('OK');
-    expect(await node.ask('GET key')).toBe('null');
+    node.config.stopAnswering();
+    await node.pass(LEASE_MS + HELD_BACK_MS + 200);
+    for (const line of ['GET key', 'SCAN 0', 'EVAL_RO return(1) 0'])
+      expect(await node.ask(line)).toMatch(/^CLUSTERDOWN This master has no lease/);
+    expect(await node.ask('PING')).toBe('PONG');
   });
 
   test('a pause of the process does not count as waiting', async () => {
@@ -146,7 +147,7 @@ describe('without a lease', () => {
     node.config.stopAnswering();
     const { changes } = node.node;
     await node.pass(LEASE_MS * 10);
-    expect(await node.ask('GET key')).toBe('null');
+    expect(await node.ask('GET key')).toMatch(/^CLUSTERDOWN/);
     expect(node.node.changes).toBe(changes);
     expect(node.node.keyspace.database(0).size).toBe(1);
   });
@@ -204,7 +205,6 @@ describe('a process that is paused between a write and its reply', () => {
     const node = await beginMaster({ 'write-quorum': '1', 'write-quorum-timeout': '60000' });
     const { feeds, waits } = node.node.replication;
     feeds.countGood = () => 1;
-    feeds.countAcknowledged = () => 0;
     node.node.replication.updateStates();
     feeds.startReading();
     const write = node.client()('SET key value');
@@ -212,9 +212,9 @@ describe('a process that is paused between a write and its reply', () => {
     expect(textOf(write)).toBe('nothing');
     node.config.stopAnswering();
     node.time.freeze(3000);
-    feeds.countAcknowledged = () => 1;
+    feeds.offsetAcknowledgedBy = () => node.node.journal.offset;
     waits.check();
-    feeds.onAcknowledged();
+    feeds.onAcknowledged(ANY_FEED);
     await node.pass(10);
     expect(textOf(write)).toBe('nothing');
     node.config.follow(7000, 5, 2);
@@ -232,11 +232,11 @@ describe('a process that is paused between a write and its reply', () => {
     expect(textOf(write)).toBe('OK');
   });
 
-  test('replies to clients that only read', async () => {
+  test('runs no read that has arrived meanwhile', async () => {
     const node = await beginMaster();
     node.config.stopAnswering();
     node.time.freeze(3000);
-    expect(await node.ask('GET key')).toBe('null');
+    expect(await node.ask('GET key')).toBe('nothing');
   });
 });
 

@@ -2,10 +2,13 @@
  * A data node with a manual clock, and simulated replicas: only the offsets that they have acknowledged.
  */
 import { realTimers, realWorld, type Timers } from '../../../src/base';
-import { Client } from '../../../src/net';
+import { Client, NO_CONNECTION } from '../../../src/net';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
+import { ReplicaFeed } from '../../../src/parts/replication';
 import { memoryClient } from '../../harness/memory-client';
+
+export const ANY_FEED = new ReplicaFeed(NO_CONNECTION);
 
 interface Task {
   readonly atMs: number;
@@ -49,6 +52,7 @@ export class ReplicatedNode {
       values.filter((value) => value !== null && value >= offset).length;
     feeds.countGood = () => countFrom(this.acked, 0);
     feeds.countAcknowledged = (offset) => countFrom(this.acked, offset);
+    feeds.offsetAcknowledgedBy = (count) => this.acked.map(Number).sort((a, b) => b - a)[count - 1] ?? 0;
     feeds.countOnDisk = (offset) => countFrom(this.ackedOnDisk, offset);
     feeds.requestAcknowledgements = () => this.questions.push(this.offset);
     feeds.onChange();
@@ -83,7 +87,7 @@ export class ReplicatedNode {
   /** A replica acknowledges an offset; by default, the whole stream. */
   acknowledge(replica = 0, offset = this.offset): void {
     this.acked[replica] = offset;
-    this.node.replication.feeds.onAcknowledged();
+    this.node.replication.feeds.onAcknowledged(ANY_FEED);
   }
 
   /** A replica disconnects or reconnects. */

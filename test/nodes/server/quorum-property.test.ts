@@ -5,6 +5,7 @@
  */
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { Bytes } from '../../../src/base';
 import { rounds } from '../../rounds';
 import { ReplicatedNode, settle, type Reply } from './fake-replicas';
 
@@ -54,9 +55,9 @@ class Model {
     const quorum = this.stage.node.quorum!;
     this.isHolding = () => quorum.isHolding;
     const hold = quorum.hold.bind(quorum);
-    vi.spyOn(quorum, 'hold').mockImplementation((session, start) => {
-      this.connections.find(({ sessionId }) => sessionId === session.id)?.offsets.push(session.lastWriteOffset);
-      hold(session, start);
+    vi.spyOn(quorum, 'hold').mockImplementation((session, start, offset) => {
+      this.connections.find(({ sessionId }) => sessionId === session.id)?.offsets.push(offset);
+      hold(session, start, offset);
     });
     this.connections = Array.from({ length: CLIENTS }, () => this.connect());
   }
@@ -84,11 +85,18 @@ class Model {
     } else {
       stage.node.sessions.get(connections[next.killed].sessionId)!.kill();
       await settle();
-      const count = Number(await stage.client().command('GET', `n${next.killed}`));
+      const count = this.countOf(`n${next.killed}`);
       connections[next.killed] = { ...this.connect(), count };
     }
     await settle();
     this.look();
+  }
+
+  /** A client could not read the key before its writes are confirmed. */
+  private countOf(key: string): number {
+    const { keyspace } = this.stage.node;
+    const record = keyspace.database(0).peek(Bytes.of(key));
+    return record === 0 ? 0 : Number(keyspace.records.value(record, new Bytes()).toString());
   }
 
   /** Checks all replies that have arrived. */

@@ -31,8 +31,7 @@ describe.skipIf(oracleVersion === null)('a redis-server as replica', () => {
     process.kill(processId, 'SIGSTOP');
     await expect(master.say('INCR', 'a')).rejects.toThrow('by 0 of 1 online replicas');
     const both = [master.say('INCR', 'a'), master.say('GET', 'a')];
-    await expect(both[0]).rejects.toThrow('UNKNOWNOUTCOME');
-    expect(await both[1]).toBe('22');
+    await Promise.all(both.map((reply) => expect(reply).rejects.toThrow('UNKNOWNOUTCOME')));
     const answered = master.say('INCR', 'a');
     process.kill(processId, 'SIGCONT');
     expect(await answered).toBe(23);
@@ -48,7 +47,8 @@ describe.skipIf(oracleVersion === null)('a redis-server as replica', () => {
     await replica.stop();
     expect(await lost).toMatch(/^UNKNOWNOUTCOME Done here/);
     await expect(master.say('INCR', 'a')).rejects.toThrow('Nothing was written');
-    expect(await master.say('GET', 'a')).toBe('1');
+    await expect(master.say('GET', 'a')).rejects.toThrow('has made or seen');
+    expect(await master.say('GET', 'b')).toBe(null);
   });
 });
 

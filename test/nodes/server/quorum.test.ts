@@ -14,13 +14,13 @@ function quorumOfOne(settings: Readonly<Record<string, string>> = {}): Replicate
 }
 
 describe('replies', () => {
-  test('those after a write wait with it; earlier ones, and those of other clients, do not', async () => {
+  test('those after a write wait with it; earlier ones, and those about other keys, do not', async () => {
     const stage = quorumOfOne();
     const replies = stage.speaker()('PING', 'GET a', 'SET a 1', 'GET a', 'INCR a');
-    const others = stage.speaker()('GET a');
+    const others = stage.speaker()('GET b');
     await settle();
     expect(valuesOf(replies)).toEqual(['PONG', null, NONE, NONE, NONE]);
-    expect(valuesOf(others)).toEqual(['2']);
+    expect(valuesOf(others)).toEqual([null]);
     stage.acknowledge();
     await settle();
     expect(valuesOf(replies)).toEqual(['PONG', null, 'OK', '1', 2]);
@@ -101,12 +101,12 @@ describe('the timeout', () => {
     await stage.pass(299);
     expect(valuesOf(replies)).toEqual([NONE, NONE, NONE, NONE]);
     await stage.pass(1);
-    expect(valuesOf(replies)).toEqual([UNDECIDED, '1', UNDECIDED, 'PONG']);
+    expect(valuesOf(replies)).toEqual([UNDECIDED, UNDECIDED, UNDECIDED, 'PONG']);
     expect(replies[2].value).toBe(
-      'UNKNOWNOUTCOME Done here, but acknowledged by 1 of 3 online replicas, and write-quorum is 2: the write, at offset ' +
+      'UNKNOWNOUTCOME Done here, but acknowledged by 1 of 3 online replicas, and write-quorum is 2: the write that this command has made or seen, at offset ' +
         `${stage.offset}, may or may not survive.`,
     );
-    expect(stage.node.statistics.errors.byCode.get('UNKNOWNOUTCOME')).toBe(2);
+    expect(stage.node.statistics.errors.byCode.get('UNKNOWNOUTCOME')).toBe(3);
   });
 
   test('writes of later turns have their own timeout, and acknowledged writes keep their replies', async () => {
@@ -172,11 +172,11 @@ describe('replicas connect and disconnect', () => {
     await settle();
     stage.setOnline(0, false);
     await settle();
-    expect(valuesOf(replies)).toEqual([UNDECIDED, '1']);
+    expect(valuesOf(replies)).toEqual([UNDECIDED, UNDECIDED]);
     expect(replies[0].value).toContain('by 0 of 0 online replicas');
     const refused = say('SET a 2', 'GET a');
     await settle();
-    expect(valuesOf(refused)).toEqual([REFUSED, '1']);
+    expect(valuesOf(refused)).toEqual([REFUSED, UNDECIDED]);
     stage.setOnline(0, true);
     const welcome = say('SET a 3');
     await settle();
@@ -213,6 +213,69 @@ describe('replicas connect and disconnect', () => {
   });
 });
 
+describe('a reply that would show an unconfirmed write', () => {
+  const SCRIPT = "EVAL_RO return(redis.call('GET','a')) 0";
+
+  test.each([
+    ['SET a 1', ['GET a', 'MGET b a', 'EXISTS a', 'SETNX a 2', 'LPUSH a x', SCRIPT, 'MULTI;GET b;GET a;EXEC']],
+    ['SET a 1', ['KEYS *', 'SCAN 0', 'DBSIZE', 'RANDOMKEY', 'SORT_RO list GET *']],
+    ['DEL old', ['GET old', 'DEL old', 'TTL old']],
+    ['MSET c 1 a 2', ['GET a', 'GET c']],
+    ['RENAME old a', ['GET a', 'GET old']],
+    ['MOVE old 1', ['SELECT 1;GET old']],
+    ['SORT list STORE a', ['LLEN a']],
+    ["EVAL redis.call('SET','a',1) 0", ['GET a']],
+    ['MULTI;SET a 1;EXEC', ['GET a']],
+    ['XADD stream * f v', ['XREAD STREAMS stream 0']],
+    ['FLUSHALL', ['GET old', 'GET b', 'FUNCTION LIST']],
+  ])('waits after %s: %j', async (write, reads) => {
+    const stage = quorumOfOne();
+    stage.speaker()('SET old 1', 'RPUSH list 1');
+    await settle();
+    stage.acknowledge();
+    stage.speaker()(...write.split(';'));
+    await settle();
+    const replies = reads.map((lines) =>
+      stage
+        .speaker()(...lines.split(';'))
+        .at(-1)!,
+    );
+    const others = stage.speaker()('PING', write === 'FLUSHALL' ? 'ECHO 0' : 'STRLEN b');
+    await settle();
+    expect(valuesOf(replies)).toEqual(reads.map(() => NONE));
+    expect(valuesOf(others)).not.toContain(NONE);
+    stage.acknowledge();
+    await settle();
+    expect(valuesOf(replies)).not.toContain(NONE);
+  });
+
+  test('waits for a blocked command that is served, or that times out', async () => {
+    const stage = quorumOfOne();
+    stage.speaker()('RPUSH list x');
+    await settle();
+    stage.acknowledge();
+    stage.speaker()('LPOP list');
+    const replies = [...stage.speaker()('BLPOP list 0.1'), ...stage.speaker()('XREAD BLOCK 0 STREAMS stream $')];
+    await settle();
+    stage.speaker()('XADD stream 1-1 f v');
+    await stage.pass(200);
+    expect(valuesOf(replies)).toEqual([NONE, NONE]);
+    stage.acknowledge();
+    await settle();
+    expect(valuesOf(replies)).toEqual([null, [['stream', [['1-1', ['f', 'v']]]]]]);
+  });
+
+  test('is found among more keys than the table has entries', async () => {
+    const stage = quorumOfOne();
+    const keys = Array.from({ length: 6000 }, (_, i) => `k${i}`);
+    stage.speaker()(`MSET ${keys.join(' 1 ')} 1`);
+    await settle();
+    const replies = keys.filter((_, i) => i % 60 === 0).flatMap((key) => stage.speaker()(`GET ${key}`));
+    await settle();
+    expect(new Set(valuesOf(replies))).toEqual(new Set([NONE]));
+  });
+});
+
 describe('other commands', () => {
   test('EXEC is one write, with one reply', async () => {
     const stage = quorumOfOne();
@@ -226,7 +289,7 @@ describe('other commands', () => {
     await stage.pass(1000);
     expect(kept[4].value).toEqual(['OK', '1', 2]);
     expect(valuesOf(lost)).toEqual(['OK', 'QUEUED', 'QUEUED', UNDECIDED, 'PONG']);
-    expect(readOnly[2].value).toEqual(['4']);
+    expect(readOnly[2].value).toEqual(UNDECIDED);
   });
 
   test('a blocked client that is served by another write waits for its own', async () => {
@@ -248,7 +311,12 @@ describe('other commands', () => {
     for (const line of sent) client.command(...line.split(' ')).catch(() => undefined);
     await settle();
     expect(stage.questions).toEqual([]);
-    expect(await stage.client().command('MGET', 'a', 'b')).toEqual(['1', '1']);
+    const read = stage.speaker()('MGET a b');
+    await settle();
+    expect([stage.questions.length, ...valuesOf(read)]).toEqual([1, NONE]);
+    stage.acknowledge();
+    await settle();
+    expect(valuesOf(read)).toEqual([['1', '1']]);
   });
 
   test('RESP3', async () => {
@@ -256,7 +324,7 @@ describe('other commands', () => {
     const say = stage.speaker();
     const replies = say('HELLO 3', 'ZADD z 1.5 a', 'ZSCORE z a');
     await stage.pass(1000);
-    expect(valuesOf(replies.slice(1))).toEqual([UNDECIDED, 1.5]);
+    expect(valuesOf(replies.slice(1))).toEqual([UNDECIDED, UNDECIDED]);
   });
 });
 
@@ -290,7 +358,7 @@ describe('settings and roles', () => {
     const stage = quorumOfOne();
     const replies = stage.speaker()('SET a 1', 'CONFIG SET write-quorum 2', 'GET a');
     await settle();
-    expect(valuesOf(replies)).toEqual([UNDECIDED, 'OK', '1']);
+    expect(valuesOf(replies)).toEqual([UNDECIDED, 'OK', UNDECIDED]);
   });
 
   test('switched on within EXEC, it applies to the writes after it', async () => {
@@ -310,7 +378,7 @@ describe('settings and roles', () => {
     await settle();
     stage.node.replication.follow({ host: '127.0.0.1', port: 1 });
     await settle();
-    expect(valuesOf(replies)).toEqual([UNDECIDED, '1']);
+    expect(valuesOf(replies)).toEqual([UNDECIDED, UNDECIDED]);
     const refused = say('SET a 2');
     await settle();
     expect(valuesOf(refused)).toEqual([expect.stringMatching(/^READONLY/)]);
@@ -324,7 +392,7 @@ describe('settings and roles', () => {
     await settle();
     await stage.node.stop();
     await settle();
-    expect(valuesOf(replies)).toEqual([UNDECIDED, '1']);
+    expect(valuesOf(replies)).toEqual([UNDECIDED, UNDECIDED]);
   });
 });
 
@@ -374,5 +442,5 @@ test('a replica that has acknowledged half of the writes of a turn', async () =>
   await settle();
   stage.acknowledge(0, stage.offset - 1);
   await stage.pass(1000);
-  expect(valuesOf([...one, ...two])).toEqual(['OK', UNDECIDED, '1']);
+  expect(valuesOf([...one, ...two])).toEqual(['OK', UNDECIDED, UNDECIDED]);
 });

@@ -2,7 +2,7 @@
  * The append-only file and the quorum hold replies independently: a reply leaves when both permit it, in either order.
  */
 import { afterEach, expect, test } from 'vitest';
-import { Reply, settle, valuesOf } from './fake-replicas';
+import { ANY_FEED, Reply, settle, valuesOf } from './fake-replicas';
 import { endAll, simulatedDisk, StoredNode } from './persistence/stored-node';
 
 afterEach(endAll);
@@ -21,7 +21,7 @@ async function holdingBoth(): Promise<{
   const { feeds } = node.node.replication;
   let acknowledged = 0;
   feeds.countGood = () => 1;
-  feeds.countAcknowledged = (offset) => (acknowledged >= offset ? 1 : 0);
+  feeds.offsetAcknowledgedBy = () => acknowledged;
   await node.say('SET before 1');
   await node.say('BGREWRITEAOF');
   while (!appendOnly.isSwitching) {
@@ -43,7 +43,7 @@ async function holdingBoth(): Promise<{
     },
     async passReplica() {
       acknowledged = node.node.journal.offset;
-      feeds.onAcknowledged();
+      feeds.onAcknowledged(ANY_FEED);
       await settle();
     },
   };

@@ -42,6 +42,7 @@ import { changeMoves, MOVE_COMMANDS } from '../moves/commands';
 import { RECOVER_COMMAND } from '../recovery/request';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
 import type { EventRow } from './reply-types';
+import { CONFIRMERS_COMMANDS } from '../state/confirmers';
 import { RESTORE_COMMANDS } from '../state/restores';
 import type { ConfigState } from '../state/state';
 import { ALL_GROUPS, type ConfigEvent } from '../state/state-parts';
@@ -162,6 +163,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   ...FORMING_COMMANDS,
   ...MACHINE_COMMANDS,
   ...RESTORE_COMMANDS,
+  ...CONFIRMERS_COMMANDS,
   ...MOVE_COMMANDS,
   ...DATABASE_COMMANDS,
   ...PROXY_RULE_COMMANDS,

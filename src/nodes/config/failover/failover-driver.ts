@@ -460,7 +460,7 @@ export class FailoverDriver implements FailoverDriverPart {
     } = running;
     const { leases } = this;
     const evidence = this.watch.evidenceOf(this.host.state.view.group(change.group)!);
-    const { hasEnded, lastSeen, master, nowMs, replicas, waitLimitMs, writeQuorum } = evidence;
+    const { confirmers = null, hasEnded, lastSeen, master, nowMs, replicas, waitLimitMs, writeQuorum } = evidence;
     const member = (memberId: string) =>
       replicas.find(({ id }) => id === memberId) ?? (memberId === master.id ? master : this.monitor.status(memberId));
     const leaseEndsMs = (except: string | null): number =>
@@ -482,6 +482,7 @@ export class FailoverDriver implements FailoverDriverPart {
       isOverdue: waitLimitMs > 0 && nowMs - sinceMs >= waitLimitMs,
       lastSeen,
       writeQuorum,
+      confirmers,
       member,
     };
   }

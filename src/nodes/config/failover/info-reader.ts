@@ -50,7 +50,9 @@ export interface NodeInfo {
   readonly replicasNeeded?: number;
   /** Whether it keeps files; null if only its setting `save` can tell. */
   readonly keepsFiles?: boolean | null;
+  /** Its `write-quorum`. For `auto` the number is 0. */
   readonly writeQuorum?: number;
+  /** @internal */ readonly hasAutoQuorum?: true;
   /** Whether too few replicas confirm the writes of this master. */
   readonly lacksQuorum?: boolean;
   /** Whether this master has paused writes in order to stop. */
@@ -155,6 +157,7 @@ export function readInfo(text: string): NodeInfo | null {
     replicasNeeded: number('slotcache_replicas_needed', 0),
     keepsFiles: hasSyncReport ? word('slotcache_keeps_files') !== '0' : word('aof_enabled') !== '0' || null,
     writeQuorum: number('slotcache_write_quorum', 0),
+    ...(word('slotcache_write_quorum') === 'auto' && { hasAutoQuorum: true }),
     lacksQuorum: word('slotcache_lacks_quorum') === '1',
     isStopping: word('slotcache_stopping') === '1',
     replicaLags: isReplica || !fields.has('connected_slaves') ? null : replicaLagsOf(text),

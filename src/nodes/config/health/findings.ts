@@ -84,7 +84,9 @@ function* groupFindings(state: ConfigState, status: ClusterStatus, group: Group)
   else if (replicas.length > 0 && !replicas.some((each) => couldTakeOver(state, status, group, each.id)))
     yield warning(
       'no-failover',
-      'No replica could replace it now.',
+      state.members.get(master.id)!.confirmers?.runIds.length === 0
+        ? 'It acknowledges writes alone, and no replica could replace it now.'
+        : 'No replica could replace it now.',
       state.machines ? 'Mend the other problems.' : 'Bring a replica in sync, and give it a replica-priority above 0.',
     );
   if (state.isPaused(id) && !state.isPaused(ALL_GROUPS))

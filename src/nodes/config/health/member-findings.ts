@@ -136,6 +136,7 @@ export function couldTakeOver(state: ConfigState, status: ClusterStatus, group: 
   const { health, info } = status.observation?.(id) ?? {};
   // A replica that is busy for a moment still has a fresh INFO. Under load, all replicas of a group can be so at once.
   if ((health !== 'up' && health !== 'busy') || info == null || state.members.get(id)?.gap !== undefined) return false;
+  if (state.members.get(group.master!.id)!.confirmers?.runIds.includes(info.report.runId) === false) return false;
   if (info.isCatchingUp === true || whyTooSmall(info, status.observation?.(group.master!.id)?.info) !== null)
     return false;
   return info.report.isLinkUp && !info.report.isSyncing && info.report.priority > 0;

@@ -4,7 +4,7 @@
 import { decodeUtf8, groupBy } from '../../../base';
 import { User } from '../../../parts/acl';
 import { needsRestart, riskOf, type SettingFault } from '../../../parts/views';
-import type { Member } from '../../../slots';
+import { serverCan, type Member } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding } from '../api/reply-types';
 import type { NodeInfo } from '../failover/info-reader';
@@ -18,7 +18,13 @@ import { about, CLUSTER, type Subject } from './finding';
 /** If members differ in one of these, a change of master changes which data survive. Undefined if a member does not say. */
 const COMPARED: Readonly<Record<string, (info: NodeInfo) => string | undefined>> = {
   'maxmemory-policy': ({ policy }) => policy || undefined,
-  'write-quorum': ({ capabilities, writeQuorum }) => capabilities && String(writeQuorum),
+  // The 0 of an older version is its default, and no choice of the operator.
+  'write-quorum': (info) =>
+    info.hasAutoQuorum
+      ? 'auto'
+      : info.writeQuorum || serverCan(info, 'confirmers')
+        ? String(info.writeQuorum)
+        : undefined,
   'value-compression': ({ compression }) => compression?.setting,
 };
 const NAMED_MAX = 3;
@@ -44,7 +50,7 @@ function* machineSettingFindings(state: ConfigState, { observation }: ClusterSta
   const count = stayingHosts(state).length;
   const needsAll = (id: string): boolean => (observation?.(id)?.info?.replicasNeeded ?? 0) >= count - 1;
   if (count >= SAFE_CONFIG_COUNT && [...state.members.keys()].some(needsAll)) {
-    const remedy = `Add a machine, or run 'slotcache settings set write-quorum ${count - 2}', and the same for min-replicas-to-write if you use it.`;
+    const remedy = `Add a machine, or run 'slotcache settings set write-quorum auto', and set min-replicas-to-write to ${count - 2} if you use it.`;
     yield warning('no-spare-replica', 'Writes need all machines, and would stop if one were lost.', remedy);
   }
   if (userLineOf(state.view, 'default') !== '' && !users.some((line) => User.parse(line).isEnabled))

@@ -21,7 +21,7 @@
  */
 import { isFailpointOn } from '../../../base';
 import { CLOCK_RATE_MARGIN, isBefore, LeaseTable } from '../../../failover';
-import type { Group } from '../../../slots';
+import { clusterCan, serverCan, type Group } from '../../../slots';
 import { writeProxyAnswer, writeServerAnswer, type Duty, type ServerLeaseAnswer } from '../../../parts/views';
 import type { ControlHost, Figures, LeaseAnswer, LeaseManagerPart } from '../control-host';
 import type { Monitor } from '../failover/monitor';
@@ -31,6 +31,7 @@ import { MemberIndex } from './member-index';
 
 /** A lease with so much time left is not in a hurry. */
 const AMPLE_LEASE_MS = 400;
+const DEFAULT_PRIORITY = 100;
 
 /** A change that proxies must obey before it goes on. `mark` tells it from earlier changes of its subject. */
 interface Barrier {
@@ -152,7 +153,11 @@ export class LeaseManager implements LeaseManagerPart {
     if (master!.id === member.id) {
       this.lastHolders.set(member.id, { runId, earlierEndMs: this.serverFenceEndsMs(member.id, runId) });
       this.servers.grant(member.id, settings['lease-ms'], this.nowMs);
-      return this.answer('serve', group, { leaseMs: settings['lease-ms'] });
+      return this.answer('serve', group, {
+        leaseMs: settings['lease-ms'],
+        candidates: this.candidatesIn(group),
+        confirmersNumber: this.host.state.members.get(member.id)!.confirmers?.number,
+      });
     }
     const fork = this.forkOf(id, member.id);
     const { host, port } = master!;
@@ -162,6 +167,20 @@ export class LeaseManager implements LeaseManagerPart {
       forkStream: fork?.stream ?? '',
       forkOffset: fork?.offset ?? -1,
       isBehind: this.host.state.members.get(member.id)?.gap !== undefined,
+    });
+  }
+
+  /** The replicas that may confirm writes; undefined if the config servers or a member are too old for that. */
+  private candidatesIn({ members }: Group): ServerLeaseAnswer['candidates'] {
+    const { host, monitor } = this;
+    const replicas = members.filter(({ role }) => role === 'replica').map(({ id }) => ({ id, info: monitor.info(id) }));
+    const isAnyOld = replicas.some(({ info }) => info !== null && !serverCan(info, 'confirmers'));
+    if (isAnyOld || !clusterCan(host.state, 'confirmers')) return undefined;
+    return replicas.flatMap(({ id, info }) => {
+      const { gap, runId } = host.state.members.get(id)!;
+      const priority = info?.report.priority ?? DEFAULT_PRIORITY;
+      const rank = monitor.clocks?.isWrong(id) === true ? Number.MAX_SAFE_INTEGER : priority;
+      return priority === 0 || runId === '' ? [] : { runId, rank, isInSync: gap === undefined };
     });
   }
 

@@ -10,6 +10,7 @@ import { commonCommandText } from '../common/changes';
 import { formingCommandText, isFormingCommand } from '../forming/records';
 import { machineCommandText } from '../machines/records';
 import { isMoveCommand, type MoveCommand } from '../moves/records';
+import { confirmersText } from './confirmers';
 import type { ConfigCommand, ConfigMember } from './records';
 
 /** @param before the view to which the command was applied */
@@ -35,6 +36,8 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return `GROUP CONFIRM ${command.group} VIEW ${command.version}`;
     case 'note-member':
       return memberNoteText(command);
+    case 'note-confirmers':
+      return confirmersText(command);
     case 'raise-level':
       return `CLUSTER LEVEL ${command.level}`;
     case 'recover':

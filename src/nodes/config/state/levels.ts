@@ -20,7 +20,7 @@ import type { ConfigCommand } from './records';
 import type { StateParts } from './state-parts';
 
 /** The highest level that this version knows. */
-export const LEVEL = 4;
+export const LEVEL = 5;
 
 /**
  * The author of the event that names a new cluster. It marks the cluster as one that gets the new defaults with its
@@ -66,6 +66,7 @@ export const COMMAND_LEVELS: Readonly<Record<ConfigCommand['does'], number>> = {
   'mark-restore': 3,
   'reserve-stop': 4,
   'rename-hosts': 4,
+  'note-confirmers': 5,
   ...MOVE_COMMAND_LEVELS,
   ...DATABASE_COMMAND_LEVELS,
   ...FORMING_COMMAND_LEVELS,

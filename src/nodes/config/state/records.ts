@@ -5,7 +5,7 @@
  * them are older than the terms in their comments (`lineages`, `partings`, `era`, `does`). Live status (health,
  * offsets, leases) is not here: config servers exchange it, and do not store it.
  */
-import type { HistoryEntry, ReplicationHistory, SyncGap } from '../../../failover';
+import type { Confirmers, HistoryEntry, ReplicationHistory, SyncGap } from '../../../failover';
 import type { ClusterView, DualWrite, Engine, MemberParts } from '../../../slots';
 import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
 import type { DatabaseCommand } from '../databases/records';
@@ -13,6 +13,7 @@ import type { FormingCommand } from '../forming/records';
 import type { SetMachine } from '../machines/records';
 import type { RenameHosts } from '../machines/renaming';
 import type { ReserveStop } from '../machines/stops';
+import type { NoteConfirmers } from './confirmers';
 import type { MarkRestore } from './restores';
 import type { MoveCommand } from '../moves/records';
 
@@ -65,6 +66,8 @@ export interface MemberRecord {
   readonly isVolatile?: true;
   /** Its `write-quorum`, if that is above 0. */
   readonly writeQuorum?: number;
+  /** Who confirms the writes of this master, and the number of its request for that. Level 5. @internal */
+  readonly confirmers?: Confirmers & { readonly number: number };
   /** See `Member.announcement`. Level 3. @internal */
   readonly announcement?: string;
 }
@@ -313,6 +316,7 @@ export type ConfigCommand =
   | ReserveStop
   | RenameHosts
   | MarkRestore
+  | NoteConfirmers
   /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
   | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }
   /** Takes the id, settings, version and groups of a lost control plane. Refused if there are groups. Level 1. */

@@ -23,6 +23,7 @@ import { reserveStop } from '../machines/stops';
 import { checkAgainstMoves, movesChangedBy, withoutDivisions, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
+import { noteConfirmers } from './confirmers';
 import { levelOf, withDefaults } from './levels';
 import {
   STREAM_CHARS_MAX,
@@ -105,6 +106,8 @@ function directChangesBy(
       return noteStream(state, command);
     case 'note-member':
       return noteMember(state, command, atMs);
+    case 'note-confirmers':
+      return noteConfirmers(state, command);
     case 'assign-slots':
       return { view: view.withSlots(command.from, command.to, command.group) };
     case 'spread-slots':

@@ -154,7 +154,16 @@ function readMember(fields: JsonFields): MemberRecord {
     ...(fields.has('gap') && { gap: readGap(fields.fields('gap')) }),
     ...(fields.any('isVolatile') === true && { isVolatile: true }),
     ...(fields.has('writeQuorum') && { writeQuorum: fields.number('writeQuorum') }),
+    ...(fields.has('confirmers') && { confirmers: readConfirmers(fields.fields('confirmers')) }),
     ...(fields.has('announcement') && { announcement: fields.text('announcement') }),
+  };
+}
+
+function readConfirmers(fields: JsonFields): NonNullable<MemberRecord['confirmers']> {
+  return {
+    runIds: fields.texts('runIds'),
+    floor: readForkPoint(fields.fields('floor')),
+    number: fields.number('number'),
   };
 }
 

@@ -43,16 +43,22 @@ export function withGaps(
   command: ConfigCommand,
   atMs: number,
 ): Partial<StateParts> {
+  if (command.does === 'note-member' || command.does === 'note-confirmers') return {};
   const group = 'group' in command ? after.view.group(command.group ?? -1) : null;
   if (!clusterCan(after, 'in-sync') || group?.master == null || before.members === after.members) return {};
   const isNew = (id: string): boolean => before.members.get(id)?.runId !== after.members.get(id)!.runId;
   const change = command.does === 'end-failover' ? before.failovers.get(group.id) : undefined;
   const members = new Map(after.members);
   for (const { id, role } of group.members) {
-    const record = after.members.get(id)!;
+    const { confirmers: _confirmers, ...record } = after.members.get(id)!;
     const isDeposed = id === change?.formerMaster && change.kind !== 'planned';
-    if (role === 'master') members.set(id, command.does === 'note-member' ? record : withSettingsOf(before, record));
-    else if (isNew(id) || isDeposed) members.set(id, { ...record, gap: { sinceMs: record.gap?.sinceMs ?? atMs } });
+    if (role === 'master') {
+      // The confirmers belong to one process, and only for as long as it stays the master.
+      const confirmers = isNew(id) ? undefined : before.members.get(id)!.confirmers;
+      members.set(id, { ...withSettingsOf(before, record), ...(confirmers && { confirmers }) });
+    } else {
+      members.set(id, isNew(id) || isDeposed ? { ...record, gap: { sinceMs: record.gap?.sinceMs ?? atMs } } : record);
+    }
   }
   return { members };
 }

@@ -37,6 +37,7 @@ import type { DataNode } from '../data-node';
 import type { MasterAddress } from '../replication/replication';
 import { StoredSettings } from '../settings/stored-settings';
 import { CleanStop } from './clean-stop';
+import { Confirmers } from './confirmers';
 import { DirectChanges } from './direct-changes';
 import { Grants } from './grants';
 import { GroupLease, type Tenure } from './group-lease';
@@ -71,6 +72,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly identity: Identity;
   readonly grants: Grants;
   readonly cleanStop: CleanStop;
+  /** @internal */ readonly confirmers: Confirmers;
   readonly rollback: Rollback;
   readonly directChanges: DirectChanges;
   /** @internal */ readonly storedSettings: StoredSettings;
@@ -120,6 +122,7 @@ export class ControlPlaneClient implements ViewFollower {
   constructor(private readonly node: DataNode) {
     this.kept = new KeptSettings(node.settings);
     this.storedSettings = new StoredSettings(node);
+    this.confirmers = new Confirmers(node, this);
     this.guard = new LeaseGuard(node);
     this.writeFreeze = new WriteFreeze(node, this.guard);
     this.identity = new Identity(node);
@@ -284,6 +287,7 @@ export class ControlPlaneClient implements ViewFollower {
   private leaveGroup(cluster: string): void {
     this.guard.resign();
     this.setTenure(null);
+    this.endConfirming();
     this.identity.renew(cluster);
     this.identity.store(null);
     this.grants.forget();
@@ -368,6 +372,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (this.newestView!.databases.signature !== homes) this.identity.store(this.newestView);
     this.storedSettings.follow(this.newestView!);
     this.directChanges.review();
+    this.node.replication.quorumChanged();
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
     this.groupLease.follow(this.tenure, this.newestView);
@@ -422,6 +427,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (answer.duty !== 'unassigned' && !this.acceptsGroup(answer)) return this.guard.resign();
     if (answer.group !== this.group) {
       this.guard.closeUnacknowledged();
+      this.endConfirming();
       if (this.newestView !== null) this.node.proxySessions.follow(this.newestView, answer.group);
     }
     if (answer.epoch !== this.epoch || answer.group !== this.group) this.setTenure(null);
@@ -433,6 +439,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (answer.duty === 'serve') {
       this.serve();
       this.setTenure(this.tenure ?? answer);
+      this.confirmers.follow(answer);
       this.guard.renewed(sentMs, answer.leaseMs, arrivedMs);
     } else if (answer.duty === 'follow') {
       this.follow(answer);
@@ -441,6 +448,13 @@ export class ControlPlaneClient implements ViewFollower {
       this.countUnassigned();
     }
     this.guard.checkLease(arrivedMs);
+  }
+
+  /** No reply that still waits for replicas may leave. */
+  private endConfirming(): void {
+    this.node.quorum?.giveUp();
+    this.confirmers.forget();
+    this.node.replication.updateStates();
   }
 
   private setTenure(tenure: Tenure | null): void {
@@ -483,8 +497,10 @@ export class ControlPlaneClient implements ViewFollower {
       return;
     }
     const frozen = this.writeFreeze.last;
-    if (frozen?.epoch === epoch && forkStream === replication.history.id && forkOffset >= frozen.offset)
+    if (frozen?.epoch === epoch && forkStream === replication.history.id && forkOffset >= frozen.offset) {
+      if (replication.fixedQuorum === 0) this.node.quorum?.confirm(frozen.offset);
       this.guard.releaseReplies(this.node.sessions.values(), this.node.direct !== null);
+    }
     this.guard.resign();
     const { discardedBytes, file, successorPosition } = this.rollback.saveWrites();
     if (discardedBytes > 0 && file === '' && isFailpointOn('lost-writes-block-demotion')) return;
@@ -519,6 +535,7 @@ export class ControlPlaneClient implements ViewFollower {
     }
     this.guard.resign();
     this.setTenure(null);
+    this.endConfirming();
     this.writeFreeze.end();
   }
 

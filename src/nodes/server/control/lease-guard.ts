@@ -1,11 +1,11 @@
 /**
- * LeaseGuard: a managed master runs and acknowledges writes only while it holds a lease: that of the config servers, or
- * that of its group (group-lease.ts).
+ * LeaseGuard: a managed master runs reads and writes, and acknowledges writes, only while it holds a lease: that of the
+ * config servers, or that of its group (group-lease.ts).
  *
- *   held       Writes run.
- *   lapsed     Both leases have ended, or a new master waits for its first one. Writes of clients are paused, so that
- *              they do not notice a short gap.
- *   refusing   After a while in `lapsed`, and before the first lease. Writes are refused with -CLUSTERDOWN, which says
+ *   held       Commands run.
+ *   lapsed     Both leases have ended, or a new master waits for its first one. Reads and writes are paused, so that
+ *              clients do not notice a short gap.
+ *   refusing   After a while in `lapsed`, and before the first lease. Both are refused with -CLUSTERDOWN, which says
  *              that they did not run.
  *
  * Replies to writes that have run wait for the next lease, however long that takes: a process that is still the master
@@ -23,10 +23,9 @@
 import { AwakeClock, isFailpointOn, type World } from '../../../base';
 import type { Turn } from '../../../net';
 import { Lease } from '../../../parts/views';
-import { LEASE_LAPSED, READ_WITHOUT_LEASE } from '../error-replies';
+import { LEASE_LAPSED } from '../error-replies';
 import type { Gate } from '../gate';
 import type { Session } from '../session';
-import type { ServerSettings } from '../settings';
 
 /** How long writes are paused before they are refused. It is less than the time after which a proxy gives up. */
 const PAUSE_MS_MAX = 3000;
@@ -36,7 +35,6 @@ const CHECK_GAP_MS_MAX = 200;
 /** What the guard uses of the node. */
 export interface LeaseHost {
   readonly world: World;
-  readonly settings: ServerSettings;
   readonly turn: Turn;
   readonly states: Gate;
   readonly replication: { updateStates(): void };
@@ -63,7 +61,6 @@ export class LeaseGuard {
   constructor(private readonly node: LeaseHost) {
     this.awake = new AwakeClock(node.world.clock, CHECK_GAP_MS_MAX);
     this.setRefusal(LEASE_LAPSED);
-    node.settings.onChange('master-serve-stale-data', () => this.setRefusal(node.states.leaseRefusal));
   }
 
   /** Whether writes may be run and acknowledged at this moment (monotonic ms). */
@@ -232,10 +229,9 @@ export class LeaseGuard {
   }
 
   private setRefusal(refusal: string | null): void {
-    const { settings, states } = this.node;
-    const refusesReads = this.state !== 'held' && !settings.values['master-serve-stale-data'];
+    const { states } = this.node;
     states.leaseRefusal = refusal;
-    states.readRefusal = refusesReads ? READ_WITHOUT_LEASE : null;
+    states.awaitsLease = this.state === 'lapsed' && !isFailpointOn('reads-without-lease');
     this.node.replication.updateStates();
   }
 }

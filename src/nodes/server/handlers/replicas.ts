@@ -10,6 +10,7 @@ import { parseInt64, parseInteger } from '../../../base';
 import { isPrintable, type Handlers, type server } from '../../../commands';
 import {
   EARLIER_SLOTCACHE,
+  memberIn,
   NEWEST_RELEASE,
   OBSERVER,
   releaseOfVersion,
@@ -155,6 +156,7 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     else if (call.is(value, TELL_END)) feed.awaitsEnd = true;
     else if (call.is(value, SAME_VERSION)) feed.release ??= EARLIER_SLOTCACHE;
     else if (call.is(value, STREAM_LEVEL)) feed.release = NEWEST_RELEASE;
+    else Object.assign(feed, memberIn(call.shortText(value)));
   } else if (call.is(i, 'version')) {
     feed.version = call.shortText(value);
     feed.release ??= releaseOfVersion(feed.version);

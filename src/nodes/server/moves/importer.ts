@@ -282,12 +282,11 @@ export class Importer implements PacedJob, KeyspaceObserver {
   }
 
   private isReplicated(offset: number): boolean {
-    const { journal, replication, settings } = this.node;
-    const { values } = settings;
+    const { journal, replication } = this.node;
     const hasReplicas = this.moves.view.group(this.move.target)!.members.length > 1;
     return (
       journal.offset - journal.pendingBytes >= offset &&
-      replication.feeds.countAcknowledged(offset) >= Math.max(Number(hasReplicas), values['write-quorum'])
+      replication.feeds.countAcknowledged(offset) >= Math.max(Number(hasReplicas), replication.fixedQuorum)
     );
   }
 

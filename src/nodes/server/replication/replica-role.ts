@@ -19,6 +19,7 @@ import { assert, CacheError, isFailpointOn } from '../../../base';
 import { addressText, asInsider, latestClientTls, networkOf, NO_CONNECTION, type Flushable } from '../../../net';
 import {
   ANNOUNCED_VERSION,
+  memberCapability,
   STREAM_LEVEL,
   STREAM_PIECE_BYTES,
   TELL_END,
@@ -327,6 +328,7 @@ export class ReplicaRole implements Flushable {
   private introduce(): Introduction {
     const { values } = this.node.settings;
     const { isFailover, streamPosition: position } = this;
+    const { controlPlane, runId } = this.node;
     const { log } = this.node.world;
     if (position === null) log('notice', 'Partial resynchronization not possible (no cached master)');
     else log('notice', `Trying a partial resynchronization (request ${position.id}:${position.offset + 1}).`);
@@ -337,10 +339,14 @@ export class ReplicaRole implements Flushable {
       port: values['replica-announce-port'] === 0 ? ownPort : values['replica-announce-port'],
       address: values['replica-announce-ip'],
       version: ANNOUNCED_VERSION,
-      capabilities: [STREAM_LEVEL, TELL_END],
+      capabilities: [
+        STREAM_LEVEL,
+        TELL_END,
+        ...(controlPlane ? [memberCapability(controlPlane.identity.node, runId)] : []),
+      ],
       place: position,
       handsOver: isFailover,
-      expectation: this.node.controlPlane?.expectationOf(this.replication.master!) ?? [],
+      expectation: controlPlane?.expectationOf(this.replication.master!) ?? [],
     };
   }
 

@@ -15,14 +15,14 @@
  * the former master need only what they lack. Whenever the id changes, the node disconnects its own replicas; they
  * reconnect and learn the new id.
  */
-import { assert, Output } from '../../../base';
+import { assert, isFailpointOn, Output } from '../../../base';
 import type { CommandArguments } from '../../../commands';
-import { Feeds, History } from '../../../parts/replication';
+import { Feeds, History, type ReplicaFeed } from '../../../parts/replication';
 import { ReplyWriter } from '../../../resp';
 import type { StreamPosition } from '../../../storage';
 import { Rollback } from '../control/rollback';
 import type { DataNode } from '../data-node';
-import { ROLE_CHANGED } from '../error-replies';
+import { READ_WITHOUT_LEASE, ROLE_CHANGED } from '../error-replies';
 import { ReplicaRole } from './replica-role';
 import { DiskBacklog } from './disk-backlog';
 import { ManualFailover } from './manual-failover';
@@ -92,9 +92,10 @@ export class Replication {
     this.feeds.onChange = () => {
       this.marks.isAnnouncementDue = true;
       this.diskBacklog.review();
+      if (!this.isStopped) node.controlPlane?.confirmers.review();
       update();
     };
-    this.feeds.onAcknowledged = () => this.acknowledged();
+    this.feeds.onAcknowledged = (feed) => this.acknowledged(feed);
     this.replicaRole.onChange = () => {
       const isSyncing = this.replicaRole.linkState === 'sync';
       if (isSyncing && node.direct !== null) this.doubtWrites(0);
@@ -152,6 +153,7 @@ export class Replication {
       this.diskBacklog.review();
       if (this.master === null && !node.areWritesPaused) this.diskBacklog.absent.tellReplicas();
       this.feeds.tick();
+      node.controlPlane?.confirmers.tick();
       node.tasks.outsideScripts(this.checkSyncs);
       this.replicaRole.tick();
       this.updateStates();
@@ -186,6 +188,12 @@ export class Replication {
     return journal.isPending || offset !== this.feeds.changedOffset ? 0 : world.clock.monotonicMs() - seenMs;
   }
 
+  /** @internal The number in `write-quorum`. With `auto` it is 0, because the master can go on without any replica. */
+  get fixedQuorum(): number {
+    const quorum = this.node.settings.values['write-quorum'];
+    return quorum === 'auto' ? 0 : quorum;
+  }
+
   /** Whether this node evicts no keys, because its master sends the deletions. */
   get leavesEvictionToMaster(): boolean {
     return this.master !== null && this.node.settings.values['replica-ignore-maxmemory'];
@@ -203,10 +211,11 @@ export class Replication {
       feeds.insert(this.messages.out.take());
       this.syncs.reviewLag();
     }
-    if (quorum.isHolding && quorum.closeTurn()) waits.needsRequest = true;
-    if (waits.needsRequest && !node.journal.isPending && !node.areWritesPaused) {
+    const needsConfirmation = quorum.isHolding && quorum.closeTurn();
+    if ((needsConfirmation || waits.needsRequest) && !node.journal.isPending && !node.areWritesPaused) {
+      feeds.requestAcknowledgements(waits.needsRequest);
       waits.needsRequest = false;
-      feeds.requestAcknowledgements();
+      quorum.requested();
     }
     feeds.send();
     if (feeds.backlog !== null && feeds.backlog.end >= this.diskBacklog.reviewOffset) this.diskBacklog.review();
@@ -225,7 +234,14 @@ export class Replication {
     return this.messages.out.length;
   }
 
-  private acknowledged(): void {
+  /** @internal Must be called when other replicas confirm writes. */
+  quorumChanged(): void {
+    this.updateStates();
+    this.quorum.acknowledged();
+  }
+
+  private acknowledged(feed: ReplicaFeed): void {
+    this.node.controlPlane?.confirmers.acknowledged(feed);
     this.quorum.acknowledged();
     this.waits.check();
     this.node.moves?.importer?.flush();
@@ -258,7 +274,7 @@ export class Replication {
       if (!node.persistence.appendOnly.commitNow()) position = null;
       feeds.stopReading();
       this.marks.demoted();
-      this.quorum.failAll();
+      this.quorum.giveUp();
       node.directPort?.roleChanging();
       for (const session of node.sessions.values()) {
         if (session.isDirect) node.direct?.waits.adopt(session);
@@ -399,7 +415,10 @@ export class Replication {
     const replicasNeeded = isReplica ? 0 : values['min-replicas-to-write'];
     states.isReadOnly = this.isReadOnly;
     states.isStale = this.isStale;
-    this.quorum.require(isReplica ? 0 : values['write-quorum']);
+    const lacksLease = !isReplica && states.leaseRefusal !== null && !isFailpointOn('reads-without-lease');
+    states.readRefusal = lacksLease ? READ_WITHOUT_LEASE : null;
+    const quorum = isReplica ? 0 : values['write-quorum'];
+    this.quorum.require(quorum === 'auto' ? (node.controlPlane?.confirmers.quorum ?? 0) : quorum);
     states.quorumRefusal = this.quorum.refusal;
     states.lacksReplicas = replicasNeeded > 0 && feeds.countGood(values['min-replicas-max-lag']) < replicasNeeded;
     this.older.update();

@@ -1,39 +1,35 @@
 /**
- * WriteQuorum: `write-quorum N`: the reply to a write leaves only after N replicas have acknowledged the write.
+ * WriteQuorum: a reply leaves only after replicas have confirmed the writes that it acknowledges or shows.
  *
- * A write runs at once, and its reply is written as usual. Then the reply is *held* in the output of its session,
- * together with all later replies, because the replies of a client keep their order. Earlier replies leave. Requests
- * are never held back, so pipelines stay pipelined, and a turn with a thousand writes costs one round trip to the
- * replicas.
+ * With `write-quorum auto`, control/confirmers.ts says up to which offset that is so. With a number N, any N replicas
+ * must have acknowledged the offset.
  *
- * At the end of a turn, the stream offset and the time are recorded, and the replicas are asked to acknowledge by
- * REPLCONF GETACK in the stream. (Without that, a Redis replica acknowledges once a second.) Only one request is under
+ * A command runs at once, and its reply is written as usual. If it has written, or has used a key with an unconfirmed
+ * write (unconfirmed-keys.ts), the reply is then *held* in the output of its session. So are all later replies, because
+ * those of a client keep their order. Requests are never held back, so pipelines stay pipelined, and a turn with a
+ * thousand writes costs one round trip to the replicas.
+ *
+ * At the end of a turn, the replicas are asked to acknowledge by REPLCONF GETACK in the stream. Only one request is under
  * way at a time. Writes that come meanwhile share the next one, so the number of requests adapts to the speed of the
  * answers.
  *
- * A held reply becomes an error after `write-quorum-timeout`, and at once if waiting is useless: too few replicas are
- * online, the node becomes a replica, or it stops. The write has run then, and may or may not survive; the error says
- * so. While too few replicas are online, new writes are refused before they run (`refusal`, checked by Gate), so their
- * outcome is certain.
+ * With `auto`, a reply waits until it is confirmed, or its connection is closed because this node is no longer the
+ * master. A proxy then asks the successor about the write. With a number, the reply becomes an error after
+ * `write-quorum-timeout`, and at once if waiting is useless: too few replicas are online, the node becomes a replica, or
+ * it stops. While too few replicas are online, new writes are refused before they run, so their outcome is certain.
  *
- * A write that changes nothing is held too, while earlier changes are not confirmed. Otherwise a DEL that is repeated
- * after such an error would succeed, and the key could still come back.
- *
- * Always: no reply to a write leaves before `countAcknowledged` of its offset has reached N once, unless the setting
- * was lowered meanwhile. An error takes exactly the position of its reply in the output. Replies become errors only
- * between two commands. A write without a reply (CLIENT REPLY OFF) holds nothing.
+ * Always: no reply leaves before its offset is confirmed, unless the setting was lowered meanwhile. An error takes exactly
+ * the position of its reply in the output. Replies become errors only between two commands. A command without a reply
+ * (CLIENT REPLY OFF) holds nothing.
  */
 import Denque from 'denque';
-import { AwakeClock, isFailpointOn } from '../../../base';
-import type { World } from '../../../base';
+import { AwakeClock } from '../../../base';
 import type { Feeds } from '../../../parts/replication';
-import type { Flushable, Turn } from '../../../net';
-import type { ClusterView } from '../../../slots';
-import type { Journal } from '../../../storage';
+import type { Flushable } from '../../../net';
+import type { DataNode } from '../data-node';
 import { notAcknowledged, tooFewOnline } from '../error-replies';
 import type { Session } from '../session';
-import type { ServerSettings } from '../settings';
-import type { Statistics } from '../statistics';
+import { UnconfirmedKeys } from './unconfirmed-keys';
 
 /** How often the clock is read while replies wait, so that a pause of this process is not blamed on the replicas. */
 const CHECK_MS = 100;
@@ -44,47 +40,39 @@ interface WrittenTurn {
   readonly endedMs: number;
 }
 
-/** Held replies that will become errors, and the numbers for the error text. */
+/** Held replies that will become errors. */
 interface Failure {
-  /** Replies to writes up to this offset. */
+  /** Replies that wait for an offset up to this one. */
   readonly offset: number;
-  readonly needed: number;
-  readonly online: number;
+  errorAt(offset: number): string;
 }
 
-/** What WriteQuorum uses of the node. */
-export interface QuorumHost {
-  readonly world: World;
-  readonly settings: ServerSettings;
-  readonly journal: Journal;
-  readonly turn: Turn;
-  readonly statistics: Statistics;
-  readonly moves: { readonly view: ClusterView } | null;
-  /** Set while `write-quorum` is above 0; else null. */
-  quorum: WriteQuorum | null;
-}
+/** What confirms a write: so many replicas, or the confirmers of `write-quorum auto`. */
+export type Quorum = number | { readonly confirmedOffset: number };
+
+type QuorumHost = Pick<
+  DataNode,
+  'journal' | 'keyspace' | 'quorum' | 'settings' | 'states' | 'statistics' | 'turn' | 'world'
+>;
 
 export class WriteQuorum implements Flushable {
   inTurn = false;
-  /** The offset at which a quorum became necessary, and the highest one that it has confirmed since. */
-  private startOffset = 0;
-  private passedOffset = 0;
-  /** The offset of the last write whose reply became an error; else 0. */
-  private failedOffset = 0;
-  /** How many replicas must acknowledge a write, and how many were online at the last check. */
-  private needed = 0;
+  readonly keys: UnconfirmedKeys;
+  private needed: Quorum = 0;
+  /** How many replicas were online at the last check. */
   private online = 0;
+  /** The highest offset for which a reply became an error; else 0. */
+  private failedOffset = 0;
   /** Sessions with held replies. Some may have been closed meanwhile. */
   private readonly holdingSessions: Session[] = [];
-  /** Turns with held replies, in order. */
+  /** The turns with held replies that can time out, in order. */
   private readonly turns = new Denque<WrittenTurn>();
-  /** Stream offset after the last write whose reply is held. */
+  /** The highest offset for which a reply is held. */
   private heldOffset = 0;
   /** The last offset that was added to `turns`. */
   private recordedOffset = 0;
-  /** The offset of the last request to acknowledge, and whether its answers are awaited. */
+  /** The offset of the last request to acknowledge. Its answer is awaited until that offset is confirmed. */
   private requestedOffset = 0;
-  private isRequestPending = false;
   private failure: Failure | null = null;
   private readonly clock: AwakeClock;
   private cancelTimer: (() => void) | null = null;
@@ -93,6 +81,7 @@ export class WriteQuorum implements Flushable {
     private readonly node: QuorumHost,
     private readonly feeds: Feeds,
   ) {
+    this.keys = new UnconfirmedKeys(node.keyspace);
     this.clock = new AwakeClock(node.world.clock, 2 * CHECK_MS);
     node.settings.onChange('write-quorum-timeout', () => this.restartTimer());
   }
@@ -105,90 +94,78 @@ export class WriteQuorum implements Flushable {
   /** The error reply to new writes; null if enough replicas are online. */
   get refusal(): string | null {
     const { needed, online } = this;
-    return online < needed ? tooFewOnline(online, needed) : null;
+    return typeof needed === 'number' && online < needed ? tooFewOnline(online, needed) : null;
   }
 
-  /** No reply to a write beyond this offset has left as a success. */
+  /** No reply that has left as a success acknowledges or shows a write beyond this offset. */
   get confirmedOffset(): number {
-    return Math.max(this.startOffset, this.passedOffset);
+    return this.keys.confirmedOffset;
   }
 
   /** Whether writes fail, and the replicas have not recovered since. */
   get isLacking(): boolean {
-    return this.feeds.countAcknowledged(this.failedOffset) < this.needed;
+    return typeof this.needed === 'number' && this.feeds.countAcknowledged(this.failedOffset) < this.needed;
   }
 
-  /** Whether enough replicas have all changes so far, or had them once. */
-  get isAllConfirmed(): boolean {
-    const { changedOffset, isMasterStream } = this.feeds;
-    if (!isMasterStream) return true;
-    if (this.node.journal.isPending) return false;
-    return changedOffset <= this.passedOffset || this.feeds.countAcknowledged(changedOffset) >= this.needed;
-  }
-
-  /**
-   * Sets how many replicas must acknowledge a write, also for held replies. Must be called whenever a replica connects
-   * or disconnects, too.
-   */
-  require(needed: number): void {
+  /** Sets what confirms a write, also for held replies. Must be called whenever a replica connects or disconnects, too. */
+  require(needed: Quorum): void {
     const online = needed === 0 ? 0 : this.feeds.countGood(Infinity);
     if (needed === this.needed && online === this.online) return;
-    if (this.needed === 0) {
-      this.startOffset = this.node.journal.offset;
-      this.passedOffset = this.failedOffset = 0;
-    }
+    if (this.needed === 0) this.keys.beginAt(this.node.journal.offset);
+    if (needed !== this.needed) this.failedOffset = 0;
+    if (typeof needed !== 'number') this.turns.clear();
     this.needed = needed;
     this.online = online;
-    this.node.quorum = needed > 0 ? this : null;
+    this.node.quorum = needed === 0 ? null : this;
     if (!this.isHolding) return;
     if (needed === 0) {
       // Pending failures come first: a node that becomes a replica needs 0 too, but its held replies must become
       // errors.
       if (this.failure === null) this.release(this.heldOffset);
-    } else if (online < needed) {
-      this.failAll();
+    } else if (this.refusal !== null) {
+      this.giveUp();
     } else {
       // A new replica has not received the last request.
-      this.isRequestPending = false;
-      this.requestedOffset = 0;
+      this.requestedOffset = this.recordedOffset = 0;
       this.acknowledged();
       this.node.turn.join(this);
     }
   }
 
-  /** Holds the reply to a write that `session` has just made: everything in its output after position `start`. */
-  hold(session: Session, start: number): void {
+  /** Holds the reply that `session` has just got, from position `start` of its output on, until `offset` is confirmed. */
+  hold(session: Session, start: number, offset: number): void {
     const end = session.repliedBytes;
-    // There is no reply to hold.
-    if (this.needed === 0 || end <= start) return;
+    if (this.needed === 0 || end <= start || offset <= this.confirmedOffset) return;
     if (!this.isHolding) this.begin();
     const { byReplicas } = session.holdReplies();
     if (byReplicas.isEmpty) this.holdingSessions.push(session);
-    byReplicas.add(start, end, session.lastWriteOffset);
-    this.heldOffset = session.lastWriteOffset;
+    byReplicas.add(start, end, offset);
+    if (offset > this.heldOffset) this.heldOffset = offset;
+    // The time for this write is over, so a read of its key does not wait again.
+    if (offset <= this.failedOffset && this.failure === null) this.failLater(this.failedOffset);
   }
 
   /** Resets the state before the first reply is held. The stream may have changed since the last one. */
   private begin(): void {
     this.turns.clear();
     this.failure = null;
-    this.recordedOffset = 0;
-    this.requestedOffset = 0;
-    this.isRequestPending = false;
+    this.heldOffset = this.recordedOffset = this.requestedOffset = 0;
   }
 
-  /** Called when a replica has acknowledged more. */
+  /** Called when a replica has acknowledged more, or the confirmers have changed. */
   acknowledged(): void {
-    if (!this.isHolding) return;
-    const { feeds, needed, turns } = this;
-    if (this.isRequestPending && feeds.countAcknowledged(this.requestedOffset) >= needed) this.isRequestPending = false;
-    let passed = 0;
-    for (let turn = turns.peekFront(); turn !== undefined; turn = turns.peekFront()) {
-      if (feeds.countAcknowledged(turn.offset) < needed) break;
-      passed = this.passedOffset = turn.offset;
-      turns.shift();
-    }
-    if (passed > 0) this.release(passed);
+    const { needed } = this;
+    if (needed === 0) return;
+    this.confirm(typeof needed === 'number' ? this.feeds.offsetAcknowledgedBy(needed) : needed.confirmedOffset);
+  }
+
+  /** No failover can lose the writes up to this offset any more. */
+  confirm(offset: number): void {
+    const { keys, turns } = this;
+    if (offset <= keys.confirmedOffset) return;
+    keys.confirmedOffset = offset;
+    while (!turns.isEmpty() && turns.peekFront()!.offset <= offset) turns.shift();
+    this.release(offset);
   }
 
   private release(offset: number): void {
@@ -207,12 +184,19 @@ export class WriteQuorum implements Flushable {
 
   /** Called before replies leave, if `isHolding`. Returns whether the replicas should be asked to acknowledge. */
   closeTurn(): boolean {
-    if (this.heldOffset > this.recordedOffset) this.recordTurn();
+    const { journal, states } = this.node;
+    if (typeof this.needed === 'number' && this.heldOffset > this.recordedOffset) this.recordTurn();
     if (this.failure !== null) this.fail(this.failure);
-    if (this.isRequestPending || this.heldOffset <= this.requestedOffset || this.node.journal.isPending) return false;
+    // Writes that the disk refuses reach no replica. Their own clients are closed, and readers must not wait for ever.
+    if (journal.isPending && states.misconfiguration !== null && this.feeds.changedOffset <= this.confirmedOffset)
+      this.fail({ offset: this.heldOffset, errorAt: () => states.misconfiguration! });
+    const isAnswerDue = this.requestedOffset > this.confirmedOffset;
+    return this.isHolding && !isAnswerDue && !journal.isPending;
+  }
+
+  /** The replicas have been asked to acknowledge. */
+  requested(): void {
     this.requestedOffset = this.heldOffset;
-    this.isRequestPending = true;
-    return true;
   }
 
   private recordTurn(): void {
@@ -224,51 +208,41 @@ export class WriteQuorum implements Flushable {
   /** Empty: joining the turn only makes sure that `closeTurn` is called. */
   flush(): void {}
 
-  // ── replies that become errors ───────────────────────────────────────────────────────────────────────────────
+  // ── replies that are not confirmed ───────────────────────────────────────────────────────────────────────────
 
-  /** Turns all held replies into errors, as soon as no command runs. */
-  failAll(): void {
-    if (this.isHolding) this.failLater(this.heldOffset);
+  /** No held reply will be confirmed. With a number, they become errors as soon as no command runs. */
+  giveUp(): void {
+    if (!this.isHolding) return;
+    if (typeof this.needed === 'number') return this.failLater(this.heldOffset);
+    for (const session of this.holdingSessions.splice(0)) session.kill();
   }
 
   private failLater(offset: number): void {
-    this.failure = { offset, needed: this.needed, online: this.online };
+    const { feeds, needed, online } = this;
+    if (typeof needed !== 'number') return;
+    const errorAt = (at: number): string => {
+      this.failedOffset = Math.max(this.failedOffset, at);
+      return notAcknowledged(at, feeds.countAcknowledged(at), online, needed);
+    };
+    this.failure = { offset, errorAt };
     this.node.turn.join(this);
   }
 
-  private fail({ offset, needed, online }: Failure): void {
-    const { feeds, holdingSessions, node, turns } = this;
+  private fail(failure: Failure): void {
+    const { holdingSessions, node, turns } = this;
+    const { offset } = failure;
     this.failure = null;
     while (!turns.isEmpty() && turns.peekFront()!.offset <= offset) turns.shift();
-    const errorAt = (code: string, at: number): string | null => {
-      const acknowledged = feeds.countAcknowledged(at);
-      // Of the writes of one turn, some may be acknowledged and others not.
-      if (acknowledged >= needed) {
-        this.passedOffset = Math.max(this.passedOffset, at);
-        return null;
-      }
-      this.failedOffset = at;
-      const error = `${code} ${notAcknowledged(at, acknowledged, online, needed)}`;
+    const countedErrorAt = (at: number): string => {
+      const error = failure.errorAt(at);
       node.statistics.errors.count(error);
       return error;
     };
-    for (const session of holdingSessions) {
-      const code = this.errorCodeFor(session);
-      if (session.replyHold!.byReplicas.fail(offset, session.out, session.outputBytes, (at) => errorAt(code, at)))
+    for (const session of holdingSessions)
+      if (session.replyHold!.byReplicas.fail(offset, session.out, session.outputBytes, countedErrorAt))
         node.turn.join(session);
-    }
     this.release(this.needed === 0 ? this.heldOffset : offset);
     if (this.cancelTimer === null) this.startTimer();
-  }
-
-  /** A proxy of 0.3.0 closes the client of a whole database in place of UNKNOWNOUTCOME, and most clients then write again. */
-  private errorCodeFor({ knowsQuorumError, routedVersion }: Session): string {
-    const { moves, settings } = this.node;
-    const isOldProxy = routedVersion !== null && !knowsQuorumError;
-    const wouldClose = isOldProxy && moves?.view.databases.entries.some(({ mode }) => mode === 'whole') === true;
-    return wouldClose || isFailpointOn('quorum-error-repeated')
-      ? 'NOREPLICAS'
-      : settings.values['write-quorum-error'].toUpperCase();
   }
 
   private startTimer(): void {
@@ -286,7 +260,7 @@ export class WriteQuorum implements Flushable {
 
   /** The node stops. */
   stop(): void {
-    this.failAll();
+    this.giveUp();
     this.stopTimer();
   }
 

@@ -6,13 +6,13 @@
  *
  *   disk       the journal is written, and synced as `appendfsync` says (DiskHold)
  *   lease      this node still holds its lease as master, if it is managed by config servers (LeaseGuard)
- *   replicas   as many replicas as `write-quorum` says have acknowledged the write (WriteQuorum)
+ *   replicas   replicas have confirmed the write, as `write-quorum` says (WriteQuorum); a reply that shows it waits too
  *
  * Disk and lease hold back all replies of a session; replicas hold back the replies from the first unacknowledged
  * write on. The lease is checked here, immediately before the bytes leave, because the process may have been paused
  * since the command ran.
  *
- * A session that has not written has no ReplyHold, and its replies leave without a check.
+ * A session whose replies never had to wait has no ReplyHold, and they leave without a check.
  */
 import { ascii, type Output } from '../../../base';
 import type { Session } from '../session';
@@ -58,9 +58,9 @@ const CUT_FROM = 1024 * WIDTH;
  * Which replies of a session wait for replicas, as positions in its output.
  *
  * The bytes of the replies stay in the session's output. This list has three numbers per reply. Positions count from
- * the first byte that was ever written for the session, so they stay valid when earlier bytes are sent. Replies are
- * added in the order of their stream offsets, and are released, or replaced by errors, up to an offset: always from
- * the first one on.
+ * the first byte that was ever written for the session, so they stay valid when earlier bytes are sent. No reply waits for a
+ * lower offset than the one before it. They are released, or replaced by errors, up to an offset: always from the first
+ * one on.
  */
 class HeldReplies {
   private readonly numbers: number[] = [];
@@ -78,7 +78,8 @@ class HeldReplies {
 
   /** The reply in the output from `start` to `end` waits until replicas have the stream up to `offset`. */
   add(start: number, end: number, offset: number): void {
-    this.numbers.push(start, end, offset);
+    const { numbers } = this;
+    numbers.push(start, end, this.isEmpty ? offset : Math.max(offset, numbers[numbers.length - 1]));
   }
 
   /** Releases the replies to writes up to `offset`. Returns whether there were any. */
@@ -91,19 +92,18 @@ class HeldReplies {
   }
 
   /**
-   * Releases the replies to writes up to `offset`, and replaces each one by an error if `errorAt` returns one for its
-   * offset. Returns whether there were any.
+   * Replaces the replies that wait for an offset up to this one by errors, and releases them. Returns whether there were
+   * any.
    * @param out contains all held replies
    * @param flushedBytes how many bytes were sent before the first byte of `out`
    */
-  fail(offset: number, out: Output, flushedBytes: number, errorAt: (offset: number) => string | null): boolean {
+  fail(offset: number, out: Output, flushedBytes: number, errorAt: (offset: number) => string): boolean {
     if (!this.reaches(offset)) return false;
     const { numbers } = this;
     const bytes = out.take();
     let copiedTo = 0;
     for (; this.reaches(offset); this.first += WIDTH) {
       const error = errorAt(numbers[this.first + 2]);
-      if (error === null) continue;
       out.bytes(bytes, copiedTo, numbers[this.first] - flushedBytes);
       out.constant(ascii(`-${error}\r\n`));
       copiedTo = numbers[this.first + 1] - flushedBytes;

@@ -41,7 +41,7 @@ export interface ScriptHost {
   readonly turnStartMs: number;
   readonly states: Gate;
   readonly gate: Gate | null;
-  readonly quorum: { readonly confirmedOffset: number } | null;
+  readonly quorum: { readonly keys: { addAll(offset: number): void } } | null;
   readonly persistence: { functions: Libraries };
   readonly replication: {
     readonly feeds: { readonly hasBacklog: boolean };
@@ -53,6 +53,7 @@ export interface ScriptHost {
     executeForScript(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
     runQueued(session: Session, transaction: Transaction): void;
     holdReply(session: Session, replyStart: number): void;
+    holdUntil(session: Session, replyStart: number, offset: number): void;
   };
   beginBatch(): number;
   endBatch(): void;

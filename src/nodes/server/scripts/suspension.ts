@@ -171,9 +171,14 @@ export class Suspension {
     node.tracing.latency.observe('command', this.durationMs);
     this.command = null;
     this.isActive = false;
-    // Dispatch has set this offset if a script that may write began on data that were not confirmed.
-    if (parts.length > 0 || session.lastWriteOffset > (node.quorum?.confirmedOffset ?? Infinity))
+    if (parts.length > 0) {
+      // The writes have got their offsets only now.
+      node.quorum?.keys.addAll(node.journal.offset);
       node.dispatch.holdReply(session, replyStart);
+    } else {
+      node.dispatch.holdUntil(session, replyStart, session.seenOffset);
+    }
+    session.seenOffset = 0;
     node.states.busyRefusal = null;
     node.replication.updateStates();
     // Everything that has waited goes before the next command of this client, which may be a long script again.

@@ -3,9 +3,9 @@
  * needs.
  *
  * Names, defaults and bounds are Redis'. `write-quorum` and `write-quorum-timeout` are our own: the reply to a write
- * waits until so many replicas have acknowledged it.
+ * waits until replicas have acknowledged it.
  */
-import { GIB, integer, LONG_MAX, memory, MIB, oneOf, secret, text, words, yesNo } from '../../../base';
+import { GIB, integer, LONG_MAX, memory, MIB, oneOf, secret, single, text, words, yesNo } from '../../../base';
 import { hostAndPort, isNoOne } from './checks';
 
 const PORT_MAX = 65535;
@@ -18,6 +18,18 @@ const MASTER = words([], {
   check: hostAndPort,
   does: 'Host and port of the master to replicate; empty for none. The command REPLICAOF changes it.',
 });
+
+const REPLICAS = integer(0, {
+  takes: 'auto, or integer from 0',
+  does: 'Replicas that must have a write before a reply acknowledges or shows it; 0 for none. `auto`: under config servers one, as long as any is in sync; else none.',
+});
+
+const WRITE_QUORUM = single<number | 'auto'>(
+  'auto',
+  REPLICAS.traits,
+  (word) => (word.toLowerCase() === 'auto' ? 'auto' : REPLICAS.parse([word], 0, false)),
+  String,
+);
 
 export const REPLICATION_SETTINGS = {
   replicaof: {
@@ -35,9 +47,6 @@ export const REPLICATION_SETTINGS = {
   'replica-serve-stale-data': yesNo(true, {
     alias: 'slave-serve-stale-data',
     does: 'Lets a replica answer while the link to its master is down.',
-  }),
-  'master-serve-stale-data': yesNo(true, {
-    does: 'Lets a managed master answer reads while it has no lease, although another server may have replaced it.',
   }),
   'replica-read-only': yesNo(true, {
     alias: 'slave-read-only',
@@ -101,15 +110,10 @@ export const REPLICATION_SETTINGS = {
     alias: 'min-slaves-max-lag',
     does: 'Seconds of lag up to which a replica counts for `min-replicas-to-write`.',
   }),
-  'write-quorum': integer(0, {
-    does: 'Replicas that must have acknowledged a write before its reply leaves; 0 for none.',
-  }),
+  'write-quorum': WRITE_QUORUM,
   // On a loaded machine, a healthy replica can be silent for over a second. The config servers allow it as long as this.
   'write-quorum-timeout': integer(3000, {
     min: 1,
-    does: 'Milliseconds that the reply to a write waits for `write-quorum`; then it is an error. With `cluster-clients`, the default is 1500.',
-  }),
-  'write-quorum-error': oneOf('unknownoutcome', ['unknownoutcome', 'noreplicas'], {
-    does: 'Code of that error. `noreplicas` is that of version 0.3.0, after which go-redis and Redisson run the write again.',
+    does: 'Milliseconds that the reply to a write waits if `write-quorum` is a number; then it is an error. With `cluster-clients`, the default is 1500.',
   }),
 };

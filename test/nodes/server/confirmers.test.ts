@@ -1,0 +1,82 @@
+/**
+ * `write-quorum auto` in a cluster with default settings: whom a master waits for, and whom a failover waits for.
+ */
+import { expect, test } from 'vitest';
+import { startCluster, type TestCluster } from '../../../src/public/testing';
+import { connect } from './direct/cluster';
+import { Reply } from './fake-replicas';
+
+const NONE = 'none yet';
+const CALM = { 'down-after-ms': 60_000 };
+const poll = <Value>(read: () => Value) => expect.poll(read, { timeout: 15_000 });
+const fieldOf = async (cluster: TestCluster, name: string) =>
+  new RegExp(`${name}:(.*)\r`).exec(String(await (await connect(cluster.node(1))).ask('INFO')))![1];
+const confirmersOf = (cluster: TestCluster) => fieldOf(cluster, 'slotcache_confirmers');
+const statusOf = async (cluster: TestCluster) =>
+  JSON.stringify(await cluster.control('STATUS'), (_, value) => (value instanceof Map ? [...value] : value));
+
+test('a write and its readers wait for the last replica, until the master is recorded as alone', async () => {
+  await using cluster = await startCluster({ groups: 1, configs: 1, settings: CALM });
+  const [writer, reader, other] = await Promise.all([1, 1, 1].map((name) => connect(cluster.node(name))));
+  await cluster.freeze('1 replica');
+  const write = new Reply(writer.ask('SET a 1'));
+  await poll(() => fieldOf(cluster, 'db0')).toMatch(/^keys=1/);
+  const read = new Reply(reader.ask('GET a'));
+  expect(await other.ask('GET b')).toBe(null);
+  await cluster.freeze('config leader');
+  await cluster.kill('1 replica');
+  await poll(() => fieldOf(cluster, 'connected_slaves')).toBe('0');
+  expect([write.value, read.value]).toEqual([NONE, NONE]);
+  await cluster.heal();
+  await poll(() => [write.value, read.value]).toEqual(['OK', '1']);
+  expect(await statusOf(cluster)).toContain('acknowledges writes alone');
+  await writer.ask('CONFIG SET repl-diskless-sync-delay 0');
+  await cluster.restart();
+  await cluster.settled();
+  await poll(() => confirmersOf(cluster)).toBe('1');
+});
+
+test('a master that is cut off acknowledges and shows nothing that its successor lacks', async () => {
+  await using cluster = await startCluster({ groups: 1, replicas: 2, settings: { 'down-after-ms': 300 } });
+  const [writer, reader] = [await connect(cluster.node(1)), await connect(cluster.node(1))];
+  expect(await writer.ask('SET a old')).toBe('OK');
+  await cluster.partition(['1 master']);
+  const write = writer.ask('SET a new');
+  const read = reader.ask('GET a');
+  await cluster.settled();
+  await cluster.heal();
+  expect(await write).toMatch(/closed/);
+  expect(await read).not.toBe('new');
+  expect(await (await connect(cluster.node('proxy'))).ask('GET a')).toBe('old');
+});
+
+test('either of two replicas confirms a write, and a failover waits for the one that may have it', async () => {
+  await using cluster = await startCluster({ groups: 1, replicas: 2, configs: 1, settings: { 'lease-ms': 400 } });
+  const [one, two] = ['server 1.2', 'server 1.3'] as const;
+  const { ask } = await connect(cluster.node('proxy'));
+  await cluster.freeze(one);
+  expect(await ask('INCR a')).toBe(1);
+  await cluster.heal();
+  await cluster.partition([two], ['1 master']);
+  expect(await ask('INCR a')).toBe(2);
+  await Promise.all([cluster.freeze(one), cluster.kill('1 master')]);
+  await poll(() => statusOf(cluster)).toContain('which may have newer data');
+  await cluster.heal();
+  await cluster.settled();
+  expect(await ask('GET a')).toBe('2');
+});
+
+test('with 0 the record is dropped, and a replica that is never promoted confirms nothing', async () => {
+  await using cluster = await startCluster({ groups: 1, configs: 1, settings: CALM });
+  const [master, replica] = [await connect(cluster.node(1)), await connect(cluster.node('1 replica'))];
+  await replica.ask('CONFIG SET replica-priority 0');
+  await poll(() => confirmersOf(cluster)).toBe('0');
+  await replica.ask('CONFIG SET replica-priority 100');
+  await poll(() => confirmersOf(cluster)).toBe('1');
+  await master.ask('CONFIG SET write-quorum 0');
+  await poll(async () =>
+    JSON.stringify(await cluster.control('EVENTS'), (_, value) => (value instanceof Map ? [...value] : value)),
+  ).toContain('GROUP CONFIRMERS 1 OFF');
+  await cluster.freeze('1 replica');
+  expect(await master.ask('SET a 1')).toBe('OK');
+});
