@@ -16,6 +16,7 @@ const NOT_IN_RESP2 = 'ERR RESP2 is not supported by this command';
 const NO_APPEND_ONLY_FILE = 'ERR there is no append-only file (appendonly no)';
 const BAD_RELOAD_OPTION = 'ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.';
 const CANNOT_RELOAD = 'ERR Error trying to load the RDB dump, check server logs.';
+const NO_OLDER_DATA = 'ERR a member of a group cannot load older data; restore a backup instead';
 const ATTRIBUTE_OF_ONE_PAIR = ascii('|1\r\n');
 const BIG_NUMBER = '1234567999999999999999999999999999999';
 
@@ -44,7 +45,7 @@ export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `
     const { persistence } = call.node;
     if (persistence.appendOnly.state !== 'on') return call.reply.error(NO_APPEND_ONLY_FILE);
     if (!call.mayBlock) return call.reply.error(NOT_IN_TRANSACTION);
-    replyAfterLoading(call, () => persistence.reloadAppendOnly());
+    replyAfterLoading(call, true, () => persistence.reloadAppendOnly());
   },
 
   'DEBUG LOG'(call) {
@@ -90,9 +91,10 @@ export const debugHandlers: Pick<ServerHandlers, Extract<keyof ServerHandlers, `
       else if (call.is(i, 'merge')) replaces = true;
       else return call.reply.error(BAD_RELOAD_OPTION);
     }
-    const { persistence } = call.node;
+    const { controlPlane, persistence } = call.node;
+    if (!saves && controlPlane !== null) return call.reply.error(NO_OLDER_DATA);
     if (saves && persistence.saves.save() !== null) return call.reply.error('ERR');
-    replyAfterLoading(call, () => persistence.reload(keepsKeys, replaces));
+    replyAfterLoading(call, saves, () => persistence.reload(keepsKeys, replaces));
   },
 
   'DEBUG SET-ACTIVE-EXPIRE'(call) {
@@ -181,17 +183,21 @@ function describeNodes(call: NodeCall, record: Address): string {
 
 /**
  * Loads files and replies OK, or an error if that fails. Loading can run commands with the same Call object, so
- * `node` and `reply` are taken from it first.
+ * its fields are taken from it first.
+ * @param isCurrent whether the files have the present data
  */
-function replyAfterLoading({ node, reply }: NodeCall, load: () => void): void {
+function replyAfterLoading({ mayBlock, node, reply }: NodeCall, isCurrent: boolean, load: () => void): void {
   try {
     load();
     reply.ok();
+    if (isCurrent) return;
   } catch (error) {
     if (!(error instanceof CacheError)) throw error;
     node.world.log('warning', error.message);
     reply.error(CANNOT_RELOAD);
   }
+  if (mayBlock) node.persistence.dataReplaced();
+  else node.tasks.betweenCommands(() => node.persistence.dataReplaced());
 }
 
 /** Blocks the whole process, which is the purpose of DEBUG SLEEP. */

@@ -35,8 +35,7 @@ export class Relay {
     this.isRelaying = false;
     replication.promote();
     keyspace.flushAll();
-    // The data no longer match that stream, so a later move needs a full synchronisation.
-    replication.history.begin();
+    persistence.dataReplaced();
     persistence.dataRemoved();
   }
 }

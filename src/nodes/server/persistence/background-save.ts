@@ -7,7 +7,7 @@
  * to data loss. Texts, conditions and times are Redis'.
  */
 import { CacheError } from '../../../base';
-import { SnapshotFile, type SnapshotOptions } from '../../../storage';
+import { RDB_VERSION, SnapshotFile, type SnapshotOptions } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { namesIn, pathIn, reasonOf, UNFINISHED_SNAPSHOT } from './paths';
 import { rdbOptions } from './snapshot-options';
@@ -104,7 +104,11 @@ export class BackgroundSave {
 
   private options(fields: SnapshotOptions['aux']): SnapshotOptions {
     const general = rdbOptions(this.node, 'rdb', false);
-    return { ...general, aux: [...general.aux, ...this.node.persistence.choice.fields, ...fields] };
+    // A file without the libraries does not have the data of its position. Config servers bring libraries back themselves.
+    const isPartial =
+      general.version < RDB_VERSION && this.node.persistence.functions.length > 0 && this.node.controlPlane === null;
+    const aux = general.aux.filter(([name]) => !isPartial || !name.startsWith('repl-'));
+    return { ...general, aux: [...aux, ...this.node.persistence.choice.fields, ...fields] };
   }
 
   /**

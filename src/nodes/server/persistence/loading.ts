@@ -70,6 +70,8 @@ export class Loading implements LoadingProgress {
   private isOriginLogged = false;
   /** From then on, a command may fail because its key is gone. */
   private hasDeletedEarly = false;
+  /** Then the data are not those of the position in the files. */
+  private hasFailedCommand = false;
   private file: ReadableFile | null = null;
   private loader: Step | null = null;
   private passedBytes = 0;
@@ -234,8 +236,9 @@ export class Loading implements LoadingProgress {
     if (isNotUnderstood(error)) {
       throw new CacheError('BAD_AOF', `${path}: ${error.slice('ERR '.length)} (reading the append only file)`);
     }
-    if (!this.hasDeletedEarly)
-      this.node.world.log('warning', `${path}: a command fails that succeeded when it was written: ${error}`);
+    if (this.hasDeletedEarly) return;
+    this.hasFailedCommand = true;
+    this.node.world.log('warning', `${path}: a command fails that succeeded when it was written: ${error}`);
   }
 
   private endOfLoader(part: AofPart, loader: Step): void {
@@ -248,7 +251,7 @@ export class Loading implements LoadingProgress {
     } else if (loader instanceof AofLoader) {
       this.endsWithBatch = loader.endsWithBatch;
       this.sealStart = loader.sealStart;
-      this.streamPosition = loader.place;
+      this.streamPosition = this.hasFailedCommand ? null : loader.place;
       if (loader.cutAt !== null) this.truncate(part, loader.cutAt, loader.tear ?? 'short read');
     }
     if (this.isAppendOnly) {

@@ -379,6 +379,22 @@ export class Persistence {
     if (this.directoryLock.isHeld && this.node.settings.values['save'].length > 0) this.saves.save();
   }
 
+  /**
+   * @internal The data have changed in a way that the journal does not have. So neither the append-only file nor any
+   * replication stream may be continued. Must not be called within a transaction.
+   */
+  dataReplaced(): void {
+    const { journal, replication } = this.node;
+    const { feeds, history, master, replicaRole } = replication;
+    // These data have no position and no files anyway.
+    if (this.isSuspended) return;
+    this.suspend();
+    if (master !== null) replicaRole.start(master, null);
+    history.begin();
+    if (feeds.hasBacklog) feeds.startOver(journal.offset - journal.pendingBytes);
+    this.resume();
+  }
+
   /** Saves the data under another name in `dir`, and blocks meanwhile. Returns null, or the reason of a failure. */
   saveCopy(name: string): string | null {
     this.saves.abandon();

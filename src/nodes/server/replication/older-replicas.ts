@@ -39,7 +39,7 @@ import {
   type ReplicaFeed,
 } from '../../../parts/replication';
 import { encodeCommand } from '../../../resp';
-import type { Journal, Keyspace } from '../../../storage';
+import { RDB_VERSION, type Journal, type Keyspace } from '../../../storage';
 import type { BackgroundTasks } from '../background-tasks';
 import type { ServerSettings } from '../settings';
 import { Downgrader } from './downgrader';
@@ -60,6 +60,7 @@ interface OlderReplicasHost {
   readonly world: World;
   readonly settings: ServerSettings;
   readonly keyspace: Keyspace;
+  readonly persistence: { readonly functions: readonly Uint8Array[] };
   readonly journal: Journal;
   readonly tasks: BackgroundTasks;
   downgrader: Downgrader | null;
@@ -167,12 +168,14 @@ export class OlderReplicas {
 
   /** The RDB version for a snapshot that begins now. */
   rdbVersionFor({ release, wantsOnlySnapshot }: ReplicaFeed): number {
-    const { keyspace, settings } = this.node;
+    const { keyspace, persistence, settings } = this.node;
     const { fieldExpiriesVersion, rdbVersion } = release ?? NEWEST_RELEASE;
     const ofStreams = keyspace.streams.rdbVersion;
     if (ofStreams > 0 && (ofStreams <= rdbVersion || wantsOnlySnapshot)) return ofStreams;
     if (keyspace.hasFieldExpiries && fieldExpiriesVersion !== null) return fieldExpiriesVersion;
-    return Math.min(settings.values['rdb-version'], rdbVersion);
+    // Version 9 has no function libraries.
+    const needsLibraries = persistence.functions.length > 0 && release === NEWEST_RELEASE && !wantsOnlySnapshot;
+    return Math.min(Math.max(settings.values['rdb-version'], needsLibraries ? RDB_VERSION : 0), rdbVersion);
   }
 
   /** Whether a replica knows all commands of the backlog from `offset` on. */

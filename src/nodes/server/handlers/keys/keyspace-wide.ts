@@ -27,9 +27,10 @@ export const databaseHandlers = {
     }
     keyspace.flushAll();
     if (isSync(call)) keyspace.reclaim(never);
-    persistFlush(call);
     // Propagated even if there was no key, because replicas may have some.
     call.propagateUnchanged();
+    // Any earlier, the empty file would get the stream position of the data before this command.
+    persistFlush(call);
     call.reply.ok();
   },
 
