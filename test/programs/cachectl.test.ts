@@ -112,10 +112,24 @@ test('restore loads the folder of a data node, and lost writes', async () => {
   await empty.stop();
   expect((await restore('--flush', dir)).stdout).toBe('restored 1 keys\n');
   const writes = ['SELECT 3', ...Array<string>(2500).fill('INCR counter')];
-  expect((await replay(writes)).stderr).toContain('--replace runs them all');
+  expect((await replay(writes)).stderr).toContain('--replace adds those that are missing');
   expect((await replay([...writes, 'FLUSHDB'], '--replace')).stderr).toContain('has a FLUSHDB');
-  expect((await replay([...writes, 'LPUSH counter x'], '--replace')).stderr).toContain('first LPUSH: WRONGTYPE');
-  expect(await client.pipeline([['DBSIZE'], ['SELECT', 3], ['GET', 'counter']])).toEqual([0, 'OK', '2505']);
+  const keys = async (): Promise<string[]> => ((await client.command('KEYS', '*')) as string[]).sort();
+  await client.command('SELECT', 3);
+  // The counter has a write already, and the job may have been pushed again and taken.
+  const repeated = ['INCR counter', 'SET counter 1', 'RPUSH jobs 1', 'HSET user a 1', 'HINCRBY user b 1'];
+  const joined = ['MSET first 1 second 1', 'MULTI', 'SET second 2', 'DEL counter', 'EXEC'];
+  const missing = ['SET new 1', 'MULTI', 'SADD set 1', 'SELECT 0', 'SET counter 7', 'EXEC', 'SET other 1'];
+  const partly = await replay(['SELECT 3', ...repeated, ...joined, ...missing], '--replace');
+  expect([partly.stdout, partly.stderr]).toEqual(['ran 4 commands\n', expect.stringContaining('8 more were left out')]);
+  expect([await keys(), await client.command('GET', 'counter')]).toEqual([['counter', 'new', 'set'], '5']);
+  const unacknowledged = ['PING unacknowledged', 'SELECT 3', 'SET deleted 1', 'INCR counter'];
+  expect((await replay(unacknowledged, '--replace')).stderr).toContain('no client was told');
+  expect(await keys()).not.toContain('deleted');
+  expect((await replay(unacknowledged, '--replace', '--force')).stdout).toBe('ran 1 commands\n');
+  await client.command('FLUSHALL');
+  expect((await replay([...unacknowledged, ...writes, 'LPUSH counter x'])).stderr).toContain('first LPUSH: WRONGTYPE');
+  expect(await client.command('GET', 'counter')).toBe('2501');
   await client.close();
 });
 

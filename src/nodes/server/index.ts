@@ -7,3 +7,4 @@ export type { Interceptor } from './dispatch';
 export { LocalClient } from './local-client';
 export { IGNORED_SETTINGS } from './settings/ignored';
 export { bindAutoMemory, warnOfMemoryLimit } from './settings/memory-limit';
+export { UNACKNOWLEDGED } from './control/lost-writes';

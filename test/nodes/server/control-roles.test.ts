@@ -89,6 +89,16 @@ describe('writes that a demotion discards', () => {
     expect(await node.field('role')).toBe('slave');
   });
 
+  test('are marked if no client was told of them', async () => {
+    const [node, dir] = await beginMaster();
+    await node.ask('SET kept 1');
+    const { stream, offset } = positionOf(node);
+    await node.ask('INCR lost');
+    vi.spyOn(node.node.replication, 'acknowledgedOffset', 'get').mockReturnValue(offset);
+    await demote(node, stream, offset);
+    expect(readFileSync(join(dir, 'lost-2.aof'), 'utf8')).toBe(sent('PING unacknowledged', 'SELECT 0', 'INCR lost'));
+  });
+
   test('do not replace the file of an earlier demotion', async () => {
     const [node, dir] = await beginMaster();
     const { stream, offset } = positionOf(node);
@@ -317,7 +327,7 @@ describe('a master that restarts', () => {
 
   test('finds the writes that its successor lacks in its files', async () => {
     const dir = makeFolder();
-    const settings = { dir, appendonly: 'yes' };
+    const settings = { dir, appendonly: 'yes', 'write-quorum': '0' };
     const first = await RealManaged.start(settings);
     first.config.serve();
     await until(() => first.node.controlPlane!.duty === 'serve');

@@ -12,6 +12,8 @@
  * follows (rollback.ts). Commands that only the stream needs (PING, PUBLISH) are not saved. A file whose commands came from the
  * append-only file may begin with a few commands that the new master has, because stream offsets are recorded there
  * once per batch.
+ *
+ * A file with writes that no client was told of says so at its beginning, and a restore then refuses it.
  */
 import { asBuffer, CacheError, copyBytes, replaceFile, type Files, type World } from '../../../base';
 import type { Feeds, History } from '../../../parts/replication';
@@ -37,6 +39,7 @@ export interface DemotedMaster {
     readonly history: History;
     readonly feeds: Feeds;
     readonly offset: number;
+    readonly acknowledgedOffset: number;
     readonly streamPosition?: StreamPosition | null;
   };
   readonly persistence: { readonly appendOnly: { readonly state: string; readonly directory: AofDirectory } };
@@ -56,6 +59,9 @@ export interface Demotion {
    */
   readonly successorPosition: StreamPosition | null;
 }
+
+/** The first command of a file whose writes were not acknowledged. Any server can run it. */
+export const UNACKNOWLEDGED = ['PING', 'unacknowledged'] as const;
 
 const NOTHING: Demotion = { discardedBytes: 0, file: '', isComplete: true, successorPosition: null };
 const UNKNOWN: Demotion = { discardedBytes: -1, file: '', isComplete: false, successorPosition: null };
@@ -162,14 +168,22 @@ function saveTail(node: DemotedMaster, replicationId: string, offset: number, ep
     return { ...UNKNOWN, discardedBytes };
   }
   if (start === offset && tail.selects && tail.needsDatabase) tail.database = databaseAt(node, replicationId, offset);
-  const name = writeTail(node, tail, epoch);
+  const name = writeTail(node, tail, epoch, mayBeAcknowledged(node, offset));
   const saved = whole === null ? `only the last ${tail.changedBytes}` : 'they';
   world.log(
     'warning',
-    `${discardedBytes} bytes that the new master does not have are discarded; ${saved} are saved in ${name}. ` +
-      'Proxies may have sent the last of these writes again; see their logs before a replay',
+    `${discardedBytes} bytes that the new master does not have are discarded; ${saved} are saved in ${name}`,
   );
   return { discardedBytes, file: name, isComplete: whole !== null, successorPosition: null };
+}
+
+/**
+ * Whether a write after the fork may have been acknowledged. Only the process that was the master knows it. Any other goes by its
+ * setting, because with a quorum only a forced failover loses such a write.
+ */
+function mayBeAcknowledged({ replication, settings }: DemotedMaster, forkOffset: number): boolean {
+  if (replication.feeds.isMasterStream) return replication.acknowledgedOffset > forkOffset;
+  return settings.getText('write-quorum') === '0';
 }
 
 /** The bytes of the backlog from this offset on. */
@@ -230,12 +244,18 @@ function readTailFromDisk(
 }
 
 /** Writes the file completely, or not at all. */
-function writeTail({ settings, world }: DemotedMaster, { commands, database }: StreamTail, epoch: number): string {
+function writeTail(
+  { settings, world }: DemotedMaster,
+  { commands, database }: StreamTail,
+  epoch: number,
+  isAcknowledged: boolean,
+): string {
   const { files } = world;
   const directory = settings.values['dir'];
   const name = freeName(files, directory, epoch, 'aof');
   const path = pathIn(directory, name);
-  replaceFile(files, path, [encodeCommand(['SELECT', database]), ...commands], { temporary: `${path}.temp` });
+  const head = [...(isAcknowledged ? [] : [UNACKNOWLEDGED]), ['SELECT', database]].map((words) => encodeCommand(words));
+  replaceFile(files, path, [...head, ...commands], { temporary: `${path}.temp` });
   return name;
 }
 

@@ -42,7 +42,8 @@ import { countText } from '../move-texts';
 import { textOf } from '../present';
 import { makeRestoreFolder } from '../temporary-folder';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
-import { hasLostWrites, isFolder, replayLostWrites, snapshotOfFolder } from './set-aside';
+import { hasLostWrites, isUnacknowledged, replayLostWrites } from './lost-writes';
+import { isFolder, snapshotOfFolder } from './set-aside';
 import { restoreLayout, restoreSettings, restoreUsers } from './setup';
 import { sparingLarger } from './spare';
 
@@ -137,7 +138,7 @@ export async function restoreFiles(
   const { connect, report, signal, world } = target;
   const flushes = options.flush === true;
   const isFilled = await hasKeys(target).catch(askForPassword('the proxy', '--proxy-password-file'));
-  if (paths.some(hasLostWrites)) return replay(context, target, paths, options);
+  if (paths.some(hasLostWrites)) return replay(context, target, paths, options, isFilled);
   if (isFilled && options.replace !== true && !flushes)
     throw new Failure(
       EXIT.refused,
@@ -197,17 +198,27 @@ async function replay(
   target: RestoreContext,
   paths: readonly string[],
   options: VerbOptions,
+  isFilled: boolean,
 ): Promise<void> {
   if (paths.length > 1 || options.flush === true || options.withSettings === true)
     throw new Failure(EXIT.usage, 'lost writes are restored alone, and without --flush or --with-settings');
-  if (options.replace !== true && (await hasKeys(target)))
+  const look = 'To look at them, restore the file into an empty server with --standalone';
+  const isForLooking = !isFilled && options.standalone !== undefined;
+  if (!isForLooking && options.force !== true && isUnacknowledged(target.world, paths[0]))
     throw new Failure(
       EXIT.refused,
-      'these writes may overwrite newer ones, and a proxy may have repeated the last of them; --replace runs them all',
+      `no client was told that these writes were done, and they may have been sent again; nothing was restored. ${look}. If the failover was forced, give --force`,
     );
-  const { commands, errors } = await replayLostWrites(target, paths[0]);
-  context.show({ commands, failed: errors.length }, `ran ${countText(commands)} commands`);
+  if (isFilled && options.replace !== true)
+    throw new Failure(EXIT.refused, 'there are keys already; --replace adds those that are missing, also deleted ones');
+  const { commands, errors, leftOut } = await replayLostWrites(target, paths[0], isFilled);
+  context.show({ commands, failed: errors.length, leftOut }, `ran ${countText(commands)} commands`);
   if (errors.length > 0) throw new Failure(EXIT.refused, `${errors.length} of them have failed, first ${errors[0]}`);
+  if (leftOut > 0)
+    throw new Failure(
+      EXIT.refused,
+      `${countText(leftOut)} more were left out, because their keys exist or they are not safe to repeat. ${look}`,
+    );
 }
 
 async function inputsOf(context: VerbContext, paths: readonly string[], options: VerbOptions): Promise<Input[]> {

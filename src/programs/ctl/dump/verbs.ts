@@ -49,7 +49,10 @@ export const DUMP_VERBS: readonly Verb[] = [
         ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
         ['--flush', 'delete all keys of the cluster first'],
         ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
-        ['--force', 'even if keys of one group may be divided, the data fit only compressed, or --flush leaves little'],
+        [
+          '--force',
+          'even if keys of one group may be divided, the data fit only compressed, --flush leaves little, or lost writes were not acknowledged',
+        ],
         ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
         STANDALONE,
       ],
