@@ -18,6 +18,7 @@ const statusOf = async (cluster: TestCluster) =>
 test('a write and its readers wait for the last replica, until the master is recorded as alone', async () => {
   await using cluster = await startCluster({ groups: 1, configs: 1, settings: CALM });
   const [writer, reader, other] = await Promise.all([1, 1, 1].map((name) => connect(cluster.node(name))));
+  await writer.ask('CONFIG SET write-quorum-timeout 60000');
   await cluster.freeze('1 replica');
   const write = new Reply(writer.ask('SET a 1'));
   await poll(() => fieldOf(cluster, 'db0')).toMatch(/^keys=1/);

@@ -154,7 +154,7 @@ describe('the verdict', () => {
 
   test.each<[string, Partial<DrillReport>]>([
     ['passed', {}],
-    ['passed', { ...lost(1), failovers: [FAILOVER] }],
+    ['failed', { ...lost(1), failovers: [FAILOVER] }],
     ['failed', lost(1)],
     ['failed', { recoveryMs: 1001 }],
     ['inconclusive', { ...lost(1), evictedKeys: 1 }],
@@ -169,6 +169,12 @@ describe('the verdict', () => {
     const report = { ...good, ...changes } as DrillReport;
     expect(verdictOf(report, 1000, null)[0]).toBe(verdict);
     expect(verdictOf(report, 1000, 's1 is not in sync')[0]).toBe('failed');
+  });
+
+  test('excuses lost writes only in a failover with write-quorum 0', () => {
+    const verdictWith = (failovers: unknown[]) =>
+      verdictOf({ ...good, ...lost(1), failovers } as DrillReport, 1000, null, true)[0];
+    expect([verdictWith([FAILOVER]), verdictWith([])]).toEqual(['passed', 'failed']);
   });
 });
 

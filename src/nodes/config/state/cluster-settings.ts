@@ -85,7 +85,7 @@ export const CLUSTER_SETTINGS = {
     initial: 0,
     least: 0,
     most: 86_400_000,
-    does: 'Milliseconds after which a group without `write-quorum` stops waiting for members with newer data, and goes on with older data; 0: never.',
+    does: 'Milliseconds after which a group stops waiting for members with newer data, and goes on with older data, unless its `write-quorum` is 1 or more; 0: never.',
   },
   'failover-interval-ms': {
     level: 0,

@@ -208,7 +208,8 @@ export class Confirmers {
   private wanted(nowMs: number): string[] {
     const { feeds } = this.node.replication;
     const present = this.entries.at(-1)!.runIds;
-    const downAfterMs = this.plane.newestView?.settings['down-after-ms'] ?? LAG_MS_MAX;
+    const downAfterMs = this.plane.newestView?.settings['down-after-ms'] ?? Infinity;
+    const patienceMs = Math.min(downAfterMs, this.node.settings.values['write-quorum-timeout']);
     for (const runId of this.lags.keys())
       if (!this.candidates!.some((each) => each.runId === runId)) this.lags.delete(runId);
     const replicas = this.candidates!.map(({ isInSync, runId }) => {
@@ -223,7 +224,7 @@ export class Confirmers {
     });
     const within = (limitMs: number): string[] =>
       replicas.flatMap(({ lagMs, runId }) => (lagMs < limitMs ? runId : []));
-    const quick = within(Math.min(LAG_MS_MAX, downAfterMs));
-    return quick.length > 0 ? quick : within(downAfterMs);
+    const quick = within(Math.min(LAG_MS_MAX, patienceMs));
+    return quick.length > 0 ? quick : within(patienceMs);
   }
 }

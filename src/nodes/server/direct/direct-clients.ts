@@ -61,7 +61,7 @@ const CHANGING_SIDES = 'CLUSTERDOWN An import is changing sides';
 const IMPORTING =
   "ERR the data are at the other server of an import; use a proxy until 'slotcache import' has switched";
 
-/** The cluster client of Jedis sends a write again if it has no reply after 2 s, so the error must come before that. */
+/** The cluster client of Jedis sends a write again if it has no reply after 2 s, so the wait for replicas must end before that. */
 const QUORUM_TIMEOUT_MS = 1500;
 
 export class DirectClients {

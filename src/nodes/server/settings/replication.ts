@@ -114,6 +114,6 @@ export const REPLICATION_SETTINGS = {
   // On a loaded machine, a healthy replica can be silent for over a second. The config servers allow it as long as this.
   'write-quorum-timeout': integer(3000, {
     min: 1,
-    does: 'Milliseconds that the reply to a write waits if `write-quorum` is a number; then it is an error. With `cluster-clients`, the default is 1500.',
+    does: 'Milliseconds that a reply waits for silent replicas. Then it is an error, or with `write-quorum auto` the master goes on alone, at the latest after `down-after-ms`. With `cluster-clients`, the default is 1500.',
   }),
 };

@@ -48,7 +48,7 @@ function effectsOf(report: DrillReport): Section[] {
     },
     {
       title: 'What clients saw',
-      note: 'A lost write was acknowledged and is missing. A failover can lose some, because replication is asynchronous.',
+      note: 'A lost write was acknowledged and is missing. Only with write-quorum 0 may a failover lose some.',
       ...tableOf(report.groups, [
         ['Group', 'text', ({ group }) => group],
         ['Longest time without a write', 'ms', ({ gapMs }) => gapMs, 'bar'],

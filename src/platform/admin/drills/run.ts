@@ -89,7 +89,8 @@ export class DrillRun {
     const report = { recoveryMs, adminLateMs, ...this.findings, ...probed };
     if (this.isAborted) return { verdict: 'aborted', reason: notWhole ?? '', report };
     if (failure !== null) return { verdict: 'inconclusive', reason: `the fault could not begin: ${failure}`, report };
-    const [verdict, reason] = verdictOf(report, this.record.targetMs, notWhole);
+    const acceptsLoss = this.cluster.spec.settings['write-quorum'] === '0';
+    const [verdict, reason] = verdictOf(report, this.record.targetMs, notWhole, acceptsLoss);
     return { verdict, reason, report };
   }
 
@@ -216,16 +217,25 @@ export async function endFaults({ agents, stopping, world }: Platform, { id, hos
   await Promise.all(hosts.map(end));
 }
 
-/** Judges a drill that has run to its end. `notWhole` is why the cluster was not whole at the end, or null */
-export function verdictOf(report: DrillReport, targetMs: number, notWhole: string | null): [Verdict, reason: string] {
+/**
+ * Judges a drill that has run to its end.
+ * @param notWhole why the cluster was not whole at the end, or null
+ * @param acceptsLoss whether its settings let a failover lose acknowledged writes
+ */
+export function verdictOf(
+  report: DrillReport,
+  targetMs: number,
+  notWhole: string | null,
+  acceptsLoss = false,
+): [Verdict, reason: string] {
   const { adminLateMs = 0, groups, failovers, evictedKeys, recoveryMs } = report;
   if (notWhole !== null) return ['failed', `the cluster is not whole again: ${notWhole}`];
   if (recoveryMs - adminLateMs > targetMs)
     return ['failed', `recovery took ${recoveryMs} ms, and the target is ${targetMs} ms`];
-  // Replication is asynchronous, so a failover may lose writes.
-  if (groups.some(({ group, lostWrites }) => (lostWrites ?? 0) > 0 && !failovers.some((one) => one.group === group)))
+  const mayLose = (group: number): boolean => acceptsLoss && failovers.some((one) => one.group === group);
+  if (groups.some(({ group, lostWrites }) => (lostWrites ?? 0) > 0 && !mayLose(group)))
     return evictedKeys === 0
-      ? ['failed', 'a group has lost acknowledged writes without a failover']
+      ? ['failed', 'a group has lost acknowledged writes']
       : ['inconclusive', 'acknowledged writes are missing, and may have been evicted'];
   if (recoveryMs > targetMs)
     return ['inconclusive', `cache-admin was too busy to measure for ${adminLateMs} ms of the ${recoveryMs} ms`];
