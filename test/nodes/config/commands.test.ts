@@ -279,6 +279,7 @@ describe('the commands', () => {
         "RESTORE BEGIN",
         "RESTORE END",
         "RESTORE SHOW",
+        "GROUP CONFIRMERS group epoch run-id number [word ...]",
         "SLOTS MOVE slots group [VIA host:port] [CLEAR]",
         "DATABASES MOVE database group [VIA host:port] [CLEAR]",
         "REBALANCE PLAN [BY slots|bytes|load] [GROUPS id,id,...]",

@@ -126,7 +126,8 @@ export function setAsideNotes({ members }: ConfigState, status: ClusterStatus): 
     const { bytes, count, path } = status.observation?.(id)?.info?.setAside ?? {};
     if (path === undefined) return [];
     const files = count === 1 ? 'one file' : `${count} files`;
-    const remedy = `On its machine, 'slotcache backups restore --replace ${path}' loads ${count === 1 ? 'it' : 'the newest'}, also over newer keys of the same names`;
+    const effect = path.endsWith('.aof') ? 'if it has acknowledged writes' : 'also over newer keys of the same names';
+    const remedy = `On its machine, 'slotcache backups restore --replace ${path}' loads ${count === 1 ? 'it' : 'the newest'}, ${effect}`;
     return `set-aside: ${id} keeps data that the cluster may lack, in ${files} of ${bytesText(bytes!)}. ${remedy}.`;
   });
 }

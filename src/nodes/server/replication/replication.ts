@@ -70,6 +70,8 @@ export class Replication {
   private readonly messages = new ReplyWriter(new Output());
   private cancelTick: (() => void) | null = null;
   private isStopped = false;
+  /** Whether this replica was allowed to change its data by itself. Under config servers, status names such a setting. */
+  private mayHaveOwnChanges = false;
   private lastChange = { offset: 0, seenMs: -Infinity };
   private readonly checkFailover = (): void => this.manualFailover.check();
   private readonly checkSyncs = (): void => this.syncs.tick();
@@ -309,7 +311,9 @@ export class Replication {
     const { feeds, replicaRole, history, node } = this;
     if (this.master === null) return;
     const { offset } = this;
-    const hadPosition = replicaRole.streamPosition !== null;
+    // Otherwise the other replicas would continue, and never get those changes.
+    const hadPosition = replicaRole.streamPosition !== null && !this.mayHaveOwnChanges;
+    this.mayHaveOwnChanges = false;
     replicaRole.stop();
     node.directPort?.roleChanging();
     this.marks.promoted(hadPosition);
@@ -413,6 +417,8 @@ export class Replication {
     const { values } = node.settings;
     const isReplica = this.master !== null;
     const replicasNeeded = isReplica ? 0 : values['min-replicas-to-write'];
+    const isFaithful = values['replica-read-only'] && values['replica-ignore-maxmemory'];
+    this.mayHaveOwnChanges ||= isReplica && !isFaithful && node.controlPlane === null;
     states.isReadOnly = this.isReadOnly;
     states.isStale = this.isStale;
     const lacksLease = !isReplica && states.leaseRefusal !== null && !isFailpointOn('reads-without-lease');

@@ -52,7 +52,7 @@ export type Quorum = number | { readonly confirmedOffset: number };
 
 type QuorumHost = Pick<
   DataNode,
-  'journal' | 'keyspace' | 'quorum' | 'settings' | 'states' | 'statistics' | 'turn' | 'world'
+  'diskHold' | 'journal' | 'keyspace' | 'quorum' | 'settings' | 'states' | 'statistics' | 'turn' | 'world'
 >;
 
 export class WriteQuorum implements Flushable {
@@ -184,11 +184,12 @@ export class WriteQuorum implements Flushable {
 
   /** Called before replies leave, if `isHolding`. Returns whether the replicas should be asked to acknowledge. */
   closeTurn(): boolean {
-    const { journal, states } = this.node;
+    const { diskHold, journal, states } = this.node;
     if (typeof this.needed === 'number' && this.heldOffset > this.recordedOffset) this.recordTurn();
     if (this.failure !== null) this.fail(this.failure);
     // Writes that the disk refuses reach no replica. Their own clients are closed, and readers must not wait for ever.
-    if (journal.isPending && states.misconfiguration !== null && this.feeds.changedOffset <= this.confirmedOffset)
+    const isRefused = journal.isPending && states.misconfiguration !== null && diskHold.isEmpty;
+    if (isRefused && this.feeds.changedOffset <= this.confirmedOffset)
       this.fail({ offset: this.heldOffset, errorAt: () => states.misconfiguration! });
     const isAnswerDue = this.requestedOffset > this.confirmedOffset;
     return this.isHolding && !isAnswerDue && !journal.isPending;

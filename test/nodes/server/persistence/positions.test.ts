@@ -120,3 +120,11 @@ test('rdb-version 9 does not leave a replica and its master with different libra
   await expectEqual(await afterKill(master, settings), replica);
   expect(await replica.say('FUNCTION', 'LIST')).toEqual([]);
 });
+
+test('a replica that has taken writes of its own is not continued after its promotion', async () => {
+  const [master, replica] = await startPair({});
+  await say(replica, 'CONFIG SET replica-read-only no', 'SET own 1', 'CONFIG SET replica-read-only yes');
+  await untilEqual(master, replica);
+  await say(replica, 'REPLICAOF NO ONE');
+  await expectEqual(replica, master);
+});
