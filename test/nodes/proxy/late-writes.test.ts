@@ -1,5 +1,5 @@
 /**
- * Writes whose clients may have given up, and proxies that were away, with real nodes on virtual time.
+ * Writes whose clients may have given up, and proxies that were away, on virtual time. Some tests have real nodes, and some fake ones.
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { setFailpoint } from '../../../src/base/failpoints';
@@ -7,6 +7,7 @@ import type { Connection } from '../../../src/net';
 import { play, type VirtualStage } from '../../cluster/moves/virtual-stage';
 import { rounds } from '../../rounds';
 import { HOST } from '../../sim/real-nodes/process';
+import { FakeCluster, LOWER, UPPER } from './fake-cluster';
 
 const slowTest = test.runIf(rounds(false, true));
 /** More than the proxy reads of a client that waits, so the end of the input lies behind unread bytes. */
@@ -120,3 +121,53 @@ test('an isolated proxy closes its clients and names no master, but not if only 
     await stage.runUntil(() => proxy.node.mayServe, 60_000, 'no lease');
     expect(await stage.tell(proxy, question)).toEqual([[HOST, expect.any(String)]]);
   }));
+
+function startFake() {
+  const cluster = new FakeCluster();
+  cluster.push({ epoch: 1, master: 'a', hasIds: true });
+  const client = cluster.client();
+  cluster.ask(client, `GET ${LOWER}\r\n`);
+  // A connection in memory cannot close one direction.
+  const [session] = cluster.proxy.sessions.values();
+  const writes = (): string[] =>
+    [cluster.a, cluster.b, cluster.c].flatMap((each) => each.commands.filter((line) => line.includes('old')));
+  return { client, cluster, session, writes };
+}
+
+test.each([
+  `SET ${LOWER} old`,
+  `MSET ${UPPER} old ${LOWER} old`,
+  `EVAL old 1 ${LOWER}`,
+  `MULTI\r\nSET ${LOWER} old\r\nEXEC`,
+])('even a quick switch does not release %j after the end of the input', (text) => {
+  const { client, cluster, session, writes } = startFake();
+  cluster.push({ epoch: 2, master: 'a', state: 'switching', hasIds: true });
+  cluster.ask(client, `${text}\r\n`);
+  session.inputEnded();
+  cluster.push({ epoch: 2, master: 'b', hasIds: true });
+  cluster.pass(100);
+  expect([writes(), client.isClosed]).toEqual([[], true]);
+});
+
+test('a refused write is not repeated after the end of the input', () => {
+  const { client, cluster, session, writes } = startFake();
+  cluster.a.replies['SET'] = "-READONLY You can't write against a read only replica.";
+  cluster.ask(client, `SET ${LOWER} old\r\n`, 10);
+  session.inputEnded();
+  cluster.pass(200);
+  expect([writes().length, client.text, client.isClosed]).toEqual([1, '+a\r\n', true]);
+});
+
+test.each([true, false])(
+  'a stall between the reading of a write and its sending (the client has left: %s)',
+  (hasLeft) => {
+    const { cluster, session, writes } = startFake();
+    const bytes = Buffer.from(`SET ${LOWER} old\r\n`);
+    session.received(bytes, 0, bytes.length);
+    cluster.time.freeze(1200);
+    cluster.pass(1);
+    if (hasLeft) session.inputEnded();
+    cluster.pass(300);
+    expect(writes().length).toBe(hasLeft ? 0 : 1);
+  },
+);
