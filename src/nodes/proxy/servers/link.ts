@@ -47,7 +47,7 @@ export const IDENTIFY = ['CLIENT', 'INFO'];
 export const NUMBER = ['SLOTCACHE', 'NUMBER'];
 /** This tells a cache-server that limits for one client do not apply. Other servers and older versions refuse it. */
 const LINK = ['SLOTCACHE', 'LINK'];
-/** This tells a cache-server that no client is closed in place of the error of `write-quorum`. It may be refused too. */
+/** Without this, a cache-server of 0.4.0 or 0.5.0 words the error of `write-quorum` as NOREPLICAS. It may be refused too. */
 const CAPA = ['CLIENT', 'CAPA', 'quorum-error'];
 export const UNSUPPORTED = /^(?:ERR|NOPERM) /;
 
