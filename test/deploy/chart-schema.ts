@@ -7,6 +7,7 @@ import { configSettings } from '../../src/nodes/config';
 import { CLUSTER_SETTINGS } from '../../src/nodes/config/state/cluster-settings';
 import { proxySettings } from '../../src/nodes/proxy';
 import { IGNORED_SETTINGS, serverSettings } from '../../src/nodes/server';
+import { RETIRED_SETTINGS } from '../../src/nodes/server/settings/ignored';
 import { DATABASE_MODES, GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../src/slots';
 import { CHART_RULES } from './chart-alerts';
 
@@ -180,7 +181,7 @@ function allOf(required: Properties, optional: Properties = {}): object {
 
 function settingsOf(table: SettingsTable): object {
   const names = Object.keys(table).filter(
-    (name) => !(name in IGNORED_SETTINGS) && !RESERVED.some((pattern) => pattern.test(name)),
+    (name) => (name in RETIRED_SETTINGS || !(name in IGNORED_SETTINGS)) && !RESERVED.some((pattern) => pattern.test(name)),
   );
   return someOf(Object.fromEntries(names.sort().map((name) => [name, settingOf(table[name])])));
 }

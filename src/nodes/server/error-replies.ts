@@ -7,8 +7,6 @@ export const BAD_PAYLOAD = 'ERR DUMP payload version or checksum are wrong';
 
 export const TOO_FEW_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 /** For reads and writes of clients at a master without a lease. They were not run. */
-export const READ_WITHOUT_LEASE =
-  'CLUSTERDOWN This master has no lease, so another server may have newer data: ask the control plane who is master.';
 export const LEASE_LAPSED =
   'CLUSTERDOWN The lease of this master has lapsed, or it never had one. Nothing was written: ask the control plane who is master.';
 export const MASTER_DOWN = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";

@@ -37,8 +37,8 @@ export class Gate {
   leaseRefusal: string | null = null;
   /** Tells clients, after `leaseRefusal`, why no config server answers. @internal */
   outageNote = '';
-  /** The error reply to reads while a master refuses writes for want of a lease; else null. */
-  readRefusal: string | null = null;
+  /** The node is a master, so `leaseRefusal` applies to reads too. */
+  readsNeedLease = false;
   /** The lease has lapsed a moment ago, so reads are paused like writes. */
   awaitsLease = false;
   /** The node is a replica that refuses writes of clients. */
@@ -57,7 +57,6 @@ export class Gate {
       this.quorumRefusal !== null ||
       this.isReadOnly ||
       this.leaseRefusal !== null ||
-      this.readRefusal !== null ||
       this.isStale ||
       this.busyRefusal !== null
     );
@@ -77,14 +76,16 @@ export class Gate {
     if (this.isLoading && (ofAll & FLAG_LOADING) === 0) return LOADING;
     if (this.isAsyncLoading && (ofAny & FLAG_NO_ASYNC_LOADING) !== 0) return LOADING;
     const isRead = (ofAny & (FLAG_READONLY | FLAG_RUNS_SCRIPT)) !== 0;
-    return this.busyRefusal ?? (isRead ? this.readRefusal : null);
+    return this.busyRefusal ?? (isRead && this.readsNeedLease ? this.reasonOfLease : null);
   }
 
   get reasonAgainstWrites(): string | null {
     if (this.misconfiguration !== null) return this.misconfiguration;
     if (this.lacksReplicas) return TOO_FEW_REPLICAS;
-    return (
-      this.quorumRefusal ?? (this.isReadOnly ? READ_ONLY : this.leaseRefusal && this.leaseRefusal + this.outageNote)
-    );
+    return this.quorumRefusal ?? (this.isReadOnly ? READ_ONLY : this.reasonOfLease);
+  }
+
+  private get reasonOfLease(): string | null {
+    return this.leaseRefusal && this.leaseRefusal + this.outageNote;
   }
 }

@@ -22,7 +22,7 @@ import { ReplyWriter } from '../../../resp';
 import type { StreamPosition } from '../../../storage';
 import { Rollback } from '../control/rollback';
 import type { DataNode } from '../data-node';
-import { READ_WITHOUT_LEASE, ROLE_CHANGED } from '../error-replies';
+import { ROLE_CHANGED } from '../error-replies';
 import { ReplicaRole } from './replica-role';
 import { DiskBacklog } from './disk-backlog';
 import { ManualFailover } from './manual-failover';
@@ -421,8 +421,7 @@ export class Replication {
     this.mayHaveOwnChanges ||= isReplica && !isFaithful && node.controlPlane === null;
     states.isReadOnly = this.isReadOnly;
     states.isStale = this.isStale;
-    const lacksLease = !isReplica && states.leaseRefusal !== null && !isFailpointOn('reads-without-lease');
-    states.readRefusal = lacksLease ? READ_WITHOUT_LEASE : null;
+    states.readsNeedLease = !isReplica && !isFailpointOn('reads-without-lease');
     const quorum = isReplica ? 0 : values['write-quorum'];
     this.quorum.require(quorum === 'auto' ? (node.controlPlane?.confirmers.quorum ?? 0) : quorum);
     states.quorumRefusal = this.quorum.refusal;

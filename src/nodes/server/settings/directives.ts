@@ -63,9 +63,6 @@ const IGNORED = [
   'slot-migration-max-failover-repl-bytes',
   'tcp-keepalive-probes',
   'vset-force-single-threaded-execution',
-  // Files and clusters of version 0.5.0 may have stored these two.
-  'master-serve-stale-data',
-  'write-quorum-error',
 ];
 
 /** These are ignored with this value, and refused with any other. */
