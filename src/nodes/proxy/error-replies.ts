@@ -43,9 +43,6 @@ export const NO_LEASE = 'CLUSTERDOWN the proxy has no lease of the config server
 /** The command was not sent: parked commands already take the bytes that `hold-bytes` allows. */
 export const HELD_TOO_MUCH = 'CLUSTERDOWN too many bytes of commands wait already for servers that are not ready';
 
-/** No client gets this error, because the end of its connection takes that place (clients/reply-queue.ts). */
-export const NOT_REPEATED = 'CLUSTERDOWN the client may have left, so the command was not sent again';
-
 /** The command was not sent: the group did not serve within `hold-timeout`. */
 export function masterChanging(group: number): string {
   return `CLUSTERDOWN a change of master is under way in group ${group}`;

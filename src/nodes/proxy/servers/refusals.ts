@@ -18,7 +18,7 @@ import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
 import { mergeReplies } from '../commands/merge';
 import { digestIn } from '../commands/script-cache';
 import { Division } from '../commands/split';
-import { NOT_REPEATED } from '../error-replies';
+import { masterChanging } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { isPlainRead, mayWrite } from '../routing/command-facts';
 import type { Backend } from './backend';
@@ -180,7 +180,8 @@ class Repetition {
     const writes = plans.some(({ attempt }) => mayWrite(attempt.spec));
     const verdict = awaited !== undefined ? 'wait' : writes ? this.session.presence.verdict() : 'run';
     for (const { attempt, servers } of verdict === 'wait' ? [] : plans) {
-      if (verdict === 'drop') attempt.reply = errorLine(NOT_REPEATED);
+      // The end of the connection takes the place of this error, but not of READONLY (clients/reply-queue.ts).
+      if (verdict === 'drop') attempt.reply = errorLine(masterChanging(this.origin.group.id));
       if (verdict === 'run' && servers.every((each): each is Backend => each?.isReady === true))
         this.send(attempt, servers);
       else attempt.isFinal = true;
