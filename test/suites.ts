@@ -112,7 +112,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   rounds: { has: (name) => !isSlow(name) && !isSimulation(name), isFull: true },
   search: { has: searchesBugs, isFull: true },
   daemons: slow(/^(cluster|net|programs|storage|testing|nodes\/(server|widest))\//, /^nodes\/proxy\/cut-off/),
-  drills: slow(/^drill\/(each-drill|availability\/|cluster-clients\/)/),
+  drills: slow(/^drill\/(each-drill|availability\/|cluster-clients\/|linearizable\/)/),
   peers: slow(/^(compatibility|operations|values|parts\/external|nodes\/(mirror|proxy\/external))\//),
   platform: slow(/^(platform|drill\/sentinel-clients)\//),
   crashes: { has: isCrashTest, isFull: true },

@@ -192,8 +192,21 @@ export interface GroupLayout {
   readonly priorities: readonly number[];
   /** A node that keeps no files cannot write any, as on a read-only file system. */
   readonly files: keyof typeof FILES;
+  /** Whether the members have `write-quorum 1`. */
   readonly hasQuorum: boolean;
+  /** Whether they have `write-quorum 0` otherwise, in place of the default. A failover may then lose acknowledged writes. */
+  readonly isAsynchronous?: boolean;
   readonly aheadMs?: number;
+}
+
+export function hasDefaultQuorum({ hasQuorum, isAsynchronous }: GroupLayout): boolean {
+  return !hasQuorum && isAsynchronous !== true;
+}
+
+/** Half of the groups keep the default. */
+export function drawQuorum(random: Random): Required<Pick<GroupLayout, 'hasQuorum' | 'isAsynchronous'>> {
+  const quarter = random.below(4);
+  return { hasQuorum: quarter === 0, isAsynchronous: quarter === 1 };
 }
 
 /** INFO would ask the operating system for these, which takes a tenth of the time of a simulation (measured). */
@@ -236,7 +249,7 @@ export class Server extends Process<DataNode> {
       'cluster-clients': group !== EXTERNAL && cluster.layout.hasClusterClients === true,
       'repl-diskless-sync-delay': 0,
       'replica-priority': this.priority,
-      ...(layout.hasQuorum && { 'write-quorum': 1 }),
+      ...(!hasDefaultQuorum(layout) && { 'write-quorum': Number(layout.hasQuorum) }),
       // A few hundred entries then make a stream large, and a move sends it in parts.
       'stream-node-max-entries': 1,
     };

@@ -41,7 +41,11 @@ export class Clients {
   private readonly sentMs = new Map<number, number>();
   private readonly readMs = new Map<number, number>();
 
-  constructor(private readonly cluster: Cluster) {
+  /** @param hasReadingProxy whether only readers use the first proxy */
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly hasReadingProxy: boolean,
+  ) {
     cluster.network.onWrite = (connection, bytes) => this.note(this.sentMs, connection, bytes);
     cluster.network.onRead = ({ peer }, bytes) => this.note(this.readMs, peer, bytes);
   }
@@ -97,7 +101,8 @@ export class Clients {
     // One in four stays, as behind a balancer that has not noticed anything.
     const elsewhere = (all: readonly { port: number }[]): number =>
       anyOf(random, random.below(4) === 0 ? all : all.filter(({ port }) => port !== client.port)).port;
-    if (client.way === 'proxy') return work(elsewhere(proxies));
+    if (client.way === 'proxy')
+      return work(this.hasReadingProxy && client.role !== 'reader' ? proxies[1].port : elsewhere(proxies));
     if (client.way === 'cluster') return work(client.movedTo ?? elsewhere(servers));
     let answer: Reply = null;
     function* ask(): Script {

@@ -83,9 +83,8 @@ export const FAULTS = {
     victims: [...ANY, 'proxy', 'proxy', 'all'],
     begin({ cluster, forMs, victims }) {
       for (const victim of victims) {
-        // Half of the data nodes freeze between the commands of a turn and their replies.
-        if (cluster.servers.some((each) => each === victim) && cluster.random.below(2) === 0)
-          victim.machine.freezeNextTurnMs = forMs;
+        // Half of the freezes begin between the commands of a turn and what the process sends for them.
+        if (cluster.random.below(2) === 0) victim.machine.freezeNextTurnMs = forMs;
         else victim.pause(forMs);
       }
     },
@@ -114,6 +113,16 @@ export const FAULTS = {
       cut(some(), victims);
     },
   },
+  'reset links': {
+    weight: 2,
+    victims: ['master', 'master', 'replica', 'proxy'],
+    begin({ cluster, victims }) {
+      for (const { host, machine } of victims) {
+        const links = host.connections.filter(({ peer }) => cluster.servers.some((each) => each.host === peer.host));
+        machine.run(() => links.forEach((link) => link.reset()));
+      }
+    },
+  },
   'slow links': {
     weight: 2,
     victims: ['master', 'replica', 'last replica', 'replicas', 'configs'],
@@ -128,6 +137,12 @@ export const FAULTS = {
     victims: ['master'],
     begin: ({ cluster, group }) => cluster.request(['GROUP', 'SWITCH', group]),
   },
+  // Without FORCE, the operator accepts no loss.
+  failover: {
+    weight: 1,
+    victims: ['master'],
+    begin: ({ cluster, group }) => cluster.request(['GROUP', 'FAILOVER', group]),
+  },
   move: {
     weight: 3,
     victims: ['master'],
@@ -138,6 +153,8 @@ export const FAULTS = {
     },
   },
 } satisfies Record<string, Fault>;
+/** These steps have no duration. */
+export const MOMENTARY: readonly FaultName[] = ['reset links', 'switch', 'failover', 'move'];
 export type FaultName = keyof typeof FAULTS;
 
 /** Whether another copy of each acknowledged write outlives this step. */

@@ -11,7 +11,7 @@ import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';
 import type { GroupLayout, Process } from '../process';
 import { send } from '../script';
 import { Clients, type Way } from './clients';
-import { FAULTS, leavesCopy, revive, VICTIMS, type FaultName, type Strike, type Victim } from './faults';
+import { FAULTS, leavesCopy, MOMENTARY, revive, VICTIMS, type FaultName, type Strike, type Victim } from './faults';
 import { History } from './history';
 
 export const LINEARIZABLE_PROBES = [
@@ -32,6 +32,8 @@ export interface Plan {
   readonly latencyMs: number;
   /** Half of the clients take this way, and the others use proxies. */
   readonly way: Way;
+  /** Whether the first proxy gets only reads. Otherwise they soon wait behind a write to a master that is cut off. */
+  readonly hasReadingProxy: boolean;
   readonly episodes: readonly (readonly Step[])[];
 }
 
@@ -40,6 +42,13 @@ const EPISODES = 2;
 const DIRECT_PORT_OFFSET = 50;
 /** These lie on both sides of a lease, of a client's patience, and of `down-after-ms`. */
 const DURATIONS_MS = [20, 300, 700, 1200, 2300, 4300, 4300, 6000, 6000, 9500];
+const LOST_MASTERS: readonly Step[] = [
+  ['isolate', 'master', 6000],
+  ['isolate', "master's machine", 6000],
+  ['isolate', 'master and proxy', 6000],
+  ['freeze', 'master', 6000],
+  ['kill', 'master', 2300],
+];
 const GAPS_MS_MAX = [1, 30, 300, 1000, 2500, 5000];
 /**
  * The longest pause of the writers of each tag. A read of a key with an unconfirmed write waits, so only a key that is
@@ -88,12 +97,18 @@ function drawPlan(random: Random): Plan {
     const victim = anyOf<Victim>(random, FAULTS[name].victims);
     return [name, victim, anyOf(random, DURATIONS_MS), random.below(anyOf(random, GAPS_MS_MAX))];
   };
+  // Only a failover shows whether a write was safe, so half of the episodes end with one.
+  const drawEpisode = (): Step[] => [
+    ...Array.from({ length: random.below(4) }, drawStep),
+    random.below(2) === 0 ? drawStep() : anyOf(random, LOST_MASTERS),
+  ];
   return {
     replicas: 1 + random.below(2),
     files: anyOf(random, ['everysec', 'everysec', 'everysec', 'always', 'rdb', 'none'] as const),
     latencyMs: anyOf(random, [0.5, 3, 10, 30]),
     way: anyOf(random, ['proxy', 'direct name', 'direct name', 'cluster', 'cluster'] as const),
-    episodes: Array.from({ length: EPISODES }, () => Array.from({ length: 1 + random.below(4) }, drawStep)),
+    episodes: Array.from({ length: EPISODES }, drawEpisode),
+    hasReadingProxy: random.below(4) === 0,
   };
 }
 
@@ -110,7 +125,7 @@ class Run {
   ) {
     let ids = 0;
     this.histories = WRITER_PAUSES_MS.map((_, i) => new History(`t${i}`, () => ++ids));
-    this.clients = new Clients(cluster);
+    this.clients = new Clients(cluster, plan.hasReadingProxy);
     cluster.onState = ({ view }) => {
       const changed = GROUPS.filter((group) => view.group(group)!.master?.id !== cluster.view.group(group)!.master?.id);
       cluster.probes.saw('masters changed', changed.length);
@@ -154,7 +169,7 @@ class Run {
     if (!leavesCopy(name, strike)) return;
     cluster.trace(`STEP ${name} for ${forMs} ms: ${strike.victims.map((each) => each.name).join(', ')}`);
     cluster.probes.saw(name);
-    if (name !== 'switch' && name !== 'move') this.faultsEndMs = Math.max(this.faultsEndMs, endMs);
+    if (!MOMENTARY.includes(name)) this.faultsEndMs = Math.max(this.faultsEndMs, endMs);
     FAULTS[name].begin(strike);
     this.clients.hurry();
     await cluster.runFor(thenMs);

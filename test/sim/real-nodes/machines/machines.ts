@@ -228,16 +228,15 @@ export class Years extends Cluster {
 
   /** Returns when the disks and the replicas have the new keys. */
   async writeMore(): Promise<void> {
-    const keys = Array.from({ length: 20 }, (_, i) => `more:${this.keys.length + i}`);
-    await this.send(keys.map((key) => ['SET', key, '']));
-    this.keys.push(...keys);
+    await this.addKeys();
     await this.operator.sleep(NOTICE_MS);
   }
 
-  /** Once the cluster is healthy, a machine with a master loses its power. */
+  /** Once the cluster is healthy, a machine with a master loses its power, just after some writes were acknowledged. */
   async expectSurvival(): Promise<void> {
     await this.judge();
     const { computer } = this.pick(this.operator.masters);
+    if (this.operator.computers.size >= 3) await this.addKeys();
     computer.powerOff();
     await this.expectWrites();
     computer.start();
@@ -335,6 +334,12 @@ export class Years extends Cluster {
         'settings',
         () => `${process.name} lacks ${setting}`,
       );
+  }
+
+  private async addKeys(): Promise<void> {
+    const keys = Array.from({ length: 20 }, (_, i) => `more:${this.keys.length + i}`);
+    await this.send(keys.map((key) => ['SET', key, '']));
+    this.keys.push(...keys);
   }
 
   /** Repeats the commands through any proxy until none of them fails. */

@@ -2,9 +2,9 @@
  * Judge: decides about lost writes as a user does. It knows what clients were told, what was done to the machines, and
  * which keys each server has had. It reads no state, report or log of the product.
  *
- * - lost: an acknowledged write may be missing only if a crash or a partition struck while it was being replicated, if every
- *   copy of it was destroyed, or if an operator accepted the loss. With `write-quorum`, the first excuse does not count, and
- *   two servers must have had it.
+ * - lost: an acknowledged write may be missing only if every copy of it was destroyed, or if an operator accepted the loss.
+ *   With `write-quorum 1`, two servers must have had it. With `write-quorum 0`, it may also be missing if a crash or a
+ *   partition struck while it was being replicated.
  * - overwritten: a server that gives up an acknowledged write for the data of its master must have it in a `lost-` file.
  * - refused: a write whose errors said that it did not run must not exist.
  */
@@ -97,12 +97,12 @@ export class Judge {
   }
 
   private excuseOf(write: Write, keepers: readonly Server[]): string | null {
-    const { hasQuorum } = this.cluster.layout.groups[0];
+    const { hasQuorum, isAsynchronous } = this.cluster.layout.groups[0];
     if (hasQuorum && write.copies.size < 2) return null;
     if (keepers.length === 0) return 'with all copies';
     if (this.accepted.has(write)) return 'by force';
     const wasStruck = this.faults.some(({ fromMs, toMs }) => write.answeredMs >= fromMs && write.sentMs <= toMs);
-    return wasStruck && !hasQuorum ? 'in replication' : null;
+    return wasStruck && !hasQuorum && isAsynchronous === true ? 'in replication' : null;
   }
 
   private look(server: Server): void {

@@ -16,12 +16,14 @@ interface Case extends Partial<Omit<Plan, 'steps'>> {
 const CASES: Record<string, Case> = {
   'a stopped replica starts before its stopped master': {
     steps: 'stop 1 2000, stop 0 1500, start 1 4000, start 0 0',
+    isAsynchronous: true,
     bug: 'restarted-replica-in-sync',
     breaks: /lost/,
   },
   'the master restarts while its replica waits for a full sync': {
     files: 'always',
     steps: 'stop 1 6000, start 1 1000, kill 0 2000, start 0 0',
+    isAsynchronous: true,
     bug: 'restarted-replica-in-sync',
     breaks: /lost/,
   },
@@ -35,17 +37,20 @@ const CASES: Record<string, Case> = {
   },
   'the master freezes long after its replica got a wrong password': {
     steps: 'wrong password 1 4000, freeze 0 7000',
+    isAsynchronous: true,
     bug: 'unlinked-replica-in-sync',
     breaks: /lost/,
   },
   'the master goes on without its replica while no config server runs': {
     steps: 'stop configs 1000, wrong password 1 2000, stop 0 3000, start configs 5000',
+    isAsynchronous: true,
     bug: 'unlinked-replica-in-sync',
     breaks: /lost/,
   },
   'a cut-off replica returns after its master and the config servers have crashed': {
     files: 'always',
     steps: 'cut off 1 8000, kill configs 0, kill 0 0, heal 0 0, start configs 5000',
+    isAsynchronous: true,
     bug: 'unlinked-replica-in-sync',
     breaks: /lost/,
   },
@@ -116,12 +121,18 @@ const CASES: Record<string, Case> = {
   },
 };
 
-function planOf({ steps, files = 'rdb', hasQuorum = false, members = 2 }: Omit<Case, 'bug' | 'breaks'>): Plan {
+function planOf({
+  steps,
+  files = 'rdb',
+  hasQuorum = false,
+  isAsynchronous = false,
+  members = 2,
+}: Omit<Case, 'bug' | 'breaks'>): Plan {
   const stepOf = (text: string): Step => {
     const [, action, target, thenMs] = /^(.*) (\w+) (\d+)$/.exec(text)!;
     return [action as Action, /\d/.test(target) ? Number(target) : (target as Target), Number(thenMs)];
   };
-  return { files, hasQuorum, members, syncDelaySeconds: 5, steps: steps.split(', ').map(stepOf) };
+  return { files, hasQuorum, isAsynchronous, members, syncDelaySeconds: 5, steps: steps.split(', ').map(stepOf) };
 }
 
 test.each(Object.keys(CASES).slice(0, rounds(1, Infinity)))('%s', (name) => {

@@ -1,7 +1,7 @@
 /** What a run of the stage `maintenance` does: a layout of one group, and steps as an operator's notes would have them. */
 import type { Random } from '../../../../src/base';
 import { anyOf } from '../cluster';
-import type { GroupLayout } from '../process';
+import { drawQuorum, type GroupLayout } from '../process';
 
 /** With these alone, a group with files may lose nothing. */
 const GENTLE = [
@@ -62,7 +62,7 @@ export function drawPlan(random: Random): Plan {
   return {
     members,
     files: anyOf(random, ['always', 'everysec', 'rdb', 'rdb', 'none'] as const),
-    hasQuorum: random.below(4) === 0,
+    ...drawQuorum(random),
     syncDelaySeconds: anyOf(random, [0, 5]),
     steps: Array.from({ length: 5 + random.below(8) }, draw),
   };

@@ -12,8 +12,9 @@ import { groupOf, valueAt } from '../process';
 import { runScript, type Script as PipelinedScript, type Words } from '../script';
 
 export interface Swarm extends Layout {
-  /** With `write-quorum 1` no failover may lose a write. Without it, one may lose those of the clients. */
   readonly hasQuorum: boolean;
+  /** Only with `write-quorum 0` may a failover lose writes of the clients. */
+  readonly isAsynchronous: boolean;
   /** Only faults that clients must not notice. */
   readonly isCalm: boolean;
 }
@@ -43,10 +44,10 @@ export class Clients {
 
   constructor(private readonly cluster: Cluster<Swarm>) {}
 
-  /** Without a quorum, a failover may have lost the last writes of any client. */
+  /** With `write-quorum 0`, a failover may have lost the last writes of any client. */
   get mayHaveLostWrites(): boolean {
     const { state, layout } = this.cluster;
-    return !layout.hasQuorum && state.reports.length + state.failovers.size > 0;
+    return layout.isAsynchronous && state.reports.length + state.failovers.size > 0;
   }
 
   seed(): void {

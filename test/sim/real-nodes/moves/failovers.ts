@@ -9,7 +9,7 @@
  * - F2: a master that can get no new lease stops acknowledging when its lease ends.
  * - F3: a lost master is replaced once and in time, and a healthy one is not replaced.
  * - F4: acknowledged writes that the replica had before the fault are not lost.
- * - F5: with `write-quorum`, no acknowledged write is lost.
+ * - F5: unless `write-quorum` is 0, no acknowledged write is lost.
  *
  * F6 needs several replicas in a group, and is left to the stage `system`.
  */
@@ -130,7 +130,7 @@ export class Failovers {
     inject(master, cluster);
     await cluster.runFor(downAfterMs + PROMOTION_MS_MAX);
     const successor = promotions === 0 ? master : replica;
-    // With a quorum, the new master cannot acknowledge before the former one has returned as its replica.
+    // With `write-quorum 1`, the new master cannot acknowledge before the former one has returned as its replica.
     const isServing = cluster.layout.hasQuorum
       ? cluster.masterOf(group) === successor
       : this.acknowledgers.has(successor);
@@ -157,7 +157,7 @@ export class Failovers {
 
   /** `count` is a value that a master has had since the last acknowledgement. */
   private checkKept({ acknowledged, key, replicated }: Counter, count: number): void {
-    if (this.cluster.layout.hasQuorum)
+    if (!this.cluster.layout.isAsynchronous)
       demand(count >= acknowledged, 'F5', () => `${key} is ${count}, but ${acknowledged} was acknowledged`);
     demand(count >= replicated, 'F4', () => `${key} is ${count}, but the replica had ${replicated}`);
   }

@@ -11,6 +11,6 @@ test.each(rounds([], MUTANTS))('$name breaks $breaks', ({ aim, breaks, name, see
 
 test.each(rounds(FAILOVER_MUTANTS.slice(0, 1), FAILOVER_MUTANTS))('$name breaks $breaks', (mutant) =>
   expectFound(mutant.name, mutant.breaks, (seed) =>
-    simulateMoves(seed, { moves: 0, failovers: [mutant.fault], hasQuorum: mutant.hasQuorum }),
+    simulateMoves(seed, { moves: 0, failovers: [mutant.fault], quorum: mutant.hasQuorum ? 1 : 0 }),
   ),
 );

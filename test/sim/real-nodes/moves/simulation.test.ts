@@ -20,9 +20,12 @@ test.each(rounds([], [3]))('seed %i always does the same', async (seed) => {
   expect(await simulateMoves(seed)).toEqual(await simulateMoves(seed));
 });
 
-test.each(rounds([], [true, false]))('no fault of a master breaks a promise (write-quorum: %s)', async (hasQuorum) => {
-  expect((await simulateMoves(1, { moves: 0, failovers: MASTER_FAULTS, hasQuorum })).fault).toBeNull();
-});
+test.each(rounds([], ['auto', 0, 1] as const))(
+  'no fault of a master breaks a promise (write-quorum %s)',
+  async (quorum) => {
+    expect((await simulateMoves(1, { moves: 0, failovers: MASTER_FAULTS, quorum })).fault).toBeNull();
+  },
+);
 
 test.each(
   rounds(

@@ -6,7 +6,7 @@ import { Random } from '../../../../src/base';
 import { Violation } from '../../../../src/public/sim';
 import { GROUP_NONE, holdMsMax, SLOT_COUNT, type SlotId } from '../../../../src/slots';
 import { Clients, EARLY_GROUP, type Swarm } from './clients';
-import { Cluster, GROUPS, type RealVerdict } from '../cluster';
+import { anyOf, Cluster, GROUPS, type RealVerdict } from '../cluster';
 import { Failovers, MASTER_FAULTS, OWNERS, type MasterFault } from './failovers';
 import { FAULT_PROBES, isHarmless, Nemesis, type Aim } from './nemesis';
 
@@ -27,7 +27,7 @@ export interface Plan {
   readonly moves?: number;
   readonly aim?: Aim | undefined;
   readonly failovers?: readonly MasterFault[];
-  readonly hasQuorum?: boolean;
+  readonly quorum?: 'auto' | 0 | 1;
   /** Gets the log of all nodes. */
   readonly print?: (line: string) => void;
 }
@@ -36,11 +36,12 @@ export async function simulateMoves(seed: number, plan: Plan = {}): Promise<Real
   const { aim, moves = MOVES, print = null } = plan;
   const random = new Random(seed);
   const isCalm = seed % 3 === 0 && (aim === undefined || isHarmless(aim.fault)) && !plan.failovers?.length;
-  const hasQuorum = plan.hasQuorum ?? random.below(3) > 0;
-  const group = { priorities: [100, 100], files: 'everysec', hasQuorum } as const;
+  const quorum = plan.quorum ?? anyOf(random, [0, 1, 'auto', 'auto'] as const);
+  const quorums = { hasQuorum: quorum === 1, isAsynchronous: quorum === 0 };
+  const group = { priorities: [100, 100], files: 'everysec', ...quorums } as const;
   const layout: Swarm = {
     isCalm,
-    hasQuorum,
+    ...quorums,
     latencyMs: [0.5, 3, 10][random.below(3)],
     clockSpread: 0,
     groups: GROUPS.map((id) => ({ ...group, aheadMs: id === EARLY_GROUP ? AHEAD_MS : 0 })),

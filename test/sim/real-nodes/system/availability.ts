@@ -13,7 +13,7 @@ import type { ConfigState } from '../../../../src/nodes/config';
 import { demand } from '../../../../src/sim/violation';
 import { routesOutside } from '../../../../src/slots';
 import { GROUPS, type Cluster } from '../cluster';
-import { Server, type Process } from '../process';
+import { hasDefaultQuorum, Server, type Process } from '../process';
 
 /** A switch, or the hold of a move, may keep a command back for this long. */
 const HELD_MS_MAX = 4000;
@@ -21,6 +21,8 @@ const REPLY_MS_MAX = 1000;
 const PROMOTION_MS_MAX = 1000;
 /** A config server that has stalled tolerates up to twice `down-after-ms` more silence. That fades at this rate. */
 const PATIENCE_FADE_MS = 4000;
+/** A proxy closes its clients after three seconds without a turn. Its clock may be fast, and it may have been idle before. */
+const LONG_STALL_MS = 2650;
 
 /** `stop` is SIGTERM of a master that has a replica, and `change` a switch or a change of the members. */
 type Trouble = 'master' | 'replica' | 'stop' | 'change' | 'delay';
@@ -38,17 +40,24 @@ export class Availability {
   private hasChangedSides = false;
   /** When a config server was last seen paused. */
   private stalledMs = -Infinity;
+  /** The proxies that have not run for LONG_STALL_MS. */
+  private readonly stalledProxies = new Set<Process>();
 
   constructor(private readonly cluster: Cluster) {
+    const awakeMs = cluster.proxies.map(() => cluster.time.nowMs);
     cluster.afterEvent = () => {
       for (const { machine } of cluster.configs) if (machine.isPaused) this.stalledMs = cluster.time.nowMs;
+      for (const [i, proxy] of cluster.proxies.entries()) {
+        if (cluster.time.nowMs - awakeMs[i] >= LONG_STALL_MS) this.stalledProxies.add(proxy);
+        if (!proxy.machine.isPaused) awakeMs[i] = cluster.time.nowMs;
+      }
     };
   }
 
   /** The cluster is well, and all commands of the time before have their replies. */
   clear(): void {
     for (const group of GROUPS) this.troubles.set(group, []);
-    for (const each of [this.uninformed, this.harmed, this.routes, this.delaysMs]) each.clear();
+    for (const each of [this.uninformed, this.harmed, this.routes, this.delaysMs, this.stalledProxies]) each.clear();
     this.hasChangedSides = false;
     this.hasDualWrite = this.cluster.view.dualWrite !== null;
   }
@@ -86,6 +95,7 @@ export class Availability {
   checkReply(proxy: Process, tag: string, error: string | null, waitedMs: number): void {
     const { cluster } = this;
     if ((error === null && waitedMs <= REPLY_MS_MAX) || this.excuses(proxy, tag)) return;
+    if (error?.includes('a closed connection') === true && this.mayCloseClients(proxy)) return;
     const client = `a client of ${proxy.name} for {${tag}} in group ${cluster.ownerOf(tag)}`;
     demand(error === null, 'available', () => `${client} gets ${error}`);
     const groups = this.hasDualWrite ? GROUPS : this.groupsOf(tag);
@@ -93,7 +103,10 @@ export class Availability {
     const isMoving = [...this.routes.values()].some((route) => route.includes(groups[0]));
     const isHeld = this.hasDualWrite || isMoving || this.countOf(groups[0], 'change', 'stop') > 0;
     const delays = [...this.delaysMs].filter(([each]) => !(each instanceof Server) || groups.includes(each.group));
-    const limitMs = (isHeld ? HELD_MS_MAX : REPLY_MS_MAX) + Math.max(0, ...delays.map(([, delayMs]) => delayMs));
+    const limitMs =
+      (isHeld ? HELD_MS_MAX : REPLY_MS_MAX) +
+      Math.max(0, ...delays.map(([, delayMs]) => delayMs)) +
+      Math.max(...groups.map((group) => this.confirmationMsOf(group)));
     demand(waitedMs <= limitMs, 'available', () => `${client} waits ${Math.round(waitedMs)} ms`);
   }
 
@@ -122,6 +135,23 @@ export class Availability {
       demand(cluster.masterOf(group) !== victim, 'F3', () => `${victim.name} is not replaced within ${limitMs} ms`);
       cluster.probes.saw('failover in time');
     });
+  }
+
+  /** Without config servers, a proxy that misses a master may take itself for cut off. */
+  private mayCloseClients(proxy: Process): boolean {
+    const lacksLease = this.isControlHarmed || this.uninformed.has(proxy);
+    return this.stalledProxies.has(proxy) || (lacksLease && GROUPS.some((group) => !this.isHealthy(group)));
+  }
+
+  /** By default, a master that has lost its last replica holds replies until it may go on alone. */
+  private confirmationMsOf(group: number): number {
+    const { cluster } = this;
+    const isLastLost =
+      this.countOf(group, 'replica', 'stop') > 0 &&
+      cluster.membersOf(group, 'replica').every((each) => this.harmed.has(each));
+    return isLastLost && hasDefaultQuorum(cluster.layout.groups[group - 1])
+      ? cluster.state.settings['down-after-ms']
+      : 0;
   }
 
   private get isControlHarmed(): boolean {

@@ -14,6 +14,8 @@ export interface Mutant {
 }
 
 const PAIR: GroupLayout = { priorities: [100, 100], files: 'everysec', hasQuorum: false };
+/** The default would hide some bugs, because a master acknowledges nothing that its replicas lack. */
+const ASYNCHRONOUS = { isAsynchronous: true };
 /** Long enough for the failover of a silent master. */
 const SILENT_MS = 4500;
 /** Long enough for the rule of honesty.ts. */
@@ -35,16 +37,12 @@ const OUTAGE = aimed([{ action: 'kill configs', forMs: 2500 }]);
 const SILENCE: Step = { action: 'power loss', forMs: SILENT_MS };
 
 export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
-  'direct-reads-without-lease': {
-    breaks: /stale/,
-    plan: { ...aimed([{ action: 'isolate', forMs: 2 * SILENT_MS }]), hasClusterClients: true },
-  },
   'no-group-lease': { breaks: /available/, plan: OUTAGE },
   'proxy-stops-without-lease': { breaks: /available/, plan: OUTAGE },
   // A command that cannot be sent again must be under way when a pause begins, which is rare.
   'lapse-destroys-replies': {
     breaks: /available/,
-    plan: { ...aimed([]), episodes: Array<Step[]>(10).fill([{ action: 'pause all', forMs: 5000 }]), latencyMs: 25 },
+    plan: { ...aimed([]), episodes: Array<Step[]>(10).fill([{ action: 'pause all', forMs: 2300 }]), latencyMs: 25 },
   },
   'stop-without-hand-over': { breaks: /available|needless/, plan: aimed([{ action: 'SIGTERM', forMs: 1500 }]) },
   'busy-taken-for-down': { breaks: /needless/, plan: aimed([{ action: 'busy', forMs: 7000 }]) },
@@ -57,14 +55,17 @@ export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
   },
   'interval-blocks-silent-master': { breaks: /F3/, plan: { ...aimed([]), episodes: [[SILENCE], [SILENCE]] } },
   'unwritable-master-kept': { breaks: /F3/, plan: aimed([{ action: 'full disk', forMs: 9500 }]) },
-  'grants-not-waited': { breaks: /F1/, plan: aimed([{ action: 'cut from configs', forMs: SILENT_MS }]) },
+  'grants-not-waited': { breaks: /F1/, plan: aimed([{ action: 'cut from configs', forMs: SILENT_MS }], ASYNCHRONOUS) },
   'unconfirmed-member-fences': {
     breaks: /F1/,
-    plan: aimed([
-      { action: 'cut from configs', forMs: 5500 },
-      { action: 'cut from configs', victim: 'replica', forMs: 5500 },
-      { action: 'add member' },
-    ]),
+    plan: aimed(
+      [
+        { action: 'cut from configs', forMs: 5500 },
+        { action: 'cut from configs', victim: 'replica', forMs: 5500 },
+        { action: 'add member' },
+      ],
+      ASYNCHRONOUS,
+    ),
   },
   'grant-forgets-epoch': {
     breaks: /F1/,
@@ -98,7 +99,7 @@ export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
         { action: 'cut from master', victim: 'last replica', forMs: 3000 },
         { action: 'kill', afterMs: 1000, forMs: 2000 },
       ],
-      { priorities: [100, 100, 100] },
+      { ...ASYNCHRONOUS, priorities: [100, 100, 100] },
     ),
   },
   'late-write-runs': { breaks: /order|twice/, plan: aimed([{ action: 'delay bytes', victim: 'proxy', forMs: 7000 }]) },
@@ -111,7 +112,7 @@ export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
         MOVE,
         { action: 'kill', group: 2, moment: 'give', afterMs: 100, forMs: 2000 },
       ],
-      { priorities: [100, 100, 10] },
+      { ...ASYNCHRONOUS, priorities: [100, 100, 10] },
     ),
   },
   'move-not-saved': {

@@ -7,7 +7,7 @@
 import type { Random } from '../../../../src/base';
 import { holdsCommands } from '../../../../src/slots';
 import { anyOf, GROUPS, type Cluster, type Layout } from '../cluster';
-import { FILES, type GroupLayout } from '../process';
+import { drawQuorum, FILES, type GroupLayout } from '../process';
 import { SET_FOR_ALL } from './common';
 import { FAULTS } from './faults';
 import { MODE_CHANGES } from './modes';
@@ -101,7 +101,7 @@ export function drawPlan(random: Random): Plan {
 function drawGroup(random: Random): GroupLayout {
   const priorities = anyOf(random, PRIORITIES);
   const files = anyOf(random, Object.keys(FILES) as GroupLayout['files'][]);
-  return { priorities, files, hasQuorum: priorities.length > 1 && random.below(3) === 0 };
+  return { priorities, files, ...(priorities.length > 1 ? drawQuorum(random) : { hasQuorum: false }) };
 }
 
 function drawEpisode(random: Random, hasMirror: boolean, mood: Mood): Step[] {

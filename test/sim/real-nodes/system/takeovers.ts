@@ -3,13 +3,13 @@
  *
  * In a takeover, another process becomes the master of a group, by a promotion or after a restart. The memory of the two
  * processes is compared at that moment, and each value that the new one lacks is judged on its own. Its loss is excused
- * if every copy was destroyed in a way that docs/reference/guarantees.md allows, or if it is a recent write that the best
- * reachable replica did not have. Otherwise it breaks one of these rules:
+ * if every copy was destroyed in a way that docs/reference/guarantees.md allows. With `write-quorum 0`, it is also excused
+ * if it is a recent write that the best reachable replica did not have. Otherwise it breaks one of these rules:
  *
  * - durability: the new master had it, and had to keep it across its restart.
  * - M2: a move brought it here, so it would not have been lost without the move.
  * - F4: all members had it before the faults, or the change of master was planned.
- * - F5: `write-quorum` or WAIT has confirmed it for more replicas than had it.
+ * - F5: `write-quorum` or WAIT has confirmed it for more replicas than had it. With the default, any copy is left.
  * - F6: an undisturbed replica has it, and does not have a worse priority.
  */
 import type { ConfigState } from '../../../../src/nodes/config';
@@ -17,7 +17,7 @@ import type { DataNode } from '../../../../src/nodes/server';
 import { demand, Violation } from '../../../../src/sim/violation';
 import { routesOutside } from '../../../../src/slots';
 import { GROUPS, type Cluster } from '../cluster';
-import type { Server } from '../process';
+import { hasDefaultQuorum, type Server } from '../process';
 import type { Availability } from './availability';
 import type { Ledger, Write } from './ledger';
 
@@ -132,6 +132,7 @@ export class Takeovers {
     const end = next.ended.at(-1);
     const wasUnsynced = end?.ending === 'power' && Math.abs(next.awakeMs(write.settledMs, end.atMs)) < UNSYNCED_MS_MAX;
     if (write.settledMs < Infinity && (!wasUnsynced || keepers.includes(former))) return 'F4';
+    if (hasDefaultQuorum(next.layout)) return 'F5';
     const isBetter = (server: Server): boolean =>
       server !== former &&
       this.availability.isUndisturbed(server) &&

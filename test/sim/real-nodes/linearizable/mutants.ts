@@ -1,0 +1,48 @@
+/** The deliberate bugs that the stage `linearizable` must find. Each has a plan that is aimed at it, and the seed decides the timing. */
+import type { Failpoint } from '../../../../src/base/failpoints';
+import type { Plan, Step } from './linearizable';
+
+interface Mutant {
+  readonly breaks: RegExp;
+  readonly plan: Plan;
+}
+
+/** Long enough for the failover of a silent master, and for writes at its successor. */
+const SILENT_MS = 6000;
+
+function aimed(way: Plan['way'], replicas: number, ...steps: Step[]): Plan {
+  return { way, replicas, files: 'everysec', latencyMs: 3, hasReadingProxy: false, episodes: [steps] };
+}
+
+export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
+  // The replica that is left has lagged for too short a time to be dropped.
+  'confirmer-not-awaited': {
+    breaks: /lost/,
+    plan: aimed(
+      'direct name',
+      2,
+      ['cut from master', 'last replica', 1200, 700],
+      ['kill', 'replica', 4300],
+      ['kill', 'master', 4300],
+    ),
+  },
+  // The master gives its replica up just when no config server can hear of that.
+  'alone-before-recorded': {
+    breaks: /lost/,
+    plan: aimed('cluster', 1, ['isolate', 'master', SILENT_MS], ['reset links', 'master', 0]),
+  },
+  'unconfirmed-write-shown': {
+    breaks: /linearizable|shown/,
+    plan: aimed('direct name', 1, ['isolate', 'master', SILENT_MS]),
+  },
+  // An isolated proxy soon closes its clients, so the operator hurries the failover.
+  'reads-without-lease': {
+    breaks: /linearizable/,
+    plan: {
+      ...aimed('proxy', 2, ['isolate', 'master and proxy', SILENT_MS], ['failover', 'master', 0]),
+      hasReadingProxy: true,
+    },
+  },
+  'abandoned-write-resent': { breaks: /late/, plan: aimed('proxy', 2, ['freeze', 'master', SILENT_MS]) },
+  'stalled-proxy-reads-on': { breaks: /late/, plan: aimed('proxy', 1, ['freeze', 'proxy', SILENT_MS]) },
+};
