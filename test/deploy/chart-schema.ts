@@ -181,7 +181,8 @@ function allOf(required: Properties, optional: Properties = {}): object {
 
 function settingsOf(table: SettingsTable): object {
   const names = Object.keys(table).filter(
-    (name) => (name in RETIRED_SETTINGS || !(name in IGNORED_SETTINGS)) && !RESERVED.some((pattern) => pattern.test(name)),
+    (name) =>
+      (name in RETIRED_SETTINGS || !(name in IGNORED_SETTINGS)) && !RESERVED.some((pattern) => pattern.test(name)),
   );
   return someOf(Object.fromEntries(names.sort().map((name) => [name, settingOf(table[name])])));
 }

@@ -17,6 +17,7 @@ import { ascii, type World } from '../../base';
 import { encodeCommand } from '../../resp';
 import type { Journal, JournalSink } from '../../storage';
 import { Backlog } from './backlog';
+import { Batches } from './batches';
 import { CAUGHT_UP } from './handshake';
 import type { History } from './history';
 import type { ReplicaFeed } from './replica-feed';
@@ -45,9 +46,6 @@ const GET_ACK: Uint8Array = encodeCommand(['REPLCONF', 'GETACK', '*']);
 const BLANK_LINE = ascii('\n');
 const CAUGHT_UP_LINE = ascii(`${CAUGHT_UP}\r\n`);
 const KEEP_ALIVE_MS = 1000;
-/** A batch leaves after so long, or when it is so large that waking the replica costs little beside it. */
-const BATCH_MS = 5;
-const BATCH_BYTES = 128 * 1024;
 
 export class Feeds implements JournalSink {
   /** A replica was added or removed, or has changed its state. */
@@ -67,13 +65,7 @@ export class Feeds implements JournalSink {
   private isReading = false;
   /** The end of the backlog when replicas were last sent new bytes. */
   private sentEnd = -1;
-  /** When the last batch was sent, and whether a timer will send the next. */
-  private batchMs = -Infinity;
-  private isBatchPlanned = false;
-  private readonly sendBatch = (): void => {
-    this.isBatchPlanned = false;
-    this.send(true);
-  };
+  private readonly batches: Batches;
   private willContinue = false;
   private lastPingMs = 0;
   private lastKeepAliveMs = 0;
@@ -88,7 +80,9 @@ export class Feeds implements JournalSink {
     private readonly world: World,
     private readonly settings: FeedSettings,
     private readonly settle: () => boolean,
-  ) {}
+  ) {
+    this.batches = new Batches(world, () => this.send(true));
+  }
 
   get hasBacklog(): boolean {
     return this.backlog !== null;
@@ -188,24 +182,13 @@ export class Feeds implements JournalSink {
     const { all, backlog } = this;
     if (backlog === null || (backlog.end === this.sentEnd && !isUrgent)) return;
     this.sentEnd = backlog.end;
-    let hasSentBatch = false;
+    let isBatchDue = isUrgent ? true : null;
     for (let i = 0; i < all.length; i++) {
       const feed = all[i];
-      if (feed.state !== 'online' || (feed.takesBatches && !isUrgent && this.putsOff(feed, backlog))) continue;
-      hasSentBatch ||= feed.takesBatches;
-      this.sendTo(feed, backlog);
+      if (feed.state !== 'online') continue;
+      if (feed.takesBatches) isBatchDue ??= !this.batches.putsOff(backlog.end - feed.position);
+      if (!feed.takesBatches || isBatchDue) this.sendTo(feed, backlog);
     }
-    if (hasSentBatch) this.batchMs = this.world.clock.monotonicMs();
-  }
-
-  /** Whether the new bytes wait for the next batch. After a quiet moment they do not, because a timer costs as much. */
-  private putsOff(feed: ReplicaFeed, backlog: Backlog): boolean {
-    if (backlog.end - feed.position >= BATCH_BYTES) return false;
-    if (this.isBatchPlanned) return true;
-    if (this.world.clock.monotonicMs() - this.batchMs >= BATCH_MS) return false;
-    this.isBatchPlanned = true;
-    this.world.timers.after(BATCH_MS, this.sendBatch);
-    return true;
   }
 
   /** The connection of a replica has sent everything that it had. */

@@ -124,8 +124,7 @@ describe('without a lease', () => {
     expect(await node.ask('CONFIG SET master-serve-stale-data yes')).toBe('OK');
     node.config.stopAnswering();
     await node.pass(LEASE_MS + HELD_BACK_MS + 200);
-    for (const line of ['GET key', 'SCAN 0', 'EVAL_RO return(1) 0'])
-      expect(await node.ask(line)).toMatch(REFUSED);
+    for (const line of ['GET key', 'SCAN 0', 'EVAL_RO return(1) 0']) expect(await node.ask(line)).toMatch(REFUSED);
     expect(await node.ask('PING')).toBe('PONG');
   });
 

@@ -12,7 +12,7 @@
  *
  * Only the members of a group wait for its master. At another node, the commands for healthy slots would wait too.
  */
-import { ascii, AwakeClock, isFailpointOn, Settings } from '../../../base';
+import { ascii, AwakeClock, Settings } from '../../../base';
 import {
   commands,
   FLAG_MAY_REPLICATE,
@@ -164,7 +164,7 @@ export class DirectClients {
 
   private get isMaster(): boolean {
     const { controlPlane, isReplica } = this.node;
-    return !isReplica && (controlPlane!.guard.wasHeld || isFailpointOn('direct-reads-without-lease'));
+    return !isReplica && controlPlane!.guard.wasHeld;
   }
 
   /** Whether this node is a replica that can name its master. If the link has just broken, a failover may be about to begin. */

@@ -33,7 +33,11 @@ function silent<Extra extends object>(does: string, extra?: Extra): Traits & Ext
 /** Former settings of slotcache. Files, clusters and values of the chart may still have them. */
 export const RETIRED_SETTINGS = {
   'master-serve-stale-data': yesNo(false, warns('Let a master of 0.5.0 answer reads without a lease.')),
-  'write-quorum-error': oneOf('unknownoutcome', ['unknownoutcome', 'noreplicas'], warns('Chose the code of an error in 0.5.0.')),
+  'write-quorum-error': oneOf(
+    'unknownoutcome',
+    ['unknownoutcome', 'noreplicas'],
+    warns('Chose the code of an error in 0.5.0.'),
+  ),
 };
 
 export const IGNORED_SETTINGS = {
