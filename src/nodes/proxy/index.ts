@@ -3,6 +3,7 @@
  * its two main decisions without sockets, for programs that build a gateway of their own.
  */
 export { startGateway, type GatewayOptions, type RunningGateway } from './gateway/start-gateway';
+export { STALL_MS } from './clients/absence';
 export { ProxyNode } from './proxy-node';
 export { proxyMetrics } from './reports/metrics';
 export { proxySettings, type ProxySettings } from './settings';

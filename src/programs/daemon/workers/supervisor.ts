@@ -10,11 +10,12 @@ import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import type { Log } from '../../../base';
 import type { Address } from '../../../net';
-import type { WorkerQuestion } from '../../../nodes/proxy';
+import { STALL_MS, type WorkerQuestion } from '../../../nodes/proxy';
 import { nodeFlags } from '../node-flags';
 import { WORKER_NUMBER, WORKER_PROXY_ID, WORKER_STDIN, type WorkerMessage } from './worker';
 
 const RESTART_AFTER_MS = 500;
+const AWAKE_EVERY_MS = 250;
 /** How long a worker may take to answer a question, or to stop. */
 const WORKER_MS_MAX = 2000;
 
@@ -50,12 +51,23 @@ export class Supervisor extends EventEmitter {
   async start(): Promise<void> {
     process.on('SIGUSR2', () => this.change(() => this.replace(this.serving, this.count)));
     process.on('SIGQUIT', () => this.children.forEach((child) => send(child, { kind: 'drain' })));
+    this.reportStalls();
     if (!(await this.replace([], this.count))) throw new Error('a worker has ended during its start');
   }
 
   async stop(): Promise<void> {
     this.isEnding = true;
     await Promise.all(this.children.map((child) => end(child, this.drainMs)));
+  }
+
+  /** After a stall, the timer fires before connections are accepted. So the workers hear of it before they get those. */
+  private reportStalls(): void {
+    let awakeMs = performance.now();
+    setInterval(() => {
+      const nowMs = performance.now();
+      if (nowMs - awakeMs >= STALL_MS) for (const child of this.serving) send(child, { kind: 'stalled' });
+      awakeMs = nowMs;
+    }, AWAKE_EVERY_MS).unref();
   }
 
   private get serving(): Child[] {

@@ -21,6 +21,8 @@ export type WorkerMessage =
   | { readonly kind: 'join' }
   | { readonly kind: 'ready'; readonly addresses: readonly Address[] }
   | { readonly kind: 'resize'; readonly count: number }
+  /** The supervisor has not run for a while, so the next connections may have waited in the backlog. */
+  | { readonly kind: 'stalled' }
   /** Other workers take the new clients. */
   | { readonly kind: 'retire' }
   /** The whole proxy ends. A worker sends this back when its clients are gone. */
@@ -69,6 +71,8 @@ export class WorkerLink implements WorkerChannel {
     } else if (message.kind === 'answers') {
       this.awaited.get(message.id)?.(message.answers);
       this.awaited.delete(message.id);
+    } else if (message.kind === 'stalled') {
+      node.absence.doubtBacklog();
     } else if (message.kind === 'retire') {
       this.onRetire?.();
       void node.stopListening();
