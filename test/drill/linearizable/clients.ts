@@ -24,7 +24,7 @@ export interface Access {
   readonly ca: Buffer;
 }
 
-const DATA_PORT = 7001;
+export const DATA_PORT = 7001;
 const CONNECT_MS_MAX = 3000;
 const RECONNECT_MS = 20;
 const PAUSE_MS_MAX: Record<Role, number> = { writer: 20, reader: 40, consumer: 20 };

@@ -2,8 +2,9 @@
  * The drill `linearizable`: what real clients see of three machines of `slotcache node` with default settings.
  *
  * Each fault gets new clients and new keys. All keys are read after the last fault, and judged like those of the
- * simulation. The drill also prints the longest time without an acknowledged write. The victim's machine is the first
- * Sentinel that the clients ask, because that is the worst case.
+ * simulation. The drill also prints the longest time without an acknowledged write, for the clients that never give up;
+ * at a frozen process they wait for its return. The victim's machine is the first Sentinel that the clients ask,
+ * because that is the worst case.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +20,7 @@ import { milliseconds, skipped, type Report } from '../../harness/report';
 import { insist, sleep, until } from '../../harness/until';
 import { Zones, type Zone } from '../../harness/zones';
 import { History } from '../../sim/real-nodes/linearizable/history';
-import { open, RecordingClient, send, type Access, type Way } from './clients';
+import { DATA_PORT, open, RecordingClient, send, type Access, type Way } from './clients';
 import { Links } from './links';
 import { FAULTS, SCENARIOS, type Fault, type FaultName, type Places, type Scenario } from './scenarios';
 
@@ -94,7 +95,7 @@ class Stage {
   private async round(name: FaultName, number: number): Promise<Round> {
     const { access, machines, random, ways } = this;
     const fault: Fault = FAULTS[name];
-    const places = await this.places();
+    const places = await this.arrange(fault);
     const victim = fault.victim(places);
     const rank = (address: string): number => Number(addressOf(address).host !== victim.host);
     access.sentinels = [...access.sentinels].sort((a, b) => rank(a) - rank(b));
@@ -128,6 +129,15 @@ class Stage {
     } finally {
       await Promise.all(clients.map((client) => client.stop()));
     }
+  }
+
+  private async arrange({ masterAt }: Fault): Promise<Places> {
+    const places = await this.places();
+    const wanted = masterAt?.(places) ?? places.master;
+    if (wanted === places.master) return places;
+    await wanted.cachectl('groups', 'switch', '1', '--to', `${wanted.host}:${DATA_PORT}`);
+    await wanted.untilHealthy();
+    return this.places();
   }
 
   private async places(): Promise<Places> {

@@ -15,6 +15,8 @@ export interface Places {
 }
 
 export interface Fault {
+  /** Where the master is put beforehand. */
+  readonly masterAt?: (places: Places) => Machine;
   readonly victim: (places: Places) => Machine;
   /** Returns a function if something must be mended. */
   readonly begin: (victim: Machine, places: Places) => unknown;
@@ -43,7 +45,7 @@ const second = ({ replicas }: Places): Machine => replicas[1];
 /** The machine starts the process again. */
 const KILL = { begin: (victim: Machine) => signal(victim, 'cache-server', 'SIGKILL'), forMs: 2000 };
 const FREEZE = { begin: (victim: Machine) => freeze(victim, 'cache-server'), forMs: SILENT_MS };
-const ISOLATE = { begin: (victim: Machine, { isolate }: Places) => isolate(victim), forMs: 8000 };
+const ISOLATE = { begin: (victim: Machine, { isolate }: Places) => isolate(victim), forMs: 8000, pauseMsMax: 6000 };
 
 export const FAULTS = {
   'the first of two replicas is killed': { ...KILL, victim: first, pauseMsMax: 100 },
@@ -53,7 +55,12 @@ export const FAULTS = {
   'the last replica is killed': { ...KILL, victim: first, pauseMsMax: 1000 },
   "the last replica's machine crashes": { victim: first, begin: crash, forMs: 3000, pauseMsMax: 1000 },
   'the last replica is frozen': { ...FREEZE, victim: first, pauseMsMax: DOWN_AFTER_MS + 1000 },
-  "the named proxy's machine is isolated": { ...ISOLATE, victim: proxy, forMs: 10_000, pauseMsMax: 6000 },
+  'the named proxy is isolated with the master': { ...ISOLATE, victim: proxy, masterAt: proxy },
+  'the named proxy is isolated from the master': {
+    ...ISOLATE,
+    victim: proxy,
+    masterAt: ({ all, proxy: named }) => all.find((machine) => machine !== named)!,
+  },
   'the named proxy is frozen': { victim: proxy, begin: (victim) => freeze(victim, 'cache-proxy'), forMs: SILENT_MS },
   'the master is killed': { ...KILL, victim: master },
   'the master is frozen': { ...FREEZE, victim: master },
@@ -95,7 +102,11 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   'lost-proxy': {
     does: 'the proxy with the usual name is isolated, and frozen',
-    faults: ["the named proxy's machine is isolated", 'the named proxy is frozen'],
+    faults: [
+      'the named proxy is isolated with the master',
+      'the named proxy is isolated from the master',
+      'the named proxy is frozen',
+    ],
   },
   'two-replicas': {
     does: 'the master is killed, frozen, isolated and switched; all crash; slots move',

@@ -122,11 +122,10 @@ export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
   'leftovers-forgotten': {
     breaks: /M[45]/,
     plan: {
-      ...aimed([
-        { action: 'kill', victim: 'replica', forMs: 2000 },
-        MOVE,
-        { action: 'kill', afterMs: 1800, forMs: 2000 },
-      ]),
+      ...aimed(
+        [{ action: 'kill', victim: 'replica', forMs: 2000 }, MOVE, { action: 'kill', afterMs: 1800, forMs: 2000 }],
+        ASYNCHRONOUS,
+      ),
       // Otherwise the replica that has missed the move is not promoted.
       settings: { 'failover-wait-ms': 1 },
     },
