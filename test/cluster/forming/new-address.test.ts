@@ -12,7 +12,8 @@ const DELAYS_MS = [2000, 200, 1200, 2700, 3000].slice(0, rounds(1, 5));
 async function install(pods: Pods): Promise<Server[]> {
   pods.files = 'always';
   const servers = await pods.install();
-  await pods.runFor(1000);
+  // By then the files have the position after the last request for an acknowledgement.
+  await pods.runFor(2000);
   return servers;
 }
 

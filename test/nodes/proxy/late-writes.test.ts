@@ -79,6 +79,17 @@ slowTest('without that rule, each of those writes comes back', () =>
   }),
 );
 
+test('a master that wakes does not run the write of a client that has given up', () =>
+  scene(async (stage) => {
+    await stage.ask('FAILOVER', 'PAUSE');
+    stage.masterOf(1).pause(1500);
+    const [left, stayed] = [await open(stage, 'SET k old\r\n'), await open(stage, 'INCR n\r\n')];
+    await stage.runFor(1000);
+    left.giveUp();
+    await stage.runFor(2000);
+    expect([left.text, stayed.text, await stage.viaProxy('GET k', 'GET n')]).toEqual(['', ':1\r\n', ['first', '1']]);
+  }));
+
 test('a pause drops the write of a client that has left, and a short stall closes no client that has stayed', () =>
   scene(async (stage) => {
     const [proxy] = stage.proxies;

@@ -67,6 +67,25 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
     case 'deregister-proxy':
       return `PROXY DEREGISTER ${command.address}`;
     case 'begin-failover':
+    case 'end-failover':
+    case 'abandon-failover':
+    case 'pause-failover':
+    case 'resume-failover':
+      return failoverCommandText(command);
+    case 'set':
+      return `SET ${command.name} ${command.value}`;
+    case 'name-cluster':
+      return `CLUSTER NAME ${command.clusterId}`;
+    case 'add-config':
+      return `CONFIG ADD ${configWords(command.member)}`;
+    case 'remove-config':
+      return `CONFIG REMOVE ${command.id}`;
+  }
+}
+
+function failoverCommandText(command: Extract<ConfigCommand, { does: `${string}-failover` }>): string {
+  switch (command.does) {
+    case 'begin-failover':
       return `FAILOVER BEGIN ${command.group} ${command.kind}${targetWords(command.target)} (${command.reason})`;
     case 'end-failover':
       return `FAILOVER END ${command.group} EPOCH ${command.epoch} MASTER ${command.newMaster}`;
@@ -76,14 +95,6 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return `FAILOVER PAUSE${groupWord(command.group)}`;
     case 'resume-failover':
       return `FAILOVER RESUME${groupWord(command.group)}`;
-    case 'set':
-      return `SET ${command.name} ${command.value}`;
-    case 'name-cluster':
-      return `CLUSTER NAME ${command.clusterId}`;
-    case 'add-config':
-      return `CONFIG ADD ${configWords(command.member)}`;
-    case 'remove-config':
-      return `CONFIG REMOVE ${command.id}`;
   }
 }
 

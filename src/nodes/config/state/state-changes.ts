@@ -23,7 +23,7 @@ import { reserveStop } from '../machines/stops';
 import { checkAgainstMoves, movesChangedBy, withoutDivisions, withoutStaleAttempts } from '../moves/changes';
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
-import { noteConfirmers } from './confirmers';
+import { noteConfirmers, type NoteConfirmers } from './confirmers';
 import { levelOf, withDefaults } from './levels';
 import {
   STREAM_CHARS_MAX,
@@ -60,6 +60,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
   if (command.does === 'reserve-stop') return reserveStop(state, command);
   if (command.does === 'rename-hosts') return renameHosts(state, command);
   if (command.does === 'mark-restore') return markRestore(state, command);
+  if (command.does === 'note-confirmers') return noteConfirmers(state, command);
   if (isFormingCommand(command)) return formingChangedBy(state, command, (each, step) => changedBy(each, step, atMs));
   if (isDatabaseCommand(command)) {
     const view = viewChangedBy(state, command);
@@ -81,7 +82,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
 
 function directChangesBy(
   state: StateParts,
-  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | FormingCommand | WantedCommand>,
+  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | FormingCommand | WantedCommand | NoteConfirmers>,
   atMs: number,
 ): Changes {
   const { view } = state;
@@ -106,8 +107,6 @@ function directChangesBy(
       return noteStream(state, command);
     case 'note-member':
       return noteMember(state, command, atMs);
-    case 'note-confirmers':
-      return noteConfirmers(state, command);
     case 'assign-slots':
       return { view: view.withSlots(command.from, command.to, command.group) };
     case 'spread-slots':

@@ -43,7 +43,7 @@ export function withGaps(
   command: ConfigCommand,
   atMs: number,
 ): Partial<StateParts> {
-  if (command.does === 'note-member' || command.does === 'note-confirmers') return {};
+  if (command.does === 'note-member') return {};
   const group = 'group' in command ? after.view.group(command.group ?? -1) : null;
   if (!clusterCan(after, 'in-sync') || group?.master == null || before.members === after.members) return {};
   const isNew = (id: string): boolean => before.members.get(id)?.runId !== after.members.get(id)!.runId;

@@ -85,6 +85,13 @@ export class Presence {
     this.isBackedUp = this.session.isDeferred && this.session.flow.isBackedUp;
   }
 
+  /** The client sends no more. */
+  noteEnd(): void {
+    if (this.hasInputEnded) return;
+    this.hasInputEnded = true;
+    this.node.delays.clientLeft(this.session);
+  }
+
   /** The writes that the client has sent so far are late. */
   noteDelay(): void {
     const nowMs = this.node.world.clock.monotonicMs();

@@ -675,7 +675,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
   inputEnded(): boolean {
-    this.presence.hasInputEnded = true;
+    this.presence.noteEnd();
     if (this.blocked !== null || (this.isIdle && this.unsentBytes === 0)) return false;
     if (this.phase === 'open') this.phase = 'ended';
     this.node.beginTurn();
@@ -686,7 +686,7 @@ export class Session extends ClientState implements ConnectionHandler {
   /** The connection has ended. */
   closed(): void {
     if (this.phase === 'closed') return;
-    this.presence.hasInputEnded = true;
+    this.presence.noteEnd();
     this.phase = this.hasCommandsLeft ? 'gone' : 'closed';
     if (this.isGone) return this.drained();
     this.parser.stop();

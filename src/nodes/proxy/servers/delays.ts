@@ -3,11 +3,17 @@
  *
  * The server is asked over its control link. If it says BUSY, a long script runs, and all further commands get that reply, as
  * they would at the server. If it holds writes back, for a quorum or a slow walk, readers get a lane of their own. In both
- * cases single reads that were already sent are dispatched again. Other commands cannot be called back, and keep waiting.
+ * cases single reads that were already sent are dispatched again. Other commands keep waiting.
+ *
+ * A write can be called back only by closing its connection. That is done if its client gives up while the master is frozen or
+ * has paused its writes. Such a master holds the write until it has a lease, and drops it when it sees the end of the connection.
  */
+import { isFailpointOn } from '../../../base';
 import { infoField } from '../../../parts/metrics';
+import { LATE_MS } from '../clients/presence';
+import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
-import { isPlainRead } from '../routing/command-facts';
+import { isPlainRead, mayWrite } from '../routing/command-facts';
 import type { Backend } from './backend';
 import { errorTextOf } from './replies';
 import { hasOnlyOneCommand } from './retries';
@@ -20,6 +26,8 @@ export class Delays {
   private watched: Backend[] = [];
   /** When the server of a connection may be asked again; Infinity while a question is open. */
   private readonly askAtMs = new WeakMap<Backend, number>();
+  /** The connections whose servers have last answered that they pause writes. */
+  private readonly paused = new WeakSet<Backend>();
   private readonly check = (): void => this.checkAll();
 
   constructor(private readonly node: ProxyNode) {}
@@ -37,6 +45,19 @@ export class Delays {
     const busy = this.watched.filter(isBusy);
     const owners = this.node.backends.ownersOf(database, 2);
     return owners.every(({ id }) => busy.some((each) => each.id === id)) ? busy[0].busyReply : null;
+  }
+
+  /** The input of this client has ended. The commands of other clients on its connection are sent again. */
+  clientLeft(session: Session): void {
+    const { lastSpec, owed } = session;
+    if (owed === 0 || (owed === 1 && !mayWrite(lastSpec!)) || isFailpointOn('abandoned-write-resent')) return;
+    const nowMs = this.node.world.clock.monotonicMs();
+    for (const backend of this.watched) {
+      const isStuck = this.askAtMs.get(backend) === Infinity || this.paused.has(backend);
+      const isLate =
+        isStuck && backend.owed > 0 && nowMs - Math.max(backend.log.oldestSentMs, session.lastActiveMs) >= LATE_MS;
+      if (isLate && backend.losesNoReply && backend.clients.includes(session)) backend.sever();
+    }
   }
 
   private checkAll(): void {
@@ -61,7 +82,10 @@ export class Delays {
       const error = errorTextOf(reply);
       this.askAtMs.set(backend, askedMs + ASK_AGAIN_MS);
       backend.noteDelay(askedMs, error.startsWith('BUSY ') ? error : null);
-      const delaysWrites = infoField(reply.toString('latin1'), 'slotcache_delays_writes') === '1';
+      const info = reply.toString('latin1');
+      if (infoField(info, 'paused_actions') === 'write') this.paused.add(backend);
+      else this.paused.delete(backend);
+      const delaysWrites = infoField(info, 'slotcache_delays_writes') === '1';
       if (delaysWrites) lanes.separateReaders();
       const isStuck = backend.isReady && backend.log.oldestSentMs < askedMs;
       if (isStuck && (backend.busyReply !== null || (delaysWrites && lanes.separatesReaders))) recallReads(backend);
