@@ -51,7 +51,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/proxy/gateway': 'cluster key-prefix middleware tenant-cluster tenant-limits',
   'nodes/raft-service': 'service',
   'nodes/server':
-    'catching-up command-limits compaction disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
+    'catching-up command-limits compaction confirmers disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
   'nodes/server/direct': 'changes direct-port messages protocol',
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures load-room redis',

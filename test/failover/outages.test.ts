@@ -151,7 +151,7 @@ slowTest.each([6000, 20_000])('a member with %i free bytes returns without a sna
   }),
 );
 
-test('while writes are not confirmed, no kind of write succeeds by changing nothing', () =>
+test('while writes are not confirmed, no command shows them, not even by changing nothing', () =>
   play(PAIR, async (stage) => {
     const [master, replica] = stage.servers;
     const last = async (...lines: string[]) => String((await stage.tell(master, ...lines)).at(-1));
@@ -161,7 +161,8 @@ test('while writes are not confirmed, no kind of write succeeds by changing noth
     for (const lines of ['DEL session', 'DEL session', 'MULTI; DEL session; EXEC', `EVAL ${script}`])
       expect(await last(...lines.split('; ')), lines).toMatch(/^UNKNOWNOUTCOME Done here/);
     for (const lines of ['EXISTS session', 'MULTI; EXISTS session; EXEC', `EVAL_RO ${script}`])
-      expect(await last(...lines.split('; ')), lines).toBe('0');
+      expect(await last(...lines.split('; ')), lines).toMatch(/^UNKNOWNOUTCOME Done here/);
+    expect(await last('DEL other')).toBe('0');
     await stage.recover();
     expect(await last('CONFIG SET write-quorum-timeout 5000', 'DEL session')).toBe('0');
   }));

@@ -45,8 +45,9 @@ test('a master that is cut off acknowledges and shows nothing that its successor
   const write = writer.ask('SET a new');
   const read = reader.ask('GET a');
   await cluster.settled();
-  await cluster.heal();
+  // The client must not be kept for the whole partition.
   expect(await write).toMatch(/closed/);
+  await cluster.heal();
   expect(await read).not.toBe('new');
   expect(await (await connect(cluster.node('proxy'))).ask('GET a')).toBe('old');
 });

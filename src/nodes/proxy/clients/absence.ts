@@ -104,6 +104,10 @@ export class Absence {
       (each) => each.role !== 'sentinel' && (!wasIsolated || usesData(each)),
     );
     this.close(leaving, wasIsolated ? null : 'The proxy is cut off from the config servers and from masters');
+    if (wasIsolated) return;
+    // Their commands in flight would otherwise reach the masters when the network returns.
+    for (const backend of this.node.backends.all) if (backend.owed > 0) backend.sever();
+    for (const link of this.node.pinned.all) if (link.owed > 0) link.close();
   }
 
   private close(sessions: readonly Session[], reason: string | null): void {

@@ -314,8 +314,10 @@ export class Backend extends Pipeline implements LinkOwner {
   private drop(errors: LossErrors, mayRetry = true): void {
     const { abandoned, retries } = this.node;
     const mayHaveRun = !TURNED_AWAY.test(this.failure);
-    if (this.owed > 0 && mayHaveRun && this.member.role === 'master')
+    if (this.owed > 0 && mayHaveRun && this.member.role === 'master') {
       abandoned.add(this.id, this.link?.identity ?? null);
+      this.link?.discardUnsent();
+    }
     const name = this.link?.name ?? null;
     this.link?.close();
     this.link = null;

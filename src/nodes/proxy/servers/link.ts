@@ -126,6 +126,11 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
     if (this.owed > 0) this.owner.giveUp(`it broke the protocol: ${reason}`);
   }
 
+  /** Must be called before `close` if commands are given up. Otherwise TCP goes on sending them, and they arrive after a partition. */
+  discardUnsent(): void {
+    this.connection?.kernel?.reset();
+  }
+
   closed(error: Error | null): void {
     this.lossReason = error?.message ?? 'it closed the connection';
     this.reportLoss();

@@ -137,7 +137,10 @@ export class PinnedLink extends SideLink {
   }
 
   override close(): void {
-    if (!this.isClosed && !this.isAtRest && this.owed > 0) this.node.abandoned.add(this.member.id, this.link.identity);
+    if (!this.isClosed && !this.isAtRest && this.owed > 0) {
+      this.node.abandoned.add(this.member.id, this.link.identity);
+      this.link.discardUnsent();
+    }
     super.close();
   }
 }

@@ -37,6 +37,7 @@ export interface LeaseHost {
   readonly world: World;
   readonly turn: Turn;
   readonly states: Gate;
+  readonly quorum: { closeClients(): void } | null;
   readonly replication: { updateStates(): void };
   setWritePause(owner: object, isPaused: boolean): void;
   checkOutputLimit(session: Session): void;
@@ -91,7 +92,8 @@ export class LeaseGuard {
     } else if (isHeld) {
       this.enterHeld();
     } else if (this.state === 'lapsed' && this.awake.nowMs(nowMs) >= this.refusesFromMs) {
-      this.node.world.log('warning', 'This master has no new lease: writes are refused from now on');
+      this.node.world.log('warning', 'This master has no new lease: reads and writes are refused from now on');
+      this.node.quorum?.closeClients();
       this.enterRefusing();
     }
   }

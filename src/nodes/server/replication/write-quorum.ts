@@ -218,6 +218,12 @@ export class WriteQuorum implements Flushable {
     for (const session of this.holdingSessions.splice(0)) session.kill();
   }
 
+  /** This master seems to be cut off, so its own clients should look for another. A proxy learns of that by itself. */
+  closeClients(): void {
+    if (typeof this.needed === 'number') return;
+    for (const session of this.holdingSessions) if (session.routedVersion === null) session.kill();
+  }
+
   private failLater(offset: number): void {
     const { feeds, needed, online } = this;
     if (typeof needed !== 'number') return;
