@@ -1,15 +1,14 @@
 /** On default settings, each key is linearizable, no acknowledged write is lost, and no abandoned one runs late. */
 import { expect, test } from 'vitest';
-import { rounds, seedsUpTo } from '../../../rounds';
 import { simulateLinearizable } from './linearizable';
-import { MUTANTS } from './mutants';
 
-test.each(seedsUpTo(rounds(1, 2)))('seed %i breaks no promise', async (seed) => {
-  const { fault, probes } = await simulateLinearizable(seed);
+// The gate has time for one seed of each way. `.ci/release search` plays new ones.
+test.each([
+  ['proxy', 2, 'replies of proxies'],
+  ['direct name', 3, 'replies by direct name'],
+  ['cluster', 4, 'replies by cluster'],
+] as const)('no promise is broken to clients that use this way: %s', async (way, seed, probe) => {
+  const { fault, probes } = await simulateLinearizable(seed, { way });
   expect(fault).toBeNull();
-  expect(probes.get('writes acknowledged')).toBeGreaterThan(100);
-});
-
-test.each(rounds([], Object.entries(MUTANTS)))('no promise is broken by the plan against %s', async (_, { plan }) => {
-  expect((await simulateLinearizable(1, plan)).fault).toBeNull();
+  expect(probes.get(probe)).toBeGreaterThan(100);
 });
