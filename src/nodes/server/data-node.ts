@@ -511,7 +511,7 @@ export class DataNode extends DeprecatedDataNode {
 
   /** Called before replies leave: writes changes to the disk first, and then sends them to replicas. */
   private commit(): void {
-    if (!this.replication.replicaRole.putsOffFile()) this.persistence.commit();
+    this.persistence.commit();
     this.replication.commit();
   }
 

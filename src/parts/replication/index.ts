@@ -10,7 +10,6 @@ export { commandsToUndoFlush } from './slot-flush';
 export { Feeds, type BacklogExtension } from './feeds';
 export { FileTransfer } from './file-transfer';
 export { History, isStreamId, NO_OFFSET } from './history';
-export { Batches } from './batches';
 export { CAUGHT_UP, memberCapability, memberIn, OBSERVER, TAKES_STALE, TELL_END, type Introduction } from './handshake';
 export { type Connect } from './link-attempt';
 export { LinkLine, STREAM_PIECE_BYTES } from './link-attempt';

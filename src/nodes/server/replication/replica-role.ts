@@ -13,14 +13,12 @@
  *      lost, and replicas of this node are disconnected                                  replacing
  *   4. The snapshot is loaded: the position is that of step 1, and the stream follows    snapshotLoaded
  *
- * What was applied is acknowledged at the end of a turn, after it was written to the append-only file. A member of a group
- * may write its file a moment later, because a failover does not rely on a process that has restarted.
+ * What was applied is acknowledged at the end of a turn, after it was written to the append-only file.
  */
 import { assert, CacheError, isFailpointOn } from '../../../base';
 import { addressText, asInsider, latestClientTls, networkOf, NO_CONNECTION, type Flushable } from '../../../net';
 import {
   ANNOUNCED_VERSION,
-  Batches,
   memberCapability,
   STREAM_LEVEL,
   STREAM_PIECE_BYTES,
@@ -71,7 +69,6 @@ export class ReplicaRole implements Flushable {
   private readonly link: MasterLink;
   private readonly applier: StreamApplier;
   private readonly pacer = new ReadPacer();
-  private readonly fileBatches: Batches;
   private lookups = 0;
   private catchUpMs = 0;
   private loader: FullSyncLoader | null = null;
@@ -119,7 +116,6 @@ export class ReplicaRole implements Flushable {
     );
     this.link = new MasterLink(world, this.linkUser(), () => this.connect);
     this.link.pacer = this.pacer;
-    this.fileBatches = new Batches(world, () => node.tasks.betweenCommands(() => node.persistence.commit()));
   }
 
   // ── status ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -266,15 +262,7 @@ export class ReplicaRole implements Flushable {
     this.link.tick();
   }
 
-  /** @internal Whether the journal stays pending at the end of this turn. */
-  putsOffFile(): boolean {
-    const { controlPlane, diskHold, journal, persistence, settings } = this.node;
-    if (!journal.isPending || !this.isConnected || controlPlane === null || !diskHold.isEmpty) return false;
-    const mayWait = persistence.appendOnly.state === 'on' && settings.values['appendfsync'] !== 'always';
-    return mayWait && this.fileBatches.putsOff(journal.pendingBytes);
-  }
-
-  /** Called at the end of a turn. */
+  /** Called at the end of a turn, after the append-only file was written. */
   flush(): void {
     if (!this.needsAcknowledgement) return;
     this.needsAcknowledgement = false;
