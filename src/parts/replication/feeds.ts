@@ -81,7 +81,7 @@ export class Feeds implements JournalSink {
     private readonly settings: FeedSettings,
     private readonly settle: () => boolean,
   ) {
-    this.batches = new Batches(world, () => this.send(true));
+    this.batches = new Batches(world, () => this.send('all'));
   }
 
   get hasBacklog(): boolean {
@@ -149,7 +149,7 @@ export class Feeds implements JournalSink {
     if (!this.isReading || backlog === null || !this.settle()) return;
     backlog.write(message, 0, message.length);
     journal.moveTo(journal.offset + message.length);
-    this.send(isUrgent);
+    this.send(isUrgent ? 'all' : 'first');
   }
 
   resizeBacklog(bytes: number): void {
@@ -177,17 +177,20 @@ export class Feeds implements JournalSink {
 
   // ── what goes out ────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Sends new bytes to all replicas at the end of a turn. Fast if there are none. */
-  send(isUrgent = false): void {
+  /**
+   * Sends new bytes to the replicas at the end of a turn. Fast if there are none.
+   * @param atOnce which replicas get them now, and not with the next batch; `first` are those that take no batches
+   */
+  send(atOnce: 'all' | 'first' | 'none' = 'first'): void {
     const { all, backlog } = this;
-    if (backlog === null || (backlog.end === this.sentEnd && !isUrgent)) return;
+    if (backlog === null || (backlog.end === this.sentEnd && atOnce !== 'all')) return;
     this.sentEnd = backlog.end;
-    let isBatchDue = isUrgent ? true : null;
+    let isBatchDue: boolean | null = null;
     for (let i = 0; i < all.length; i++) {
       const feed = all[i];
       if (feed.state !== 'online') continue;
-      if (feed.takesBatches) isBatchDue ??= !this.batches.putsOff(backlog.end - feed.position);
-      if (!feed.takesBatches || isBatchDue) this.sendTo(feed, backlog);
+      const mayWait = atOnce === 'none' || (atOnce === 'first' && feed.takesBatches);
+      if (!mayWait || (isBatchDue ??= !this.batches.putsOff(backlog.end - feed.position))) this.sendTo(feed, backlog);
     }
   }
 

@@ -9,7 +9,7 @@
  * bytes that were already received are kept. If the connection closes meanwhile, this is reported after `release`,
  * because the bytes that came before are still useful.
  */
-import { asBuffer, type Timers } from '../../base';
+import { asBuffer, type Output, type Timers } from '../../base';
 import type { Address, Connection, ConnectionHandler } from '../../net';
 import { encodeCommand } from '../../resp';
 import type { Handshake, HandshakeEnd } from './handshake';
@@ -75,8 +75,9 @@ export class LinkAttempt implements ConnectionHandler {
     });
   }
 
-  write(bytes: Uint8Array): void {
-    this.connection?.write(bytes);
+  /** Sends and empties the output. The connection must have been opened. */
+  send(out: Output): void {
+    out.flush(this.connection!);
   }
 
   close(): void {
@@ -211,7 +212,7 @@ export class LinkAttempt implements ConnectionHandler {
   }
 
   private ask(): void {
-    this.write(encodeCommand(this.handshake.command));
+    this.connection?.write(encodeCommand(this.handshake.command));
   }
 }
 

@@ -11,9 +11,9 @@
  *
  * The link has no timers: its owner calls `tick` several times a second. The log lines are Redis'.
  */
-import { ascii, assert, CacheError, type World } from '../../base';
+import { ascii, assert, CacheError, Output, type World } from '../../base';
 import { addressText, type Address } from '../../net';
-import { encodeCommand } from '../../resp';
+import { ReplyWriter } from '../../resp';
 import { Handshake, type HandshakeEnd, type Introduction } from './handshake';
 import { LinkAttempt, type Connect } from './link-attempt';
 import type { ReadPacer } from './read-pacer';
@@ -40,8 +40,8 @@ export interface LinkUser {
   /** The stream continues from the replica's offset. If `id` is not null, it is the new ID of the stream. */
   resumed(id: string | null): void;
   stream(buffer: Uint8Array, start: number, end: number): void;
-  /** Returns the arguments of REPLCONF ACK: the offset that has been applied, and what belongs to it. */
-  acknowledgement(): readonly (string | number)[];
+  /** Returns the values of REPLCONF ACK: the offset that has been applied, and if there is a file, the offset on disk. */
+  acknowledgement(): readonly number[];
   /** The connection is closed. Another attempt follows unless the link was stopped. */
   lost(): void;
   /** `state` has changed. */
@@ -54,6 +54,7 @@ const QUICK_RETRIES = 3;
 const NOT_AT_WORK = /-(?:LOADING|NOMASTERLINK|WRONGNODE)\b/;
 /** This is a little less than a second, so that a tick after one second is never too early for it. */
 const SEND_EVERY_MS = 990;
+const BEFORE_OFFSETS = [ascii('$8\r\nREPLCONF\r\n$3\r\nACK\r\n'), ascii('$4\r\nFACK\r\n')];
 const LINE_END: Uint8Array = ascii('\n');
 
 /** What the log says after a timeout. */
@@ -92,6 +93,7 @@ export class MasterLink {
   private address: Address | null = null;
   private attempt: LinkAttempt | null = null;
   private nextTryMs = 0;
+  private readonly writer = new ReplyWriter(new Output());
   private nextSendMs = 0;
   private isPaused = false;
   private handshake: Handshake | null = null;
@@ -157,14 +159,25 @@ export class MasterLink {
     } else if (!attempt.isHeld && !this.isPaused && nowMs - this.lastIoMs > user.timeoutSeconds() * 1000) {
       this.fail(TIMEOUTS[state]);
     } else if (nowMs >= this.nextSendMs) {
-      if (state === 'sync') this.send(LINE_END);
+      if (state === 'sync') {
+        this.writer.raw(LINE_END);
+        this.send();
+      }
       if (state === 'connected') this.acknowledge();
     }
   }
 
   /** Acknowledges the current offset now, if connected. */
   acknowledge(): void {
-    if (this.state === 'connected') this.send(encodeCommand(['REPLCONF', 'ACK', ...this.user.acknowledgement()]));
+    if (this.state !== 'connected') return;
+    const { writer } = this;
+    const offsets = this.user.acknowledgement();
+    writer.array(2 * offsets.length + 1);
+    for (let i = 0; i < offsets.length; i++) {
+      writer.raw(BEFORE_OFFSETS[i]);
+      writer.bulkInteger(offsets[i]);
+    }
+    this.send();
   }
 
   /** The snapshot is loaded. The stream follows when the link is not on hold any more. */
@@ -263,9 +276,9 @@ export class MasterLink {
     this.user.changed();
   }
 
-  private send(bytes: Uint8Array): void {
+  private send(): void {
     this.nextSendMs = this.world.clock.monotonicMs() + SEND_EVERY_MS;
-    this.attempt?.write(bytes);
+    this.attempt!.send(this.writer.out);
   }
 
   private closed(error: Error | null): void {

@@ -12,7 +12,7 @@
  * under any record. That keeps a whole group serving while the config servers are down.
  *
  * Waking a replica costs more than all other work on a write. So only the *first* confirmer, which has last been the
- * quickest, gets each turn at once. The others get batches, and one of them takes its place by acknowledging more.
+ * quickest, gets each turn at once. The others get batches, and one of them takes its place by acknowledging more several times in a row.
  */
 import { AwakeClock, isFailpointOn } from '../../../base';
 import type { ReplicaFeed } from '../../../parts/replication';
@@ -26,6 +26,8 @@ import { ReplicaLag } from './replica-lag';
 const CONNECT_MS_MAX = 500;
 /** A failover must wait for each confirmer, so one that lags for so long is dropped if another does better. */
 const LAG_MS_MAX = 1500;
+/** Equally quick replicas would otherwise change places all the time, and each find its processor's caches cold. */
+const LEADS_TO_BE_FIRST = 6;
 const TICK_GAP_MS_MAX = 250;
 const ASK_AGAIN_MS = 100;
 /** The config servers answer sooner, at least with an error. */
@@ -106,9 +108,13 @@ export class Confirmers {
 
   /** Must be called when a replica has acknowledged, before that releases any reply. */
   acknowledged(feed: ReplicaFeed): void {
-    if (feed === this.first || !this.lags.has(feed.runId)) return;
-    if (this.entries.at(-1)!.runIds?.includes(feed.runId) !== true) this.review();
-    else if (feed.takesBatches && feed.ackedOffset > this.first!.ackedOffset) this.putFirst(feed);
+    const lag = feed === this.first ? undefined : this.lags.get(feed.runId);
+    if (lag === undefined) return;
+    if (this.entries.at(-1)!.runIds?.includes(feed.runId) !== true) return this.review();
+    lag.leads = feed.takesBatches && feed.ackedOffset > this.first!.ackedOffset ? lag.leads + 1 : 0;
+    if (lag.leads < LEADS_TO_BE_FIRST) return;
+    lag.leads = 0;
+    this.putFirst(feed);
   }
 
   /** A replica that a failover would prefer takes no batches either, so that it has as much as the first. */

@@ -13,6 +13,8 @@ const KEEP_UP_MS = 300;
 const SILENCE_MS_MAX = 1500;
 
 export class ReplicaLag {
+  /** How many of its acknowledgements in a row were ahead of the first confirmer. */
+  leads = 0;
   private ackedAtMs = NaN;
   private heardMs: number;
 

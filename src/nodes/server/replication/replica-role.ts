@@ -320,9 +320,9 @@ export class ReplicaRole implements Flushable {
   }
 
   /** The values of REPLCONF ACK: the applied offset, and with an append-only file also the offset that is on disk. */
-  private acknowledgement(): (string | number)[] {
+  private acknowledgement(): number[] {
     const onDisk = this.node.persistence.appendOnly.syncedOffset;
-    return onDisk < 0 ? [this.offset] : [this.offset, 'FACK', Math.min(onDisk, this.offset)];
+    return onDisk < 0 ? [this.offset] : [this.offset, Math.min(onDisk, this.offset)];
   }
 
   private introduce(): Introduction {

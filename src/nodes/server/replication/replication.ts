@@ -219,7 +219,7 @@ export class Replication {
       waits.needsRequest = false;
       quorum.requested();
     }
-    feeds.send();
+    feeds.send(quorum.isAnswerDue ? 'none' : 'first');
     if (feeds.backlog !== null && feeds.backlog.end >= this.diskBacklog.reviewOffset) this.diskBacklog.review();
   }
 

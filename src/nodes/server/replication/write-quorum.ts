@@ -10,8 +10,8 @@
  * thousand writes costs one round trip to the replicas.
  *
  * At the end of a turn, the replicas are asked to acknowledge by REPLCONF GETACK in the stream. Only one request is under
- * way at a time. Writes that come meanwhile share the next one, so the number of requests adapts to the speed of the
- * answers.
+ * way at a time. Writes that come meanwhile travel with the next one, so the number of messages adapts to the speed of
+ * the answers.
  *
  * With `auto`, a reply waits until it is confirmed, or its connection is closed because this node is no longer the
  * master. A proxy then asks the successor about the write. With a number, the reply becomes an error after
@@ -64,7 +64,7 @@ export class WriteQuorum implements Flushable {
   /** The highest offset for which a reply became an error; else 0. */
   private failedOffset = 0;
   /** Sessions with held replies. Some may have been closed meanwhile. */
-  private readonly holdingSessions: Session[] = [];
+  private readonly holdingSessions = new Denque<Session>();
   /** The turns with held replies that can time out, in order. */
   private readonly turns = new Denque<WrittenTurn>();
   /** The highest offset for which a reply is held. */
@@ -88,7 +88,7 @@ export class WriteQuorum implements Flushable {
 
   /** Whether any reply is held. Only then `closeTurn` must be called. */
   get isHolding(): boolean {
-    return this.holdingSessions.length > 0;
+    return !this.holdingSessions.isEmpty();
   }
 
   /** The error reply to new writes; null if enough replicas are online. */
@@ -170,14 +170,12 @@ export class WriteQuorum implements Flushable {
 
   private release(offset: number): void {
     const { holdingSessions } = this;
-    let kept = 0;
-    for (let i = 0; i < holdingSessions.length; i++) {
-      const session = holdingSessions[i];
+    for (let count = holdingSessions.length; count > 0; count--) {
+      const session = holdingSessions.shift()!;
       const held = session.replyHold!.byReplicas;
       if (held.release(offset)) this.node.turn.join(session);
-      if (!held.isEmpty) holdingSessions[kept++] = session;
+      if (!held.isEmpty) holdingSessions.push(session);
     }
-    holdingSessions.length = kept;
   }
 
   // ── at the end of a turn ─────────────────────────────────────────────────────────────────────────────────────
@@ -191,8 +189,12 @@ export class WriteQuorum implements Flushable {
     const isRefused = journal.isPending && states.misconfiguration !== null && diskHold.isEmpty;
     if (isRefused && this.feeds.changedOffset <= this.confirmedOffset)
       this.fail({ offset: this.heldOffset, errorAt: () => states.misconfiguration! });
-    const isAnswerDue = this.requestedOffset > this.confirmedOffset;
-    return this.isHolding && !isAnswerDue && !journal.isPending;
+    return this.isHolding && !this.isAnswerDue && !journal.isPending;
+  }
+
+  /** Whether the replicas have been asked to acknowledge, and the answer is still to come. */
+  get isAnswerDue(): boolean {
+    return this.isHolding && this.requestedOffset > this.confirmedOffset;
   }
 
   /** The replicas have been asked to acknowledge. */
@@ -215,13 +217,13 @@ export class WriteQuorum implements Flushable {
   giveUp(): void {
     if (!this.isHolding) return;
     if (typeof this.needed === 'number') return this.failLater(this.heldOffset);
-    for (const session of this.holdingSessions.splice(0)) session.kill();
+    while (this.isHolding) this.holdingSessions.shift()!.kill();
   }
 
   /** This master seems to be cut off, so its own clients should look for another. A proxy learns of that by itself. */
   closeClients(): void {
     if (typeof this.needed === 'number') return;
-    for (const session of this.holdingSessions) if (session.routedVersion === null) session.kill();
+    for (const session of this.holdingSessions.toArray()) if (session.routedVersion === null) session.kill();
   }
 
   private failLater(offset: number): void {
@@ -245,7 +247,7 @@ export class WriteQuorum implements Flushable {
       node.statistics.errors.count(error);
       return error;
     };
-    for (const session of holdingSessions)
+    for (const session of holdingSessions.toArray())
       if (session.replyHold!.byReplicas.fail(offset, session.out, session.outputBytes, countedErrorAt))
         node.turn.join(session);
     this.release(this.needed === 0 ? this.heldOffset : offset);

@@ -66,9 +66,11 @@ class HeldReplies {
   private readonly numbers: number[] = [];
   /** Index of the first number that belongs to a reply that is still held. */
   private first = 0;
+  /** Index after the last such number. An array that is cut to length 0 would allocate again for the next reply. */
+  private end = 0;
 
   get isEmpty(): boolean {
-    return this.first === this.numbers.length;
+    return this.first === this.end;
   }
 
   /** The position of the first held reply. Everything before it may leave. */
@@ -79,7 +81,11 @@ class HeldReplies {
   /** The reply in the output from `start` to `end` waits until replicas have the stream up to `offset`. */
   add(start: number, end: number, offset: number): void {
     const { numbers } = this;
-    numbers.push(start, end, this.isEmpty ? offset : Math.max(offset, numbers[numbers.length - 1]));
+    const at = this.end;
+    numbers[at] = start;
+    numbers[at + 1] = end;
+    numbers[at + 2] = this.isEmpty ? offset : Math.max(offset, numbers[at - 1]);
+    this.end += WIDTH;
   }
 
   /** Releases the replies to writes up to `offset`. Returns whether there were any. */
@@ -110,7 +116,7 @@ class HeldReplies {
     }
     out.bytes(bytes, copiedTo, bytes.length);
     const growth = out.length - bytes.length;
-    for (let i = this.first; i < numbers.length; i += WIDTH) {
+    for (let i = this.first; i < this.end; i += WIDTH) {
       numbers[i] += growth;
       numbers[i + 1] += growth;
     }
@@ -120,20 +126,21 @@ class HeldReplies {
 
   /** The session has dropped its output. */
   clear(): void {
-    this.numbers.length = 0;
-    this.first = 0;
+    if (this.numbers.length > CUT_FROM) this.numbers.length = 0;
+    this.first = this.end = 0;
   }
 
   /** Whether the first held reply belongs to a write up to `offset`. */
   private reaches(offset: number): boolean {
-    return this.first < this.numbers.length && this.numbers[this.first + 2] <= offset;
+    return this.first < this.end && this.numbers[this.first + 2] <= offset;
   }
 
   private compact(): void {
     if (this.isEmpty) {
       this.clear();
     } else if (this.first >= CUT_FROM) {
-      this.numbers.splice(0, this.first);
+      this.numbers.copyWithin(0, this.first, this.end);
+      this.end -= this.first;
       this.first = 0;
     }
   }
