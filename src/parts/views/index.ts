@@ -21,6 +21,7 @@ export { KeptSettings } from './kept-settings';
 export { Lease } from './lease';
 export {
   dutyWord,
+  PROMOTED_ALONE,
   readProxyAnswer,
   readServerAnswer,
   writeProxyAnswer,

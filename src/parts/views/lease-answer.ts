@@ -80,6 +80,9 @@ export function dutyWord(duty: Duty): string {
   return WORDS[duty];
 }
 
+/** The `confirmersNumber` of a master that its failover has recorded as alone. Its own requests have higher numbers. @internal */
+export const PROMOTED_ALONE = 1;
+
 export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string | number)[] {
   const { leaseMs, viewVersion, duty, group, epoch, host, port, forkStream, forkOffset, cluster } = answer;
   const { candidates, clusterMs = 0, confirmersNumber = 0, isBehind = false } = answer;

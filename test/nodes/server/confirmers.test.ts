@@ -12,8 +12,9 @@ const poll = <Value>(read: () => Value) => expect.poll(read, { timeout: 15_000 }
 const fieldOf = async (cluster: TestCluster, name: string) =>
   new RegExp(`${name}:(.*)\r`).exec(String(await (await connect(cluster.node(1))).ask('INFO')))![1];
 const confirmersOf = (cluster: TestCluster) => fieldOf(cluster, 'slotcache_confirmers');
-const statusOf = async (cluster: TestCluster) =>
-  JSON.stringify(await cluster.control('STATUS'), (_, value) => (value instanceof Map ? [...value] : value));
+const textOf = async (cluster: TestCluster, command: string) =>
+  JSON.stringify(await cluster.control(command), (_, value) => (value instanceof Map ? [...value] : value));
+const statusOf = (cluster: TestCluster) => textOf(cluster, 'STATUS');
 
 test('a write and its readers wait for the last replica, until the master is recorded as alone', async () => {
   await using cluster = await startCluster({ groups: 1, configs: 1, settings: CALM });
@@ -76,9 +77,18 @@ test('with 0 the record is dropped, and a replica that is never promoted confirm
   await replica.ask('CONFIG SET replica-priority 100');
   await poll(() => confirmersOf(cluster)).toBe('1');
   await master.ask('CONFIG SET write-quorum 0');
-  await poll(async () =>
-    JSON.stringify(await cluster.control('EVENTS'), (_, value) => (value instanceof Map ? [...value] : value)),
-  ).toContain('GROUP CONFIRMERS 1 OFF');
+  await poll(() => textOf(cluster, 'EVENTS')).toContain('GROUP CONFIRMERS 1 OFF');
   await cluster.freeze('1 replica');
   expect(await master.ask('SET a 1')).toBe('OK');
+});
+
+test('the failover itself records a successor without a replica as alone', async () => {
+  await using cluster = await startCluster({ groups: 1, configs: 1 });
+  const { ask } = await connect(cluster.node('proxy'));
+  const timesAlone = async () => (await textOf(cluster, 'EVENTS')).split('GROUP ALONE').length;
+  const before = await timesAlone();
+  await cluster.kill('1 master');
+  expect(await ask('SET a 1')).toBe('OK');
+  expect(await timesAlone()).toBe(before);
+  expect(await statusOf(cluster)).toContain('acknowledges writes alone');
 });

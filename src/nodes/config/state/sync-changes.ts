@@ -5,6 +5,7 @@
  * adds it, accepts its new process or deposes it, so no loss of the leader can come between the two.
  */
 import { withFork } from '../../../failover';
+import { PROMOTED_ALONE } from '../../../parts/views';
 import { clusterCan, type GroupParts, type Member, type MemberParts } from '../../../slots';
 import type { ConfigCommand, MemberRecord } from './records';
 import { refuse, requireGroup, type StateParts } from './state-parts';
@@ -60,6 +61,12 @@ export function withGaps(
       members.set(id, isNew(id) || isDeposed ? { ...record, gap: { sinceMs: record.gap?.sinceMs ?? atMs } } : record);
     }
   }
+  // A successor without a replica in sync would ask for this record first, and its writes would wait for one more entry.
+  const former = before.members.get(change?.formerMaster ?? '')?.confirmers;
+  const { id } = group.master;
+  const isAlone = group.members.every((each) => each.id === id || members.get(each.id)!.gap !== undefined);
+  if (former !== undefined && id !== change!.formerMaster && isAlone)
+    members.set(id, { ...members.get(id)!, confirmers: { ...former, runIds: [], number: PROMOTED_ALONE } });
   return { members };
 }
 

@@ -16,7 +16,7 @@
  */
 import { AwakeClock, isFailpointOn } from '../../../base';
 import type { ReplicaFeed } from '../../../parts/replication';
-import type { ServerLeaseAnswer } from '../../../parts/views';
+import { PROMOTED_ALONE, type ServerLeaseAnswer } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import type { Quorum } from '../replication/write-quorum';
 import type { ControlPlaneClient } from './control-plane-client';
@@ -41,11 +41,12 @@ interface Entry {
 }
 
 const NO_RECORD: Entry = { number: 0, runIds: null, stream: '' };
+const ALONE: Entry = { number: PROMOTED_ALONE, runIds: [], stream: '' };
 
 export class Confirmers {
   /** The first entry is the last one that is known to be recorded. The others were requested since. */
   private entries = [NO_RECORD];
-  private lastNumber = 0;
+  private lastNumber = PROMOTED_ALONE;
   /** The replicas that could be promoted; null unless this is a master in a group whose daemons all know `auto`. */
   private candidates: NonNullable<ServerLeaseAnswer['candidates']> | null = null;
   private readonly lags = new Map<string, ReplicaLag>();
@@ -136,10 +137,11 @@ export class Confirmers {
   follow({ candidates, confirmersNumber = 0 }: ServerLeaseAnswer): void {
     if (this.candidates === null) this.connectUntilMs = this.clock.nowMs() + CONNECT_MS_MAX;
     this.candidates = candidates ?? null;
+    if (confirmersNumber === PROMOTED_ALONE && this.entries.at(-1) === NO_RECORD) this.record(ALONE);
     // A recovery of the config servers has lost the record, or a request has arrived after it was taken back.
     const { number, runIds } = this.entries[0];
     const isChanged = this.entries.length === 1 && confirmersNumber !== (runIds === null ? 0 : number);
-    if (isChanged) this.entries = [NO_RECORD, { ...NO_RECORD, runIds: [] }];
+    if (isChanged) this.entries = [NO_RECORD, ALONE];
     this.apply();
     this.review();
   }
@@ -191,8 +193,7 @@ export class Confirmers {
       if (this.entries.at(-1) !== entry) return;
       this.askAtMs = reply instanceof Error ? this.clock.nowMs() + ASK_AGAIN_MS : -Infinity;
       if (reply instanceof Error) return;
-      this.log(entry);
-      this.entries = [entry];
+      this.record(entry);
       this.apply();
       this.review();
     });
@@ -203,8 +204,10 @@ export class Confirmers {
     this.node.replication.quorumChanged();
   }
 
-  private log({ runIds }: Entry): void {
+  private record(entry: Entry): void {
     const { log } = this.node.world;
+    const { runIds } = entry;
+    this.entries = [entry];
     if (runIds === null) return;
     if (runIds.length === 0) log('warning', 'No replica is in sync: this master acknowledges writes alone');
     else log('notice', `Writes wait for one of the replicas that are in sync, which are ${runIds.length}`);
