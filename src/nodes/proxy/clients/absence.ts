@@ -8,7 +8,7 @@
  *
  * A proxy is *isolated* if it has no lease, the masters do not take its writes (reports/readiness.ts), and a sibling may
  * do better. It closes its clients, so that they look for that sibling, and names no master (discovery/sentinel.ts).
- * If only the config servers are down, the masters take writes, so nobody is closed.
+ * If the config servers are down, the masters of whole groups take writes without them. While any does, nobody is closed.
  */
 import { isFailpointOn, MIB } from '../../../base';
 import { GONE, HEALTHY } from '../discovery/card';
@@ -93,7 +93,7 @@ export class Absence {
     const { knownVersion, mayServe, sentinel, sessions, siblings } = this.node;
     const wasIsolated = this.isIsolated;
     const isUnready = !mayServe && knownVersion >= 0 && siblings.others.length > 0 && !sentinel.isReady();
-    this.unreadyChecks = isUnready ? this.unreadyChecks + 1 : 0;
+    this.unreadyChecks = isUnready && !sentinel.readiness.areConfigServersDown ? this.unreadyChecks + 1 : 0;
     if (isUnready) siblings.watch();
     this.isIsolated =
       this.unreadyChecks >= UNREADY_CHECKS_MIN &&

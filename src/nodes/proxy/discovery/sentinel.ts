@@ -31,7 +31,7 @@ export class Sentinel {
   private choice: Choice | null = null;
   private choiceOfWorker: Choice | null = null;
   private readonly askedNames = new Set<string>();
-  private readonly readiness: Readiness;
+  readonly readiness: Readiness;
   private lastCheck = { atMs: -Infinity, isReady: false };
   private readyChecks: number | null = null;
 

@@ -22,6 +22,8 @@ interface Probe {
 }
 
 export class Readiness {
+  /** Whether the last check has found masters that take writes, and none that hears a config server. */
+  areConfigServersDown = false;
   private readonly probes = new Map<string, Probe>();
   private refusals = 0;
   private checksWithRefusals = 0;
@@ -30,6 +32,7 @@ export class Readiness {
 
   check(): boolean {
     const { backends, fence, mayServe, router } = this.node;
+    this.areConfigServersDown = false;
     if (mayServe) {
       this.probes.clear();
       this.checksWithRefusals = 0;
@@ -40,6 +43,7 @@ export class Readiness {
     const working = probes.filter(({ misses }) => misses <= MISSES_MAX);
     if (working.some(({ hearsConfigServers }) => hearsConfigServers))
       return working.length === masters.length && !this.isRefused();
+    this.areConfigServersDown = working.length > 0;
     return working.length > 0 && working.length >= masters.length / 2;
   }
 

@@ -95,7 +95,7 @@ export class Availability {
   checkReply(proxy: Process, tag: string, error: string | null, waitedMs: number): void {
     const { cluster } = this;
     if ((error === null && waitedMs <= REPLY_MS_MAX) || this.excuses(proxy, tag)) return;
-    if (error?.includes('a closed connection') === true && this.mayCloseClients(proxy)) return;
+    if (error?.includes('a closed connection') === true && this.stalledProxies.has(proxy)) return;
     const client = `a client of ${proxy.name} for {${tag}} in group ${cluster.ownerOf(tag)}`;
     demand(error === null, 'available', () => `${client} gets ${error}`);
     const groups = this.hasDualWrite ? GROUPS : this.groupsOf(tag);
@@ -135,12 +135,6 @@ export class Availability {
       demand(cluster.masterOf(group) !== victim, 'F3', () => `${victim.name} is not replaced within ${limitMs} ms`);
       cluster.probes.saw('failover in time');
     });
-  }
-
-  /** Without config servers, a proxy that misses a master may take itself for cut off. */
-  private mayCloseClients(proxy: Process): boolean {
-    const lacksLease = this.isControlHarmed || this.uninformed.has(proxy);
-    return this.stalledProxies.has(proxy) || (lacksLease && GROUPS.some((group) => !this.isHealthy(group)));
   }
 
   /** By default, a master that has lost its last replica holds replies until it may go on alone. */
