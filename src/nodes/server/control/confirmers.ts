@@ -12,7 +12,8 @@
  * under any record. That keeps a whole group serving while the config servers are down.
  *
  * Waking a replica costs more than all other work on a write. So only the *first* confirmer, which has last been the
- * quickest, gets each turn at once. The others get batches, and one of them takes its place by acknowledging more several times in a row.
+ * quickest, gets each turn at once. The others get batches, and one of them takes its place by acknowledging more
+ * several times in a row.
  */
 import { AwakeClock, isFailpointOn } from '../../../base';
 import type { ReplicaFeed } from '../../../parts/replication';
