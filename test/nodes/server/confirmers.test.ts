@@ -76,6 +76,7 @@ test('with 0 the record is dropped, and a replica that is never promoted confirm
   await poll(() => confirmersOf(cluster)).toBe('0');
   await replica.ask('CONFIG SET replica-priority 100');
   await poll(() => confirmersOf(cluster)).toBe('1');
+  expect(await master.ask('CONFIG SET write-quorum on')).toContain('must be auto, or an integer');
   await master.ask('CONFIG SET write-quorum 0');
   await poll(() => textOf(cluster, 'EVENTS')).toContain('GROUP CONFIRMERS 1 OFF');
   await cluster.freeze('1 replica');

@@ -56,7 +56,7 @@ function lossOf({ members }: ConfigState, { lastSeen, master }: GroupEvidence, c
   const { gap } = members.get(copy.memberId)!;
   const bytes = knownLossBytes(lastSeen ?? gap?.goal ?? null, copy);
   if (lastSeen?.stream === copy.stream && copy.offset >= lastSeen.offset)
-    return 'no write that the config servers have seen, but any that the master took after its last answer';
+    return 'any writes that the master has acknowledged since its last answer to the config servers';
   const amount = bytes > 0 ? `at least ${bytes} bytes of writes` : 'an unknown number of writes';
   if (copy.memberId === master.id || gap === undefined) return amount;
   return `${amount}, among them all since ${timeText(gap.sinceMs)}`;

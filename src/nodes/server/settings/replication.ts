@@ -5,7 +5,7 @@
  * Names, defaults and bounds are Redis'. `write-quorum` and `write-quorum-timeout` are our own: the reply to a write
  * waits until replicas have acknowledged it.
  */
-import { GIB, integer, LONG_MAX, memory, MIB, oneOf, secret, single, text, words, yesNo } from '../../../base';
+import { GIB, integer, LONG_MAX, memory, MIB, oneOf, Refusal, secret, single, text, words, yesNo } from '../../../base';
 import { hostAndPort, isNoOne } from './checks';
 
 const PORT_MAX = 65535;
@@ -27,7 +27,11 @@ const REPLICAS = integer(0, {
 const WRITE_QUORUM = single<number | 'auto'>(
   'auto',
   REPLICAS.traits,
-  (word) => (word.toLowerCase() === 'auto' ? 'auto' : REPLICAS.parse([word], 0, false)),
+  (word) => {
+    if (word.toLowerCase() === 'auto') return 'auto';
+    const count = REPLICAS.parse([word], 0, false);
+    return count instanceof Refusal ? new Refusal('argument must be auto, or an integer from 0') : count;
+  },
   String,
 );
 
