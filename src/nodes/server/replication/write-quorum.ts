@@ -141,8 +141,8 @@ export class WriteQuorum implements Flushable {
     if (byReplicas.isEmpty) this.holdingSessions.push(session);
     byReplicas.add(start, end, offset);
     if (offset > this.heldOffset) this.heldOffset = offset;
-    // The time for this write is over, so a read of its key does not wait again.
-    if (offset <= this.failedOffset && this.failure === null) this.failLater(this.failedOffset);
+    // New writes are refused then, but a command may still show an earlier one.
+    if (this.refusal !== null) this.giveUp();
   }
 
   /** Resets the state before the first reply is held. The stream may have changed since the last one. */
