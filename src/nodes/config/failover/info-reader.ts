@@ -7,6 +7,8 @@
 import type { MemberReport } from '../../../failover';
 import { serverCan } from '../../../slots';
 
+/** The `replica-priority` of a member that has not said its own. */
+export const DEFAULT_PRIORITY = 100;
 /** Replication ids and run ids have 40 characters; hosts may have more. */
 const PRINTABLE = /^[ -~]{0,255}$/;
 const ANNOUNCEMENT = /^[!-~]{1,4096}$/;
@@ -119,7 +121,7 @@ export function readInfo(text: string): NodeInfo | null {
     formerStream: formerEnd > 0 ? word('master_replid2') : '',
     // `second_repl_offset` is the offset of the first byte after the former stream.
     formerOffset: formerEnd > 0 ? formerEnd - 1 : -1,
-    priority: number('slave_priority', 100),
+    priority: number('slave_priority', DEFAULT_PRIORITY),
     masterHost: isReplica ? word('master_host') : '',
     masterPort: isReplica ? number('master_port', 0) : 0,
     ...linkOf(word),

@@ -24,6 +24,7 @@ import { CLOCK_RATE_MARGIN, isBefore, LeaseTable } from '../../../failover';
 import { clusterCan, serverCan, type Group } from '../../../slots';
 import { writeProxyAnswer, writeServerAnswer, type Duty, type ServerLeaseAnswer } from '../../../parts/views';
 import type { ControlHost, Figures, LeaseAnswer, LeaseManagerPart } from '../control-host';
+import { DEFAULT_PRIORITY } from '../failover/info-reader';
 import type { Monitor } from '../failover/monitor';
 import type { ForkPoint } from '../state/records';
 import type { ConfigState } from '../state/state';
@@ -31,7 +32,6 @@ import { MemberIndex } from './member-index';
 
 /** A lease with so much time left is not in a hurry. */
 const AMPLE_LEASE_MS = 400;
-const DEFAULT_PRIORITY = 100;
 
 /** A change that proxies must obey before it goes on. `mark` tells it from earlier changes of its subject. */
 interface Barrier {

@@ -163,8 +163,10 @@ export class DirectPort {
     else if (!isOverdue && (flags & FLAG_READONLY) !== 0 && REACHES[id] === 'key') return false;
     else {
       reply.error(WATCH_LOST);
-      if (isOverdue) this.closeLater(session, DIRECT_NOTICE_MS);
-      if (isOverdue) this.killLater(session);
+      if (isOverdue) {
+        this.closeLater(session, DIRECT_NOTICE_MS);
+        this.killLater(session);
+      }
     }
     if (name === 'EXEC' || name === 'DISCARD' || (name === 'UNWATCH' && transaction === null)) {
       session.endTransaction();
