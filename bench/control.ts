@@ -323,7 +323,7 @@ async function monitor(sentinel: ServerProcess, masters: readonly Node[]): Promi
       'SET',
       `group${i + 1}`,
       'down-after-milliseconds',
-      CLUSTER_SETTINGS['down-after-ms'].ofNew,
+      CLUSTER_SETTINGS['down-after-ms'].initial,
     );
   }
   await client.close();

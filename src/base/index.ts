@@ -62,7 +62,7 @@ export {
   type SettingsTable,
   type SettingsValues,
 } from './settings/settings';
-export { outputLimits, percentiles, savePoints, someOf } from './settings/composites';
+export { REMOVED_SETTING, outputLimits, percentiles, savePoints, someOf } from './settings/composites';
 export { loadSettings, type Directives } from './settings/file';
 export {
   formatMemory,

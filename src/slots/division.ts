@@ -22,8 +22,7 @@ export function whyDivided(view: ClusterView, moves: readonly { readonly slots: 
   if (entry === undefined || !moves.some(({ slots }) => divides(view, slots))) return null;
   const { database, uses } = entry;
   const use = usesAtRisk(view, entry).at(-1)!;
-  const scriptsThen = view.settings['strict-scripts'] === 1 ? 'get an error for' : 'silently miss';
-  const effect = use === 'script' ? `such scripts ${scriptsThen} keys of other groups` : 'these uses get errors';
+  const effect = use === 'script' ? 'such scripts get an error for keys of other groups' : 'these uses get errors';
   const choices = [
     `keep it in one group: 'slotcache databases set ${database} whole'`,
     ...(use === 'transaction'

@@ -2,12 +2,11 @@
  * The schema of the chart's values. It takes the settings from the daemons' tables, so that Helm refuses a misspelt name
  * before a pod fails on it. Objects of Kubernetes are left to the API server.
  */
-import type { SettingsTable } from '../../src/base/settings/settings';
+import { REMOVED_SETTING, type SettingsTable } from '../../src/base';
 import { configSettings } from '../../src/nodes/config';
-import { CLUSTER_SETTINGS } from '../../src/nodes/config/state/cluster-settings';
+import { STORED_SETTINGS } from '../../src/nodes/config/state/cluster-settings';
 import { proxySettings } from '../../src/nodes/proxy';
 import { IGNORED_SETTINGS, serverSettings } from '../../src/nodes/server';
-import { RETIRED_SETTINGS } from '../../src/nodes/server/settings/ignored';
 import { DATABASE_MODES, GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../src/slots';
 import { CHART_RULES } from './chart-alerts';
 
@@ -78,7 +77,7 @@ const VALUES = {
   settings: settingsOf(serverSettings().table),
   clusterSettings: someOf(
     Object.fromEntries(
-      Object.entries(CLUSTER_SETTINGS).map(([name, { least, most }]) => [
+      Object.entries(STORED_SETTINGS).map(([name, { least, most }]) => [
         name,
         { ...integer(least, most), type: ['integer', 'null'] },
       ]),
@@ -182,7 +181,8 @@ function allOf(required: Properties, optional: Properties = {}): object {
 function settingsOf(table: SettingsTable): object {
   const names = Object.keys(table).filter(
     (name) =>
-      (name in RETIRED_SETTINGS || !(name in IGNORED_SETTINGS)) && !RESERVED.some((pattern) => pattern.test(name)),
+      (table[name] === REMOVED_SETTING || !(name in IGNORED_SETTINGS)) &&
+      !RESERVED.some((pattern) => pattern.test(name)),
   );
   return someOf(Object.fromEntries(names.sort().map((name) => [name, settingOf(table[name])])));
 }

@@ -188,7 +188,7 @@ function SettingTable({ cluster, rows }: { cluster: string; rows: readonly Setti
     <Table
       name="settings"
       isPlain
-      rows={rows}
+      rows={rows.filter(({ name, of }) => of !== undefined || meanings?.[name] !== undefined)}
       columns={[
         {
           title: 'Setting',

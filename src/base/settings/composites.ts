@@ -155,3 +155,13 @@ export function someOf<const Name extends string>(
 function parseSigned(word: string): number {
   return /^[+-]?[0-9]{1,15}$/.test(word) ? Number(word) : NaN;
 }
+
+/** Stands for a setting that is gone. Files, clusters and values of the chart may still name it, so any value is taken and dropped. */
+export const REMOVED_SETTING: Setting<null> = {
+  initial: null,
+  traits: { does: 'It has been removed.', hidden: true, inert: true },
+  takesWords: true,
+  parse: () => null,
+  format: () => '',
+  lines: () => [],
+};

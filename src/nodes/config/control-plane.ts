@@ -156,7 +156,12 @@ export class ControlPlane implements ControlHost {
     );
     this.forwarder = new RequestForwarder(this);
     this.peerDirectory = new PeerDirectory(this, identity, this.forwarder);
-    this.levelKeeper = new LevelKeeper(this, this.forwarder, options.hasClusterClients);
+    this.levelKeeper = new LevelKeeper(
+      this,
+      this.forwarder,
+      options.hasClusterClients,
+      options.initialCluster?.settings,
+    );
     this.forming = new FormingDriver(this, this.levelKeeper, options.initialCluster);
     this.operations = new Operations(this, this.forwarder, this.levelKeeper, this.forming);
     this.membershipReconciler = new MembershipReconciler(

@@ -16,7 +16,12 @@
  * - how a database changes its mode: databases/driver.ts
  * - how data nodes learn their roles: lease-manager.ts for our own, reconciler.ts for stock servers
  */
-export { CLUSTER_SETTINGS, DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './state/cluster-settings';
+export {
+  CLUSTER_SETTINGS,
+  DEFAULT_CLUSTER_SETTINGS,
+  isRemovedSetting,
+  type ClusterSettings,
+} from './state/cluster-settings';
 export { treatmentOf } from './api/commands';
 export { ConfigNode } from './config-node';
 export { type LinkReply, type ServerDialer } from './control-host';

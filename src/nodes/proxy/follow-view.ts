@@ -1,7 +1,7 @@
 /**
  * What a new view means for the parts of a proxy, and for the commands and writes of its clients.
  */
-import { isFailpointOn, Settings } from '../../base';
+import { isFailpointOn } from '../../base';
 import { mayHaveFailedOver, SLOT_COUNT, type ClusterView, type DualWrite, type SlotId } from '../../slots';
 import { copyFunctions } from './commands/functions';
 import { noteLostWrites } from './commands/wait';
@@ -17,8 +17,6 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   const { view } = router;
   const formerOwners = backends.owners(2).map(({ group }) => group.id);
   const { layout } = backends;
-  if (node.settings.sourceOf('pubsub-gap') === 'default')
-    Settings.derive(node.settings, 'pubsub-gap', whole.settings['strict-subscribers'] === 1 ? 'close' : 'ignore');
   reviewCommands(node, before, whole.dualWrite);
   node.external.follow(whole);
   node.fence.follow(whole);

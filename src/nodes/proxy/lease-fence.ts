@@ -82,7 +82,7 @@ export class LeaseFence {
     backend.sever(lapsedBeforeAnswer(backend.id), NO_LEASE);
   }
 
-  /** Passes on what need not wait any more. Must be called when the lease, the view or the setting has changed. */
+  /** Passes on what need not wait any more. Must be called when the lease or the view has changed. */
   release(): void {
     const { backends, mayServe, pinned, turn } = this.node;
     if (!this.isLapsed) return;
@@ -94,7 +94,6 @@ export class LeaseFence {
   }
 
   private needsLease(server: string): boolean {
-    if (isFailpointOn('proxy-stops-without-lease')) return true;
-    return !this.fencesItself(server) && !this.node.settings.values['serve-without-lease'];
+    return isFailpointOn('proxy-stops-without-lease') || !this.fencesItself(server);
   }
 }

@@ -222,7 +222,6 @@ export class ProxyNode extends DeprecatedProxyNode {
     ] as const)
       settings.onChange(name, () => this.configure());
     for (const name of ['zone', 'announce'] as const) settings.onChange(name, () => this.controlPlane?.registerAgain());
-    settings.onChange('serve-without-lease', () => this.leaseChanged());
     this.configure();
   }
 

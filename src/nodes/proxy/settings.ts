@@ -15,6 +15,7 @@ import {
   memory,
   MIB,
   oneOf,
+  REMOVED_SETTING,
   Refusal,
   Settings,
   text,
@@ -63,9 +64,6 @@ const FEATURE_SETTINGS = {
   }),
   'metrics-show-keys': yesNo(false, {
     does: 'Shows the names of hot keys at `metrics-port`, instead of their CRC-32.',
-  }),
-  'pubsub-gap': oneOf('ignore', ['ignore', 'close'], {
-    does: 'What happens to subscribers that may have missed messages because a master was lost. With the cluster setting `strict-subscribers`, the default is `close`.',
   }),
   'pubsub-copied-max': integer(10_000, {
     does: 'How many channels are subscribed to at every master. With five groups or more, further ones go only to the owner of their slot.',
@@ -210,9 +208,8 @@ const table = {
   'unknown-outcome': oneOf('error', ['error', 'close'], {
     does: 'What a client gets if its write may or may not have run: `-UNKNOWNOUTCOME`, or a closed connection, as always in a whole database. `close` also replaces `-CLUSTERDOWN`.',
   }),
-  'serve-without-lease': yesNo(false, {
-    does: 'Uses stock servers and a dual write without a lease too. A proxy that is cut off may then lose writes.',
-  }),
+  'pubsub-gap': REMOVED_SETTING,
+  'serve-without-lease': REMOVED_SETTING,
   'view-file': text('', {
     immutable: true,
     does: 'File that keeps the last view, for a start at which no config server answers; empty for none.',

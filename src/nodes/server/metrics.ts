@@ -136,8 +136,7 @@ function* labelledSamples({
   yield ['redis_slowlog_length', tracing.slowLog.entries.size];
   yield ['redis_slowlog_last_id', tracing.slowLog.last(1)[0]?.id ?? 0];
   yield ['slotcache_server_longest_turn_seconds', statistics.longestTurnMs / 1000];
-  yield ['slotcache_server_script_foreign_calls_total', moves?.scriptKeys.totals.run ?? 0];
-  yield ['slotcache_server_script_refused_calls_total', moves?.scriptKeys.totals.refused ?? 0];
+  yield ['slotcache_server_script_refused_calls_total', moves?.scriptKeys.refusals ?? 0];
   yield ['slotcache_server_direct_commands_total', (direct ?? directPort)?.commandCount ?? 0];
   yield ['slotcache_server_message_gaps_total', direct?.messages.gaps ?? 0];
   for (const spec of commands.all.filter(({ id }) => statistics.calls[id] + statistics.rejectedCalls[id] > 0)) {

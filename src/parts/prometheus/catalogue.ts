@@ -121,7 +121,6 @@ export const CATALOGUE = {
     compression_cpu_seconds_total: counter('seconds', 'The time spent on compressing values and on reading them.'),
     direct_commands_total: counter('count', 'Commands with data that clients have sent without a proxy.'),
     message_gaps_total: counter('count', 'Times that published messages could not be passed on to another node.'),
-    script_foreign_calls_total: counter('count', 'Commands of scripts that ran with keys of other groups.'),
     script_refused_calls_total: counter('count', 'Commands of scripts that were refused for keys of other groups.'),
   },
   slotcache_proxy_: {

@@ -5,7 +5,7 @@
  * value from its flags or its file, so each one is asked. Only the settings that the cluster could keep are read: none is a secret.
  */
 import { decodeUtf8, ENDLESS_MINUTES, groupBy, realTimers, within } from '../../base';
-import { CLUSTER_SETTINGS } from '../../nodes/config';
+import { DEFAULT_CLUSTER_SETTINGS, isRemovedSetting } from '../../nodes/config';
 import { logIn, type ConfigClient, type NodeLogin } from '../../operations';
 import { isKeepable, KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
 import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from './login';
@@ -20,13 +20,7 @@ export type EffectiveSetting = Readonly<{
   /**
    * `the daemon` has it from its flags, its file or CONFIG SET, or has derived it. `unconfirmed default` says that no daemon has answered.
    */
-  source:
-    | 'default'
-    | 'unconfirmed default'
-    | 'settings set'
-    | 'settings set or former default'
-    | 'the daemon'
-    | 'flags of the machines';
+  source: 'default' | 'unconfirmed default' | 'settings set' | 'the daemon' | 'flags of the machines';
   /** The daemons that have this value. It is empty if all have it. */
   only: readonly string[];
 }>;
@@ -44,7 +38,7 @@ export async function effectiveSettings(
   login: Login | null,
   name?: string,
 ): Promise<EffectiveSetting[]> {
-  const own = Object.entries(await control.read('SETTINGS')).map(([each, value]) => ofCluster(each, value, login));
+  const own = Object.entries(await clusterSettingsOf(control)).map(([each, value]) => ofCluster(each, value, login));
   const found = own.filter((each) => each.name === name?.toLowerCase());
   if (found.length > 0) return found;
   const ofDaemons = await Promise.all(
@@ -53,7 +47,10 @@ export async function effectiveSettings(
   return [...ofDaemons.flat(), ...(name === undefined ? own : [])];
 }
 
-/** A cluster keeps the defaults of the version that has formed it, and its state does not tell those from a choice. */
+export async function clusterSettingsOf(control: ConfigClient): Promise<Record<string, number>> {
+  return Object.fromEntries(Object.entries(await control.read('SETTINGS')).filter(([name]) => !isRemovedSetting(name)));
+}
+
 function ofCluster(name: string, value: number, login: Login | null): EffectiveSetting {
   if (name === 'backup-every' || name === 'backup-keep') {
     const text = value === 0 ? (login?.schedule?.[name] ?? '0') : periodText(name, value);
@@ -65,9 +62,8 @@ function ofCluster(name: string, value: number, login: Login | null): EffectiveS
       only: [],
     };
   }
-  const table: Partial<Record<string, { initial: number; ofNew?: number }>> = CLUSTER_SETTINGS;
-  const { initial, ofNew = initial } = table[name] ?? {};
-  const source = value === ofNew ? 'default' : value === initial ? 'settings set or former default' : 'settings set';
+  const defaults: Record<string, number> = DEFAULT_CLUSTER_SETTINGS;
+  const source = value === defaults[name] ? 'default' : 'settings set';
   return { name, value: String(value), of: 'cluster', source, only: [] };
 }
 

@@ -38,7 +38,7 @@ export const SETTING_VERBS: readonly Verb[] = [
     options: CHOICES,
     async steps(context, _words, options) {
       const { args, control, isFront, show } = context;
-      const all = await control.read('SETTINGS');
+      const all = await (await import('./effective-settings')).clusterSettingsOf(control);
       const name = args.at(0);
       if (name === undefined) return show(all, textOf(all));
       if (isFront === true) return showSetting(context, name, options);
@@ -57,7 +57,11 @@ export const SETTING_VERBS: readonly Verb[] = [
       options: CHOICES,
       async steps(context, words, options) {
         const { args, control, show } = context;
-        const isOwn = Object.hasOwn((await import('../../nodes/config')).CLUSTER_SETTINGS, args[0].toLowerCase());
+        const { CLUSTER_SETTINGS, isRemovedSetting } = await import('../../nodes/config');
+        const name = args[0].toLowerCase();
+        if (isRemovedSetting(name))
+          throw new Failure(EXIT.refused, `${name} has no effect: a cluster is always strict`);
+        const isOwn = Object.hasOwn(CLUSTER_SETTINGS, name);
         const setting = isOwn ? null : await daemonSettingOf(args[0], args[1], chosen(options));
         if (setting !== null) return setForDaemons(context, setting);
         // The config servers count minutes, and an operator may mean days.

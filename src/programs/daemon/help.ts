@@ -1,4 +1,4 @@
-import type { Setting } from '../../base';
+import { REMOVED_SETTING, type Setting } from '../../base';
 import type { Daemon } from './daemon';
 
 const NAME_COLUMNS = 38;
@@ -7,7 +7,9 @@ const LINE = /\S.{0,79}(?= |$)|\S+/g;
 
 /** The text of `--help`, which lists each setting that has an effect. */
 export function helpText({ name, description, settings, ignoredSettings = [] }: Daemon): string {
-  const working = Object.entries(settings.table).filter(([each]) => !ignoredSettings.includes(each));
+  const working = Object.entries<Setting<unknown>>(settings.table).filter(
+    ([each, setting]) => setting !== REMOVED_SETTING && !ignoredSettings.includes(each),
+  );
   const list = (isTls: boolean): string => settingsHelp(working.filter(([each]) => each.startsWith('tls-') === isTls));
   return `Usage: ${name} [/path/to/${name}.conf] [--name value ...] [-]
        ${name} - (reads the configuration from standard input)

@@ -77,7 +77,7 @@ export function placementNotes(layout: Layout): string[] {
   ];
 }
 
-/** A cluster that an older version has formed changes its placement only when its operator asks. */
+/** With `restore-placement 0`, the machines only note what they would change. */
 function driftNotes(layout: Layout): string[] {
   if (layout.restoresPlacement === true || layout.isMoving) return [];
   const arrival = zoneArrivalOf(layout, layout.members);

@@ -6,7 +6,7 @@ import { valueAt, type Server } from '../../sim/real-nodes/process';
 import { idOf, KEYS, play, type Pods } from './pods';
 
 const PAIR = { groups: 1, replicas: 1 };
-const OUTAGE_MS_MAX = CLUSTER_SETTINGS['down-after-ms'].ofNew + 1000;
+const OUTAGE_MS_MAX = CLUSTER_SETTINGS['down-after-ms'].initial + 1000;
 const DELAYS_MS = [2000, 200, 1200, 2700, 3000].slice(0, rounds(1, 5));
 
 async function install(pods: Pods): Promise<Server[]> {

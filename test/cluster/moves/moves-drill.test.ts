@@ -26,8 +26,6 @@ async function twoGroups(ofTarget: Record<string, string> = {}, proxy: Record<st
 /** The target has all keys of SLOT, but the hand-over waits for its replica, until `finish`. */
 async function copying(prepare: (stage: Awaited<ReturnType<typeof twoGroups>>) => Promise<unknown>, ofTarget = {}) {
   const stage = await twoGroups(ofTarget);
-  // Some tests use the target directly, although it has no slots.
-  await stage.must('settings set strict-slots 0');
   await prepare(stage);
   await stage.must('groups add 2 127.0.0.1:1 --no-check');
   await stage.must(`slots move ${SLOT} 2 --no-wait`);
@@ -176,21 +174,8 @@ describe('while slots arrive', () => {
     const script = () => target.say('EVAL', "return redis.call('del', '{t}1')", '0').catch(String);
     await must('databases divide 0');
     expect(await script()).toContain('non local key');
-    await must('settings set strict-scripts 0');
-    await expect.poll(script).toContain(`CLUSTERDOWN Slot ${SLOT} belongs to another group`);
     await finish();
     expect([await target.say('DBSIZE'), await infoOf(target, 'slotcache_moved_keys_in')]).toEqual([100, '100']);
-  });
-
-  test('a client that waits at the target takes no element', async () => {
-    let popped: Promise<unknown> = Promise.resolve();
-    const { finish, proxies } = await copying(async ({ proxies: [proxy], target }) => {
-      await proxy.say('RPUSH', '{t}list', 'a', 'b');
-      popped = (await connectTo(target.port)).command('BLPOP', '{t}list', 0).catch((error: Error) => error.message);
-    });
-    await finish();
-    expect(await popped).toMatch(/^UNBLOCKED .*the slot has moved/);
-    expect(await proxies[0].say('LLEN', '{t}list')).toBe(2);
   });
 
   test('a flush at either end loses no later write', async () => {

@@ -2,7 +2,6 @@
  * Keys that a script has not declared, on virtual time.
  */
 import { expect, test } from 'vitest';
-import { serverMetrics } from '../../../src/nodes/server/metrics';
 import { slotOf } from '../../../src/slots';
 import { rounds } from '../../rounds';
 import { send } from '../../sim/real-nodes/script';
@@ -15,7 +14,7 @@ const CALL = 'EVAL return(redis.call(unpack(ARGV)))';
 const useOf = (stage: VirtualStage, database: number) => stage.view.databases.entryOf(database)?.uses?.script;
 
 test('a key of another group is an error that a script can catch, and so is a use of all keys', () =>
-  play({ settings: { 'strict-scripts': 1 } }, async (stage) => {
+  play({}, async (stage) => {
     await stage.move(`${SLOT},${slotOf('bull:q:')}`, 2);
     const ask = async (line: string) => String(await stage.tell(stage.masterOf(2), line));
     for (const line of ['SET {t}b 1', 'KEYS {t}*', 'SCAN 0 MATCH x{t}?', 'SORT {t}l BY {t}* GET #', 'PUBLISH c m'])
@@ -41,17 +40,18 @@ test('a key of another group is an error that a script can catch, and so is a us
     expect(await ask('INFO slotcache')).toContain('slotcache_script_refused_calls:10\r');
   }));
 
-slowTest('without strict-scripts it runs, and is counted', () =>
-  play({ settings: { 'strict-scripts': 0 } }, async (stage) => {
+test('a script that has written gets no CLUSTERDOWN, after which its client would send it again', () =>
+  play({}, async (stage) => {
     await stage.move(SLOT, 2);
-    const replies = await stage.tell(stage.masterOf(2), `${CALL} 1 t SET a 1`, 'INFO slotcache');
-    expect(replies).toEqual(['OK', expect.stringContaining('slotcache_script_foreign_calls:1\r')]);
-    expect(serverMetrics(stage.masterOf(2).node).samples()).toContainEqual([
-      'slotcache_server_script_foreign_calls_total',
-      1,
+    const master = stage.masterOf(1);
+    // The gate says this if a slot of the group stays closed for longer than a script waits.
+    master.node.slotGate!.reasonInScript = (_database, { name }) => (name === 'TTL' ? 'CLUSTERDOWN is moving' : null);
+    const after = (command: string) => `EVAL redis.call('${command}','b');redis.call('TTL','b') 1 b`;
+    expect(await stage.tell(master, after('GET'), after('INCR'))).toEqual([
+      expect.stringMatching(/^CLUSTERDOWN/),
+      expect.stringMatching(/^ERR the script has written/),
     ]);
-  }),
-);
+  }));
 
 slowTest('a key of another slot is noted in a cluster of one group, unless the database is whole', () =>
   play({}, async (stage) => {
@@ -65,7 +65,7 @@ slowTest('a key of another slot is noted in a cluster of one group, unless the d
 );
 
 slowTest('a script in a whole database may use any key of it, but not of a database that it selects', () =>
-  play({ settings: { 'strict-scripts': 1 } }, async (stage) => {
+  play({}, async (stage) => {
     await stage.move(SLOT, 2);
     await stage.ask('DATABASES', 'SET', 1, 'whole', 'GROUP', 2);
     const lines = [
@@ -104,7 +104,7 @@ slowTest('a script does not begin while a slot of its group is closed', () =>
 );
 
 test('a script that was refused in one database does not keep another from moving', () =>
-  play({ settings: { 'strict-scripts': 1 } }, async (stage) => {
+  play({}, async (stage) => {
     await stage.move(SLOT, 2);
     await stage.ask('DATABASES', 'SET', 1, 'whole', 'GROUP', 1);
     expect(String(await stage.viaProxy(`${CALL} 1 t GET a`))).toContain(NON_LOCAL);

@@ -145,7 +145,7 @@ slowTest('a preferred replica that lacks the moved keys is not promoted', () =>
 );
 
 test('strays outlive a move to their group, and go to their owner without replacing its keys', () =>
-  play({ settings: { 'strict-slots': 0, 'strict-scripts': 0 } }, async (stage) => {
+  play({}, async (stage) => {
     const moveStrays = async (keep: string): Promise<unknown> => {
       await stage.ask('STRAYS', 'MOVE', 'KEEP', keep);
       await stage.runFor(400);
@@ -153,10 +153,7 @@ test('strays outlive a move to their group, and go to their owner without replac
     };
     await stage.ask('SLOTS', 'ASSIGN', '0-0', 2, 'FORCE');
     await stage.viaProxy('SET {t}a owner');
-    await stage.tell(stage.masterOf(2), 'SET {t}a stray');
-    await stage.ask('SET', 'strict-slots', 1);
-    await stage.runFor(20);
-    await stage.tell(stage.masterOf(2), "EVAL redis.call('set','{t}b','stray','ex',99) 0");
+    await stage.plantStrays(stage.masterOf(2), 'SET {t}a stray', 'SET {t}b stray EX 99');
     await stage.ask('DATABASES', 'DIVIDE', 0);
     await stage.move(SLOT, 2);
     expect(stage.state.moves!.reports[0].reason).toContain('2 stray keys');

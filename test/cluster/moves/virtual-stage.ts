@@ -22,6 +22,14 @@ export class VirtualStage extends Cluster {
     return replies!.map((reply) => (reply instanceof ReplyError ? reply.message : reply));
   }
 
+  /** Runs commands at a group that does not own their keys, which a loaded file could have brought there. */
+  async plantStrays(server: Server, ...lines: string[]): Promise<void> {
+    const { slotGate } = server.node;
+    server.node.slotGate = null;
+    await this.tell(server, ...lines);
+    server.node.slotGate ??= slotGate;
+  }
+
   viaProxy(...lines: string[]): Promise<Reply[]> {
     return this.tell(this.proxies[0], ...lines);
   }

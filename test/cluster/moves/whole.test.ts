@@ -144,12 +144,13 @@ slowTest('a departure from before a database became whole does not delete its ke
 );
 
 slowTest('strays of a whole database go to the owner of its home', () =>
-  play({ settings: { 'strict-slots': 0 } }, async (stage) => {
+  play({}, async (stage) => {
     await stage.move(SLOT, 2);
     await makeWhole(stage);
     const owner = stage.view.ownerOf(stage.view.databases.slotOf(1, 0))!.id;
-    const replies = await stage.tell(stage.masterOf(3 - owner), 'SELECT 1', 'MSET a 1 {t}b 2', 'SLOTCACHE STRAYS both');
-    expect(replies[2]).toContain('"keys":2');
+    await stage.plantStrays(stage.masterOf(3 - owner), 'SELECT 1', 'MSET a 1 {t}b 2');
+    const [reply] = await stage.tell(stage.masterOf(3 - owner), 'SLOTCACHE STRAYS both');
+    expect(reply).toContain('"keys":2');
     await stage.runFor(1000);
     expect([sizeAt(stage, owner), sizeAt(stage, 3 - owner)]).toEqual([2, 0]);
   }),

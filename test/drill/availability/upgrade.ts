@@ -74,10 +74,6 @@ async function upgrade(trial: Trial, programs: string, order: Order): Promise<vo
   await untilIdentified(cluster);
   const upgraded = await cluster.settings();
   for (const [name, value] of settings) trial.expect(upgraded.get(name) === value, `${String(name)} has changed`);
-  trial.expect(
-    settings.has('strict-slots') || Number(upgraded.get('strict-slots')) === 0,
-    'strict-slots was turned on',
-  );
   await loseConfigs(trial, cluster, workload, WITHOUT_CONFIGS_SECONDS);
   await startAll(cluster.configs);
 }

@@ -16,7 +16,7 @@ import { insist } from '../../harness/until';
 import { Zones, type Zone } from '../../harness/zones';
 
 /** A fault must last longer than this to be taken for the loss of a node. */
-export const DOWN_AFTER_MS = CLUSTER_SETTINGS['down-after-ms'].ofNew;
+export const DOWN_AFTER_MS = CLUSTER_SETTINGS['down-after-ms'].initial;
 export const APPEND_ONLY = ['--appendonly', 'yes', '--save', ''];
 
 /** Whether the config servers are in the zones of the data nodes, or in zones of their own. */

@@ -4,6 +4,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../../src/base/failpoints';
 import { ConfigState } from '../../../src/nodes/config';
+import { DEFAULT_CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
 import { LEVEL } from '../../../src/nodes/config/state/levels';
 import { PlaneCluster } from './plane-cluster';
 
@@ -178,7 +179,7 @@ describe('the level', () => {
     const { id, raft } = cluster.leader();
     cluster.time.run(1000);
     const { commit } = raft;
-    expect(cluster.ask(id, 'SET strict-slots 1')).toMatch(/^-REFUSED.*older version \(upgrade it\)/);
+    expect(cluster.ask(id, 'SET busy-limit-ms 1')).toMatch(/^-REFUSED.*older version \(upgrade it\)/);
     expect(raft.commit).toBe(commit);
     cluster.ask(id, 'SET down-after-ms 1000');
     cluster.kill(id);
@@ -192,18 +193,19 @@ describe('the level', () => {
     cluster.time.run(1000);
     expect(cluster.plane(id).state).toMatchObject({
       level: LEVEL,
-      settings: { 'down-after-ms': 1000, 'strict-slots': 1 },
+      settings: { 'down-after-ms': 1000, 'move-may-evict': 0 },
     });
   });
 
-  test('of an older state stays while nothing uses the cluster', () => {
+  test('of an older state stays while nothing uses the cluster, and then brings the defaults of a new one', () => {
     const cluster = new PlaneCluster([1]);
     const plane = cluster.leader();
     plane['machine'].restore(Buffer.from(JSON.stringify(ConfigState.empty.with({ clusterId: 'older' }))));
     cluster.time.run(2000);
     expect([plane.state.level, plane.state.view.version]).toEqual([0, 0]);
     cluster.ask(1, 'SET busy-limit-ms 5');
-    expect(plane.state).toMatchObject({ level: LEVEL, settings: { 'busy-limit-ms': 5, 'down-after-ms': 1000 } });
+    expect(plane.state.level).toBe(LEVEL);
+    expect(plane.state.settings).toEqual({ ...DEFAULT_CLUSTER_SETTINGS, 'busy-limit-ms': 5 });
   });
 
   test('keeps an older server out', () => {

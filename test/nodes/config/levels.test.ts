@@ -2,7 +2,7 @@
  * Config servers of different versions apply one log. So nothing may join a released level, or leave it.
  */
 import { expect, test } from 'vitest';
-import { CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
+import { STORED_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
 import { commandText } from '../../../src/nodes/config/state/command-text';
 import { COMMAND_LEVELS, LEVEL } from '../../../src/nodes/config/state/levels';
 import { ClusterView } from '../../../src/slots';
@@ -38,7 +38,7 @@ const RELEASED = [
   },
 ];
 
-const SETTING_LEVELS = Object.fromEntries(Object.entries(CLUSTER_SETTINGS).map(([name, { level }]) => [name, level]));
+const SETTING_LEVELS = Object.fromEntries(Object.entries(STORED_SETTINGS).map(([name, { level }]) => [name, level]));
 const namesAt = (levels: Record<string, number>, level: number): string[] =>
   Object.keys(levels)
     .filter((name) => levels[name] === level)

@@ -26,14 +26,13 @@ function start(settings: ConstructorParameters<typeof FakeCluster>[0] = {}, hasI
   return { a: cluster.a, client, cluster, replies, switchToB };
 }
 
-test('without a lease, servers with an id are used, and others if the setting says so', () => {
+test('without a lease, only servers with an id are used', () => {
   const serves = ({ cluster } = start()): unknown[] => {
     cluster.config.die();
     cluster.pass(7000);
     return [cluster.ask(cluster.client(), `INCR ${UPPER}\r\n${POP}`, 50), proxyMetrics(cluster.proxy).isReady()];
   };
   expect(serves()).toEqual(['+c\r\n+a\r\n', true]);
-  expect(serves(start({ 'serve-without-lease': true }, false))).toEqual(['+c\r\n+a\r\n', true]);
   expect(serves(start({}, false))).toEqual(['', false]);
   withFailpoint('proxy-stops-without-lease', () => expect(serves()).toEqual(['', false]));
 });

@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { startCluster } from '../../../src/public/testing';
-import { connect, IN_FIRST, IN_SECOND, move } from '../server/direct/cluster';
+import { connect, IN_FIRST, IN_SECOND } from '../server/direct/cluster';
 
 const CALM = { clusterClients: true, configs: 1, settings: { 'down-after-ms': 60_000 } };
 const codeOf = (reply: unknown) => (reply instanceof Error ? reply.message.split(' ')[0] : reply);
@@ -37,15 +37,6 @@ test('a pipeline that has run in another group is not repeated', async () => {
   for (const first of [writes[0], `MGET ${IN_FIRST} ${IN_SECOND}`, `BLPOP ${IN_FIRST} 1`, 'DBSIZE'])
     expect(await codesAt(go, first, writes[1]), first).toEqual(['NOTRUN', 'OK']);
   expect(await codesAt(go, writes[0])).toEqual(['CLUSTERDOWN']);
-});
-
-test('a script that has written gets no CLUSTERDOWN', async () => {
-  await using cluster = await startCluster({ ...CALM, replicas: 0, settings: { 'strict-scripts': 0 } });
-  await move(cluster, IN_FIRST, 2);
-  const { ask } = await connect(cluster.node(1));
-  const after = (command: string) => ask(`EVAL redis.call('${command}','b');redis.call('GET','${IN_FIRST}') 1 b`);
-  expect(await after('GET')).toMatch(/^-CLUSTERDOWN/);
-  expect(await after('INCR')).toMatch(/^-ERR the script has written/);
 });
 
 test('WAIT is no write, so it does not wait for the quorum', async () => {

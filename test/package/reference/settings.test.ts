@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Setting } from '../../../src/base';
-import { CLUSTER_SETTINGS, NEW_CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
+import { REMOVED_SETTING, type Setting } from '../../../src/base';
+import { CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
 import { adminDaemon } from '../../../src/programs/daemon/cache-admin';
 import { agentDaemon } from '../../../src/programs/daemon/cache-agent';
 import { configDaemon } from '../../../src/programs/daemon/cache-config';
@@ -28,7 +28,7 @@ type Entry = [name: string, setting: Setting<unknown>];
 
 function entriesOf({ settings, ignoredSettings = [] }: Program, kind: 'working' | 'ignored'): Entry[] {
   return Object.entries(settings.table)
-    .filter(([name]) => ignoredSettings.includes(name) === (kind === 'ignored'))
+    .filter(([name, setting]) => setting !== REMOVED_SETTING && ignoredSettings.includes(name) === (kind === 'ignored'))
     .sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
@@ -101,9 +101,7 @@ These are accepted only with the value shown: ${harmless.join(', ')}.
 function clusterTable(): string {
   const rows = Object.entries(CLUSTER_SETTINGS).map(([name, { initial, least, most, does }]) => {
     const range = most === Number.MAX_SAFE_INTEGER ? `${least} or more` : `${least} – ${most}`;
-    const ofNew = (NEW_CLUSTER_SETTINGS as Record<string, number | undefined>)[name];
-    const shown = ofNew === undefined ? String(initial) : `${ofNew}; ${initial} if an older version formed the cluster`;
-    return [code(name), shown, range, does];
+    return [code(name), String(initial), range, does];
   });
   return markdownTable(['setting', 'default', 'allowed', 'what it does'], rows);
 }

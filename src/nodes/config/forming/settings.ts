@@ -3,7 +3,7 @@
  */
 import { CacheError, commaList, integer, shownWord, yesNo, type Settings } from '../../../base';
 import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../../slots';
-import { DEFAULT_CLUSTER_SETTINGS, NEW_CLUSTER_SETTINGS, withSettings } from '../state/cluster-settings';
+import { DEFAULT_CLUSTER_SETTINGS, withSettings } from '../state/cluster-settings';
 import { refuse } from '../state/state-parts';
 import type { InitialCluster } from './records';
 
@@ -69,7 +69,7 @@ function parseClusterSettings(items: readonly string[]): InitialCluster['setting
     return [match[1], Number(match[2])] as const;
   });
   const settings = Object.fromEntries(entries);
-  withSettings({ ...DEFAULT_CLUSTER_SETTINGS, ...NEW_CLUSTER_SETTINGS }, settings);
+  withSettings(DEFAULT_CLUSTER_SETTINGS, settings);
   return settings;
 }
 

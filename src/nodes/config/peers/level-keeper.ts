@@ -14,7 +14,7 @@ import { CLUSTER_CLIENTS_RULE, JOB_QUEUE_RULES } from '../../../slots';
 import type { RequestForwarder } from '../api/request-forwarder';
 import type { ControlHost, ControlPart, ControlParts } from '../control-host';
 import { whyRulesStay } from '../state/cluster-clients';
-import { NEW_CLUSTER_SETTINGS } from '../state/cluster-settings';
+import { renewedDefaults, type ClusterSettings } from '../state/cluster-settings';
 import { FOUNDERS, LEVEL } from '../state/levels';
 import type { ConfigCommand } from '../state/records';
 
@@ -33,6 +33,8 @@ export class LevelKeeper implements ControlPart {
     private readonly host: ControlHost & { readonly parts: ControlParts },
     private readonly forwarder: RequestForwarder,
     private wantsClusterClients = false,
+    /** What `cluster-settings` says. An operator has chosen these values, although no event names them. */
+    private readonly formedWith: Partial<ClusterSettings> = {},
   ) {}
 
   start(): void {
@@ -126,7 +128,7 @@ export class LevelKeeper implements ControlPart {
     const isNew = state.level === 0 && state.events.some((event) => event.by === FOUNDERS);
     const hasAnswered = (id: string): boolean => Boolean(this.host.parts.monitor.describe(id)['reported-role']);
     if (!isNew && !this.isRequested && ![...state.members.keys()].some(hasAnswered)) return;
-    this.propose({ does: 'raise-level', level: LEVEL, ...(isNew && { settings: NEW_CLUSTER_SETTINGS }) }, by);
+    this.propose({ does: 'raise-level', level: LEVEL, settings: renewedDefaults(isNew ? {} : this.formedWith) }, by);
   }
 
   private propose(command: ConfigCommand, by: string): void {

@@ -16,7 +16,7 @@ import { membersOf, NOBODY, type Membership, type NodeId, type RaftNode } from '
 import { CLUSTER_CLIENTS_RULE, NEW_CLUSTER_RULES } from '../../../slots';
 import type { RequestForwarder } from '../api/request-forwarder';
 import type { ConfigMember } from '../state/records';
-import { NEW_CLUSTER_SETTINGS } from '../state/cluster-settings';
+import { renewedDefaults } from '../state/cluster-settings';
 import { LEVEL, withDefaults } from '../state/levels';
 import type { ConfigState } from '../state/state';
 
@@ -158,7 +158,7 @@ export function foundingState(
     // Several founders get all this from their first leader (level-keeper.ts).
     const { version } = initial.view;
     const isNew = version === 0;
-    const settings = isNew ? withDefaults(initial, NEW_CLUSTER_SETTINGS) : initial.settings;
+    const settings = withDefaults(initial, renewedDefaults());
     const view = initial.view.with({
       version,
       cluster: clusterId,

@@ -4,7 +4,9 @@
  *
  * The type, the checks and the table in docs/reference/settings.md are derived from it. A new setting is one more entry here,
  * with a level that is not released yet.
- * Snapshots of the state that were written before it existed get its default.
+ *
+ * Each config server must get the same state from one log, whatever its version. So a state begins with the `former` values,
+ * and the command that raises its level brings today's defaults.
  */
 import { CacheError, ENDLESS_MINUTES } from '../../../base';
 
@@ -12,8 +14,8 @@ interface ClusterSetting {
   /** The first level whose config servers all know it; see levels.ts. An older one would refuse it, and keep another state. */
   readonly level: number;
   readonly initial: number;
-  /** The default of a cluster that this version forms, if that differs. Older clusters keep their values. */
-  readonly ofNew?: number;
+  /** The value that a state begins with, if that is not the default. */
+  readonly former?: number;
   readonly least: number;
   readonly most: number;
   readonly does: string;
@@ -22,8 +24,8 @@ interface ClusterSetting {
 export const CLUSTER_SETTINGS = {
   'down-after-ms': {
     level: 0,
-    initial: 1000,
-    ofNew: 3000,
+    initial: 3000,
+    former: 1000,
     least: 300,
     most: 600_000,
     does: 'Silence in milliseconds after which a config server considers a server down.',
@@ -48,30 +50,6 @@ export const CLUSTER_SETTINGS = {
     least: 0,
     most: 3_600_000,
     does: 'Milliseconds after which a master that answers but cannot write is replaced by a healthy replica; 0: never.',
-  },
-  'strict-slots': {
-    level: 1,
-    initial: 0,
-    ofNew: 1,
-    least: 0,
-    most: 1,
-    does: '1: a cache-server refuses keys of other groups from direct clients too, and not only from proxies.',
-  },
-  'strict-scripts': {
-    level: 1,
-    initial: 0,
-    ofNew: 1,
-    least: 0,
-    most: 1,
-    does: '1: a script gets an error for an undeclared key of another group. 0: that is only counted and logged.',
-  },
-  'strict-subscribers': {
-    level: 3,
-    initial: 0,
-    ofNew: 1,
-    least: 0,
-    most: 1,
-    does: '1: the default of `pubsub-gap` at the proxies is `close`.',
   },
   'lag-limit-bytes': {
     level: 0,
@@ -138,8 +116,8 @@ export const CLUSTER_SETTINGS = {
   },
   'move-may-evict': {
     level: 1,
-    initial: 1,
-    ofNew: 0,
+    initial: 0,
+    former: 1,
     least: 0,
     most: 1,
     does: '1: slots also move to a group that must evict keys to take them.',
@@ -160,8 +138,8 @@ export const CLUSTER_SETTINGS = {
   },
   'restore-placement': {
     level: 4,
-    initial: 0,
-    ofNew: 1,
+    initial: 1,
+    former: 0,
     least: 0,
     most: 1,
     does: '1: after an absence, the machines of `slotcache node` move copies back to separate zones, and spread the masters by planned switches.',
@@ -189,21 +167,41 @@ export const CLUSTER_SETTINGS = {
   },
 } as const satisfies Record<string, ClusterSetting>;
 
-export type ClusterSettingName = keyof typeof CLUSTER_SETTINGS;
+const REMOVED = { initial: 1, former: 0, least: 0, most: 1, does: '' };
+
+/** The state also has three settings that nothing reads here. Daemons of 0.5.0 are strict only if the view tells them so. */
+export const STORED_SETTINGS = {
+  ...CLUSTER_SETTINGS,
+  'strict-slots': { ...REMOVED, level: 1 },
+  'strict-scripts': { ...REMOVED, level: 1 },
+  'strict-subscribers': { ...REMOVED, level: 3 },
+} satisfies Record<string, ClusterSetting>;
+
+export type ClusterSettingName = keyof typeof STORED_SETTINGS;
 export type ClusterSettings = { readonly [Name in ClusterSettingName]: number };
 
-export const CLUSTER_SETTING_NAMES = Object.keys(CLUSTER_SETTINGS) as ClusterSettingName[];
+const ROWS = Object.entries<ClusterSetting>(STORED_SETTINGS);
+
+export const CLUSTER_SETTING_NAMES = Object.keys(STORED_SETTINGS) as ClusterSettingName[];
 
 export const DEFAULT_CLUSTER_SETTINGS = Object.fromEntries(
-  CLUSTER_SETTING_NAMES.map((name) => [name, CLUSTER_SETTINGS[name].initial]),
+  ROWS.map(([name, { initial }]) => [name, initial]),
 ) as ClusterSettings;
 
-/** The defaults of a cluster that this version forms, where they differ. */
-export const NEW_CLUSTER_SETTINGS: Partial<ClusterSettings> = Object.fromEntries(
-  Object.entries<ClusterSetting>(CLUSTER_SETTINGS).flatMap(([name, { ofNew }]) =>
-    ofNew === undefined ? [] : [[name, ofNew]],
-  ),
-);
+/** The values that a state begins with. */
+export const FORMER_CLUSTER_SETTINGS = Object.fromEntries(
+  ROWS.map(([name, { former, initial }]) => [name, former ?? initial]),
+) as ClusterSettings;
+
+/** The defaults that differ from those values, except for the settings that `chosen` has. */
+export function renewedDefaults(chosen: Partial<ClusterSettings> = {}): Partial<ClusterSettings> {
+  const renewed = ROWS.filter(([name, { former }]) => former !== undefined && !Object.hasOwn(chosen, name));
+  return Object.fromEntries(renewed.map(([name, { initial }]) => [name, initial]));
+}
+
+export function isRemovedSetting(name: string): boolean {
+  return Object.hasOwn(STORED_SETTINGS, name) && !Object.hasOwn(CLUSTER_SETTINGS, name);
+}
 
 /** As a share of `down-after-ms`: a lease must have lapsed before a replica is promoted. */
 const LEASE_SHARE_MAX = 0.8;
@@ -213,8 +211,8 @@ const LEASE_SHARE_MAX = 0.8;
  * @throws CacheError BAD_VIEW: there is no such setting, or the value is out of range
  */
 export function withSetting(settings: ClusterSettings, name: ClusterSettingName, value: number): ClusterSettings {
-  if (!Object.hasOwn(CLUSTER_SETTINGS, name)) throw new CacheError('BAD_VIEW', `there is no setting '${String(name)}'`);
-  const { least, most } = CLUSTER_SETTINGS[name];
+  if (!Object.hasOwn(STORED_SETTINGS, name)) throw new CacheError('BAD_VIEW', `there is no setting '${String(name)}'`);
+  const { least, most } = STORED_SETTINGS[name];
   if (!Number.isSafeInteger(value) || value < least || value > most) {
     throw new CacheError('BAD_VIEW', `${name} is ${least} to ${most}`);
   }

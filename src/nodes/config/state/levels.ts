@@ -11,8 +11,8 @@ import { DATABASE_COMMAND_LEVELS } from '../databases/records';
 import { FORMING_COMMAND_LEVELS } from '../forming/records';
 import { MOVE_COMMAND_LEVELS } from '../moves/records';
 import {
-  CLUSTER_SETTINGS,
-  DEFAULT_CLUSTER_SETTINGS,
+  FORMER_CLUSTER_SETTINGS,
+  STORED_SETTINGS,
   type ClusterSettingName,
   type ClusterSettings,
 } from './cluster-settings';
@@ -23,8 +23,8 @@ import type { StateParts } from './state-parts';
 export const LEVEL = 5;
 
 /**
- * The author of the event that names a new cluster. It marks the cluster as one that gets the new defaults with its
- * level. An event is used because older config servers keep it too, so the mark survives any change of leader.
+ * The author of the event that names a new cluster. It marks the cluster as one whose level may rise at once.
+ * An event is used because older config servers keep it too, so the mark survives any change of leader.
  */
 export const FOUNDERS = 'the founders';
 
@@ -84,8 +84,8 @@ export function levelOf(command: ConfigCommand): number {
   if (command.does === 'set-dual-write') return needsNewNodes(command.after) || command.after?.checksName ? 1 : 0;
   if (command.does === 'set-slot-rules') return command.rules.some((rule) => rule !== plainRule(rule)) ? 1 : 0;
   // An unknown setting is refused when it is applied.
-  if (command.does === 'set' && Object.hasOwn(CLUSTER_SETTINGS, command.name))
-    return CLUSTER_SETTINGS[command.name].level;
+  if (command.does === 'set' && Object.hasOwn(STORED_SETTINGS, command.name))
+    return STORED_SETTINGS[command.name].level;
   return COMMAND_LEVELS[command.does];
 }
 
@@ -99,7 +99,7 @@ export function knownLevel(level: number): number {
 /** The settings with other defaults. A value that an operator has set stays, even if it is the former default. */
 export function withDefaults({ events, settings }: StateParts, defaults: Partial<ClusterSettings>): ClusterSettings {
   const isUntouched = (name: ClusterSettingName): boolean =>
-    settings[name] === DEFAULT_CLUSTER_SETTINGS[name] && !events.some(({ text }) => text.startsWith(`SET ${name} `));
+    settings[name] === FORMER_CLUSTER_SETTINGS[name] && !events.some(({ text }) => text.startsWith(`SET ${name} `));
   const changed = Object.entries(defaults).filter(([name]) => isUntouched(name as ClusterSettingName));
   return { ...settings, ...Object.fromEntries(changed) };
 }

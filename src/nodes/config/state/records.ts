@@ -222,7 +222,7 @@ export type ConfigCommand =
     }
   /** The master of the group acts by the view with this version, so it knows the members of that view. Level 1. */
   | { readonly does: 'confirm-members'; readonly group: number; readonly version: number }
-  /** All config servers know the commands of this level. A new cluster gets its defaults with `settings`. */
+  /** All config servers know the commands of this level. `settings` are defaults, which replace the values that no operator has set. */
   | { readonly does: 'raise-level'; readonly level: number; readonly settings?: Partial<ClusterSettings> }
   /**
    * Adds an entry to the group's replication history (`era`): the stream that its master writes now. Refused unless the

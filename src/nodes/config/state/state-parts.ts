@@ -12,7 +12,7 @@ import type { FormerMember, Shape } from '../forming/records';
 import type { MachineEntry } from '../machines/records';
 import type { ReservedStop } from '../machines/stops';
 import type { MoveState } from '../moves/records';
-import { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
+import { FORMER_CLUSTER_SETTINGS, type ClusterSettings } from './cluster-settings';
 import type { ConfigMember, FailoverReport, ForkPoint, MemberRecord, ProxyRecord, RunningFailover } from './records';
 import type { Restores } from './restores';
 
@@ -91,7 +91,7 @@ export const NOTHING: StateParts = {
   view: ClusterView.empty,
   events: [],
   clusterId: '',
-  settings: DEFAULT_CLUSTER_SETTINGS,
+  settings: FORMER_CLUSTER_SETTINGS,
   proxies: new Map(),
   members: new Map(),
   failovers: new Map(),

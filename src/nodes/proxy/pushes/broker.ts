@@ -164,9 +164,8 @@ export class Broker extends FanOut<Session> implements PushUser {
     session.endPush();
   }
 
-  interrupted(isOver: boolean, wasHealthy = false): void {
-    if (!isOver) this.gaps++;
-    if (!isOver || (!wasHealthy && this.node.settings.values['pubsub-gap'] !== 'close')) return;
+  interrupted(isOver: boolean): void {
+    if (!isOver) return void this.gaps++;
     for (const session of this.node.sessions.values())
       if (session.isSubscriber && session.mode !== 'sentinel') session.kill();
   }

@@ -22,19 +22,14 @@ export interface PushUser {
   /** Sends the first requests over a new link. */
   prepare(link: SideLink): void;
   pushed(parser: ReplyParser, isRepeatedLater: boolean): boolean;
-  /**
-   * Pushes of one server may have been missed. Called when its link is lost, and again when it is replaced.
-   * @param wasHealthy the same master has answered the next attempt, so no failover explains the gap
-   */
-  interrupted(isOver: boolean, wasHealthy?: boolean): void;
+  /** Pushes of one server may have been missed. Called when its link is lost, and again when it is replaced. */
+  interrupted(isOver: boolean): void;
 }
 
 export class PushLinks {
   /** The link to each master, by its id. */
   readonly links = new Map<string, SideLink>();
   private readonly prepared = new WeakSet<SideLink>();
-  /** The masters whose last link had worked. */
-  private readonly justLost = new Set<string>();
   /** The groups of our own servers that were in a planned switch at the last view. */
   private switching: readonly Group[] = [];
   private isWanted = false;
@@ -64,7 +59,6 @@ export class PushLinks {
     const masters = this.isWanted ? [...backends.masters, ...future, ...linked] : [];
     if (this.user.resumes === true) this.followSwitches(masters);
     for (const [id, link] of this.links) if (!masters.some((master) => master.id === id)) link.close();
-    for (const id of this.justLost) if (!masters.some((master) => master.id === id)) this.justLost.delete(id);
     for (const master of masters) if (!this.links.has(master.id)) this.open(master, isLate && !future.includes(master));
   }
 
@@ -115,14 +109,11 @@ export class PushLinks {
 
   private open(master: Member, isLate: boolean, former: SideLink | null = null): void {
     const { links, node, prepared, user } = this;
-    // The address of an external server stays the same when one of its masters is replaced.
-    const wasHealthy = this.justLost.delete(master.id) && !node.external.isAt(master);
     const closed = (): void => {
       if (links.get(master.id) !== link) return;
       links.delete(master.id);
       if (!this.isWanted) return;
       if (prepared.has(link)) user.interrupted(false);
-      if (prepared.has(link)) this.justLost.add(master.id);
       node.world.timers.after(RECONNECT_MS, () => this.follow());
     };
     const link = new SideLink(node, master, {
@@ -136,7 +127,7 @@ export class PushLinks {
     const ready = (isWhole: boolean): void => {
       prepared.add(link);
       if (!isWhole && former !== null) user.interrupted(false);
-      if (!isWhole && !link.isClosed) user.interrupted(true, wasHealthy);
+      if (!isWhole && !link.isClosed) user.interrupted(true);
     };
     if (former === null) link.request(['PING'], () => ready(!isLate));
     else this.resume(link, former, ready);

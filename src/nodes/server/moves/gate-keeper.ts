@@ -9,7 +9,7 @@ import { AwakeClock, isFailpointOn } from '../../../base';
 import { clusterCan, ClusterView, GROUP_NONE, holdMsMax, parseSlots, SLOT_COUNT, type SlotId } from '../../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
-import { AWAY, CLOSED, DEPARTED, FOREIGN, OPEN, SlotGate, UNOWNED, type Patience } from './slot-gate';
+import { AWAY, CLOSED, FOREIGN, OPEN, SlotGate, UNOWNED, type Patience } from './slot-gate';
 import type { SlotMoves } from './slot-moves';
 
 /** Commands wait this much longer than a hold may last, because its end may need an election. */
@@ -21,15 +21,12 @@ const PROXY_WAIT_MS = 1000;
 const CONFIRM_WAIT_MS = 1000;
 /** One confirmation of the view serves for the refusals of so long. */
 const CONFIRMED_MS = 20;
-const DEPARTED_MS = 60_000;
 const TICK_GAP_MS_MAX = 500;
 const SLOT_MOVED = 'UNBLOCKED force unblock from blocking operation, the slot has moved';
 
 export class GateKeeper implements Patience {
   private readonly gate: SlotGate;
   private readonly clock: AwakeClock;
-  /** Until when each slot that has left counts as departed. */
-  private readonly departed = new Map<SlotId, number>();
   private view = ClusterView.empty;
   private owned: readonly SlotId[] = [];
   /** When the first command began to wait under this view; null if none has. */
@@ -52,7 +49,6 @@ export class GateKeeper implements Patience {
   tick(): void {
     const nowMs = this.clock.nowMs();
     if (this.confirmedUntilMs === Infinity) this.confirmedUntilMs = nowMs + CONFIRMED_MS;
-    if ([...this.departed.values()].some((untilMs) => untilMs < nowMs)) this.update();
     this.resume();
   }
 
@@ -70,9 +66,8 @@ export class GateKeeper implements Patience {
   }
 
   update(): void {
-    const { departed, gate, moves, node } = this;
+    const { gate, moves, node } = this;
     const { group, leftovers, view } = moves;
-    const nowMs = this.clock.nowMs();
     this.noteOwners(view, group);
     const states = this.statesByOwner(view, group);
     const set = (slots: Iterable<SlotId>, state: number): void => {
@@ -80,9 +75,6 @@ export class GateKeeper implements Patience {
     };
     const isOwn = (slot: SlotId): boolean => view.ownerOf(slot)?.id === group;
     const hidden = new Set(leftovers.slots);
-    for (const [slot, untilMs] of departed) if (untilMs < nowMs || isOwn(slot)) departed.delete(slot);
-    for (const slot of view.leftoversOf(group)) departed.set(slot, nowMs + DEPARTED_MS);
-    if (!isFailpointOn('foreign-slots-served')) set(departed.keys(), DEPARTED);
     set(hidden, AWAY);
     set(leftovers.slots.filter(isOwn), CLOSED);
     for (const { attempt, hold, slots, source, target } of view.moves) {

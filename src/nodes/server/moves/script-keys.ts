@@ -3,7 +3,7 @@
  *
  * A script runs at the owner of its declared keys. A key of another slot is there only by chance, and a move would
  * separate the two, so the config servers are told of such a use. If the slot belongs to another group already, the
- * script would miss the key or write a stray. With `strict-scripts` that is an error; without, it is counted and logged.
+ * script would miss the key or write a stray. That is an error.
  * KEYS, FLUSHDB and the like use all slots, unless a pattern confines them to one.
  *
  * The error begins with the words of Redis Cluster. Some frameworks catch it, and then send the command themselves.
@@ -17,19 +17,17 @@ import type { Session } from '../session';
 import { ALL_SLOTS, CommandSlots, UNDECLARED, type SlotTest } from './command-slots';
 
 export const NON_LOCAL_KEY = 'ERR Script attempted to access a non local key in a cluster node';
-const LOG_EVERY_MS = 60_000;
 const SHOWN_BYTES_MAX = 64;
 
 export class ScriptKeys implements SlotTest {
-  /** The commands of scripts that have used keys of other groups, and those that were refused for it. */
-  readonly totals = { run: 0, refused: 0 };
+  /** The number of commands of scripts that were refused because they need another group. */
+  refusals = 0;
   readonly uses: CrossSlotUses;
   private readonly slots = new CommandSlots(this, true);
   private isInGroup = false;
   /** By slot: 1 if another group owns it. */
   private readonly foreign = new Uint8Array(SLOT_COUNT);
   private isAnyForeign = false;
-  private logAtMs = -Infinity;
 
   /** The number of the running script. A slot that it has declared has this number in `declaredBy`. */
   private number = 0;
@@ -46,7 +44,7 @@ export class ScriptKeys implements SlotTest {
   /** Where `stopsAt` has found a key of another group. */
   private readonly found = { database: 0, at: 0 };
 
-  constructor(private readonly node: Pick<DataNode, 'controlPlane' | 'direct' | 'keyspace' | 'slotGate' | 'world'>) {
+  constructor(private readonly node: Pick<DataNode, 'controlPlane' | 'direct' | 'keyspace' | 'slotGate'>) {
     this.uses = new CrossSlotUses((words) => node.controlPlane!.ask(words, () => undefined));
   }
 
@@ -74,19 +72,13 @@ export class ScriptKeys implements SlotTest {
 
   /** The error reply for a command of the script; null if it may run. */
   reasonAgainst(session: Session, database: number, spec: CommandSpec, args: CommandArguments): string | null {
-    const { node, slots, totals } = this;
+    const { direct, slotGate } = this.node;
     this.spec = spec;
     this.args = args;
-    const isForeign = this.isInGroup && !this.isViewOutdated && slots.some(database, spec, args);
-    const ofGate = node.slotGate?.reasonInScript(session, database, spec, args) ?? null;
-    if (!isForeign) return ofGate ?? node.direct?.reasonInScript(session, spec, args) ?? null;
-    if (slots.view.settings['strict-scripts'] === 1) {
-      totals.refused++;
-      return `${NON_LOCAL_KEY}: ${this.commandText(this.found.at)} needs another group; ${this.remedy}.`;
-    }
-    totals[ofGate === null ? 'run' : 'refused']++;
-    this.logSometimes();
-    return ofGate;
+    if (!this.isInGroup || this.isViewOutdated || !this.slots.some(database, spec, args))
+      return slotGate?.reasonInScript(database, spec, args) ?? direct?.reasonInScript(session, spec, args) ?? null;
+    this.refusals++;
+    return `${NON_LOCAL_KEY}: ${this.commandText(this.found.at)} needs another group; ${this.remedy}.`;
   }
 
   stopsAt(database: number, slot: number, at: number): boolean {
@@ -96,8 +88,7 @@ export class ScriptKeys implements SlotTest {
     const divided = this.isDivided(database) ? database : this.firstDatabase;
     const isForeign = slot === ALL_SLOTS ? this.isAnyForeign : this.foreign[slot] === 1;
     // No move can break a use that is refused already, so such a use must not prevent one.
-    const isRefused = isForeign && this.slots.view.settings['strict-scripts'] === 1;
-    if (!isRefused && this.isDivided(divided) && this.uses.isNew(divided, 'script'))
+    if (!isForeign && this.isDivided(divided) && this.uses.isNew(divided, 'script'))
       this.uses.note(divided, 'script', this.example(at));
     this.found.database = divided;
     this.found.at = at;
@@ -120,18 +111,6 @@ export class ScriptKeys implements SlotTest {
     return this.isDivided(database)
       ? `'slotcache databases set ${database} whole' keeps all keys together`
       : `'slotcache databases move' brings whole databases together`;
-  }
-
-  private logSometimes(): void {
-    const { clock, log } = this.node.world;
-    const nowMs = clock.monotonicMs();
-    if (nowMs < this.logAtMs) return;
-    this.logAtMs = nowMs + LOG_EVERY_MS;
-    log(
-      'warning',
-      `The ${this.example(this.found.at)}, which needs another group, so it misses or misplaces data. ` +
-        `${this.remedy}; 'slotcache settings set strict-scripts 1' makes this an error`,
-    );
   }
 
   private example(at: number): string {

@@ -4,8 +4,7 @@
  *
  *   open       The slot belongs to this group.
  *   unowned    It belongs to no group. Proxies are refused, and with `cluster-clients` all clients.
- *   foreign    It belongs to another group. With `strict-slots`, direct clients are refused too.
- *   departed   It has left in the last minute. All direct clients are refused, and so are undeclared keys of scripts.
+ *   foreign    It belongs to another group. Direct clients are refused too.
  *   away       Its keys are arriving, or are leftovers. Even a proxy with a newer view than this node's is not served.
  *   closed     Its owner is about to change, or its keys are not valid yet. Commands wait.
  *
@@ -23,11 +22,10 @@ import { ALL_SLOTS, CommandSlots, integerAt, REACHES, UNDECLARED, type SlotTest 
 export const OPEN = 0;
 export const UNOWNED = 1;
 export const FOREIGN = 2;
-export const DEPARTED = 3;
-export const AWAY = 4;
-export const CLOSED = 5;
+export const AWAY = 3;
+export const CLOSED = 4;
 /** The state of all slots for a database that is getting or losing a home. */
-const CHANGING = 6;
+const CHANGING = 5;
 
 const HAS_ONE_KEY = Uint8Array.from(REACHES, (reach) => Number(reach === 'key'));
 const COUNTS_KEYS: ReadonlySet<string> = new Set(['DBSIZE', 'KEYS']);
@@ -53,7 +51,7 @@ export class SlotGate implements SlotTest {
   private view = ClusterView.empty;
   private highestState = OPEN;
   /** The lowest state that stops a direct client. */
-  private directLimit = DEPARTED;
+  private directLimit = FOREIGN;
   /** The tables of the keyspace follow the rules of the view, so its lookahead knows the right slots. */
   private sharesRules = false;
   private notOpen: Pick<Keyspace, 'hidden' | 'hiddenSlots'> = { hidden: null, hiddenSlots: [] };
@@ -100,8 +98,7 @@ export class SlotGate implements SlotTest {
     if (this.changingDatabases.length > 0) this.highestState = CHANGING;
     this.notOpen = { hidden, hiddenSlots };
     this.trustedVersion = this.highestState < AWAY ? this.ownersVersion : Infinity;
-    this.directLimit = view.settings['strict-slots'] === 1 ? FOREIGN : DEPARTED;
-    if (view.rules.hasClusterClients) this.directLimit = UNOWNED;
+    this.directLimit = view.rules.hasClusterClients ? UNOWNED : FOREIGN;
     this.sharesRules = this.keyspace.slots.follows(view.rules);
   }
 
@@ -123,10 +120,9 @@ export class SlotGate implements SlotTest {
     return this.findsObstacle(session, spec, args) ? refusalOf(this.obstacle.slot, this.obstacle.state) : null;
   }
 
-  /** The same for a command within a script, which may use keys of other groups that it has not declared. */
-  reasonInScript(session: Session, database: number, spec: CommandSpec, args: CommandArguments): string | null {
-    const limit = this.isAhead(session) ? AWAY : DEPARTED;
-    if (limit > this.highestState || !this.reaches(limit, -1, database, spec, args)) return null;
+  /** The same for a command within a script. ScriptKeys has refused the keys of other groups already. */
+  reasonInScript(database: number, spec: CommandSpec, args: CommandArguments): string | null {
+    if (AWAY > this.highestState || !this.reaches(AWAY, -1, database, spec, args)) return null;
     // A proxy repeats a command that gets the plain refusal, but the script may have written already.
     return `${refusalOf(this.obstacle.slot, this.obstacle.state)}, and the script has not declared this key`;
   }
@@ -160,8 +156,7 @@ export class SlotGate implements SlotTest {
   withoutStrays<Call extends { readonly session: Session }>(handler: (call: Call) => void, call: Call): void {
     const { keyspace, notOpen } = this;
     const { hidden, hiddenSlots } = keyspace;
-    const seesAll = this.isAhead(call.session) || this.checkedLimitOf(call.session) > FOREIGN;
-    if (seesAll || !this.sharesRules || isFailpointOn('moving-keys-counted')) return handler(call);
+    if (this.isAhead(call.session) || !this.sharesRules || isFailpointOn('moving-keys-counted')) return handler(call);
     keyspace.hidden = notOpen.hidden;
     keyspace.hiddenSlots = notOpen.hiddenSlots;
     try {

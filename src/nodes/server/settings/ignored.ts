@@ -10,6 +10,7 @@ import {
   memory,
   MIB,
   oneOf,
+  REMOVED_SETTING,
   text,
   UNSIGNED_LONG_MAX,
   words,
@@ -30,18 +31,9 @@ function silent<Extra extends object>(does: string, extra?: Extra): Traits & Ext
   return { does, ...extra } as Traits & Extra;
 }
 
-/** Former settings of slotcache. Files, clusters and values of the chart may still have them. */
-export const RETIRED_SETTINGS = {
-  'master-serve-stale-data': yesNo(false, warns('Let a master of 0.5.0 answer reads without a lease.')),
-  'write-quorum-error': oneOf(
-    'unknownoutcome',
-    ['unknownoutcome', 'noreplicas'],
-    warns('Chose the code of an error in 0.5.0.'),
-  ),
-};
-
 export const IGNORED_SETTINGS = {
-  ...RETIRED_SETTINGS,
+  'master-serve-stale-data': REMOVED_SETTING,
+  'write-quorum-error': REMOVED_SETTING,
 
   'rdb-del-sync-files': yesNo(false, warns('Removes RDB files of a full sync where persistence is off.')),
   'rdb-save-incremental-fsync': yesNo(true, warns('Fsyncs an RDB file in steps while it is written.')),

@@ -8,7 +8,7 @@ import type { Pod, Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
 import { secondsSince, underWrites } from './writer';
 
-const PAUSE_MS_MAX = CLUSTER_SETTINGS['down-after-ms'].ofNew + 1000;
+const PAUSE_MS_MAX = CLUSTER_SETTINGS['down-after-ms'].initial + 1000;
 /** Replication is asynchronous, so a master that crashes may take its last writes with it. */
 const LOSS_MS_MAX = 1000;
 

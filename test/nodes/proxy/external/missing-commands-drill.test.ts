@@ -67,14 +67,14 @@ async function startWaiters(port: number, key: string): Promise<() => Promise<vo
 /** Turns tracking on in each way. The result checks that none keeps a value that `write` has replaced. */
 async function startCaches(port: number) {
   const caching = await nodeRedis(port, { clientSideCache: {} });
-  const reader = ioredis(port);
-  const receiver = ioredis(port);
   const broadcast = ioredis(port);
-  let cached: string | null = null;
-  await reader.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', await receiver.client('ID'));
-  await receiver.on('messageBuffer', () => (cached = null)).subscribe('__redis__:invalidate');
   await broadcast.call('CLIENT', 'TRACKING', 'ON', 'BCAST');
   async function follow(write: (value: string) => Promise<unknown>): Promise<void> {
+    // A change of sides closes subscribers, so each round has new ones.
+    const [reader, receiver] = [ioredis(port), ioredis(port)];
+    let cached: string | null = null;
+    await reader.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', await receiver.client('ID'));
+    await receiver.on('messageBuffer', () => (cached = null)).subscribe('__redis__:invalidate');
     for (const value of 'abc') {
       await write(value);
       await until('the value in RESP3', async () => (await caching.get('cached')) === value);
@@ -122,7 +122,7 @@ describe.skipIf(oracleVersion === null)('an external server', () => {
     const redis = await start();
     const stage = await startStage({
       isPatient: true,
-      proxy: { 'local-cache': 'bounded', 'hot-key-rate': '1', 'pubsub-gap': 'ignore' },
+      proxy: { 'local-cache': 'bounded', 'hot-key-rate': '1' },
     });
     const [proxy] = stage.proxies;
     const { node, port } = proxy;
@@ -158,7 +158,7 @@ describe.skipIf(oracleVersion === null)('an external server', () => {
 
   test('that blocks only for whole seconds and cannot unblock', async () => {
     const redis = await startRedis({ settings: without('HELLO', 'CLIENT') });
-    const stage = await startStage({ isPatient: true, proxy: { 'pubsub-gap': 'ignore' } });
+    const stage = await startStage({ isPatient: true });
     await stage.begin('from', await withWholeSeconds(redis));
     const serve = await startWaiters(stage.proxies[0].port, 'key');
     await until('the blocked clients', async () => (await infoOf(redis, 'blocked_clients')) === '3');

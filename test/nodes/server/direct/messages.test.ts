@@ -88,18 +88,13 @@ test('a failover closes the subscribers of its replicas and of the proxies', asy
   await expect.poll(() => subscribers.map(({ isClosed }) => isClosed)).toEqual([true, false, false, true, true]);
 });
 
-test.each([[{ settings: { 'strict-subscribers': 0 } }], [{ proxySettings: { 'pubsub-gap': 'ignore' as const } }]])(
-  'a proxy keeps its subscribers in a failover with %j',
-  async (options) => {
-    await using cluster = await startCluster({ configs: 1, groups: 1, ...options });
-    const subscriber = await subscribe(cluster.node('proxy 1'));
-    await cluster.kill(1);
-    await cluster.settled();
-    const { client } = await connect(cluster.node('proxy 1'));
-    await until(() => client.command(...publish(0)).then(() => subscriber.isClosed || subscriber.numbers.length > 3));
-    expect(subscriber.isClosed).toBe(false);
-  },
-);
+test('a proxy closes its subscribers in a failover, whatever the settings of 0.5.0 say', async () => {
+  const former = { settings: { 'strict-subscribers': 0 }, proxySettings: { 'pubsub-gap': 'ignore' } };
+  await using cluster = await startCluster({ configs: 1, groups: 1, ...former });
+  const subscriber = await subscribe(cluster.node('proxy 1'));
+  await cluster.kill(1);
+  await until(() => subscriber.isClosed);
+});
 
 test('the first messages of a node arrive although it dies before their receiver wakes', async () => {
   await using cluster = await start();

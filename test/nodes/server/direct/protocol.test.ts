@@ -14,7 +14,7 @@ beforeAll(async () => {
   cluster = await startCluster({
     clusterClients: true,
     databases: { 2: 'whole' },
-    settings: { 'strict-slots': 0, 'down-after-ms': 30_000 },
+    settings: { 'down-after-ms': 30_000 },
     proxySettings: { 'local-cache': 'strict', 'hot-key-rate': 1 },
   });
 });

@@ -47,7 +47,7 @@ export async function simulateMoves(seed: number, plan: Plan = {}): Promise<Real
     groups: GROUPS.map((id) => ({ ...group, aheadMs: id === EARLY_GROUP ? AHEAD_MS : 0 })),
     owners: OWNERS,
     // The last two are the values of a cluster that an older version has formed.
-    settings: { 'failover-interval-ms': 0, 'down-after-ms': 1000, 'strict-slots': 0 },
+    settings: { 'failover-interval-ms': 0, 'down-after-ms': 1000 },
     hasMirror: false,
   };
   const cluster = new Cluster(random, layout, print);

@@ -91,7 +91,7 @@ export function drawPlan(random: Random): Plan {
     groups: GROUPS.map(() => drawGroup(random)),
     owners: GROUPS,
     // A cluster that an older version has formed keeps these values.
-    settings: random.below(5) === 0 ? { 'down-after-ms': 1000, 'strict-slots': 0 } : {},
+    settings: random.below(5) === 0 ? { 'down-after-ms': 1000 } : {},
     hasMirror,
     episodes,
     hasModes,

@@ -273,7 +273,7 @@ export class Workload {
       yield cluster.random.below(cluster.view.group(group)!.state === 'serving' ? PAUSE_MS_MAX : EAGER_PAUSE_MS_MAX);
       if (server.node.isReplica || !this.isWriting) continue;
       yield [['INCR', keyOf(group)]];
-      if (cluster.random.below(8) > 0 || cluster.state.settings['strict-slots'] === 0) continue;
+      if (cluster.random.below(8) > 0) continue;
       const foreign = keyOf((group % GROUPS.length) + 1);
       const hasScript = ledgers.some(({ isWhole }) => isWhole);
       const replies = yield [['SET', foreign, 0], ...(hasScript ? [['EVAL', SET, 1, keyOf(group), foreign]] : [])];
