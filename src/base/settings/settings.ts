@@ -380,7 +380,8 @@ function parseTyped(setting: Setting<unknown>, words: readonly string[], before:
 }
 
 function announce(entry: Entry, value: unknown, before: unknown): void {
-  if (entry.setting.format(value) === entry.setting.format(before)) return;
+  // Without the first test, each line of a setting whose lines add up would format all lines before it.
+  if (entry.listeners.size === 0 || entry.setting.format(value) === entry.setting.format(before)) return;
   for (const listener of entry.listeners) listener(value, before);
 }
 
