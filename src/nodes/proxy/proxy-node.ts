@@ -285,6 +285,10 @@ export class ProxyNode extends DeprecatedProxyNode {
     await Promise.all([this.serverSockets.close(), ...this.roleSockets.map(([, sockets]) => sockets.close())]);
   }
 
+  /** @internal */ stopListeningAs(role: PortRole): void {
+    for (const [each, sockets] of this.roleSockets) if (each === role) void sockets.close();
+  }
+
   /** Listens on one more address and returns it. With port 0 the system chooses the port. */
   listen(address: Address): Promise<Address> {
     return this.serverSockets.add(address);
