@@ -65,6 +65,8 @@ export interface Files {
   isInMemory?(directory: string): boolean;
   /** @internal When a file or a directory was last changed, by the time of day; null if it does not exist. */
   modifiedMs?(path: string): number | null;
+  /** @internal The same, but a copy, a move or a change of owner counts too. No program can set this time. */
+  touchedMs?(path: string): number | null;
   /** @internal Removes a directory with all that is in it. */
   removeFolderLater?(path: string, done: (error: Error | null) => void): void;
   /** The sorted names in a directory; empty if it does not exist. */

@@ -96,6 +96,11 @@ export class RealFiles implements Files {
   }
 
   /** @internal */
+  touchedMs(path: string): number | null {
+    return attempt('look at', path, () => unlessMissing(() => statSync(path).ctimeMs));
+  }
+
+  /** @internal */
   removeFolderLater(path: string, done: (error: Error | null) => void): void {
     rm(path, { recursive: true, force: true }, (error) => done(failureOf('remove', path, error)));
   }
