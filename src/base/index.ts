@@ -85,8 +85,9 @@ export {
 } from './settings/kinds';
 export { commaList, inRedisUnits, listItems, shownWord, withoutCredentials } from './settings/typed';
 export { readSecretFile, secret, withSecretFiles } from './settings/secrets';
-export { settingsFromDisk } from './settings/reader';
-export { readSettingsBytes, rewriteSettingsFile, writeSettingsBytes } from './settings/rewrite';
+export { cutMessage, linesOf } from './settings/limits';
+export { readSettingsBytes, settingsFromDisk } from './settings/reader';
+export { rewriteSettingsFile, writeSettingsBytes } from './settings/rewrite';
 export { ASYNC_DISPOSE, disposable } from './disposable';
 export { backOffMs, jitterMs } from './back-off';
 export { appendTo, groupBy, sum } from './lists';

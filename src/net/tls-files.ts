@@ -7,10 +7,10 @@
  * not data: they are read synchronously through node:fs, even in the simulator.
  */
 import { createPrivateKey, constants, X509Certificate, type KeyObject } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContextOptions, type SecureVersion } from 'node:tls';
-import { CacheError, decodeText, systemReason } from '../base';
+import { CacheError, decodeText, readSettingsBytes, systemReason } from '../base';
 
 /**
  * The versions of TLS, oldest first. `leaveOut` is OpenSSL's option that disables a version between two enabled ones.
@@ -184,7 +184,7 @@ function isEncrypted(key: string): boolean {
 
 function readText(setting: string, path: string): string {
   try {
-    return decodeText(readFileSync(path));
+    return decodeText(readSettingsBytes(path));
   } catch (error) {
     throw fault(setting, path, systemReason(error));
   }

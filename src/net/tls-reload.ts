@@ -6,9 +6,8 @@
  * files through links.
  */
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
-import { CacheError, integer, type World } from '../base';
+import { asBuffer, CacheError, integer, readSettingsBytes, type World } from '../base';
 import type { TlsGate } from './tls';
 import { clientTls, NODE_CLIENT_OPTIONS, serverTls, type ServerTls, type TlsContext } from './tls-context';
 import { tlsSettings, type TlsSettings } from './tls-settings';
@@ -114,7 +113,7 @@ function contentsOf(settings: TlsSettings): string | null {
   try {
     return [
       JSON.stringify(settings, SETTING_NAMES),
-      ...paths.map((path) => path && readFileSync(path, 'latin1')),
+      ...paths.map((path) => path && asBuffer(readSettingsBytes(path)).toString('latin1')),
     ].join();
   } catch {
     return null;

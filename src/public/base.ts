@@ -106,13 +106,8 @@ export {
   type SettingLine,
   type Traits,
 } from '../base/settings/kinds';
-export { settingsFromDisk } from '../base/settings/reader';
-export {
-  readSettingsBytes,
-  rewriteSettingsFile,
-  rewriteSettingsText,
-  writeSettingsBytes,
-} from '../base/settings/rewrite';
+export { readSettingsBytes, settingsFromDisk } from '../base/settings/reader';
+export { rewriteSettingsFile, rewriteSettingsText, writeSettingsBytes } from '../base/settings/rewrite';
 export { disposable } from '../base/disposable';
 
 /** Whether this deliberate bug is switched on. Always false outside tests. */

@@ -58,6 +58,6 @@ export function doubtAbout(line: string, isSize: boolean): string | null {
     return /\r[ \t]*[^\s#]/.test(line)
       ? 'The text after a carriage return is part of the comment. Save the file with one kind of line end'
       : null;
-  if (isSize && !/\s.*(\d|auto)/i.test(line)) return `'${line}' has no number, and means 0. ${SIZE_FORM}`;
+  if (isSize && !/^\S*\s.*(\d|auto)/is.test(line)) return `'${line}' has no number, and means 0. ${SIZE_FORM}`;
   return /^[^"']*\s#\s/.test(line) ? `The # and the words after it are taken as values. ${OWN_LINE}` : null;
 }

@@ -15,14 +15,18 @@ import { adviceOn, doubtAbout } from './advice';
 import { assignmentLine, type CommandLine } from './command-line';
 import { CacheError, systemReason } from '../errors';
 import { isGlob } from '../glob';
+import { cutMessage, FILE_BYTES_MAX, LINES_MAX, linesOf, ListWords } from './limits';
 import { splitArguments } from '../quoting';
 import { BAD_DIRECTIVE, Settings, type SettingSource, type SettingsTable } from './settings';
 import { UNKNOWN_CHARACTER } from '../text-encoding';
 import { withoutCredentials } from './typed';
+import { MIB } from '../units';
 import { REDIS_VERSION } from '../version';
 
 /** Deepest nesting of `include`; deeper nesting is taken for a cycle. */
 const INCLUDE_DEPTH_MAX = 16;
+/** A few files that each include the next several times would otherwise be read without end. */
+const FILES_MAX = 100_000;
 
 /** Characters that word processors and web pages put in the place of blanks and quotes. */
 const TYPOGRAPHIC = /[\u00a0\u200b\u202f]|\s[\u2018-\u201e]/;
@@ -63,9 +67,10 @@ export function loadSettings<Table extends SettingsTable>(
   options: LoadOptions = {},
 ): void {
   const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? REDIS_VERSION, options.warn);
-  let text = commandLine.file === null ? '' : loader.open(commandLine.file);
-  if (commandLine.readStdin) text += reader.readStdin();
-  const lines = text.split('\n');
+  const { file, readStdin } = commandLine;
+  let text = file === null ? '' : attempt(file, () => reader.readFile(file));
+  if (readStdin) text += attempt('-', () => reader.readStdin());
+  const lines = loader.split(file ?? '-', text);
   loader.load(lines, 1, 'file', 0);
   const given = commandLine.assignments.map(([name, words]) => assignmentLine(name, words));
   loader.load(given, lines.length + 1, 'line', 0);
@@ -80,11 +85,15 @@ export function loadSettingsText<Table extends SettingsTable>(
   options: LoadOptions = {},
 ): void {
   const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? REDIS_VERSION, options.warn);
-  loader.load(text.split('\n'), 1, 'file', 0);
+  loader.load(loader.split('-', text), 1, 'file', 0);
   Settings.readSecrets(settings);
 }
 
 class Loader<Table extends SettingsTable> {
+  /** The limits of a file apply to all files together. */
+  private readonly total = { files: 0, lines: 0, chars: 0 };
+  private readonly listWords = new ListWords();
+
   constructor(
     private readonly settings: Settings<Table>,
     private readonly reader: SettingsReader,
@@ -102,9 +111,10 @@ class Loader<Table extends SettingsTable> {
     path: string | null = null,
   ): void {
     lines.forEach((raw, index) => {
-      const line = raw.replace(/^[ \t\r]+|[ \t\r]+$/g, '');
+      const line = trimmed(raw);
+      if (line === '') return;
       const { settings } = this;
-      const reason = line === '' || line.startsWith('#') ? null : this.apply(line, source, depth);
+      const reason = line.startsWith('#') ? null : this.apply(line, source, depth);
       const place = `Reading the configuration file${path === null ? '' : ` ${path}`}, at line ${firstNumber + index}`;
       const isFlag = source === 'line' && path === null;
       const [start, name] = /^\W*([\w-]*)/.exec(line)!;
@@ -114,34 +124,33 @@ class Loader<Table extends SettingsTable> {
           line,
           known !== null && settings.table[known].traits.takes?.startsWith('size') === true,
         );
-        if (doubt !== null) this.warn?.(`${isFlag ? 'Reading the command line' : place}: ${doubt}`);
+        if (doubt !== null) this.warn?.(`${isFlag ? 'Reading the command line' : place}: ${cutMessage(doubt)}`);
         return;
       }
-      const shown = settings.isSensitive(name) && line !== start ? `${start} ***` : withoutCredentials(line);
-      const advice = adviceOn(line, reason, isFlag, settings.names);
+      const isHidden = settings.isSensitive(name) && line !== start;
+      const shown = cutMessage(isHidden ? `${start} ***` : withoutCredentials(line));
+      const advice = adviceOn(cutMessage(line), reason, isFlag, settings.names);
       const report = [
         `*** FATAL CONFIG FILE ERROR (Redis ${this.version}) ***`,
         place,
         `>>> '${shown}'`,
-        reason,
+        cutMessage(reason),
         advice,
       ];
       throw new CacheError('BAD_SETTING', report.filter(Boolean).join('\n'));
     });
   }
 
-  open(path: string): string {
-    try {
-      return this.reader.readFile(path);
-    } catch (cause) {
-      throw new CacheError(
-        'BAD_SETTING',
-        `Fatal error, can't open config file '${withoutCredentials(path)}': ${systemReason(cause)}`,
-        {
-          cause,
-        },
-      );
-    }
+  split(path: string, text: string): string[] {
+    const { total } = this;
+    const lines = linesOf(text);
+    if (typeof lines === 'string') throw cannotOpen(path, lines);
+    total.files++;
+    total.lines += lines.length - 1;
+    total.chars += text.length;
+    if (total.files <= FILES_MAX && total.lines <= LINES_MAX && total.chars <= FILE_BYTES_MAX) return lines;
+    const limits = `${FILES_MAX} files, ${LINES_MAX} lines or ${FILE_BYTES_MAX / MIB} MiB`;
+    throw cannotOpen(path, `with it, the configuration has more than ${limits}`);
   }
 
   private apply(line: string, source: SettingSource, depth: number): string | null {
@@ -154,7 +163,13 @@ class Loader<Table extends SettingsTable> {
     if (parts.length === 0) return null;
     const [directive, ...words] = parts.map((part) => part.toString());
     const name = directive.toLowerCase();
-    if (this.settings.canonicalName(name) !== null) return Settings.setLine(this.settings, name, words, source);
+    const { listWords, settings } = this;
+    const setting = settings.canonicalName(name);
+    if (setting !== null)
+      return (
+        listWords.add(setting, settings.table[setting], words.join(' ')) ??
+        Settings.setLine(settings, name, words, source)
+      );
     if (name === 'include' && words.length === 1) {
       if (depth === INCLUDE_DEPTH_MAX) return `include is nested deeper than ${INCLUDE_DEPTH_MAX} files`;
       this.include(words[0], source, depth + 1);
@@ -170,7 +185,8 @@ class Loader<Table extends SettingsTable> {
       .map((pattern) => this.reader.list?.(pattern) ?? [])
       .find((paths) => paths.length > 0);
     for (const path of found ?? (isGlob(Buffer.from(given)) ? [] : [given])) {
-      this.load(this.open(path).split('\n'), 1, source, depth, path);
+      const text = attempt(path, () => this.reader.readFile(path));
+      this.load(this.split(path, text), 1, source, depth, path);
     }
   }
 
@@ -178,4 +194,22 @@ class Loader<Table extends SettingsTable> {
     const directory = this.settings.canonicalName('dir') === null ? null : this.settings.getText('dir');
     return directory === null || isAbsolute(given) ? [given] : [join(directory, given), given];
   }
+}
+
+function attempt(path: string, read: () => string): string {
+  try {
+    return read();
+  } catch (cause) {
+    throw cannotOpen(path, systemReason(cause), { cause });
+  }
+}
+
+function cannotOpen(path: string, reason: string, options?: { cause: unknown }): CacheError {
+  const message = `Fatal error, can't open config file '${withoutCredentials(path)}': ${reason}`;
+  return new CacheError('BAD_SETTING', cutMessage(message), options);
+}
+
+/** `trim` would also remove no-break spaces. The lookbehind keeps a run of blanks from being tried at each of them. */
+function trimmed(line: string): string {
+  return line.replace(/^[ \t\r]+|(?<![ \t\r])[ \t\r]+$/g, '');
 }

@@ -34,7 +34,14 @@ export function commaList(...[initial, traits]: Parameters<typeof words>): Setti
 
 /** Hides `user:password@` in a message, with or without a scheme before it. */
 export function withoutCredentials(text: string): string {
-  return text.replace(/:\/\/.*@/g, '://***@').replace(/(?<=^|[\s'"])[^\s'"@:]*:(?!\/\/)\S*@/g, '***@');
+  // Each pattern gets only text that ends with an @. Otherwise it would search to the end from each colon.
+  const hiding = (pattern: RegExp, shown: string) => (part: string) => {
+    const end = part.lastIndexOf('@') + 1;
+    return part.slice(0, end).replace(pattern, shown) + part.slice(end);
+  };
+  return text
+    .replace(/.+/g, hiding(/:\/\/.*@/, '://***@'))
+    .replace(/\S+/g, hiding(/(?<=^|['"])[^'"@:]*:(?!\/\/).*@/, '***@'));
 }
 
 /** Quotes a word that was refused, cut and without a password. */

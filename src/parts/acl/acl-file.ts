@@ -5,14 +5,17 @@
  * As in Redis, words are not quoted, and a password or a pattern may have any character. So quotes and no-break spaces
  * in a valid rule keep their meaning, and get a warning. No message shows a word that could be a password.
  */
-import { asBuffer, decodeText, encodingOf } from '../../base';
+import { asBuffer, cutMessage, decodeText, encodingOf, linesOf, NameMap } from '../../base';
 import { UNKNOWN_NAME } from './command-rules';
+import { FileRoom } from './room';
 import { User, type RuleError } from './user';
 
 /** The text has one character per byte. A lone 0xa0 is the no-break space of legacy code pages. */
 const INVISIBLE = /\xc2\xa0|\xe2\x80[\x8b\xaf]|(?<![\x80-\xff])\xa0/;
 const QUOTED = /^(?:[>~&]|%\w+~)?(?:["']|\xe2\x80[\x98-\x9e])/;
 const RETYPE = 'has a no-break or invisible space: type it again in a plain text editor';
+/** A file of another kind has an error in each line. */
+const ERRORS_MAX = 20;
 
 /** Returns the users, or the errors with their lines. */
 export function parseAclFile(
@@ -22,26 +25,32 @@ export function parseAclFile(
   warn?: (message: string) => void,
 ): User[] | string {
   const text = (encodingOf(bytes) === 'legacy' ? asBuffer(bytes) : Buffer.from(decodeText(bytes))).toString('latin1');
-  const users = new Map<string, User>();
+  const lines = linesOf(text, /\r\n?|\n/);
+  if (typeof lines === 'string') return `${path}: ${lines}.`;
+  const users = new NameMap<string, User>();
+  const room = new FileRoom();
   const errors: string[] = [];
-  for (const [i, line] of text.split(/\r\n?|\n/).entries()) {
+  for (const [i, line] of lines.entries()) {
     const words = line.split(/[ \t]+/).filter(Boolean);
     if (words.length === 0 || words[0].startsWith('#')) continue;
     const comment = words.indexOf('#', 2);
     // A blank after the # of a hash must not drop the password and the rules after it.
     if (comment >= 0 && !/^[0-9a-f]{64}$/i.test(words[comment + 1] ?? '')) words.length = comment;
+    const excess = room.take(words.slice(1));
+    if (excess !== null) return `${path}:${i + 1}: ${excess}.`;
     const error = addUser(users, words, hasAllChannels);
     const doubt = doubtAbout(words);
     const reasons = [error, doubt].filter(Boolean).join('. ');
-    const message = `${path}:${i + 1}: ${Buffer.from(reasons, 'latin1').toString()}.`;
+    const message = `${path}:${i + 1}: ${cutMessage(Buffer.from(reasons, 'latin1').toString())}.`;
     if (error !== null) errors.push(message);
     else if (doubt !== null) warn?.(message);
+    if (errors.length === ERRORS_MAX) return `${errors.join(' ')} The further lines were not read.`;
   }
   return errors.length > 0 ? errors.join(' ') : [...users.values()];
 }
 
 function addUser(
-  users: Map<string, User>,
+  users: NameMap<string, User>,
   [keyword, name = '', ...rules]: string[],
   hasAllChannels: boolean,
 ): string | null {

@@ -15,8 +15,8 @@ import {
   ascii,
   CacheError,
   encodeUtf8,
-  HEAP,
   NameMap,
+  NameSet,
   readSettingsBytes,
   Settings,
   sum,
@@ -28,18 +28,13 @@ import {
 import { closeClient, type CallSession, type CommandCall } from '../../commands';
 import type { AccessControl } from './access-control';
 import { parseAclFile } from './acl-file';
+import { heapBytesOf, usersBytesMax } from './room';
 import type { Denial } from './selector';
 import { ACCESS_SETTINGS } from './settings';
 import { User } from './user';
 
 export const ADMIN_USER = 'slotcache-admin';
 const DEFAULT = 'default';
-/** Whatever the heap is, the text of all users must fit into one string of V8, for ACL SAVE and CONFIG REWRITE. */
-const HEAP_BYTES_MAX = 768 * 1024 * 1024;
-/** These include the copies that a change and ACL LIST make. */
-const HEAP_BYTES_PER = { byte: 8, word: 300, selector: 2500 };
-const SPACE = 32;
-const OPEN = 40;
 
 export class Users {
   readonly defaultUser: User;
@@ -47,7 +42,7 @@ export class Users {
   private byName = new NameMap<string, User>();
   /** What the rules of all users take of the heap, by `heapBytesOf`. */
   private heapBytes = 0;
-  private adoptedNames: readonly string[] = [];
+  private adoptedNames = new NameSet();
   private hidden: readonly User[] = [];
   private shared = new NameMap<string, User>();
   /** @internal Whether shared users may log in at all ports, and not only at the direct ones. */
@@ -60,8 +55,7 @@ export class Users {
     this.heapBytes = weightOf(this.defaultUser);
     for (const [name, ...rules] of settings.values['user']) {
       // The line was checked without `acl-pubsub-default`. If it fails now, the user stays off.
-      this.change(name, ['reset']);
-      this.change(name, rules);
+      if (this.change(name, ['reset', ...rules]) !== null) this.change(name, ['reset']);
     }
     const setPassword = (): void => this.applyPasswords();
     settings.onChange('requirepass', setPassword);
@@ -83,9 +77,9 @@ export class Users {
       ...this.passwordRules.filter((rule) => rule !== 'nopass'),
     ]);
     this.adminUser = this.byName.get(ADMIN_USER)!;
-    this.adoptedNames = this.adoptedNames.filter((name) => name !== ADMIN_USER);
+    this.adoptedNames.delete(ADMIN_USER);
     this.hidden = this.hidden.map((user) => (user.name === DEFAULT ? new User(DEFAULT) : user));
-    if (!this.adoptedNames.includes(DEFAULT)) this.change(DEFAULT, ['reset']);
+    if (!this.adoptedNames.has(DEFAULT)) this.change(DEFAULT, ['reset']);
   }
 
   /** Whether a new client must authenticate. */
@@ -103,7 +97,7 @@ export class Users {
 
   /** Whether there is room for the rules in these bytes of a command. @internal */
   hasRoomFor(rules: Uint8Array, wordCount: number): boolean {
-    return this.heapBytes + heapBytesOf(rules, wordCount) <= Math.min(HEAP_BYTES_MAX, HEAP.usableBytes / 2);
+    return this.heapBytes + heapBytesOf(rules, wordCount) <= usersBytesMax();
   }
 
   /** Creates or changes a user. */
@@ -139,13 +133,13 @@ export class Users {
   adopt(lines: readonly string[], isFirst: boolean): void {
     const adopted = lines.map((line) => User.parse(line)).filter(({ name }) => name !== this.adminUser?.name);
     const own = [
-      ...this.all.filter(({ name }) => !this.adoptedNames.includes(name)).map((user) => User.parse(String(user))),
+      ...this.all.filter(({ name }) => !this.adoptedNames.has(name)).map((user) => User.parse(String(user))),
       ...this.hidden,
     ];
-    this.adoptedNames = adopted.map(({ name }) => name);
-    this.hidden = own.filter(({ name }) => this.adoptedNames.includes(name));
+    this.adoptedNames = new NameSet(adopted.map(({ name }) => name));
+    this.hidden = own.filter(({ name }) => this.adoptedNames.has(name));
     for (const session of this.node.sessions.values())
-      if (isFirst && this.adoptedNames.includes(session.user.name)) session.setAuthenticated(false);
+      if (isFirst && this.adoptedNames.has(session.user.name)) session.setAuthenticated(false);
     this.replace([...own, ...adopted], null);
   }
 
@@ -279,15 +273,6 @@ export class Guest extends User {}
 
 function weightOf(user: User | undefined): number {
   return user === undefined ? 0 : heapBytesOf(ascii(String(user)), 1);
-}
-
-function heapBytesOf(rules: Uint8Array, wordCount: number): number {
-  let bytes = rules.length * HEAP_BYTES_PER.byte + wordCount * HEAP_BYTES_PER.word;
-  for (let at = 0; at < rules.length && bytes <= HEAP_BYTES_MAX; at++) {
-    if (rules[at] === SPACE) bytes += HEAP_BYTES_PER.word;
-    else if (rules[at] === OPEN) bytes += HEAP_BYTES_PER.selector;
-  }
-  return bytes;
 }
 
 export interface AclSession extends CallSession {

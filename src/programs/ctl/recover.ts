@@ -2,13 +2,15 @@
  * `cachectl recover`: reads the files of a backup, and sends their content with the request. People save these files
  * with any shell and editor, so encoding, line ends and `--json` make no difference.
  */
-import { CacheError, decodeText } from '../../base';
+import { CacheError, cutMessage, decodeText, MIB } from '../../base';
 import type { Plain } from '../../operations';
 import { ClusterView } from '../../slots';
 import { EXIT, Failure } from './failure';
 import { readUserFile } from './platform/spec-file';
 import { textOf } from './present';
 import { long, valuesOf } from './verb';
+
+const BACKUP_BYTES_MAX = 16 * MIB;
 
 export const RECOVER_VERB = long(
   'recover',
@@ -38,12 +40,13 @@ export const RECOVER_VERB = long(
 
 /** Returns the content as JSON. */
 function readBackup(path: string, verb: string, parse: (text: string) => object): string {
-  const text = decodeText(readUserFile(path)).trim();
+  const text = decodeText(readUserFile(path, BACKUP_BYTES_MAX)).trim();
   try {
     return JSON.stringify(parse(text));
   } catch (error) {
-    if (!(error instanceof CacheError || error instanceof SyntaxError)) throw error;
-    throw new Failure(EXIT.usage, `'${path}' is not the output of 'slotcache ${verb}': ${error.message}`);
+    // A RangeError comes from JSON that is nested too deeply.
+    if (!(error instanceof CacheError || error instanceof SyntaxError || error instanceof RangeError)) throw error;
+    throw new Failure(EXIT.usage, `'${path}' is not the output of 'slotcache ${verb}': ${cutMessage(error.message)}`);
   }
 }
 
@@ -54,7 +57,7 @@ function parseView(text: string): ClusterView {
 function parseSettings(text: string): object {
   const settings = text.startsWith('{')
     ? (JSON.parse(text) as object)
-    : Object.fromEntries(text.split(/\s*\n\s*/).map(parseLine));
+    : Object.fromEntries(text.split(/\n\s*/).map((line) => parseLine(line.trimEnd())));
   if (!('down-after-ms' in settings)) throw new SyntaxError('down-after-ms is missing');
   return settings;
 }

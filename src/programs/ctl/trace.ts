@@ -7,18 +7,20 @@ import { brotliDecompressSync } from 'node:zlib';
 import { packagePath, VERSION } from '../../base';
 import { EXIT, Failure } from './failure';
 
-/** The first part is the path up to the folder `dist`. In a log of JSON, its backslashes are doubled. */
-const PLACE = /(?<![^\s("'])[^\s("']*?\bdist[\\/]+([\w\\/-]+\.(c?js)):(\d+):(\d+)/g;
+/** The first part is the path up to the folder `dist`. In a log of JSON, its backslashes are doubled. The bounds keep a long word from taking quadratic time. */
+const PLACE = /(?<![^\s("'])[^\s("']*?\bdist[\\/]{1,8}([\w\\/-]{1,100}\.(c?js)):(\d+):(\d+)/g;
 
 export function withSourceLines(text: string): string {
   const tables = new Map(['js', 'cjs'].map((extension) => [extension, tableOf(extension)]));
+  const maps = new Map<string, SourceMap>();
   let count = 0;
   const result = text.replace(PLACE, (place, path: string, extension: string, line: string, column: string) => {
     const name = path.replace(/\\+/g, '/');
     const table = tables.get(extension)!;
     // The application may have a file with the name of an entry point. The name of a chunk has a hash of its code.
     if (!Object.hasOwn(table, name) || !/slotcache|-[A-Z\d]{8}\./.test(place)) return place;
-    const entry: Partial<SourceMapping> = new SourceMap(table[name]).findEntry(Number(line) - 1, Number(column) - 1);
+    if (!maps.has(name)) maps.set(name, new SourceMap(table[name]));
+    const entry: Partial<SourceMapping> = maps.get(name)!.findEntry(Number(line) - 1, Number(column) - 1);
     if (!entry.originalSource) return place;
     count++;
     return `${entry.originalSource}:${entry.originalLine! + 1}`;

@@ -79,6 +79,24 @@ test.each([
   ['name: a\ndatabases: [whole]', 'databases: must be a map'],
 ])('%j is refused', (contents, message) => expect(read(contents)).rejects.toThrow(message));
 
+const numbered = (count: number, line: (i: number) => string): string =>
+  Array.from({ length: count }, (_, i) => line(i)).join('\n');
+
+test.each([
+  ['more than 256 KiB', `# ${'x'.repeat(256 * 1024)}`],
+  ['more than 10000 names, values and signs', numbered(4000, (i) => `a${i}: b`)],
+  ['nested deeper than 32 levels', `name: ${'['.repeat(100_000)}`],
+  ['nested deeper than 32 levels', `name:\n${'- '.repeat(33)}a`],
+  ['more than 16 aliases', `a0: &a0 []\n${numbered(50, (i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}]`)}`],
+])('a file is refused as %s', (message, contents) => expect(read(contents)).rejects.toThrow(message));
+
+test('a mode for each database is within the limits', async () => {
+  const modes = numbered(1024, (i) => `  ${i}: whole # a comment`);
+  expect(Object.keys((await read(`name: a\ndatabase-count: 1024\ndatabases:\n${modes}`)).databases!)).toHaveLength(
+    1024,
+  );
+});
+
 test('a field that is left out keeps its value, and a directive that is left out gets its default', async () => {
   const before = await read(TEXT);
   const after = await read('name: 007\nsettings:\n  timeout: 5', before);

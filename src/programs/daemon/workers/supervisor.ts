@@ -12,7 +12,7 @@ import type { Log } from '../../../base';
 import type { Address } from '../../../net';
 import { STALL_MS, type WorkerQuestion } from '../../../nodes/proxy';
 import { nodeFlags } from '../node-flags';
-import { WORKER_NUMBER, WORKER_PROXY_ID, WORKER_STDIN, type WorkerMessage } from './worker';
+import { WORKER_NUMBER, WORKER_PROXY_ID, type WorkerMessage } from './worker';
 
 const RESTART_AFTER_MS = 500;
 const AWAKE_EVERY_MS = 250;
@@ -45,7 +45,12 @@ export class Supervisor extends EventEmitter {
     private readonly drainMs: number,
   ) {
     super();
-    cluster.setupPrimary({ cwd: directory, execArgv: [...nodeFlags(), ...process.execArgv] });
+    cluster.setupPrimary({
+      cwd: directory,
+      execArgv: [...nodeFlags(), ...process.execArgv],
+      // Settings from standard input go on through a pipe, because a variable of the environment holds only 128 KiB.
+      stdio: [stdin === '' ? 'inherit' : 'pipe', 'inherit', 'inherit', 'ipc'],
+    });
   }
 
   async start(): Promise<void> {
@@ -107,11 +112,13 @@ export class Supervisor extends EventEmitter {
     let number = 1;
     while (this.children.some((other) => other.number === number)) number++;
     const child: Child = {
-      worker: cluster.fork({ [WORKER_NUMBER]: number, [WORKER_PROXY_ID]: this.proxyId, [WORKER_STDIN]: this.stdin }),
+      worker: cluster.fork({ [WORKER_NUMBER]: number, [WORKER_PROXY_ID]: this.proxyId }),
       number,
       state: 'forked',
     };
     this.children.push(child);
+    // It may end before it has read everything.
+    child.worker.process.stdin?.on('error', () => undefined).end(this.stdin);
     return new Promise((settle) => {
       child.worker.on('error', (error) => this.log('warning', `Worker ${number}: ${error.message}`));
       child.worker.on('message', (message: WorkerMessage) => {

@@ -6,9 +6,10 @@ import { hostname } from 'node:os';
 import type { Address } from '../../../net';
 import type { ProxyNode, WorkerChannel, WorkerQuestion } from '../../../nodes/proxy';
 
-/** Environment variables of a worker: its number, and the settings that the supervisor got on standard input. */
+/** The environment variable with the number of a worker. */
 export const WORKER_NUMBER = 'SLOTCACHE_WORKER';
-export const WORKER_STDIN = 'SLOTCACHE_WORKER_STDIN';
+/** A supervisor of 0.5.0 or older passes its standard input in this variable, and not through a pipe. */
+const WORKER_STDIN = 'SLOTCACHE_WORKER_STDIN';
 /** The variable with the id that all workers share. A supervisor of an older version does not set it. */
 export const WORKER_PROXY_ID = 'SLOTCACHE_WORKER_PROXY_ID';
 
