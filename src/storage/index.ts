@@ -55,7 +55,6 @@ export {
   OPCODE_EXPIRY_SECONDS,
   OPCODE_FREQUENCY,
   OPCODE_FUNCTION,
-  OPCODE_FUNCTION_EARLY,
   OPCODE_IDLE,
   OPCODE_MODULE_AUX,
   OPCODE_SLOT_INFO,
@@ -77,7 +76,7 @@ export { payloadVersion, sealPayload } from './rdb/payload';
 export { RdbWriter } from './rdb/writer';
 export type { LargeValue } from './snapshot/format';
 export { ARRAY_ELEMENTS, ARRAY_NAME, countSkipped } from './rdb/skipping';
-export { isNewerVersion, parseHeader, typeIn } from './rdb/versions';
+export { isNewerVersion, parseHeader, refusalOfOpcode, typeIn } from './rdb/versions';
 export { ShadowDatabases } from './shadow';
 export { SnapshotFile } from './snapshot/file';
 export type { SnapshotOptions, SnapshotSink } from './snapshot/packing';

@@ -122,6 +122,8 @@ export class Scanner {
     if (this.isDone) this.fail('more data follow the end of the RDB, as in an append-only file');
     this.offset = window.base + start;
     const opcode = (this.opcode = window.bytes[window.at++]);
+    const refusal = rdb.refusalOfOpcode(this.version, opcode);
+    if (refusal !== null) this.fail(refusal);
     if (opcode < rdb.OPCODE_SLOT_INFO ? this.beginKey(opcode) : this.readOpcode(opcode)) return true;
     window.at = start;
     return false;
@@ -299,7 +301,6 @@ export class Scanner {
     else if (opcode === rdb.OPCODE_AUX) return this.aux();
     else if (opcode === rdb.OPCODE_FUNCTION) window.string();
     else if (opcode === rdb.OPCODE_MODULE_AUX) this.skipModule();
-    else if (opcode === rdb.OPCODE_FUNCTION_EARLY) this.fail('functions of a release candidate cannot be read');
     else if (opcode === rdb.OPCODE_END) this.end();
     else for (let left = this.layouts[opcode].length; left > 0; left--) window.length();
     return true;

@@ -81,6 +81,8 @@ export const RDB_HEADER_BYTES = 9;
 /** Types are numbered upwards and opcodes downwards, so an unknown byte from here on is taken for an opcode. */
 export const OPCODE_MIN = 0xe0;
 /** Opcodes, which occur in files in place of a type. */
+/** Valkey 9 writes it for a slot that it is importing, and Redis 8.6 for the data that a module attaches to a key. */
+export const OPCODE_FORKED = 0xf3;
 export const OPCODE_SLOT_INFO = 0xf4;
 export const OPCODE_FUNCTION = 0xf5;
 /** Used by the release candidates of Redis 7. */

@@ -40,7 +40,7 @@ import { PORTION_BYTES, RdbReader } from './reader';
 import { ARRAY_NAME, countSkipped, skipModuleFields } from './skipping';
 import { RdbSource } from './source';
 import { StringBatch } from './string-batch';
-import { parseHeader, typeIn } from './versions';
+import { parseHeader, refusalOfOpcode, typeIn } from './versions';
 
 /** The clock is checked after this many keys or bytes. */
 const KEYS_PER_CLOCK_CHECK = 64;
@@ -482,8 +482,6 @@ export class RdbLoader {
       case rdb.OPCODE_FUNCTION:
         this.functions.push(reader.string(text).copy());
         return;
-      case rdb.OPCODE_FUNCTION_EARLY:
-        return this.refuse('functions in the format of a release candidate of Redis 7 are not supported');
       case rdb.OPCODE_MODULE_AUX:
         reader.wideLength(wide);
         countSkipped(this.skippedRecords, moduleName(wide));
@@ -491,7 +489,10 @@ export class RdbLoader {
       case rdb.OPCODE_END:
         return this.readEnd();
       default:
-        this.refuse(`the opcode 0x${opcode.toString(16)} of RDB version ${this.version} is unknown`);
+        this.refuse(
+          refusalOfOpcode(this.version, opcode) ??
+            `the opcode 0x${opcode.toString(16)} of RDB version ${this.version} is unknown`,
+        );
     }
   }
 

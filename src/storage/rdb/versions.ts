@@ -41,6 +41,16 @@ export function isNewerVersion(version: number): boolean {
   return version > rdb.RDB_VERSION_MAX && version !== rdb.RDB_VERSION_VALKEY;
 }
 
+/** Why a file with this opcode cannot be read; null if the opcode is read, or unknown. */
+export function refusalOfOpcode(version: number, opcode: number): string | null {
+  if (opcode === rdb.OPCODE_FUNCTION_EARLY)
+    return 'functions in the format of a release candidate of Redis 7 are not supported';
+  if (opcode !== rdb.OPCODE_FORKED || version < rdb.RDB_VERSION_PRODUCERS) return null;
+  return version >= rdb.RDB_VERSION_VALKEY
+    ? 'Valkey was importing slots, and had only a part of their keys: save again when CLUSTER GETSLOTMIGRATIONS shows that the import has ended'
+    : 'a module of Redis has attached metadata to a key, and modules are not supported: delete such keys, and save again';
+}
+
 /** The version to write if `wanted` was requested and fields of hashes have expiries. */
 export function versionWithFieldExpiries(wanted: number): number {
   return Math.max(wanted, rdb.RDB_VERSION_FIELD_EXPIRIES);

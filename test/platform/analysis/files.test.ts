@@ -155,6 +155,7 @@ test('every cut and every changed byte is reported with offset and opcode', () =
     expect(errorOf(damaged)).toMatch(/\(offset \d+, opcode 0x[\da-f]{2}\)$/);
   }
   expect(errorOf(rdbFile(10, stringItem('a'), [0x63]))).toBe('the type is unknown (offset 18, opcode 0x63)');
+  expect(errorOf(Buffer.from('VALKEY080\xf3\x01a', 'latin1'))).toContain('Valkey was importing slots');
   expect(errorOf(rdbFile(10, [6], text('a')))).toBe('the type is unknown (offset 9, opcode 0x06)');
 });
 

@@ -286,6 +286,8 @@ describe('refused is', () => {
     ['an unknown type', rdbFile(12, [99], text('k'), text('v')), 'key "k" in database 0, of RDB type 99'],
     ["a module's value", rdbFile(10, [7], text('m'), moduleId), "key \"m\" is of a module's type, 'ABCDEFGHI'"],
     ['damaged data of a module', rdbFile(10, [0xf7], moduleId, [2, 1, 9]), 'corrupt'],
+    ['a slot that Valkey imports', Buffer.from('VALKEY080\xf3\x01a', 'latin1'), 'Valkey was importing slots'],
+    ['the metadata of a key', rdbFile(13, [0xf3, 1]), 'a module of Redis has attached metadata'],
     ['a function of a release candidate', rdbFile(10, [0xf6]), 'release candidate'],
     ['a database too many', rdbFile(10, [0xfe, 16], stringKey('k')), 'database 16'],
     ['a duplicate string key', rdbFile(10, stringKey('k'), stringKey('k', 'w')), 'key "k" occurs twice'],
