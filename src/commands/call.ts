@@ -29,7 +29,13 @@ export interface CallSession {
   /** Whether the client is a replica of this node; absent on nodes that have no replicas. */
   readonly isReplica?: boolean;
   readonly isFromMaster?: boolean;
-  readonly user?: { readonly name: string };
+  readonly user?: {
+    readonly name: string;
+    /** @internal */
+    readonly acceptsAnyPassword?: boolean;
+    /** @internal */
+    accepts?(password: string): boolean;
+  };
   readonly isSubscriber?: boolean;
   /** The mode of the port that the client has connected to, if it is not that of the node. */
   readonly mode?: 'sentinel' | null;
@@ -88,7 +94,7 @@ export interface CallNode {
       readonly 'availability-zone'?: string;
       readonly databases?: number;
     };
-    match(patterns: readonly string[]): [name: string, text: string][];
+    match(patterns: readonly string[], isOwnPassword?: (password: string) => boolean): [name: string, text: string][];
   };
 }
 

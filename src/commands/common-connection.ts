@@ -3,7 +3,7 @@
  *
  * CLIENT is in common-client.ts, COMMAND in introspection.ts.
  */
-import { ascii } from '../base';
+import { ascii, encodeUtf8 } from '../base';
 import type { CommandCall, CommonHandler } from './call';
 import { closeClient, nameClient } from './common-client';
 import { WRONG_PASS } from './errors';
@@ -69,9 +69,12 @@ export const commonServerHandlers = {
   ...moduleRefusals,
 
   'CONFIG GET'(call) {
+    const { user } = call.session;
+    const isOwnPassword = (password: string): boolean =>
+      user?.acceptsAnyPassword !== true && (user?.accepts?.(encodeUtf8(password)) ?? true);
     const found = new Map<string, [name: string, text: string]>();
     for (let i = 2; i < call.argc; i++) {
-      for (const pair of call.node.settings.match([call.text(i)]))
+      for (const pair of call.node.settings.match([call.text(i)], isOwnPassword))
         if (!found.has(pair[0].toLowerCase())) found.set(pair[0].toLowerCase(), pair);
     }
     call.reply.map(found.size);

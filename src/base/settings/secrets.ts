@@ -25,7 +25,7 @@ export type SecretFiles<Given> = {
   readonly [Name in keyof Given & string as Given[Name] extends Secret ? `${Name}-file` : never]: Setting<string>;
 };
 
-/** A password, a token, or a URL that includes one. It is empty by default, and logs do not show it. */
+/** A password, a token, or a URL that includes one. It is empty by default, and neither logs nor CONFIG GET show it. */
 export function secret(traits: Parameters<typeof text>[1]): Secret {
   return { ...text('', { ...traits, sensitive: true }), isSecret: true };
 }

@@ -35,6 +35,9 @@ export type SettingSource = 'default' | 'file' | 'line' | 'client';
 /** Error text for an unknown name in CONFIG SET, and for an invalid line of a configuration file. */
 export const BAD_DIRECTIVE = 'Bad directive or wrong number of arguments';
 
+/** A name that a table lacks may be misspelt, or be meant for another daemon. Its value is a secret all the same. */
+const LIKE_A_SECRET = /pass|secret|token|^(?:master|primary)(?:auth|user)$|^(?:user|rename-command)$/i;
+
 interface Entry {
   readonly name: string;
   readonly setting: Setting<unknown>;
@@ -66,7 +69,6 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
   private readonly unlisted = new Map<string, Entry>();
   /** For each secret that has been read from a file, the value of its `-file` setting. */
   private readonly readFiles = new Map<string, unknown>();
-  private hidesSecrets = (): boolean => false;
 
   constructor(readonly table: Table) {
     for (const [name, setting] of Object.entries(table)) {
@@ -114,9 +116,10 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     return this.entry(name).initial;
   }
 
-  /** Whether the value of this setting must not be shown in logs. */
+  /** Whether the value of this setting must not be shown in logs. An unknown setting is judged by its name. */
   isSensitive(name: string): boolean {
-    return this.find(name)?.setting.traits.sensitive === true;
+    const entry = this.find(name);
+    return entry === undefined ? LIKE_A_SECRET.test(name) : entry.setting.traits.sensitive === true;
   }
 
   /** Names of settings that were changed although they have no effect. They deserve a warning at start. */
@@ -258,15 +261,17 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
 
   /**
    * CONFIG GET: the matching names with their values, each once. Patterns ignore case. A setting
-   * requested by its exact name is returned under the name as the client wrote it. Secrets from files are left out.
+   * requested by its exact name is returned under the name as the client wrote it. A secret that is set is left out.
+   * @param isOwnPassword whether the client logs in with this password, so that it may see `requirepass`, as in Redis
    */
-  match(patterns: readonly string[]): [name: string, text: string][] {
+  match(patterns: readonly string[], isOwnPassword?: (password: string) => boolean): [name: string, text: string][] {
     const found = new Map<string, [string, string]>();
     const take = (name: string, entry: Entry): void => {
       const key = name.toLowerCase();
-      if (this.hidesSecrets() && entry.setting.traits.sensitive === true && this.store[entry.name] !== '') return;
-      if (!found.has(key) && entry.setting.traits.hidden !== true && !this.readFiles.has(entry.name))
-        found.set(key, [name, entry.setting.format(this.store[entry.name])]);
+      if (found.has(key) || entry.setting.traits.hidden === true || this.readFiles.has(entry.name)) return;
+      const text = entry.setting.format(this.store[entry.name]);
+      const isSecret = 'isSecret' in entry.setting && text !== '';
+      if (!isSecret || (key === 'requirepass' && isOwnPassword?.(text) === true)) found.set(key, [name, text]);
     };
     for (const pattern of patterns) {
       const bytes = Buffer.from(pattern);
@@ -279,11 +284,6 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
       }
     }
     return [...found.values()];
-  }
-
-  /** Lets `match` leave out every secret that is set, while `isHiding` is true. @internal */
-  static hideSecrets<Table extends SettingsTable>(settings: Settings<Table>, isHiding: () => boolean): void {
-    settings.hidesSecrets = isHiding;
   }
 
   /** Calls `listener` after each change of the value. Returns a function that removes the listener. */

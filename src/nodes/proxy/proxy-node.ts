@@ -9,7 +9,7 @@
  * commands/ has the handlers for all that is not simply forwarded.
  */
 import { AccessControl, Users } from '../../parts/acl';
-import { assert, CacheError, Output, ProcessGauge, Settings, warnAuthor, type World } from '../../base';
+import { assert, CacheError, Output, ProcessGauge, warnAuthor, type World } from '../../base';
 import { commands, type CommandSpec } from '../../commands';
 import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import {
@@ -26,7 +26,7 @@ import {
 } from '../../net';
 import { makeBatch, ReplyWriter, type CommandBatch, type CommandParser, type ProtocolLimits } from '../../resp';
 import { SlotRouter, type ClusterView } from '../../slots';
-import { REPORT_EVERY_MS, type Connect } from '../../parts/views';
+import { outgoingPasswordsOf, REPORT_EVERY_MS, type Connect } from '../../parts/views';
 import { Absence } from './clients/absence';
 import { Admission } from './clients/admission';
 import { Drain } from './clients/drain';
@@ -119,6 +119,8 @@ export class ProxyNode extends DeprecatedProxyNode {
   /** @internal */ readonly replicas: Replicas = new Replicas(this);
   /** @internal */ readonly localCache: LocalCache = new LocalCache(this);
   /** @internal */ readonly broker: Broker = new Broker(this);
+  /** @internal The passwords that its files or flags give it for other servers. */
+  readonly passwordsAtStart: readonly string[];
   /** @internal */ readonly siblings: Siblings = new Siblings(this);
   /** @internal */ readonly sentinel: Sentinel = new Sentinel(this);
   /** @internal */ readonly sentinelPort: SentinelPort = new SentinelPort(this);
@@ -204,7 +206,7 @@ export class ProxyNode extends DeprecatedProxyNode {
     settings.onChange('client-output-limit', (bytes) => (this.outputBytesMax = bytes));
     this.common = commonStoreOf(this, dialConfig);
     this.users = new Users(this);
-    Settings.hideSecrets(settings, () => this.hasAdminUser);
+    this.passwordsAtStart = outgoingPasswordsOf(settings.values);
     settings.guard('admin-user', (isOn) => (isOn || !this.hasAdminUser ? null : 'turning it off needs a restart'));
     settings.onChange('admin-user', () => this.users.applyPasswords());
     this.hotKeys = new HotKeys(this);

@@ -26,7 +26,7 @@ export {
   UNBLOCKED,
   WATCH_INSIDE_MULTI,
 } from './errors';
-export { monitorLine } from './shown-words';
+export { monitorLine, REDACTED, secretPositions } from './shown-words';
 export { replySlowEntries, SlowCommands, slowEntryCount, type SlowEntry, type StartedCommand } from './slow-commands';
 export { TrackingTable, type Tracker } from './tracking-table';
 export { trackingHandlers } from './tracking-handlers';

@@ -51,6 +51,7 @@ export {
   isAddress,
   checkAddresses,
   loginWith,
+  outgoingPasswordsOf,
   serverAccessSettings,
   type ServerCredentials,
 } from './settings';

@@ -78,6 +78,13 @@ export function serverAccessSettings() {
   };
 }
 
+/** The passwords that a proxy sends to other servers, as far as they are set. */
+export function outgoingPasswordsOf(
+  values: Readonly<Record<`${'config' | 'server' | 'dualwrite'}-password`, string>>,
+): string[] {
+  return [values['config-password'], values['server-password'], values['dualwrite-password']].filter(Boolean);
+}
+
 export interface ServerCredentials {
   readonly user: string;
   readonly password: string;

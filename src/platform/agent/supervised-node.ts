@@ -294,7 +294,11 @@ export class SupervisedNode {
       ...(path === '' ? { host: this.host.installation.address, port: spec.port } : { path }),
       tls: this.spec.tls,
     };
-    await changeSettings(this.world.timers, address, [current.record.password, password], changes);
+    // Without an admin user, a proxy takes other config servers only from a client that knows their password.
+    const needsProof = spec.kind === 'proxy' && changes.length > 0 && settingOf(this.spec, 'admin-user') !== 'yes';
+    const proof = needsProof ? [['config-password', settingOf(spec, 'config-password')] as const] : [];
+    const all = [...new Map([...proof, ...changes])];
+    await changeSettings(this.world.timers, address, [current.record.password, password], all);
     current.record.password = password;
   }
 

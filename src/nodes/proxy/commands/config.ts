@@ -8,7 +8,7 @@ import { ascii, encodeUtf8, globMatch, isGlob } from '../../../base';
 import { replyBulk } from '../../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../../net';
 import type { Member } from '../../../slots';
-import { mayBeCommon, pairsOf, type CommonValue } from '../../../parts/views';
+import { mayBeCommon, outgoingPasswordsOf, pairsOf, type CommonValue } from '../../../parts/views';
 import { reencode } from '../clients/well-formed';
 import { tell } from '../common/server-requests';
 import type { ProxyNode } from '../proxy-node';
@@ -27,12 +27,16 @@ const QUESTIONS_MAX = 16;
 const AWAY = /^(?:CLUSTERDOWN|UNKNOWNOUTCOME|LOADING|BUSY|MASTERDOWN) /;
 /** Whoever may set `config-servers`, for example, can make the proxy send its secrets anywhere. */
 const ONLY_FOR_ADMIN = `NOPERM only the user ${ADMIN_USER} may change this setting; use 'slotcache settings set', or on the platform 'slotcache clusters set'`;
+/** These settings decide where the passwords go, who can read them on the way, and who may change that. */
+const GUARDS_PASSWORDS = /^(?:config-servers|tls-(?:config|servers|dualwrite.*)|admin-user)$/i;
+const NEEDS_RESTART = 'it decides where this proxy sends its passwords; change it in the file or flags, and restart';
 
 export function orGetFromServer(own: LocalCommand): LocalCommand {
   return (call) => {
     const { node, reply, session } = call;
     const patterns = call.textsFrom(2);
-    const isShown = (name: string): boolean => isOfServers(node, name, ALWAYS_READABLE);
+    const isShown = (name: string): boolean =>
+      isOfServers(node, name, ALWAYS_READABLE) && !node.settings.isSensitive(name);
     if (patterns.every(isShown)) return toAnyGroup(call);
     const asked = patterns.filter((pattern) => isShown(pattern) || isGlob(Buffer.from(pattern)));
     const home = node.backends.ownersOf(session.database, reply.protocol).find(({ isAway }) => !isAway);
@@ -67,8 +71,11 @@ export function orSetAtServers(own: LocalCommand): LocalCommand {
     const { args, node, session } = call;
     const pairs = call.textsFrom(2);
     const names = pairs.filter((_, i) => i % 2 === 0);
-    if (!names.every((name) => isOfServers(node, name, [])))
-      return node.hasAdminUser && session.user !== node.users.adminUser ? call.reply.error(ONLY_FOR_ADMIN) : own(call);
+    if (!names.every((name) => isOfServers(node, name, []))) {
+      const adminRefusal = session.user === node.users.adminUser ? null : ONLY_FOR_ADMIN;
+      const error = node.hasAdminUser ? adminRefusal : refusalForPasswords(node, pairs);
+      return error === null ? own(call) : call.reply.error(error);
+    }
     if (!session.passesBarrier()) return;
     const values = names
       .map((name, i): CommonValue => ({
@@ -86,6 +93,19 @@ export function orSetAtServers(own: LocalCommand): LocalCommand {
       session.endTask(error === null ? reply : errorLine(error));
     });
   };
+}
+
+/**
+ * Without an admin user, any application may change settings. It must not send the proxy's passwords elsewhere, unless the
+ * same command sets one of them to the value that it has had, as that of an agent does. The values of the start count first,
+ * because a client can replace a password, and a restart would bring it back.
+ */
+function refusalForPasswords({ passwordsAtStart, settings }: ProxyNode, pairs: readonly string[]): string | null {
+  const guarded = pairs.find((name, i) => i % 2 === 0 && GUARDS_PASSWORDS.test(name));
+  const password = passwordsAtStart.at(0) ?? outgoingPasswordsOf(settings.values).at(0);
+  if (guarded === undefined || password === undefined) return null;
+  const isKnown = pairs.some((word, i) => i % 2 === 1 && settings.isSensitive(pairs[i - 1]) && word === password);
+  return isKnown ? null : `ERR CONFIG SET failed (possibly related to argument '${guarded}') - ${NEEDS_RESTART}`;
 }
 
 /** @param needsAll whether it is an error if a member is away, because it would never get the setting */

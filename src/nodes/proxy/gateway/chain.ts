@@ -2,7 +2,7 @@
  * Calls the middleware of a gateway for one command, each from the `next` of the one before it.
  */
 import type { CommandArgument, Reply } from '../../../resp';
-import { Message, type Caller } from './message';
+import type { Caller, Message } from './message';
 import type { Command, Middleware } from './middleware';
 
 /** Where commands go after the last middleware. */
@@ -45,9 +45,9 @@ export class Chain {
 
   private async call(position: number, message: Message, command: Command): Promise<Reply> {
     let passed: Promise<Reply> | undefined;
-    const send = (...words: CommandArgument[]): Promise<Reply> => this.add(position, Message.of(words, message.limits));
+    const send = (...words: CommandArgument[]): Promise<Reply> => this.add(position, message.successor(words));
     send.asGateway = (...words: CommandArgument[]): Promise<Reply> =>
-      this.add(position, Message.of(words, { ...message.limits, isOfGateway: true }));
+      this.add(position, message.successor(words, { ...message.limits, isOfGateway: true }));
     send.exchange = this.end;
     const reply = await this.middleware[position](
       command,

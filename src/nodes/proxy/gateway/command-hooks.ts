@@ -6,6 +6,7 @@
  */
 import { asBuffer, HEAP, noHeapRoomFor } from '../../../base';
 import { findKeys, KeyPositions, type CommandSpec } from '../../../commands';
+import { REDACTED, secretPositions } from '../../../parts/sessions';
 import { SlotRules, type SlotId } from '../../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
@@ -14,7 +15,7 @@ import type { ProxyNode } from '../proxy-node';
 export interface GatewayCommand {
   /** The name is in capitals, and includes the subcommand: `GET`, `CONFIG SET`. */
   readonly name: string;
-  /** The words after the name, each cut at 64 KiB. They include values and passwords. */
+  /** The words after the name, each cut at 64 KiB. They include values. A password is `(redacted)`, as in MONITOR. */
   readonly args: readonly string[];
   readonly keys: readonly string[];
   readonly isWrite: boolean;
@@ -63,6 +64,7 @@ export class CommandHooks extends SlotRules {
     const words = Array.from({ length: args.argc }, (_, i) =>
       asBuffer(buffer).toString('utf8', starts[i], Math.min(ends[i], starts[i] + WORD_BYTES_MAX)),
     );
+    for (const at of secretPositions(spec, args, this.node.settings)) words[at] = REDACTED;
     const positions = Array.from(
       { length: findKeys(spec, args, this.positions) },
       (_, i) => this.positions.positions[i],

@@ -1,9 +1,12 @@
 /**
  * Message: a command in memory of its own, on its way through middleware.
+ *
+ * Middleware sees `(redacted)` in place of each password. Wherever it passes that word on, the password is put back.
  */
 import { asBuffer, encodeUtf8, stringOfBytes } from '../../../base';
 import { commands, findKeys, FLAG_READONLY, KeyPositions, resolve, type CommandSpec } from '../../../commands';
 import { User } from '../../../parts/acl';
+import { REDACTED, secretPositions } from '../../../parts/sessions';
 import { Tenant } from '../../../parts/tenants';
 import {
   BatchedCommand,
@@ -15,6 +18,7 @@ import {
   type ReceivedCommand,
 } from '../../../resp';
 import { isScript } from '../servers/outcomes';
+import { proxySettings } from '../settings';
 import { TENANT, type Command, type CommandChange } from './middleware';
 import { nestedOwner, type Owner } from './tenants/limits';
 
@@ -52,7 +56,11 @@ const NO_RULES: Limits = { rules: '', tenant: null, owner: null, isOfGateway: fa
 const FIXED = ['database', 'user'] as const;
 
 const parser = new CommandParser(NO_LIMITS);
+/** It only tells which settings are secret. */
+const declared = proxySettings();
 const positions = new KeyPositions();
+/** The word for which each `(redacted)` stands. */
+const passwords = new WeakMap<object, Uint8Array>();
 const checkedLimits = new WeakMap<readonly string[], string>();
 
 export class Message {
@@ -112,6 +120,11 @@ export class Message {
     const first = name.includes(' ') ? 2 : 1;
     const args: Buffer[] = [];
     for (let i = first; i < argc; i++) args.push(asBuffer(buffer).subarray(starts[i], ends[i]));
+    for (const at of this.secrets) {
+      const placeholder = Buffer.from(REDACTED);
+      passwords.set(placeholder, args[at - first]);
+      args[at - first] = placeholder;
+    }
     const keys = this.keyPositions.map((at) => args[at - first]);
     // A change in place would be ignored, so it must fail.
     Object.freeze(args);
@@ -120,9 +133,27 @@ export class Message {
     return Object.freeze(this.limits.owner === null ? command : { ...command, prefix: this.limits.owner.text });
   }
 
+  /** Makes a message of words that middleware has given while it had this one. */
+  successor(words: readonly CommandArgument[], limits = this.limits): Message {
+    const { bytes, secrets } = this;
+    if (secrets.length === 0) return Message.of(words, limits);
+    const inOrder = secrets.map((at) => bytes.buffer.subarray(bytes.starts[at], bytes.ends[at]));
+    const restored = words.map((word) => {
+      if (String(word) !== REDACTED) return word;
+      // Middleware may have turned the words into texts. Then only their order tells them apart.
+      const next = inOrder.shift();
+      return passwords.get(word as object) ?? next ?? word;
+    });
+    return Message.of(restored, limits);
+  }
+
+  private get secrets(): readonly number[] {
+    return this.spec === null ? [] : secretPositions(this.spec, this.bytes, declared);
+  }
+
   /** @param command its description */
   changed(command: Command, change: CommandChange | readonly CommandArgument[]): Message {
-    if (Array.isArray(change)) return Message.of(change as CommandArgument[], this.limits);
+    if (Array.isArray(change)) return this.successor(change as CommandArgument[]);
     if (typeof change !== 'object') throw new TypeError('next() takes a command, or an array of words');
     for (const field of FIXED)
       if (((change as Partial<Command>)[field] ?? command[field]) !== command[field])
@@ -139,7 +170,7 @@ export class Message {
     const { isOfGateway, owner, rules, tenant: inner } = this.limits;
     const added = (change as { [TENANT]?: Tenant & Owner })[TENANT];
     const outer = added?.isTransparent === true ? added : null;
-    return Message.of(words, {
+    return this.successor(words, {
       rules: rules + (scriptRules === undefined ? '' : limitOf(scriptRules)),
       tenant: inner !== null && outer !== null ? new Tenant(outer.text + inner.text, true) : (outer ?? inner),
       owner: added === undefined ? owner : nestedOwner(owner, added),
