@@ -2,8 +2,8 @@
  * ExternalAccess: what is needed to log in at an external server.
  *
  * It reaches proxies and mirrors in the view, which is also stored in files and backups, and shown to operators. So it is
- * *sealed* there: encrypted with a key that is derived from the password of the config servers. If they have none, whoever
- * has the view can open it.
+ * *sealed* there: encrypted with a key that is derived from the password of the config servers. If they have none, they
+ * refuse an access with a password.
  *
  * The sealed form is the base64 of: a version byte, a salt of 16 bytes, the tag of AES-256-GCM, and the encrypted JSON.
  */
@@ -40,6 +40,13 @@ const KEY_BYTES = 32;
 const NONCE_BYTES = 12;
 /** A proxy derives the key on its event loop, so the cost is a quarter of the usual one. */
 const SCRYPT_COST = 4096;
+
+/** Returns why this access must not be stored, or null. Anybody could open what is sealed with the empty text. */
+export function refusalToSeal(access: ExternalAccess | null | undefined, configPassword: string): string | null {
+  return configPassword === '' && (access?.password || access?.sentinelPassword)
+    ? 'the config servers have no requirepass, so they cannot encrypt the password of the other server. Give them one, or give only host:port here and set dualwrite-password at the proxies and at a cache-mirror'
+    : null;
+}
 
 export function sealAccess(access: ExternalAccess, configPassword: string): string {
   const salt = randomBytes(SALT_END - 1);

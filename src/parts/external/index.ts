@@ -1,7 +1,7 @@
 /**
  * external: how proxies, mirrors and cachectl reach the external server of a dual write, and find its masters.
  */
-export { NO_ACCESS, openAccess, sealAccess, type ExternalAccess } from './access';
+export { NO_ACCESS, openAccess, refusalToSeal, sealAccess, type ExternalAccess } from './access';
 export { CLUSTER_SLOT_COUNT, clusterSlotOf, redirectionIn, tagOfSlot, type Redirection } from './cluster-slots';
 export { Endpoint, OWN_CLIENT_PREFIX, type EndpointSettings } from './endpoint';
 export { Topology } from './topology';

@@ -100,10 +100,11 @@ async function startLogWriters(port: number) {
 }
 
 async function startTarget() {
-  const cluster = await startCluster({ proxies: 2 });
+  const cluster = await startCluster({ proxies: 2, proxySettings: { 'dualwrite-password': PASSWORD } });
   onTestFinished(() => cluster.stop());
   const servers = [1, 2, 3].map((id) => addressOf(cluster.node(`config ${id}`))).join();
-  const startMirror = () => new Daemon('dist/bin/cache-mirror.js', ['--config-servers', servers]);
+  const startMirror = () =>
+    new Daemon('dist/bin/cache-mirror.js', ['--config-servers', servers, '--dualwrite-password', PASSWORD]);
   let mirror = startMirror();
   await mirror.says(/is running/);
   const ctl = ctlOf(servers);
@@ -140,7 +141,7 @@ describe.skipIf(oracleVersion === null)('no acknowledged write is lost or repeat
     await Promise.all(oldKeys.map((key) => source.say('SET', key, key)));
     const { cluster, ctl, replaceMirror, switchWith } = await startTarget();
 
-    const imported = ctl(`import redis://default:${PASSWORD}@${addressOf(source)}`);
+    const imported = ctl(`import ${addressOf(source)}`);
     await Promise.race([
       imported,
       expect.poll(() => ctl('dualwrite show'), { ...PATIENCE, interval: 10 }).toMatch(/phase\W+running/),

@@ -151,6 +151,7 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
     for (const server of [wide, await withSparseInfo(wide)])
       await expectRefused(addressOf(server), "database 200.*'databases 201'");
     await expectRefused(`redis://part:p@${addressOf(wide)}`, 'refuses TYPE.*all keys');
+    await expectRefused(`redis://:p@${addressOf(await startRedis({ password: 'p' }))}`, 'have no requirepass');
 
     const closed = await startRedis({ settings: ['--databases', '2', ...CLOUDS.Tair] });
     await expectRefused(addressOf(closed), 'no feed.*notify-keyspace-events.*--feed none');
@@ -169,7 +170,9 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
 
   test('finds the master behind a Sentinel that has its own password', async () => {
     const sentinels = await startSentinels({ password: 'data', sentinelPassword: 'watch' });
-    const { ctl, show } = await startStage({ isPatient: true });
+    const { ctl } = await startGuardedCluster();
+    vi.stubEnv('CACHECTL_SERVER_PASSWORD', 'S3CRET-data');
+    const show = async (): Promise<unknown> => JSON.parse((await ctl('dualwrite show --json')).slice(2));
     await sentinels.master.say('SET', 'a', '1');
     const line = `import redis://:data@${addressOf(sentinels)}`;
     expect(await ctl(line)).toMatch(/^1 .*--sentinel-password-file/);

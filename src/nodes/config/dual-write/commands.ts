@@ -3,7 +3,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { CacheError, type Random } from '../../../base';
-import { openAccess, sealAccess } from '../../../parts/external';
+import { openAccess, refusalToSeal, sealAccess } from '../../../parts/external';
 import { addressOf, addressText } from '../../../net';
 import {
   clusterCan,
@@ -121,6 +121,8 @@ export interface PlanContext {
 export function planDualWrite(wanted: DualWriteRequest, context: PlanContext): DualWrite | null | string {
   const { obstacles, state } = context;
   const present = state.view.dualWrite;
+  const unsafe = refusalToSeal('access' in wanted ? wanted.access : null, context.configPassword);
+  if (unsafe !== null) return `REFUSED ${unsafe}`;
   if (wanted.verb === 'START') return planStart(wanted, context);
   if (present === null) return 'REFUSED there is no dual write';
   if (present.phase !== 'running') return `REFUSED the dual write is ${present.phase}; that must be over first`;

@@ -11,6 +11,7 @@ import {
   asRunning,
   givenServer,
   isInSync,
+  isObstacle,
   isRefusal,
   leftToMirror,
   LOGIN_REFUSED,
@@ -26,6 +27,7 @@ import {
   type Running,
 } from '../../../operations';
 import { findingText, type Finding } from '../../../nodes/mirror';
+import { refusalToSeal } from '../../../parts/external';
 import type { DualWrite } from '../../../slots';
 import { EXIT, Failure } from '../failure';
 import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
@@ -194,13 +196,17 @@ class Steps {
     if (facts?.mirror === 'no') await this.startMirror(facts);
   }
 
-  private survey(facts: DualWriteFactsReply): Promise<Finding[]> {
+  private async survey(facts: DualWriteFactsReply): Promise<Finding[]> {
     const { context, given, options } = this;
-    return survey(
+    const findings = await survey(
       { world: realWorld(), endpoint: endpointOf(context, given), facts, control: context.control },
       given,
       options,
     );
+    // The config servers would refuse it too, but only after a mirror has been started.
+    const text = context.login === null ? null : refusalToSeal(given.access, context.login.password);
+    if (text === null || findings.some(isObstacle)) return findings;
+    throw new Failure(EXIT.refused, text);
   }
 
   /** The proxies serve clients with the stored access, so a new one must have been tried before it replaces that. */
