@@ -69,6 +69,11 @@ export interface Files {
   touchedMs?(path: string): number | null;
   /** @internal Removes a directory with all that is in it. */
   removeFolderLater?(path: string, done: (error: Error | null) => void): void;
+  /**
+   * @internal Takes the rights of other users from a file, or from a directory and all that is in it. Releases up to 0.5.0
+   * have left them. It never fails, because the path may be missing, or on a file system that has no such rights.
+   */
+  makePrivate?(path: string): void;
   /** The sorted names in a directory; empty if it does not exist. */
   list(directory: string): string[];
   /** Does nothing if the directory exists. */

@@ -8,17 +8,22 @@
  *
  * `sync` is fdatasync(2), which also persists the file size, because reading needs it. If a system or
  * file system cannot sync a directory, its names are assumed to be durable without it, as in Redis.
+ *
+ * Files and directories have keys and passwords, so only their owner may read them, whatever the umask of the program is.
  */
 import {
+  chmodSync,
   close,
   closeSync,
   constants,
+  fchmodSync,
   fdatasync,
   fdatasyncSync,
   fstatSync,
   fsync,
   fsyncSync,
   ftruncateSync,
+  lstatSync,
   mkdirSync,
   open,
   openSync,
@@ -35,14 +40,15 @@ import {
   write,
   writeSync,
 } from 'node:fs';
-import { sep } from 'node:path';
+import { join, sep } from 'node:path';
 import { claimDirectory, type Processes } from './directory-claim';
 import { diskSpaceOf } from './system/disk-space';
 import { assert, type CacheError } from './errors';
 import { fileFailed, type Files, type ReadableFile, type WritableFile } from './files';
 
-const FILE_MODE = 0o644;
-const DIRECTORY_MODE = 0o755;
+const FILE_MODE = 0o600;
+const DIRECTORY_MODE = 0o700;
+const RIGHTS_OF_OTHERS = 0o077;
 
 /** Windows cannot open directories. */
 const CAN_OPEN_DIRECTORIES = sep === '/';
@@ -103,6 +109,20 @@ export class RealFiles implements Files {
   /** @internal */
   removeFolderLater(path: string, done: (error: Error | null) => void): void {
     rm(path, { recursive: true, force: true }, (error) => done(failureOf('remove', path, error)));
+  }
+
+  /** @internal */
+  makePrivate(path: string): void {
+    try {
+      const status = statSync(path);
+      if ((status.mode & RIGHTS_OF_OTHERS) !== 0) chmodSync(path, status.mode & DIRECTORY_MODE);
+      if (!status.isDirectory()) return;
+      // A link inside may lead to files of others.
+      for (const inner of readdirSync(path).map((name) => join(path, name)))
+        if (!lstatSync(inner).isSymbolicLink()) this.makePrivate(inner);
+    } catch {
+      // Whoever needs the path reports what is wrong with it.
+    }
   }
 
   list(directory: string): string[] {
@@ -208,7 +228,14 @@ class RealWritableFile implements WritableFile {
     flags: number,
   ) {
     this.file = openSync(path, constants.O_WRONLY | constants.O_CREAT | flags, FILE_MODE);
-    this.size = fstatSync(this.file).size;
+    const status = fstatSync(this.file);
+    this.size = status.size;
+    try {
+      // A file that was there already has kept its mode.
+      if (status.isFile() && (status.mode & RIGHTS_OF_OTHERS) !== 0) fchmodSync(this.file, FILE_MODE);
+    } catch {
+      // It belongs to another user, or its file system has no modes.
+    }
   }
 
   write(buffer: Uint8Array, start: number, end: number): void {

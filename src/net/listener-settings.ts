@@ -38,7 +38,7 @@ export function listenerSettings(port: number) {
     unixsocket: text('', { immutable: true, does: 'Path of a unix socket to listen on; empty for none.' }),
     unixsocketperm: octal(0, {
       immutable: true,
-      does: "Permissions of the unix socket, octal; 0 for the system's default.",
+      does: 'Permissions of the unix socket, octal; 0 for its owner alone.',
     }),
     'tcp-backlog': integer(511, { immutable: true, does: 'How many connections may wait to be accepted.' }),
     'tcp-keepalive': integer(300, { does: 'Seconds between TCP keep-alives on idle connections; 0 for none.' }),

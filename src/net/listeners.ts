@@ -25,6 +25,7 @@ import { currentTransport } from './transport-choice';
  * after the TLS handshake.
  */
 const REFUSED_SOCKETS_MAX = 128;
+const OWNER_ONLY = 0o700;
 /** A certificate is due for renewal so long before its end. */
 const RENEWAL_MS = 14 * DAY_MS;
 /** One that a tool renews may be valid for only a day. It is due only in this last part of its time. */
@@ -89,8 +90,8 @@ export class Listeners {
           networkOf(this.world).listen({ host, port }, options, this.acceptSocket),
         );
       if (unixsocket !== '' && !this.addresses.some((address) => addressText(address) === unixsocket)) {
-        const mode = values.unixsocketperm === 0 ? {} : { mode: values.unixsocketperm };
-        opened.push(await listenOnPath(unixsocket, { backlog, ...mode }, this.acceptSocket));
+        const mode = values.unixsocketperm || OWNER_ONLY;
+        opened.push(await listenOnPath(unixsocket, { backlog, mode }, this.acceptSocket));
       }
       const tlsPort = ports['tls-port'];
       if (tlsPort !== 0) {

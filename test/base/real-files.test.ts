@@ -50,7 +50,7 @@ describe('failures', () => {
     expectFailure(() => realFiles.list(`${directory}/a`), 'ENOTDIR');
     expectFailure(() => realFiles.size(`${directory}/a/b`), 'ENOTDIR');
     expectFailure(() => realFiles.remove(directory), 'EISDIR');
-    expect(statSync(`${directory}/a`).mode & 0o777).toBe(0o644);
+    expect(statSync(`${directory}/a`).mode & 0o777).toBe(0o600);
   });
 
   test('a large file is written and read completely', () => {

@@ -45,6 +45,7 @@ import { Pauses } from './pauses';
 import { PeriodicWork } from './periodic-work';
 import { DiskSpace } from './persistence/disk-space';
 import { Persistence } from './persistence/persistence';
+import { makeFilesPrivate } from './persistence/private-files';
 import { WorkerJobs } from './persistence/worker-jobs';
 import { SkippedData } from './persistence/skipped-data';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
@@ -257,6 +258,8 @@ export class DataNode extends DeprecatedDataNode {
       this.persistence.beginLoading();
       this.controlPlane?.storedSettings.restore();
       this.persistence.lockDirectoryAtStart();
+      if (this.persistence.usesDirectory || this.controlPlane !== null)
+        makeFilesPrivate(this.world.files, this.settings.values);
       this.controlPlane?.readFiles();
       await this.serverSockets.open(this.settings);
       this.emit('listening');

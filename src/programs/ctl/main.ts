@@ -6,10 +6,14 @@ import { useNameCache } from '../../net';
 import { runProgram, type ProgramName } from './program';
 import { processTerminal } from './terminal';
 
+/** Names of options and settings, rules of users with a password or its hash, and URLs with a login or a query. */
+const MAY_HAVE_SECRET = /pass|token|secret|auth|(?:^|\s)[<>#!]|:\/\/.*[@?]/is;
+
 export async function runCommandLine(name: ProgramName): Promise<void> {
   const args = process.argv.slice(2);
   // The title replaces the arguments in the list of processes, where a password would stand during a whole import.
-  if (args.some((word) => /^--(password|token)|:\/\/.*[@?]/s.test(word))) process.title = name;
+  if (args.some((word) => MAY_HAVE_SECRET.test(word))) process.title = name;
+  process.umask(0o077);
   // The first process of a container ignores the signals for which it has no handler.
   if (process.pid === 1) process.on('SIGTERM', () => process.exit(143)).on('SIGINT', () => process.exit(130));
   useNameCache(realTimers, true);

@@ -10,8 +10,6 @@ export const agentDaemon: Daemon<AgentNode> = {
   name: 'cache-agent',
   description: 'Starts, stops and supervises the nodes of this host, as cache-admin tells it. They outlive the agent.',
   settings,
-  // The files of the agent and of its nodes hold passwords and data.
-  setUp: () => process.umask(0o077),
   make(world) {
     // npm starts a program through a link.
     const programs = dirname(realpathSync(process.argv[1]));

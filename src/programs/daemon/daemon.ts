@@ -42,6 +42,7 @@ import { helpText } from './help';
 import { trimWhenIdle } from './idle-memory';
 import { logLine, logNodeReports, makeLog, openLog } from './log';
 import { economise, tuneV8 } from './node-flags';
+import { hideSecretFlags } from './title';
 import type { WorkerLink } from './workers/worker';
 
 type ProcessSettings = ReturnType<typeof daemonSettings> & { dir: Setting<string> };
@@ -107,6 +108,9 @@ export async function runDaemon(daemon: Daemon): Promise<void> {
   process.stdout.on('error', () => undefined);
   process.on('SIGHUP', () => undefined);
   if (commandLine.wantsHelp) return void process.stdout.write(helpText(daemon));
+  hideSecretFlags(name, commandLine, settings);
+  // This covers what is not made through `Files`: the log, the pid file, sockets, and the files of child processes.
+  process.umask(0o077);
   tuneV8();
   useNameCache(realTimers);
   daemon.setUp?.();

@@ -23,6 +23,7 @@ import { settingsHelp } from '../daemon/help';
 import { trimWhenIdle } from '../daemon/idle-memory';
 import { makeLog } from '../daemon/log';
 import { tuneV8 } from '../daemon/node-flags';
+import { hideSecretFlags } from '../daemon/title';
 import { firstKeysOf } from './admission';
 import { runBackupJob } from './backup-job';
 import { Cards } from './cards';
@@ -71,6 +72,7 @@ export async function runMachine(args: readonly string[]): Promise<void> {
   if (commandLine.wantsVersion) return console.log(`slotcache v=${VERSION}`);
   if (commandLine.wantsHelp)
     return void process.stdout.write(USAGE + settingsHelp(Object.entries(machineSettings().table)));
+  hideSecretFlags('slotcache node', commandLine, machineSettings());
   try {
     // The process then ends by itself, when the config servers have been told of the ends.
     if (work !== null) return await work(args.slice(1));

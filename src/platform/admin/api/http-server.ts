@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { CacheError, decodeText, readSettingsBytes, systemReason, type Timers, type World } from '../../../base';
-import { certificateOf, reloadCertificate } from '../../../net';
+import { certificateOf, isLoopback, reloadCertificate } from '../../../net';
 import { Problem } from '../../../operations';
 import { limitConnections, type Sample } from '../../../parts/prometheus';
 import type { Platform } from '../platform';
@@ -37,11 +37,12 @@ export interface Service {
 
 /** @throws CacheError BAD_SETTING, LISTEN_FAILED (rejects) */
 export async function serveHttp({ settings, world }: Platform, service: Service): Promise<Server> {
-  return listenHttp(
-    world,
-    settings,
-    service,
-    settings['tls-cert-file'] === '' ? undefined : tlsServer({ settings, world }),
+  const { bind, 'tls-cert-file': certificate } = settings;
+  if (certificate !== '') return listenHttp(world, settings, service, tlsServer({ settings, world }));
+  if (isLoopback(bind) || bind === 'localhost') return listenHttp(world, settings, service);
+  throw new CacheError(
+    'BAD_SETTING',
+    `bind ${bind} needs tls-cert-file and tls-key-file, because tokens, passwords and private keys would cross the network as plain text`,
   );
 }
 
