@@ -68,6 +68,28 @@ describe.skipIf(!hasMinio)('the destination (needs minio)', () => {
     expect(await place.list('list', signal)).toEqual(['ab', "c & d's"]);
   });
 
+  test.each([16 * MIB, 25 * MIB, 33 * MIB])('a file of %i bytes goes on in further objects', async (size) => {
+    const lost = new Set<string>();
+    const send: S3Client['send'] = async (sent) => {
+      const answer = await minio.client.send(sent, signal);
+      if (sent.method !== 'POST' || sent.query?.uploadId === undefined) return answer;
+      lost.add(sent.key!);
+      throw new Error('the reply is lost');
+    };
+    const place = new S3Destination({ send } as S3Client, '', 'small objects', 16 * MIB);
+    const bytes = randomBytes(size);
+    await place.write('long/file', [bytes], signal);
+    expect([...lost]).toEqual([...(size > 16 * MIB ? ['long/file.continued-0001'] : []), 'long/file']);
+    expect((await buffer(place.read('long/file', signal))).equals(bytes)).toBe(true);
+    expect(await place.list('long', signal)).toEqual(['file']);
+    expect(await place.listFiles('long', () => true, signal)).toEqual([
+      { entry: 'file', path: 'long/file', bytes: size },
+    ]);
+    await place.remove('long/file', signal);
+    const { body } = await minio.client.send({ method: 'GET', query: { 'list-type': '2', prefix: 'long/' } }, signal);
+    expect(textsOf(body, 'Key')).toEqual([]);
+  });
+
   test('a failed upload leaves neither a file nor parts, and refusals have their reason', async () => {
     function* cut() {
       yield Buffer.alloc(9 * MIB);

@@ -4,15 +4,28 @@
  * Large files go up and down in parts, so the memory is that of a few parts, and a failed request repeats only one. The
  * parts of an unfinished upload are invisible but are paid for. So they are dropped after a failure, and after a crash
  * when the file is written again or removed.
+ *
+ * An object has at most 10,000 parts, which makes 78 GiB. A file that fills its object goes on in *sequels*, the objects
+ * `<key>.continued-0001` and so on; the last one is not full, and may be empty. Larger parts would need gigabytes of memory,
+ * and still end at the 5 TiB of one object. The first object is completed last, so a file is never visible in part.
  */
-import { createHash } from 'node:crypto';
-import { CacheError, MIB, type Pieces, type Saved } from '../../../base';
+import { createHash, type Hash } from 'node:crypto';
+import { CacheError, groupBy, MIB, sum, type Pieces, type Saved } from '../../../base';
 import type { Destination, ListedFile } from './destination';
 import { RANGE_NOT_SATISFIABLE, textsOf, type S3Client } from './s3-client';
 
-/** S3 allows 10,000 parts, which makes 78 GiB. A data node has at most 32. */
 const PART_BYTES = 8 * MIB;
+const PARTS_MAX = 10_000;
+const SEQUEL = /\.continued-\d+$/;
 const CLEANING_MS_MAX = 5000;
+
+interface Upload {
+  readonly key: string;
+  readonly uploadId: string;
+  readonly tags: string[];
+  /** The hash of a sequel. The first object is checked by the hash of the whole file. */
+  readonly hash: Hash | null;
+}
 
 export class S3Destination implements Destination {
   /** @param prefix is empty, or ends with a slash */
@@ -20,42 +33,94 @@ export class S3Destination implements Destination {
     private readonly client: S3Client,
     private readonly prefix: string,
     readonly name: string,
+    private readonly objectBytesMax = PARTS_MAX * PART_BYTES,
   ) {}
 
   async write(path: string, pieces: Pieces, signal: AbortSignal): Promise<Saved> {
-    const { client } = this;
-    const key = this.prefix + path;
+    const { client, objectBytesMax } = this;
     const hash = createHash('sha256');
-    const tags: string[] = [];
-    let uploadId: string | null = null;
+    /** The newest comes first. */
+    const uploads: Upload[] = [];
     let bytes = 0;
     try {
       for await (const body of partsOf(pieces, (piece) => hash.update(piece))) {
-        bytes += body.length;
-        if (bytes < PART_BYTES) await client.send({ method: 'PUT', key, body }, signal);
+        const key = this.keyOf(path, Math.floor(bytes / objectBytesMax));
+        const isFirstPart = bytes % objectBytesMax === 0;
+        if (isFirstPart && body.length < PART_BYTES) await client.send({ method: 'PUT', key, body }, signal);
         else if (body.length > 0) {
-          uploadId ??= await this.beginUpload(key, signal);
-          const query = { uploadId, partNumber: String(tags.length + 1) };
-          const { etag } = (await client.send({ method: 'PUT', key, query, body }, signal)).headers;
-          tags.push(`<Part><PartNumber>${query.partNumber}</PartNumber><ETag>${etag}</ETag></Part>`);
+          if (isFirstPart) {
+            const uploadId = await this.beginUpload(key, signal);
+            uploads.unshift({ key, uploadId, tags: [], hash: bytes === 0 ? null : createHash('sha256') });
+          }
+          await this.addPart(uploads[0], body, signal);
         }
+        bytes += body.length;
       }
-      if (uploadId !== null) {
+      for (const { hash: own, key, tags, uploadId } of uploads) {
         const body = Buffer.from(`<CompleteMultipartUpload>${tags.join('')}</CompleteMultipartUpload>`);
         await client.send({ method: 'POST', key, query: { uploadId }, body }, signal).catch(async (error: unknown) => {
           // If the reply was lost, the repetition finds no upload. An older file may have the same name.
-          if (!(await this.has(path, hash.copy().digest('hex'), signal))) throw error;
+          const stored = own === null ? this.read(path, signal) : this.readObject(key, signal);
+          if (!(await hasHash(stored, own ?? hash))) throw error;
         });
       }
     } catch (error) {
-      if (uploadId !== null) await this.dropUploads(key);
+      for (const { key } of uploads) await this.dropUploads(key);
       throw error;
     }
     return { bytes, sha256: hash.digest('hex') };
   }
 
   async *read(path: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
-    const key = this.prefix + path;
+    for (let number = 0, bytes = 0; bytes === number * this.objectBytesMax; number++) {
+      for await (const piece of this.readObject(this.keyOf(path, number), signal)) {
+        bytes += piece.length;
+        yield piece;
+      }
+    }
+  }
+
+  async list(folder: string, signal: AbortSignal): Promise<string[]> {
+    const prefix = `${this.prefix}${folder}/`;
+    const keys = withoutSequels(await this.keys({ prefix, delimiter: '/' }, signal));
+    return keys.map(({ key }) => key.slice(prefix.length).replace(/\/$/, '')).sort();
+  }
+
+  async listFiles(folder: string, isWanted: (entry: string) => boolean, signal: AbortSignal): Promise<ListedFile[]> {
+    const prefix = `${this.prefix}${folder}/`;
+    return withoutSequels(await this.keys({ prefix }, signal))
+      .map(({ bytes, key }) => ({
+        entry: key.slice(prefix.length).split('/')[0],
+        path: key.slice(this.prefix.length),
+        bytes,
+      }))
+      .filter(({ entry }) => isWanted(entry));
+  }
+
+  async remove(path: string, signal: AbortSignal): Promise<void> {
+    const own = this.prefix + path;
+    const keys = (await this.keys({ prefix: `${own}/` }, signal)).map(({ key }) => key);
+    if (keys.length === 0) {
+      const sequels = await this.keys({ prefix: `${own}.continued-` }, signal);
+      keys.push(own, ...sequels.map(({ key }) => key));
+    }
+    for (const key of keys) await this.client.send({ method: 'DELETE', key }, signal);
+    await this.dropUploads(`${own}/`);
+  }
+
+  /** Four digits are enough for 16,384 full groups, so the names sort in the order of the file. */
+  private keyOf(path: string, number: number): string {
+    return this.prefix + path + (number === 0 ? '' : `.continued-${String(number).padStart(4, '0')}`);
+  }
+
+  private async addPart({ hash, key, tags, uploadId }: Upload, body: Buffer<ArrayBuffer>, signal: AbortSignal) {
+    const query = { uploadId, partNumber: String(tags.length + 1) };
+    const { etag } = (await this.client.send({ method: 'PUT', key, query, body }, signal)).headers;
+    tags.push(`<Part><PartNumber>${query.partNumber}</PartNumber><ETag>${etag}</ETag></Part>`);
+    hash?.update(body);
+  }
+
+  private async *readObject(key: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
     let sameVersion = {};
     for (let start = 0, size = 1; start < size; start += PART_BYTES) {
       const range = { range: `bytes=${start}-${start + PART_BYTES - 1}`, ...sameVersion };
@@ -66,41 +131,6 @@ export class S3Destination implements Destination {
       if (headers.etag !== undefined) sameVersion = { 'if-match': headers.etag };
       yield body;
     }
-  }
-
-  async list(folder: string, signal: AbortSignal): Promise<string[]> {
-    const prefix = `${this.prefix}${folder}/`;
-    const keys = await this.keys({ prefix, delimiter: '/' }, signal);
-    return keys.map(({ key }) => key.slice(prefix.length).replace(/\/$/, '')).sort();
-  }
-
-  async listFiles(folder: string, isWanted: (entry: string) => boolean, signal: AbortSignal): Promise<ListedFile[]> {
-    const prefix = `${this.prefix}${folder}/`;
-    return (await this.keys({ prefix }, signal))
-      .map(({ bytes, key }) => ({
-        entry: key.slice(prefix.length).split('/')[0],
-        path: key.slice(this.prefix.length),
-        bytes,
-      }))
-      .filter(({ entry }) => isWanted(entry));
-  }
-
-  async remove(path: string, signal: AbortSignal): Promise<void> {
-    const prefix = `${this.prefix}${path}/`;
-    const inside = (await this.keys({ prefix }, signal)).map(({ key }) => key);
-    for (const key of inside.length > 0 ? inside : [this.prefix + path])
-      await this.client.send({ method: 'DELETE', key }, signal);
-    await this.dropUploads(prefix);
-  }
-
-  private async has(path: string, sha256: string, signal: AbortSignal): Promise<boolean> {
-    const hash = createHash('sha256');
-    try {
-      for await (const piece of this.read(path, signal)) hash.update(piece);
-    } catch {
-      return false;
-    }
-    return hash.digest('hex') === sha256;
   }
 
   private async keys(filter: { prefix: string; delimiter?: string }, signal: AbortSignal) {
@@ -139,6 +169,24 @@ export class S3Destination implements Destination {
       // Parts that stay only take space, which is no reason to fail a backup.
     }
   }
+}
+
+/** Counts the bytes of sequels for their files. */
+function withoutSequels(objects: readonly { key: string; bytes: number }[]): { key: string; bytes: number }[] {
+  const files = groupBy(objects, ({ key }) => key.replace(SEQUEL, ''));
+  return objects
+    .filter(({ key }) => !SEQUEL.test(key))
+    .map(({ key }) => ({ key, bytes: sum(files.get(key)!, ({ bytes }) => bytes) }));
+}
+
+async function hasHash(pieces: AsyncIterable<Uint8Array>, wanted: Hash): Promise<boolean> {
+  const hash = createHash('sha256');
+  try {
+    for await (const piece of pieces) hash.update(piece);
+  } catch {
+    return false;
+  }
+  return hash.digest('hex') === wanted.copy().digest('hex');
 }
 
 /** All parts are full but the last, which may be empty. A part is valid until the next one is asked for. */
