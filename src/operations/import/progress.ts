@@ -60,6 +60,7 @@ export function remedyOf(problem: string): string {
   const remedies: [RegExp, string][] = [
     [/\bOOM\b|evict/, 'Raise maxmemory of that server.'],
     [/WRONGPASS|NOAUTH/, 'Repeat the import or the start with the present password.'],
+    [/IDMP ids/, 'Trim that stream, or let its producers pause until their ids have expired.'],
     [/NOPERM/, 'Give that user all keys, channels and commands.'],
     [/--skip-unknown-keys/, 'That needs no stop: repeat the import or the start with the option.'],
   ];

@@ -149,6 +149,27 @@ describe.skipIf(NEW === undefined)('beside Redis 8.8', () => {
     const again = [...adds, ...changes(1), ...changes(5)];
     expect(await play(own, again)).toEqual(await play(source, again));
   });
+
+  test('an import refuses a stream whose ids of producers it cannot read, until they are gone', async () => {
+    const source = await NEW!.start([...NO_DELAY, '--rename-command', 'DUMP', '']);
+    await play(source, [...SETUP, 'XADD s IDMP p a * f v']);
+    const { follows, own, reports } = await startBareMirror({ port: source.port });
+    await reports({ problem: expect.stringContaining('the IDMP ids of a stream cannot be copied') as string });
+    await play(source, ['XCFGSET s IDMP-MAXSIZE 7']);
+    await follows();
+    expect(await own.say('XLEN', 's')).toBe(1);
+  });
+
+  test('a copy of 10 MB that catches up gets the ids of producers too', async () => {
+    const source = await NEW!.start(['--rename-command', 'PSYNC', '', '--notify-keyspace-events', 'EA']);
+    await play(source, [...SETUP, ...Array<string>(200).fill(`XADD s * f ${'x'.repeat(50_000)}`)]);
+    const { follows, own } = await startBareMirror({ port: source.port });
+    await follows();
+    const [id] = await play(source, ['XADD s IDMP p a * f v']);
+    await expect.poll(() => own.say('XLEN', 's'), SOON).toBe(201);
+    await follows();
+    expect(await play(own, ['XADD s IDMP p a * f v'])).toEqual([id]);
+  });
 });
 
 test.skipIf(OLD === undefined)('an older replica follows producers, and waits while entries are released', async () => {

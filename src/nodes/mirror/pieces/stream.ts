@@ -10,10 +10,10 @@
  * The receipts of idempotent producers are recorded at their turn too, if the secondary knows them. Entries that XNACK has
  * released are released in the order of their ids.
  */
-import { MIB, NameMap, stringOfBytes } from '../../../base';
+import { CacheError, MIB, NameMap, stringOfBytes } from '../../../base';
 import type { Reply } from '../../../resp';
 import type { CommandWords, Outcome } from '../servers/server-client';
-import { areSame, commandsWith, listOf, repliesOf, SNAPSHOT_BYTES_MAX, textsOf, type Kind, type Steps } from './kind';
+import { areSame, commandsWith, listOf, repliesOf, textsOf, type Kind, type Steps } from './kind';
 import type { Pair } from './pair';
 import { RECEIPTS_MAX, receiptsIn, type Receipt } from './receipts';
 import type { Transfer } from './transfer';
@@ -29,8 +29,9 @@ const REPLAYED = [
   'XNACK',
 ];
 const PENDING_PER_PIECE = 2048;
-/** Receipts are read by DUMP, which stops the primary for some ms per MB. A copy that only catches up has a lower limit. */
+/** Receipts are read by DUMP, which stops the primary for some ms per MB. */
 const DUMPED_BYTES_MAX = 64 * MIB;
+const TOO_MANY = `it has more than ${RECEIPTS_MAX} of them`;
 /** The idle time of a released entry in XPENDING. */
 const RELEASED = -1;
 const LAST_ID = 2n ** 128n - 1n;
@@ -109,7 +110,7 @@ class StreamCopy {
   /** Copies the limits of producers, and reads their receipts. */
   private async readProducers(info: Fields): Promise<void> {
     const { transfer } = this;
-    const { draft, key, primary, target, value } = transfer;
+    const { key, primary, target, value } = transfer;
     if (!info.has('idmp-duration')) return;
     const limits = ['idmp-duration', 'idmp-maxsize'].flatMap((name) => [name, String(info.get(name))]);
     // A command that the secondary lacks would discard its whole transaction.
@@ -118,20 +119,20 @@ class StreamCopy {
     transfer.add([['XCFGSET', target, ...limits]]);
     const count = Number(info.get('iids-tracked'));
     if (count === 0) return;
-    const isSmall =
-      count <= RECEIPTS_MAX && value.sizeBytes <= (draft === null ? SNAPSHOT_BYTES_MAX : DUMPED_BYTES_MAX);
-    const [payload] = await transfer.ask(primary, isSmall ? [['DUMP', key]] : []);
-    const receipts = Buffer.isBuffer(payload) ? receiptsIn(payload) : null;
-    if (receipts !== null) this.addReceipts(receipts);
-    else if (draft !== null)
-      transfer.warn(`is copied without its ${count} ids of XADD IDMP, which expire within ${limits[1]} s`);
+    if (count > RECEIPTS_MAX) refuseReceipts(TOO_MANY);
+    if (value.sizeBytes > DUMPED_BYTES_MAX) refuseReceipts(`it has more than ${DUMPED_BYTES_MAX / MIB} MiB`);
+    transfer.readsAll = true;
+    const [payload] = await transfer.ask(primary, [['DUMP', key]]);
+    if (payload === null) transfer.abandon();
+    if (payload instanceof Error) refuseReceipts(`DUMP fails: ${payload.message}`);
+    this.addReceipts(receiptsIn(payload as Buffer) ?? refuseReceipts('its DUMP cannot be read'));
   }
 
   private addReceipts(receipts: readonly Receipt[]): void {
     if (!this.takesReceipts) return;
-    this.receipts = this.receipts
-      .concat(receipts.map((words) => ({ id: idOf(words[2]), words })))
-      .slice(-2 * RECEIPTS_MAX);
+    this.receipts = this.receipts.concat(receipts.map((words) => ({ id: idOf(words[2]), words })));
+    // Producers go on while the stream is copied.
+    if (this.receipts.length > 2 * RECEIPTS_MAX) refuseReceipts(TOO_MANY);
   }
 
   /** Returns whether it was the last. */
@@ -300,6 +301,11 @@ class StreamCopy {
     // Redis before 6.2 refuses this, and gets only the consumers that have pending entries.
     await transfer.write(without(wanted, present).map((name) => ['XGROUP', 'CREATECONSUMER', target, group, name]));
   }
+}
+
+/** Without its receipts, a stream would take a repeated message as a new one. The key then prevents a switch. */
+function refuseReceipts(cause: string): never {
+  throw new CacheError('BAD_VALUE', `the IDMP ids of a stream cannot be copied, because ${cause}`);
 }
 
 function idOf(text: Reply): bigint {

@@ -9,7 +9,7 @@
  * If the feed has no commands, or one cannot be followed, a change makes the transfer *stale*. It still runs to its end,
  * which shows how long a copy during a switch would take, and the key stays pending.
  */
-import { CacheError, quote } from '../../../base';
+import { CacheError } from '../../../base';
 import { infoField } from '../../../parts/metrics';
 import type { Reply } from '../../../resp';
 import { wordsOf, type Change } from '../changes';
@@ -24,7 +24,6 @@ import { Pair } from './pair';
 
 /** These need not be followed, because each piece is read with the time to live. */
 const EXPIRY_COMMANDS = new Set(['EXPIRE', 'EXPIREAT', 'PEXPIRE', 'PEXPIREAT', 'PERSIST']);
-const KEY_BYTES_SHOWN = 64;
 
 export class Transfer extends Pair {
   /** The key that is written: the draft, or the real key once that has a whole value. */
@@ -35,6 +34,8 @@ export class Transfer extends Pair {
   readMs: number;
   /** Whether all elements came from one `read`. Such a value can be published even if it is stale. */
   isSnapshot = false;
+  /** Whether the primary must read all of the value even for a copy that only catches up. */
+  readsAll = false;
   /** Whether it was given up for a reason that is no error, so that the key is only copied again. */
   isAbandoned = false;
   private readonly large: LargeValues;
@@ -148,11 +149,6 @@ export class Transfer extends Pair {
     this.target = key;
     if (this.epoch === this.large.epoch && (!this.isStale || this.primary.isTracked))
       this.large.based.add(this.value.name);
-  }
-
-  /** Logs a sentence whose subject is the key. */
-  warn(predicate: string): void {
-    this.mirror.node.world.log('warning', `The key ${quote(this.key.subarray(0, KEY_BYTES_SHOWN))} ${predicate}`);
   }
 
   /** A change cannot be applied to the target. */

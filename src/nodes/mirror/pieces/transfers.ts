@@ -114,11 +114,11 @@ export class Transfers {
     if (job.isOver) this.finish(job, job.transfer);
   }
 
-  private finish({ isQueuedAgain, spentMs, value }: Job, { isStale, kind }: Transfer): void {
+  private finish({ isQueuedAgain, spentMs, value }: Job, { isStale, kind, readsAll }: Transfer): void {
     const { copier, nowMs, primary } = this.mirror;
     const { large, queue } = copier;
     const { name, sizeBytes } = value;
-    const nextCopyMs = kind.catchesUp && large.based.has(name) ? 0 : spentMs;
+    const nextCopyMs = kind.catchesUp && !readsAll && large.based.has(name) ? 0 : spentMs;
     const restMs = Math.max(REST_MS_MIN, isStale || primary.isTracked ? REST_FACTOR * nextCopyMs : 0);
     this.cancel(name);
     if (sizeBytes > WHOLE_BYTES_MAX) large.pace(name, nowMs + restMs);
