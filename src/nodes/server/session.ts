@@ -14,6 +14,7 @@
  */
 import type { User } from '../../parts/acl';
 import type { ScriptLimit, Tenant } from '../../parts/tenants';
+import type { FixedSlots } from './scripts/fixed-slots';
 import { assert, Output, storeAsDoubles } from '../../base';
 import { FETCHED_KEYS_MIN, type DataSession, type Parked } from '../../parts/call';
 import { commands, type CommandArguments, replyName, type CommandSpec } from '../../commands';
@@ -69,6 +70,8 @@ export class ClientState {
   tenant: Tenant | null = null;
   /** @internal It is also set for a tenant whose scripts see the prefix. */
   scriptLimit: ScriptLimit | null = null;
+  /** @internal The keys that its scripts may use, if it is a proxy with fixed groups. */
+  fixedSlots: FixedSlots | null = null;
   /** Gets all further bytes, because slots arrive over this connection; see Importer. */
   diverted: ConnectionHandler['received'] | null = null;
 

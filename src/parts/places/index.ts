@@ -4,4 +4,5 @@
  */
 export { blockTimeoutAt, patternsStayIn, targetDatabaseOf } from './argument-checks';
 export { ALL_SLOTS, ANY_SLOT, describePlaces, isAboutDatabase, keptPlace, placesOf, type Place } from './places';
+export { callerLineOf, NON_LOCAL_KEY, placeOfCaller, type ScriptPlace } from './script-place';
 export { kindOf } from './step-kinds';

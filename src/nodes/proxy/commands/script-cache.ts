@@ -7,6 +7,7 @@ import { stringOfBytes } from '../../../base';
 import type { CommandArguments, CommandSpec } from '../../../commands';
 import type { Pipeline } from '../servers/pipeline';
 import { isError } from '../servers/replies';
+import { withGuard } from '../servers/script-guard';
 
 const BYTES_MAX = 16 * 1024 * 1024;
 const BYTES_PER_SCRIPT = 1024;
@@ -19,6 +20,8 @@ export function digestIn({ buffer, starts, ends }: CommandArguments, i: number):
 
 export class ScriptCache {
   private readonly bodies = new Map<string, Buffer>();
+  /** The digest of each script with the guard that it has got last. */
+  private readonly guarded = new WeakMap<Buffer, { readonly guard: Buffer; readonly digest: string }>();
   private bytes = 0;
 
   /** Learns the script of a command. Returns the script that it names by its digest, if that is known. */
@@ -39,6 +42,21 @@ export class ScriptCache {
     server.request(['SCRIPT', 'LOAD', body], (reply) => isError(reply) && server.scripts.delete(digest));
   }
 
+  has(digest: string): boolean {
+    return this.bodies.has(digest);
+  }
+
+  /** Learns a known script with a guard before it, and returns the digest of that. Null if the script is unknown. */
+  guardedDigestOf(digest: string, guard: Buffer): string | null {
+    const body = this.use(digest);
+    if (body === undefined) return null;
+    const known = this.guarded.get(body);
+    if (known?.guard === guard && this.has(known.digest)) return known.digest;
+    const added = this.add(withGuard(body, guard));
+    if (added !== null) this.guarded.set(body, { guard, digest: added });
+    return added;
+  }
+
   clear(): void {
     this.bodies.clear();
     this.bytes = 0;
@@ -51,10 +69,11 @@ export class ScriptCache {
     return body;
   }
 
-  private add(body: Uint8Array): void {
-    if (body.length > BYTES_MAX / 2) return;
+  /** Returns its digest, or null if the script is too long to be kept. */
+  add(body: Uint8Array): string | null {
+    if (body.length > BYTES_MAX / 2) return null;
     const digest = createHash('sha1').update(body).digest('hex');
-    if (this.use(digest) !== undefined) return;
+    if (this.use(digest) !== undefined) return digest;
     this.bodies.set(digest, Buffer.from(new Uint8Array(body).buffer));
     this.bytes += body.length + BYTES_PER_SCRIPT;
     for (const [oldest, { length }] of this.bodies) {
@@ -62,5 +81,6 @@ export class ScriptCache {
       this.bodies.delete(oldest);
       this.bytes -= length + BYTES_PER_SCRIPT;
     }
+    return digest;
   }
 }

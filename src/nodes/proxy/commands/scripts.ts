@@ -1,10 +1,11 @@
 /**
  * Scripts and functions. A call runs where its keys are. Loading and deleting goes to all masters.
  */
+import { argumentString } from '../../../commands';
 import type { ReplyWriter } from '../../../resp';
 import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
-import { announceCaller, SCRIPTS_DENIED } from '../servers/caller';
+import { admitScript, announceCaller, needsScriptText } from '../servers/caller';
 import { errorTextOf, integerOf, isError } from '../servers/replies';
 import { eachElement, elementCount } from './elements';
 import { admitsAll, ask, askAll, unlessError, whileOverdue } from './fan-out';
@@ -17,10 +18,11 @@ export function runScript(call: LocalCall): void {
   const { args, node, session, spec } = call;
   const master = call.masterOfKeys();
   if (master === null || !session.admits(master)) return;
-  if (!announceCaller(node, master, session)) return session.refuse(SCRIPTS_DENIED);
-  if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(args, 1), master);
+  const command = admitScript(node, master, session, session.database, spec, args);
+  if (typeof command === 'string') return session.refuse(command);
+  if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(command, 1), master);
   else node.scripts.bodyFor(spec, args);
-  node.dispatch.forward(session, master);
+  node.dispatch.forward(session, master, command);
   master.lastScript = master.answered + master.owed - 1;
 }
 
@@ -46,7 +48,15 @@ export const scriptCommands: LocalCommands = {
     if (!admitsAll(session, masters, spec)) return;
     for (const master of masters) announceCaller(node, master, session);
     for (const master of masters) for (let i = 2; i < args.argc; i++) node.scripts.load(digestIn(args, i), master);
-    ask(session, masters, unlessError(mergeExistence));
+    const needsText = masters.some((master) => needsScriptText(node, master, session.database));
+    const isUsable = Uint8Array.from({ length: args.argc - 2 }, (_, i) =>
+      Number(!needsText || node.scripts.has(digestIn(args, 2 + i))),
+    );
+    ask(
+      session,
+      masters,
+      unlessError((parts, reply) => mergeExistence(parts, isUsable, reply)),
+    );
   },
 
   'SCRIPT FLUSH'({ node, session }) {
@@ -58,11 +68,13 @@ export const scriptCommands: LocalCommands = {
     const masters = node.backends.owners(session.lane);
     // A group that is away gets the script when it is needed.
     const present = masters.filter(({ isAway }) => !isAway);
-    node.scripts.bodyFor(spec, args);
+    const digest = node.scripts.add(args.buffer.subarray(args.starts[2], args.ends[2]));
     const asked = present.length > 0 ? present : masters;
     if (!admitsAll(session, asked, spec)) return;
     // A data node may evict the scripts of tenants, and keeps the others.
     for (const master of asked) announceCaller(node, master, session);
+    if (asked.some((master) => needsScriptText(node, master, session.database)) && digest !== null)
+      node.workers.ask('learnScript', argumentString(args, 2));
     const split = ask(session, asked, (parts, writer) =>
       writer.raw(parts.find((part) => part !== undefined && !isError(part)) ?? parts[0]),
     );
@@ -80,10 +92,10 @@ export function forgetScripts({ backends, scripts }: ProxyNode): void {
   for (const backend of backends.all) backend.scripts.clear();
 }
 
-function mergeExistence(parts: PartReplies, reply: ReplyWriter): void {
+function mergeExistence(parts: PartReplies, isUsable: Uint8Array, reply: ReplyWriter): void {
   const lists = parts.map((part) => eachElement(part));
   const count = elementCount(parts[0]);
   reply.array(count);
   for (let i = 0; i < count; i++)
-    reply.integer(Number(lists.map((list) => integerOf(list.next().value)).every((exists) => exists === 1)));
+    reply.integer(lists.map((list) => integerOf(list.next().value)).every((exists) => exists === 1) ? isUsable[i] : 0);
 }

@@ -18,7 +18,7 @@ import type { ReplyReceiver } from '../clients/ticket';
 import { BAD_PART, isUnconfirmed } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
-import { announceCaller, SCRIPTS_DENIED } from '../servers/caller';
+import { admitScript, announceCaller } from '../servers/caller';
 import { protocolOf, type Lane } from '../servers/lanes';
 import { isScript } from '../servers/outcomes';
 import type { PinnedLink } from '../servers/pinned-pool';
@@ -139,16 +139,20 @@ export class TransactionPart {
 
   /** Returns the commands between MULTI and EXEC. Scripts are always loaded, because a NOSCRIPT could not be repaired. */
   prepare(server: Backend | PinnedLink): Uint8Array[] {
-    const { mergers, node, lane, steps } = this;
-    const bodies = new Set(steps.map(({ spec, args }) => node.scripts.bodyFor(spec, args)));
-    const isAnnounced =
-      steps.some(({ spec }) => spec.family === 'scripting') && announceCaller(node, server, this.session);
-    const mayRun = isAnnounced || !steps.some(({ spec }) => isScript(spec));
-    for (const body of bodies) if (body !== undefined) server.request(['SCRIPT', 'LOAD', body]);
-    this.cause = mayRun ? '' : SCRIPTS_DENIED;
+    const { mergers, node, lane, session, steps } = this;
+    if (steps.some(({ spec }) => spec.family === 'scripting')) announceCaller(node, server, session);
+    const bodies = new Set<Buffer | undefined>();
+    this.cause = '';
     mergers.clear();
-    return steps.map(({ args, database, message, spec: { family, name } }, i) => {
-      if (!mayRun) return ABORTING;
+    const messages = steps.map(({ args, database, message, spec }, i) => {
+      const { family, name } = spec;
+      const sent = isScript(spec) ? admitScript(node, server, session, database, spec, args) : args;
+      if (typeof sent === 'string') {
+        this.cause = sent;
+        return ABORTING;
+      }
+      bodies.add(node.scripts.bodyFor(spec, name.startsWith('EVALSHA') ? sent : args));
+      if (sent !== args) return sent.buffer;
       const page = name === 'SCAN' ? pageRequestOf(node, database, lane, args) : null;
       let merger = page?.merge ?? null;
       if (name === 'KEYS') merger = ownKeysMerger(node.router.view, database, [server.group]);
@@ -159,6 +163,8 @@ export class TransactionPart {
       if (merger !== null) mergers.set(i, merger);
       return page?.message ?? message;
     });
+    for (const body of bodies) if (body !== undefined) server.request(['SCRIPT', 'LOAD', body]);
+    return messages;
   }
 
   noteCause(reply: Uint8Array): void {

@@ -40,7 +40,7 @@ export interface GatewayOptions<Server extends ServerAddress = ServerAddress> {
    * the client's error reply. It is called again for a command that had to wait.
    */
   readonly route?: (command: GatewayCommand & { readonly key: string }) => Server | undefined;
-  /** Names of commands or subcommands. Scripts can still call them, unless EVAL and FUNCTION are denied too. */
+  /** Names of commands or subcommands. Scripts cannot call them either. */
   readonly deny?: readonly string[];
   /** Called after a reply was written, with the time since its command arrived. */
   readonly onReply?: (command: GatewayCommand, durationMs: number) => void;

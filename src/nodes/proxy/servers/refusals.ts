@@ -22,7 +22,7 @@ import { masterChanging } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { isPlainRead, mayWrite } from '../routing/command-facts';
 import type { Backend } from './backend';
-import { announceCaller } from './caller';
+import { admitScript } from './caller';
 import { isScript } from './outcomes';
 import { afterAwake } from './patience';
 import { errorLine, errorTextOf, isError } from './replies';
@@ -228,8 +228,11 @@ class Repetition {
   private send(attempt: Attempt, servers: readonly Backend[]): void {
     const { command, spec, ticket, transaction } = attempt;
     const [server] = servers;
-    attempt.isFinal = isScript(spec) && !announceCaller(this.node, server, this.session);
-    if (attempt.isFinal) return;
+    const sent = isScript(spec)
+      ? admitScript(this.node, server, this.session, ticket.database, spec, command)
+      : command;
+    attempt.isFinal = typeof sent === 'string';
+    if (typeof sent === 'string') return;
     this.owed++;
     this.node.statistics.retries.refused++;
     if (!isPlainRead(spec)) for (const { group } of servers) this.session.writtenGroups.add(group.id);
@@ -238,10 +241,10 @@ class Repetition {
       return transaction.send(servers, ticket.database, attempt);
     }
     if (spec.fanout === 'by key' && servers.some((other) => other !== server)) return this.divide(attempt);
-    if (spec.name.startsWith('EVALSHA')) this.node.scripts.load(digestIn(command, 1), server);
+    if (spec.name.startsWith('EVALSHA')) this.node.scripts.load(digestIn(sent, 1), server);
     server.begin(ticket.database);
     server.expectFor(attempt, 0, RETRIES_MAX);
-    server.out.constant(command.buffer);
+    server.out.constant(sent.buffer);
   }
 
   /** Sends a command such as MGET whose keys have different owners by now. */

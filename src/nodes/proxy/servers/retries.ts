@@ -26,7 +26,7 @@ import { isUnconfirmed } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { eachKeyName, isPlainRead, mayWrite } from '../routing/command-facts';
 import type { Backend } from './backend';
-import { announceCaller } from './caller';
+import { admitScript } from './caller';
 import { errorOf } from './link';
 import { isScript, mayFunctionsPublish, mayPublish, outcomesOf, type CommandPlace, type Outcome } from './outcomes';
 import type { PinnedLink } from './pinned-pool';
@@ -117,12 +117,12 @@ class Retry implements ReplyReceiver {
     if (mayWrite(spec) && this.session.presence.verdict() === 'drop')
       return this.take(0, this.error, 0, this.error.length);
     if (this.transaction !== undefined) return this.transaction.sendTo(backend, ticket.database, this);
-    if (isScript(spec) && !announceCaller(node, backend, this.session))
-      return this.take(0, this.error, 0, this.error.length);
-    if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(command, 1), backend);
+    const sent = isScript(spec) ? admitScript(node, backend, this.session, ticket.database, spec, command) : command;
+    if (typeof sent === 'string') return this.take(0, this.error, 0, this.error.length);
+    if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(sent, 1), backend);
     backend.begin(ticket.database);
     backend.expectFor(this, 0, ticket.retriesLeft - 1);
-    backend.out.constant(command.buffer);
+    backend.out.constant(sent.buffer);
   }
 }
 

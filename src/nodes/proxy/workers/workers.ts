@@ -54,6 +54,7 @@ const ANSWERS = {
   info: (node: ProxyNode): Fields => summedFieldsOf(node),
   invalidate: (node: ProxyNode, { id, keys }: { id: number; keys: readonly string[] | null }): boolean =>
     node.sessions.has(id) && node.tracing.tracking.deliver(id, keys),
+  learnScript: (node: ProxyNode, body: string): void => void node.scripts.add(ascii(body)),
   listeners: (node: ProxyNode, pairs: readonly string[]): Promise<unknown> => changeListeners(node, pairs),
   monitorLine: (node: ProxyNode, line: string): void => node.tracing.monitors.send(line),
   monitors: (node: ProxyNode, { isOn, worker }: { isOn: boolean; worker: number }): void =>

@@ -28,6 +28,7 @@ import { acknowledgedOffsetsOf } from '../direct/forwarded-waits';
 import { GRANT_MS_MAX } from '../control/grants';
 import { NOT_MANAGED } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
+import { FixedSlots } from '../scripts/fixed-slots';
 import type { Session } from '../session';
 
 const NOT_A_MASTER = 'ERR This server is not a master.';
@@ -78,8 +79,15 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const tenant = (session.tenant = tenants.find((each) => each !== null) ?? null);
     const limits = callers.map(({ name }, i) => (i === 0 ? null : ScriptLimit.ofCaller(name)));
     session.scriptLimit = limits.find((each) => each !== null) ?? null;
+    let places;
+    try {
+      places = callers.map((caller, i) => (i === 0 ? null : FixedSlots.ofCaller(caller)));
+    } catch {
+      return reply.error('ERR invalid slots');
+    }
+    session.fixedSlots = places.find((each) => each !== null) ?? null;
     session.callers = callers.filter(
-      (_, i) => limits[i] === null && (tenant === null || tenants[i]?.text !== tenant.text),
+      (_, i) => limits[i] === null && places[i] === null && (tenant === null || tenants[i]?.text !== tenant.text),
     );
     reply.ok();
   },

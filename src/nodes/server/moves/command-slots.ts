@@ -62,7 +62,7 @@ const BACKSLASH = 92;
 const argument = new Bytes();
 
 export class CommandSlots {
-  view = ClusterView.empty;
+  view: Pick<ClusterView, 'databases' | 'rules'> = ClusterView.empty;
   private readonly positions = new KeyPositions();
 
   /** @param readsPatterns KEYS and SCAN use only one slot if their pattern confines them to it */

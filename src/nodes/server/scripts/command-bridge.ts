@@ -188,7 +188,8 @@ export class CommandBridge {
     // A script may use keys that it has not declared.
     const misplaced = this.isReplay
       ? null
-      : this.node.moves?.scriptKeys.reasonAgainst(this.session, this.databaseIndex, spec, this.encoder.command);
+      : (this.session.fixedSlots?.reasonAgainst(this.databaseIndex, spec, this.encoder.command) ??
+        this.node.moves?.scriptKeys.reasonAgainst(this.session, this.databaseIndex, spec, this.encoder.command));
     // Clients would take CLUSTERDOWN for a script that has not run, and send it again.
     if (misplaced != null)
       return this.hasWritten && !misplaced.startsWith('ERR ')

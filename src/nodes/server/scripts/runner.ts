@@ -123,6 +123,7 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
       script.name,
       keyCount === 0 ? null : (declared.get(1) as string),
     );
+    session.fixedSlots?.begin(session.database.index, spec, args);
     this.bridge.begin(session, isReadOnly || script.isReadOnly, script.allowsOom, isReplay);
     this.runSlice(script, kind === 'SCRIPT' ? NO_RESULTS : [keys, others]);
     if (this.script !== null && kind === 'FUNCTION') this.suspendedCall = BatchedCommand.copyOf(args);
