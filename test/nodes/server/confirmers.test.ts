@@ -38,6 +38,21 @@ test('a write and its readers wait for the last replica, until the master is rec
   await poll(() => confirmersOf(cluster)).toBe('1');
 });
 
+test('at a proxy, the readers of other keys do not wait behind one that is held', async () => {
+  await using cluster = await startCluster({ groups: 1, configs: 1, settings: CALM });
+  const [writer, reader, other] = await Promise.all([1, 1, 1].map(() => connect(cluster.node('proxy'))));
+  await (await connect(cluster.node(1))).ask('CONFIG SET write-quorum-timeout 60000');
+  await cluster.freeze('1 replica');
+  const write = new Reply(writer.ask('SET a 1'));
+  await poll(() => fieldOf(cluster, 'db0')).toMatch(/^keys=1/);
+  expect(await other.ask('GET b')).toBe(null);
+  const read = new Reply(reader.ask('GET a'));
+  for (let i = 0; i < 5; i++) expect(await other.ask('GET b')).toBe(null);
+  expect([write.value, read.value]).toEqual([NONE, NONE]);
+  await cluster.heal();
+  await poll(() => [write.value, read.value]).toEqual(['OK', '1']);
+});
+
 test('a master that is cut off acknowledges and shows nothing that its successor lacks', async () => {
   await using cluster = await startCluster({ groups: 1, replicas: 2, settings: { 'down-after-ms': 300 } });
   const [writer, reader] = [await connect(cluster.node(1)), await connect(cluster.node(1))];

@@ -53,8 +53,8 @@ describe.skipIf(oracleVersion === null)('a redis-server as replica', () => {
 });
 
 describe('a data node as replica', () => {
-  it('acknowledges, and reports what is on its disk', async () => {
-    const replica = stopLater(await OwnPeer.start({ appendonly: 'yes' }));
+  it('acknowledges, and syncs when WAITAOF waits for that', async () => {
+    const replica = stopLater(await OwnPeer.start({ appendonly: 'yes', appendfsync: 'no' }));
     const master = await masterOf(replica, 5000);
     const writes = Array.from({ length: 200 }, (_, i) => master.say('SET', `k${i}`, String(i)));
     expect(await Promise.all(writes)).toEqual(writes.map(() => 'OK'));

@@ -165,7 +165,7 @@ describe('WAITAOF', () => {
     const later = new Reply(other.command('WAITAOF', '1', '0', '0'));
     await settle();
     expect(waiting.value).toBe(NONE);
-    disk.runPending();
+    disk.runPending(1);
     await settle();
     expect(valuesOf([waiting, later])).toEqual([[1, 0], NONE]);
     expect(await node.client().command('WAITAOF', '1', '0', '0')).toEqual([1, 0]);
@@ -175,9 +175,13 @@ describe('WAITAOF', () => {
     expect(later.value).toEqual([1, 0]);
   });
 
-  test('no: nothing is synced, so the timeout ends the wait, or CONFIG SET appendonly no', async () => {
-    const { node } = await start('no');
+  test('no: it begins a sync, and also ends by its timeout or by CONFIG SET appendonly no', async () => {
+    const { disk, node } = await start('no');
     const client = node.client();
+    await client.command('SET', 'a', '0');
+    const synced = client.command('WAITAOF', '1', '0', '0');
+    await until(() => disk.runPending() > 0);
+    expect(await synced).toEqual([1, 0]);
     await client.command('SET', 'a', '1');
     expect(await client.command('WAITAOF', '1', '0', '20')).toEqual([0, 0]);
     const waiting = new Reply(client.command('WAITAOF', '1', '0', '0'));

@@ -122,6 +122,12 @@ export class Flow {
     this.wantsOwnLane = !this.hasOwnLane && tracker === null && reader === null;
   }
 
+  /** Gives the client a lane of its own for a while. None of its commands may be in flight. */
+  stepAside(): void {
+    this.heavyMs = this.node.world.clock.monotonicMs();
+    this.node.lanes.isolate(this.session);
+  }
+
   private get isAtRest(): boolean {
     return this.session.head === null && !this.session.isWaiting;
   }

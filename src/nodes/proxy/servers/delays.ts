@@ -3,7 +3,8 @@
  *
  * The server is asked over its control link. If it says BUSY, a long script runs, and all further commands get that reply, as
  * they would at the server. If it holds writes back, for a quorum or a slow walk, readers get a lane of their own. In both
- * cases single reads that were already sent are dispatched again. Other commands keep waiting.
+ * cases single reads that were already sent are dispatched again. Other commands keep waiting. A read of a key
+ * with an unconfirmed write is held too. If that stops the lane of the readers, each of those behind it gets its own.
  *
  * A write can be called back only by closing its connection. That is done if its client gives up while the master is frozen or
  * has paused its writes. Such a master holds the write until it has a lease, and drops it when it sees the end of the connection.
@@ -15,6 +16,7 @@ import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { isPlainRead, mayWrite } from '../routing/command-facts';
 import type { Backend } from './backend';
+import { READERS_PAIR, type Lanes } from './lanes';
 import { errorTextOf } from './replies';
 import { hasOnlyOneCommand } from './retries';
 
@@ -66,7 +68,7 @@ export class Delays {
     this.watched = [];
     for (const backend of watched) {
       backend.isWatched = false;
-      const isShared = backend.isShared && backend.member.role === 'master';
+      const isShared = (backend.isShared || isOfReaders(backend)) && backend.member.role === 'master';
       if (backend.owed === 0 || !(isShared || backend.hasScript)) continue;
       this.watch(backend);
       if (nowMs - backend.log.oldestSentMs < DELAY_MS) continue;
@@ -88,7 +90,8 @@ export class Delays {
       const delaysWrites = infoField(info, 'slotcache_delays_writes') === '1';
       if (delaysWrites) lanes.separateReaders();
       const isStuck = backend.isReady && backend.log.oldestSentMs < askedMs;
-      if (isStuck && (backend.busyReply !== null || (delaysWrites && lanes.separatesReaders))) recallReads(backend);
+      if (isStuck && (backend.busyReply !== null || (delaysWrites && lanes.separatesReaders)))
+        recallReads(backend, lanes);
     });
   }
 }
@@ -97,15 +100,21 @@ function isBusy({ busyReply }: Backend): boolean {
   return busyReply !== null;
 }
 
-function recallReads(backend: Backend): void {
+function isOfReaders({ lane, protocol }: Backend): boolean {
+  return lane - protocol === READERS_PAIR;
+}
+
+function recallReads(backend: Backend, lanes: Lanes): void {
+  const isolates = backend.busyReply === null && isOfReaders(backend);
   backend.divert(
     ({ session }) =>
       session !== null &&
       hasOnlyOneCommand(session) &&
       isPlainRead(session.lastSpec!) &&
-      (backend.busyReply !== null || session.flow.mayJoinReaders),
+      (backend.busyReply !== null || (isolates ? lanes.hasRoom : session.flow.mayJoinReaders)),
     ({ session }, command) => {
       session!.takeBack(command);
+      if (isolates) session!.flow.stepAside();
       session!.wake();
       return NOBODY;
     },

@@ -42,14 +42,22 @@ export class Lanes {
 
   constructor(private readonly node: ProxyNode) {}
 
+  /** Whether one more client may get a pair of its own. */
+  get hasRoom(): boolean {
+    return this.tenants.size < this.ownPairsMax && this.node.beginTurn() >= this.refusedUntilMs;
+  }
+
+  private get ownPairsMax(): number {
+    return Math.min(OWN_PAIRS_MAX, OWN_CONNECTIONS_MAX / this.node.backends.owners(2).length);
+  }
+
   /** Moves a client into a pair of its own, if one is free. */
   isolate(session: Session): void {
     const { node, tenants, vacant } = this;
     if (node.beginTurn() < this.refusedUntilMs) return;
     let pair = [...vacant.keys()].find((each) => this.isAtRest(each));
     if (pair === undefined) {
-      if (tenants.size + vacant.size >= Math.min(OWN_PAIRS_MAX, OWN_CONNECTIONS_MAX / node.backends.owners(2).length))
-        return;
+      if (tenants.size + vacant.size >= this.ownPairsMax) return;
       for (pair = FIRST_OWN_PAIR; tenants.has(pair) || vacant.has(pair);) pair += 2;
       for (const lane of lanesOf(pair)) node.backends.fill(lane);
     }

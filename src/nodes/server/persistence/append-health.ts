@@ -23,6 +23,8 @@ export class AppendHealth {
   syncFailure: string | null = null;
   /** A sync has failed under `appendfsync always`. No write is acknowledged any more. */
   hasFailed = false;
+  /** A sync has not ended for a long time. That passes as soon as it does. */
+  private isHung = false;
   /** Number of failed syncs since the start. */
   syncFailures = 0;
   /** Called when a failure begins or ends. */
@@ -37,7 +39,7 @@ export class AppendHealth {
 
   /** The failure that there is, if any. */
   get failure(): string | null {
-    return this.writeFailure ?? this.syncFailure;
+    return this.writeFailure ?? this.syncFailure ?? (this.isHung ? 'fsync does not return' : null);
   }
 
   writeFailed(error: unknown): void {
@@ -52,6 +54,18 @@ export class AppendHealth {
     if (this.writeFailure === null) return;
     this.writeFailure = null;
     this.log('notice', 'AOF write error looks solved. The server can write again.');
+    this.onChange();
+  }
+
+  setHung(isHung: boolean): void {
+    if (isHung === this.isHung) return;
+    this.isHung = isHung;
+    this.log(
+      'warning',
+      isHung
+        ? 'An fsync of the AOF file does not return. Writes are refused until it does.'
+        : 'The fsync has returned.',
+    );
     this.onChange();
   }
 
@@ -95,6 +109,7 @@ export class AppendHealth {
   forget(): void {
     this.writeFailure = null;
     this.syncFailure = null;
+    this.isHung = false;
     this.onChange();
   }
 }

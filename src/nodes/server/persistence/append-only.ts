@@ -4,8 +4,8 @@
  * All promises about persistence rest on this order: at the end of a turn, the journal is written (`commit`, called by
  * Turn) before any reply of the turn leaves. So the death of the process alone loses no acknowledged write, whatever
  * `appendfsync` says. Under `always`, the file is also synced, once for all clients of the turn. Under `everysec`,
- * another thread syncs it. If that takes so long that more than two seconds of writes would be at risk, replies wait
- * for the sync.
+ * another thread syncs it. If that takes so long that more than two seconds of writes would be at risk, the replies to
+ * writes wait for the sync (DiskHold), and everything else goes on. `always` works in that way too while syncs are slow.
  *
  * A rewrite ends the current file and begins another. Only the last file may have an incomplete end, so the ended one
  * must be synced before the next is used. No thread blocks for that sync: meanwhile the journal keeps its new
@@ -16,7 +16,7 @@
  * (append-health.ts). A start does not rely on the syncs of the former process either: it makes the end of the file
  * durable again before it appends (`AofDirectory.renewLast`).
  */
-import { assert, CacheError, EMPTY_BUFFER, type LogLevel } from '../../../base';
+import { assert, AwakeClock, CacheError, EMPTY_BUFFER, type LogLevel } from '../../../base';
 import { AofDirectory, AofWriter, type FileOperation, type JournalSink } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { AppendHealth } from './append-health';
@@ -26,6 +26,12 @@ import { failureOf, reasonOf } from './paths';
 /** Under `everysec`, older bytes at risk are synced on another thread, and still older ones make replies wait. */
 const SYNC_AT_RISK_MS = 800;
 const WAIT_AT_RISK_MS = 1500;
+/** Under `always`, a quick sync blocks the node, so that no reader sees a write before it is durable. */
+const BLOCKING_SYNC_MS_MAX = 50;
+/** After so long, a sync that has not ended counts as a failure of the disk, so that a replica can take over. */
+const HUNG_SYNC_MS = 25_000;
+const TICK_GAP_MS_MAX = 1000;
+const LOG_DELAY_EVERY_MS = 60_000;
 
 /** Value of `writtenStreamOffset` if the file does not end with a stream offset. */
 const NO_OFFSET = -1;
@@ -39,7 +45,7 @@ export class AppendOnly implements JournalSink {
   readonly health: AppendHealth;
   /** Size of all files after the last rewrite, or of the base that was loaded. */
   baseBytes = 0;
-  /** Number of commits that had to wait for a sync. */
+  /** Number of syncs on another thread for which replies have waited. */
   delayedSyncs = 0;
   /** Whether syncs are suspended, because a snapshot is being written and `no-appendfsync-on-rewrite` is set. */
   isSyncSuspended: () => boolean = () => false;
@@ -55,6 +61,14 @@ export class AppendOnly implements JournalSink {
   private needsSync = false;
   /** The next commit must sync under any policy. */
   private owesSync = false;
+  /** The next commit must begin a sync on another thread, under any policy. */
+  private isSyncRequested = false;
+  /** The file for whose sync replies wait. */
+  private awaited: LogFile | null = null;
+  private logDelayAtMs = -Infinity;
+  private readonly clock: AwakeClock;
+  /** When a sync last ended, or was seen not to be under way. */
+  private syncMovedMs = 0;
   /** The replication offset at the end of the file. */
   private writtenStreamOffset = NO_OFFSET;
   /** The next increment, during the change to it; see `beginSwitch`. */
@@ -62,6 +76,7 @@ export class AppendOnly implements JournalSink {
 
   constructor(private readonly node: DataNode) {
     this.health = new AppendHealth(node.settings, node.world.log, (error) => node.emit('failed', error));
+    this.clock = new AwakeClock(node.world.clock, TICK_GAP_MS_MAX);
   }
 
   /** The set of files on disk, opened at first use. @throws CacheError BAD_AOF, FILE_FAILED */
@@ -121,8 +136,18 @@ export class AppendOnly implements JournalSink {
     return this.syncedOffset >= offset;
   }
 
+  /** Somebody waits until all changes so far are synced, so the sync begins at the end of this turn. */
+  requestSync(): void {
+    this.isSyncRequested = this.needsSync = this.current !== null;
+  }
+
   get isSyncUnderWay(): boolean {
     return this.current?.isSyncUnderWay === true;
+  }
+
+  /** Whether writes may be acknowledged only up to `syncedOffset`, because the disk is too slow to sync them at once. */
+  get defersAlways(): boolean {
+    return this.awaited !== null && this.node.settings.values['appendfsync'] === 'always';
   }
 
   /** Begins to write to the last of the newly created files. @throws CacheError FILE_FAILED */
@@ -191,13 +216,22 @@ export class AppendOnly implements JournalSink {
   private openFile(increment: string): LogFile {
     const { clock, files } = this.node.world;
     const writer = new AofWriter(files.append(increment));
-    return new LogFile(
+    const file = new LogFile(
       writer,
       clock.monotonicMs,
-      (error) => this.health.syncFailed(error),
-      () => this.onSynced(),
+      (error) => {
+        if (this.awaited !== null) this.node.diskHold.closeAll();
+        this.health.syncFailed(error);
+      },
+      () => {
+        this.syncMovedMs = this.clock.nowMs();
+        this.health.setHung(false);
+        this.onSynced();
+      },
       this.node.journal.offset,
     );
+    file.lastSyncMs = this.current?.lastSyncMs ?? 0;
+    return file;
   }
 
   // ── change to the next increment ─────────────────────────────────────────────────────────────────────────────
@@ -332,7 +366,7 @@ export class AppendOnly implements JournalSink {
     this.current!.write(buffer, start, end, stamp, streamPosition);
     this.writtenStreamOffset = streamPosition?.offset ?? NO_OFFSET;
     this.current!.writtenOffset = this.node.journal.offset;
-    this.needsSync = values['appendfsync'] === 'always';
+    this.needsSync ||= values['appendfsync'] === 'always';
   }
 
   /**
@@ -371,35 +405,60 @@ export class AppendOnly implements JournalSink {
       diskHold.closeAll();
       return false;
     }
-    if (!this.syncAsPromised()) return false;
-    this.needsSync = false;
-    diskHold.release();
+    const duty = this.syncDuty(this.current);
+    if (duty === 'block' && failureOf(() => this.syncNow()) !== null) {
+      diskHold.closeAll();
+      return false;
+    }
+    this.needsSync = this.owesSync = false;
+    if (duty === 'hold') this.holdUntilSynced(this.current);
+    else diskHold.release();
+    if (this.isSyncRequested && this.health.syncFailure === null) this.current.syncAfresh();
+    this.isSyncRequested = false;
     this.health.writeSucceeded();
     return true;
   }
 
-  /** Syncs if the policy requires it now. Returns whether the written data are as safe as the policy promises. */
-  private syncAsPromised(): boolean {
-    const policy = this.owesSync ? 'always' : this.node.settings.values['appendfsync'];
-    this.owesSync = false;
-    if (policy === 'no' || this.health.syncFailure !== null || this.isSyncSuspended()) return true;
-    if (policy === 'everysec') {
-      if (this.current === null || this.current.riskMs <= WAIT_AT_RISK_MS) return true;
-      this.delayedSyncs++;
-      this.log('notice', 'Asynchronous AOF fsync is taking too long (disk is busy?). Replies wait for it.');
+  /** What must be done before the written data are as safe as the policy promises. */
+  private syncDuty(file: LogFile): 'nothing' | 'block' | 'hold' {
+    const policy = this.node.settings.values['appendfsync'];
+    if (this.health.syncFailure !== null || this.isSyncSuspended()) return 'nothing';
+    if (this.owesSync) return 'block';
+    if (policy === 'no') return 'nothing';
+    if (policy === 'everysec') return file.riskMs > WAIT_AT_RISK_MS ? 'hold' : 'nothing';
+    if (file.riskMs < 0) return 'nothing';
+    return file.lastSyncMs > BLOCKING_SYNC_MS_MAX || file === this.awaited ? 'hold' : 'block';
+  }
+
+  /**
+   * Each sync releases the replies that were there when it began. If they waited until nothing is at risk, a client that
+   * never pauses its writes would keep all the others waiting.
+   */
+  private holdUntilSynced(file: LogFile): void {
+    const { diskHold, world } = this.node;
+    if (this.awaited === file) return;
+    this.awaited = file;
+    this.delayedSyncs++;
+    if (world.clock.monotonicMs() >= this.logDelayAtMs) {
+      this.logDelayAtMs = world.clock.monotonicMs() + LOG_DELAY_EVERY_MS;
+      this.log('notice', 'Asynchronous AOF fsync is taking too long (disk is busy?). Replies to writes wait for it.');
     }
-    try {
-      this.current?.sync();
-      return true;
-    } catch (error) {
-      this.health.syncFailed(error);
-      this.node.diskHold.closeAll();
-      return false;
-    }
+    const coversAll = !file.isSyncUnderWay;
+    if (coversAll) diskHold.mark();
+    file.syncThen((error) => {
+      if (this.awaited !== file) return;
+      this.awaited = null;
+      if (coversAll && error === null) diskHold.releaseMarked();
+      this.needsSync = this.current !== null;
+      this.commit();
+    });
   }
 
   /** Called several times a second: repeats failed writes, and syncs under `everysec`. */
   tick(): void {
+    const nowMs = this.clock.nowMs();
+    if (!this.isSyncUnderWay) this.syncMovedMs = nowMs;
+    this.health.setHung(nowMs - this.syncMovedMs > HUNG_SYNC_MS);
     if (this.current === null || this.health.hasFailed || this.isSwitching) return;
     if (this.health.writeFailure !== null) this.tryCommit();
     this.writePosition();
@@ -447,7 +506,7 @@ export class AppendOnly implements JournalSink {
       current.close();
       this.current = null;
       this.state = 'off';
-      this.needsSync = false;
+      this.needsSync = this.isSyncRequested = false;
       this.health.forget();
     }
   }

@@ -18,12 +18,15 @@ export class LogFile {
   private atRiskSinceMs = NONE;
   private uncoveredSinceMs = NONE;
   private isSyncing = false;
+  private syncsAgain = false;
   private failure: Error | null = null;
   private readonly onSynced: ((error: Error | null) => void)[] = [];
   /** Journal offset after the last write. Set by the caller of `write`. */
   writtenOffset: number;
   /** Journal offset up to which the file is synced. */
   syncedOffset: number;
+  /** How long the last sync has taken. */
+  lastSyncMs = 0;
 
   constructor(
     private readonly writer: AofWriter,
@@ -68,7 +71,9 @@ export class LogFile {
   /** Syncs, and blocks until nothing is at risk. @throws CacheError FILE_FAILED */
   sync(): void {
     if (this.atRiskSinceMs === NONE) return;
+    const beganMs = this.nowMs();
     this.writer.sync();
+    this.lastSyncMs = this.nowMs() - beganMs;
     this.atRiskSinceMs = NONE;
     this.uncoveredSinceMs = NONE;
     this.syncedOffset = this.writtenOffset;
@@ -79,15 +84,25 @@ export class LogFile {
   syncLater(): void {
     if (this.isSyncing || this.atRiskSinceMs === NONE) return;
     this.isSyncing = true;
+    this.syncsAgain = false;
+    const beganMs = this.nowMs();
     this.uncoveredSinceMs = NONE;
     const { writtenOffset } = this;
     this.writer.syncLater((error) => {
       this.isSyncing = false;
+      this.lastSyncMs = this.nowMs() - beganMs;
       this.failure = error;
       if (error === null) this.syncSucceeded(writtenOffset);
       else this.syncFailed(error);
       for (const synced of this.onSynced.splice(0)) synced(error);
+      if (this.syncsAgain && error === null) this.syncLater();
     });
+  }
+
+  /** Makes sure that a sync covers all that is written now. If one is under way, the next begins right after it. */
+  syncAfresh(): void {
+    if (this.isSyncing) this.syncsAgain = true;
+    else this.syncLater();
   }
 
   /** A sync has succeeded that began at this journal offset. */
@@ -128,6 +143,7 @@ export class LogFile {
   }
 
   close(): void {
+    this.syncsAgain = false;
     this.writer.close();
   }
 }

@@ -4,7 +4,7 @@
  * Such a command is blocked like others (blocking.ts), but for no key. An acknowledgement of a replica, or a sync of
  * this node's append-only file, ends the wait. The reply is the same after success and after a timeout: the current
  * numbers. The replicas are asked to acknowledge at the end of the turn, once for all commands that began to wait in
- * it.
+ * it. WAITAOF also asks the disks that it waits for to sync at once, whatever `appendfsync` says.
  */
 import { NO_KEYS, type BlockingSession, type Call } from '../../../parts/call';
 import type { Feeds } from '../../../parts/replication';
@@ -29,18 +29,22 @@ interface Waiter {
   readonly demand: Demand;
 }
 
+/** The argument of REPLCONF GETACK that asks a replica to sync. Other servers ignore it. */
+export const SYNC_REQUEST = 'sync';
+
 export class AcknowledgementWaits {
   /** The replicas must be asked to acknowledge at the end of the turn. */
   needsRequest = false;
+  /** They must also be asked to sync. */
+  needsSync = false;
   private readonly waiters = new Set<Waiter>();
 
   constructor(
     private readonly feeds: Feeds,
     private readonly settings: ServerSettings,
     /** This node's own append-only file. */
-    private readonly file: { readonly syncedOffset: number; onSynced: () => void },
+    private readonly file: { readonly syncedOffset: number; requestSync(): void },
   ) {
-    file.onSynced = () => this.check();
     settings.onChange('appendonly', () => this.check());
   }
 
@@ -59,6 +63,9 @@ export class AcknowledgementWaits {
     });
     this.waiters.add(waiter);
     this.needsRequest = true;
+    if (demand.local === null) return;
+    if (this.localCount(demand.offset) < demand.local) this.file.requestSync();
+    this.needsSync ||= this.feeds.countOnDisk(demand.offset) < demand.replicas;
   }
 
   /**

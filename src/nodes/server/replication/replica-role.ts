@@ -35,6 +35,7 @@ import { AT_CHANNELS, AT_SHARDS } from '../broker';
 import type { DataNode } from '../data-node';
 import { SUPERUSER } from '../replay';
 import { Session } from '../session';
+import { SYNC_REQUEST } from './acknowledgement-waits';
 import { StreamApplier } from './stream-applier';
 import { FullSyncLoader, type FullSyncMode } from './full-sync-loader';
 import type { MasterAddress, Replication } from './replication';
@@ -109,7 +110,10 @@ export class ReplicaRole implements Flushable {
           replication.feeds.relay(buffer, start, end);
         },
         acknowledgementRequested: () => this.acknowledgeSoon(),
-        told: (word) => replication.diskBacklog.absent.heard(word),
+        told: (word) =>
+          word === SYNC_REQUEST
+            ? node.persistence.appendOnly.requestSync()
+            : replication.diskBacklog.absent.heard(word),
         caughtUp: () => this.caughtUp(),
       },
       replication.marks,
@@ -274,6 +278,13 @@ export class ReplicaRole implements Flushable {
     this.link.endRest();
   }
 
+  /** The append-only file was synced. A WAITAOF at the master may be waiting for that. */
+  noteSynced(): void {
+    if (!this.isConnected) return;
+    this.needsAcknowledgement = true;
+    this.node.turn.join(this);
+  }
+
   private acknowledgeSoon(): void {
     this.needsAcknowledgement = true;
     this.pacer.noteAwaited(this.link.lastIoMs);
@@ -321,8 +332,9 @@ export class ReplicaRole implements Flushable {
 
   /** The values of REPLCONF ACK: the applied offset, and with an append-only file also the offset that is on disk. */
   private acknowledgement(): number[] {
-    const onDisk = this.node.persistence.appendOnly.syncedOffset;
-    return onDisk < 0 ? [this.offset] : [this.offset, Math.min(onDisk, this.offset)];
+    const { defersAlways, syncedOffset } = this.node.persistence.appendOnly;
+    const onDisk = Math.min(syncedOffset, this.offset);
+    return onDisk < 0 ? [this.offset] : [defersAlways ? onDisk : this.offset, onDisk];
   }
 
   private introduce(): Introduction {

@@ -18,7 +18,7 @@
 import { assert, isFailpointOn, Output } from '../../../base';
 import type { CommandArguments } from '../../../commands';
 import { Feeds, History, type ReplicaFeed } from '../../../parts/replication';
-import { ReplyWriter } from '../../../resp';
+import { encodeCommand, ReplyWriter } from '../../../resp';
 import type { StreamPosition } from '../../../storage';
 import { Rollback } from '../control/rollback';
 import type { DataNode } from '../data-node';
@@ -28,12 +28,13 @@ import { DiskBacklog } from './disk-backlog';
 import { ManualFailover } from './manual-failover';
 import { Marks } from './marks';
 import { WriteQuorum } from './write-quorum';
-import { AcknowledgementWaits } from './acknowledgement-waits';
+import { AcknowledgementWaits, SYNC_REQUEST } from './acknowledgement-waits';
 import { ReplicaSyncs } from './replica-syncs';
 import { OlderReplicas } from './older-replicas';
 import { StoredBacklog } from './stored-backlog';
 
 const TICK_MS = 100;
+const GET_SYNCED_ACK = encodeCommand(['REPLCONF', 'GETACK', SYNC_REQUEST]);
 
 /** Address of a master. */
 export interface MasterAddress {
@@ -89,6 +90,10 @@ export class Replication {
     this.replicaRole = new ReplicaRole(node, this);
     this.manualFailover = new ManualFailover(node, this);
     this.waits = new AcknowledgementWaits(this.feeds, settings, node.persistence.appendOnly);
+    node.persistence.appendOnly.onSynced = () => {
+      this.waits.check();
+      this.replicaRole.noteSynced();
+    };
     this.quorum = new WriteQuorum(node, this.feeds);
     const update = (): void => this.updateStates();
     this.feeds.onChange = () => {
@@ -215,8 +220,9 @@ export class Replication {
     }
     const needsConfirmation = quorum.isHolding && quorum.closeTurn();
     if ((needsConfirmation || waits.needsRequest) && !node.journal.isPending && !node.areWritesPaused) {
-      feeds.requestAcknowledgements(waits.needsRequest);
-      waits.needsRequest = false;
+      if (waits.needsSync) feeds.insert(GET_SYNCED_ACK);
+      else feeds.requestAcknowledgements(waits.needsRequest);
+      waits.needsRequest = waits.needsSync = false;
       quorum.requested();
     }
     feeds.send(quorum.isAnswerDue ? 'none' : 'first');

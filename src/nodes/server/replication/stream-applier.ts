@@ -34,7 +34,7 @@ export interface StreamListener {
   relay(buffer: Uint8Array, start: number, end: number): void;
   /** The master has sent REPLCONF GETACK. */
   acknowledgementRequested(): void;
-  /** That request had another argument than the usual star; see absent-replicas.ts. */
+  /** That request had another argument than the usual star; see absent-replicas.ts and acknowledgement-waits.ts. */
   told?(word: string): void;
   /** The master has sent CAUGHT_UP. Returns whether that was expected. */
   caughtUp?(): boolean;

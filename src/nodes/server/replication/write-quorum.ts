@@ -247,9 +247,13 @@ export class WriteQuorum implements Flushable {
       node.statistics.errors.count(error);
       return error;
     };
-    for (const session of holdingSessions.toArray())
-      if (session.replyHold!.byReplicas.fail(offset, session.out, session.outputBytes, countedErrorAt))
-        node.turn.join(session);
+    for (const session of holdingSessions.toArray()) {
+      const hold = session.replyHold!;
+      if (!hold.byReplicas.fail(offset, session.out, session.outputBytes, countedErrorAt)) continue;
+      // The errors have moved the replies behind them.
+      hold.markedBytes = hold.syncedBytes = 0;
+      node.turn.join(session);
+    }
     this.release(this.needed === 0 ? this.heldOffset : offset);
     if (this.cancelTimer === null) this.startTimer();
   }

@@ -23,6 +23,7 @@ export class DiskHold {
   /** Holds the replies of a session whose command has just written to the journal. */
   add(session: Session): void {
     const hold = session.holdReplies();
+    hold.hasWrittenSinceMark = true;
     if (hold.awaitsDisk) return;
     hold.awaitsDisk = true;
     this.sessions.push(session);
@@ -38,6 +39,25 @@ export class DiskHold {
       hold.wantsFlush = false;
     }
     sessions.length = 0;
+  }
+
+  /** A sync begins that covers all replies so far. */
+  mark(): void {
+    for (const { replyHold, repliedBytes } of this.sessions) {
+      replyHold!.markedBytes = repliedBytes;
+      replyHold!.hasWrittenSinceMark = false;
+    }
+  }
+
+  /** That sync has ended. A session that has written again keeps waiting with its later replies. */
+  releaseMarked(): void {
+    for (const session of this.sessions.splice(0)) {
+      const hold = session.replyHold!;
+      hold.syncedBytes = hold.markedBytes;
+      hold.awaitsDisk = hold.hasWrittenSinceMark;
+      if (hold.awaitsDisk) this.sessions.push(session);
+      this.turn.join(session);
+    }
   }
 
   /** The journal could not be written: closes the connections without a reply, because neither OK nor an error would be certain. */

@@ -8,7 +8,7 @@
  *   lease      this node still holds its lease as master, if it is managed by config servers (LeaseGuard)
  *   replicas   replicas have confirmed the write, as `write-quorum` says (WriteQuorum); a reply that shows it waits too
  *
- * Disk and lease hold back all replies of a session; replicas hold back the replies from the first unacknowledged
+ * The lease holds back all replies of a session, and the disk those since its last sync; replicas hold back the replies from the first unacknowledged
  * write on. The lease is checked here, immediately before the bytes leave, because the process may have been paused
  * since the command ran.
  *
@@ -24,6 +24,10 @@ export const ALL_BYTES = Infinity;
 export class ReplyHold {
   /** The last write is not on disk yet. Set by DiskHold. */
   awaitsDisk = false;
+  /** Positions in the output: where it ended when the last sync began, and when the last finished one began. */
+  markedBytes = 0;
+  syncedBytes = 0;
+  hasWrittenSinceMark = false;
   /** The session tried to send replies while it waited for the disk. */
   wantsFlush = false;
   /** There are replies to writes that have not left yet; they may leave only under a lease. */
@@ -38,12 +42,11 @@ export class ReplyGate {
 
   /** How many bytes at the start of the session's output may leave now; ALL_BYTES if nothing is held back. */
   sendableBytes(session: Session, hold: ReplyHold): number {
-    if (hold.awaitsDisk) {
-      hold.wantsFlush = true;
-      return 0;
-    }
-    if (hold.awaitsLease && !this.lease!.mayAcknowledge(session)) return 0;
-    if (!hold.byReplicas.isEmpty) return hold.byReplicas.start - session.outputBytes;
+    const durable = hold.awaitsDisk ? hold.syncedBytes - session.outputBytes : ALL_BYTES;
+    hold.wantsFlush ||= hold.awaitsDisk;
+    if (durable <= 0 || (hold.awaitsLease && !this.lease!.mayAcknowledge(session))) return 0;
+    if (!hold.byReplicas.isEmpty) return Math.min(durable, hold.byReplicas.start - session.outputBytes);
+    if (hold.awaitsDisk) return durable;
     hold.awaitsLease = false;
     return ALL_BYTES;
   }

@@ -139,16 +139,40 @@ describe('a sync that hangs', () => {
     return { disk, node, wait: (ms) => (nowMs += ms) };
   }
 
-  test('everysec: replies wait before more than two seconds of writes are at risk', async () => {
+  test('everysec: only the replies to writes wait, before more than two seconds of them are at risk', async () => {
     // No asynchronous operation of the disk is completed.
     const { disk, node, wait } = await afterASecond();
     await node.say('SET b 1');
     expect(await node.info('aof_delayed_fsync')).toBe('0');
     wait(600);
-    await node.say('SET c 1');
-    expect(await node.info('aof_delayed_fsync')).toBe('1');
+    const replies: unknown[] = [];
+    const writer = node.client();
+    const write = (key: string) => void writer.command('SET', key, 1).then(() => replies.push(key));
+    write('c');
+    await node.reaches('aof_delayed_fsync', '1');
+    expect([await node.say('GET c'), await node.say('PING'), replies]).toEqual(['1', 'PONG', []]);
+    // The sync that was under way does not cover c. The next one does, although the client writes again meanwhile.
+    wait(2000);
+    disk.runPending(1);
+    write('d');
+    await expect.poll(() => node.say('GET d')).toBe('1');
+    expect(replies).toEqual([]);
+    wait(2000);
+    disk.runPending(1);
+    await expect.poll(() => replies).toEqual(['c']);
     const again = await startOn(disk.crash(new Random(5), 'power'), { appendonly: 'yes' });
-    expect(await again.say('DBSIZE')).toBe(3);
+    expect(await again.say('EXISTS a b c')).toBe(3);
+  });
+
+  test('writes are refused while it hangs for long, and no longer', async () => {
+    const { disk, node, wait } = await afterASecond();
+    for (let second = 0; second < 26; second++) {
+      wait(1000);
+      node.node.persistence.appendOnly.tick();
+    }
+    await expect(node.say('SET b 1')).rejects.toThrow(/^MISCONF .*fsync does not return/);
+    disk.runPending();
+    expect(await node.say('SET b 1')).toBe('OK');
   });
 
   test('everysec: after a second without writes nothing is at risk', async () => {
