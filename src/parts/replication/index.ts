@@ -33,6 +33,7 @@ export {
   OLDEST_RELEASE,
   probeRelease,
   releaseOfVersion,
+  REDIS_7_4,
   RELEASES,
   SAME_VERSION,
   STREAM_LEVEL,

@@ -30,7 +30,7 @@ const REDIS_6_2: Release = { name: 'Redis 6.2', since: '6.2.0', rdbVersion: 9, f
 const REDIS_7_0: Release = { name: 'Redis 7.0', since: '7.0.0', rdbVersion: 10, fieldExpiriesVersion: null };
 const REDIS_7_2: Release = { name: 'Redis 7.2', since: '7.2.0', rdbVersion: 11, fieldExpiriesVersion: null };
 const VALKEY_9: Release = { name: 'Valkey 9', since: '7.4.0', rdbVersion: 11, fieldExpiriesVersion: 80 };
-const REDIS_7_4: Release = { name: 'Redis 7.4', since: '7.4.0', rdbVersion: 12, fieldExpiriesVersion: 12 };
+export const REDIS_7_4: Release = { name: 'Redis 7.4', since: '7.4.0', rdbVersion: 12, fieldExpiriesVersion: 12 };
 const REDIS_8_0: Release = { name: 'Redis 8.0', since: '8.0.0', rdbVersion: 12, fieldExpiriesVersion: 12 };
 const REDIS_8_2: Release = { name: 'Redis 8.2', since: '8.2.0', rdbVersion: 12, fieldExpiriesVersion: 12 };
 const REDIS_8_4: Release = { name: 'Redis 8.4', since: '8.4.0', rdbVersion: 12, fieldExpiriesVersion: 12 };
@@ -40,17 +40,17 @@ const REDIS_8_8: Release = { name: 'Redis 8.8', since: '8.8.0', rdbVersion: 14, 
 /** It reads everything that our master writes. */
 export const NEWEST_RELEASE: Release = { ...REDIS_8_8, name: 'slotcache', since: '8.10.0' };
 export const EARLIER_SLOTCACHE: Release = { ...REDIS_8_4, name: 'an earlier slotcache' };
-/** The guess for a replica that gives no answer. */
-export const GUESSED_RELEASE: Release = { ...REDIS_7_4, name: 'Redis 7.4 or later' };
+/** The guess for a replica that gives no answer. It is the oldest one, because Redis silently skips commands that it lacks. */
+export const GUESSED_RELEASE: Release = { ...REDIS_5, name: 'Redis 5 or later' };
 export const OLDEST_RELEASE = REDIS_5;
 /** Each one can apply a stream that was written for an earlier one. */
 export const RELEASES: readonly Release[] = [
   REDIS_5,
+  GUESSED_RELEASE,
   REDIS_6_2,
   REDIS_7_0,
   REDIS_7_2,
   VALKEY_9,
-  GUESSED_RELEASE,
   REDIS_7_4,
   REDIS_8_0,
   REDIS_8_2,

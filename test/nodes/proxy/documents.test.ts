@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { commandFrom, partsOf } from '../../../src/nodes/proxy/external/cluster/jobs';
-import { GUESSED_RELEASE, modulesOfVersion, SlotFeed } from '../../../src/parts/replication';
+import { modulesOfVersion, REDIS_7_4, SlotFeed } from '../../../src/parts/replication';
 import { encodeCommand } from '../../../src/resp';
 import { play, SLOT } from '../../cluster/moves/virtual-stage';
 import { rounds } from '../../rounds';
@@ -41,7 +41,7 @@ test.each([
   const source = new JournaledNode();
   const sent: Buffer[] = [];
   const feed = new SlotFeed(source.node, [SLOT], { begin() {}, write: (bytes) => sent.push(Buffer.from(bytes)) > 0 });
-  feed.writeFor({ ...GUESSED_RELEASE, modules: modulesOfVersion(version) });
+  feed.writeFor({ ...REDIS_7_4, modules: modulesOfVersion(version) });
   feed.run(() => false);
   source.client().say('JSON.MERGE', '{t}a', '$', '{"n":1}');
   source.node.journal.commit();

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { commandFrom } from '../../../src/nodes/proxy/external/cluster/jobs';
-import { GUESSED_RELEASE } from '../../../src/parts/replication';
+import { REDIS_7_4 } from '../../../src/parts/replication';
 import { encodeCommand } from '../../../src/resp';
 import { isKnownTo } from '../../../src/nodes/server/replication/known-commands';
 import { until } from '../../harness/until';
@@ -83,7 +83,19 @@ test('the master asks the host that has connected, not the announced one, and ac
   expect(await infoOf(master, 'connected_slaves')).toBe('1');
 });
 
-test('a replica of an unknown version gets the oldest form after it has left two snapshots, and then waits', async () => {
+test.each([true, false])('a replica that cannot be asked counts as the oldest (it has a port: %s)', async (hasPort) => {
+  const replica = await FakeReplica.begin(hasPort ? await portKnowing(null) : 0);
+  expect(await replica.snapshot()).toBe('REDIS0009');
+  await replica.goOnline();
+  await master.say('HSET', 'h', 'f', 'v');
+  await replica.gets(/HSET/);
+  await master.say('HPEXPIRE', 'h', '100000', 'FIELDS', '1', 'f');
+  await until(() => replica.socket.closed);
+  expect(replica.received).not.toContain('EXPIRE');
+});
+
+test('a replica of an unknown version gets no functions after it has left two snapshots, and then waits', async () => {
+  await master.say('FUNCTION', 'LOAD', "#!lua name=lib\nredis.register_function('f', function() end)");
   const port = await portKnowing(null);
   for (const header of ['REDIS0010', 'REDIS0010', 'REDIS0009']) {
     const replica = await FakeReplica.begin(port);
@@ -120,7 +132,7 @@ test('a replica without expiries of fields is disconnected before the first one,
 
 test('options of Redis 8 are not relayed to an older replica', () => {
   const lines = ['XADD s MAXLEN = 5 IDMP p i 1-1 f v', 'ZUNIONSTORE d 1 z AGGREGATE COUNT', 'XADD s 1-1 IDMP v'];
-  const known = lines.map((line) => isKnownTo(GUESSED_RELEASE, commandFrom(encodeCommand(line.split(' '))).args));
+  const known = lines.map((line) => isKnownTo(REDIS_7_4, commandFrom(encodeCommand(line.split(' '))).args));
   expect(known).toEqual([false, false, true]);
 });
 

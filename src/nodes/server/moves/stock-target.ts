@@ -5,7 +5,7 @@
  * compares them with those at the beginning.
  */
 import { isFailpointOn, type Clock } from '../../../base';
-import { GUESSED_RELEASE, modulesOfVersion, type Release } from '../../../parts/replication';
+import { modulesOfVersion, REDIS_7_4, type Release } from '../../../parts/replication';
 import type { Reply } from '../../../resp';
 import type { ClusterView, SlotId } from '../../../slots';
 import { syncLimitMs } from './importer';
@@ -55,7 +55,7 @@ export class StockTarget implements Target {
         this.checkClock();
         connection.request(INFO, (info) => {
           this.before = this.latest = info;
-          this.checkEmpty(() => ready({ ...GUESSED_RELEASE, modules: modulesOfVersion(version) }));
+          this.checkEmpty(() => ready({ ...REDIS_7_4, modules: modulesOfVersion(version) }));
         });
       }),
     );

@@ -11,9 +11,9 @@
  * old data, and gets a snapshot when these values are gone. An earlier slotcache is also sent a command that no server
  * knows (REFUSAL). It then reports an error and the priority 0, so that no failover makes its old data those of the group.
  *
- * If the release cannot be found, it is guessed, and the replica proves its modules by loading a snapshot. If it leaves
- * twice without having loaded one, it is served as the oldest release. Replicas that fail again and again wait longer
- * each time, so that full syncs do not follow each other for ever.
+ * If the release cannot be found, the stream is written for the oldest one. The replica proves by loading a snapshot that it
+ * has modules and functions. If it leaves twice without having loaded one, it is taken to have neither. Replicas that fail
+ * again and again wait longer each time, so that full syncs do not follow each other for ever.
  *
  * A node that is itself a replica cannot change the stream. It disconnects its older replicas before a command that
  * they do not know.
@@ -112,8 +112,12 @@ export class OlderReplicas {
     const { remoteHost: host, listeningPort: port } = feed;
     if (feed.isObserver) feed.release = NEWEST_RELEASE;
     const announced = feed.release;
-    if (announced === NEWEST_RELEASE || announced === EARLIER_SLOTCACHE || port === 0 || isIP(host) === 0)
+    if (announced === NEWEST_RELEASE || announced === EARLIER_SLOTCACHE || isIP(host) === 0) return done();
+    if (port === 0) {
+      // A Redis without a TCP port has this capability, and a tool such as redis-cli has not.
+      if (feed.knowsPsync2) feed.release ??= GUESSED_RELEASE;
       return done();
+    }
     const { settings, tasks, world } = this.node;
     let tls;
     try {
@@ -174,7 +178,9 @@ export class OlderReplicas {
     if (ofStreams > 0 && (ofStreams <= rdbVersion || wantsOnlySnapshot)) return ofStreams;
     if (keyspace.hasFieldExpiries && fieldExpiriesVersion !== null) return fieldExpiriesVersion;
     // Version 9 has no function libraries.
-    const needsLibraries = persistence.functions.length > 0 && release === NEWEST_RELEASE && !wantsOnlySnapshot;
+    const hasLibraries = persistence.functions.length > 0 && !wantsOnlySnapshot;
+    if (hasLibraries && isGuessed(release)) return RDB_VERSION;
+    const needsLibraries = hasLibraries && release === NEWEST_RELEASE;
     return Math.min(Math.max(settings.values['rdb-version'], needsLibraries ? RDB_VERSION : 0), rdbVersion);
   }
 
@@ -279,7 +285,8 @@ export class OlderReplicas {
   /** Why a replica cannot load the data; null if it can. */
   private lackOf({ release, wantsOnlySnapshot }: ReplicaFeed): string | null {
     if (release?.fieldExpiriesVersion === null && this.node.keyspace.hasFieldExpiries) {
-      return 'fields of hashes have expiries, so it needs Redis 7.4, Valkey 9 or later';
+      const asked = isGuessed(release) ? ', and a port at which it can be asked' : '';
+      return `fields of hashes have expiries, so it needs Redis 7.4, Valkey 9 or later${asked}`;
     }
     const { streams } = this.node.keyspace;
     if (
