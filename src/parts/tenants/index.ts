@@ -16,4 +16,4 @@ export {
   type LimitName,
 } from './limits';
 export { confine, hasOnlyKeys, isHarmless, replyChangeOf, SWEEPS } from './rules';
-export { SWITCH_CHANNEL, Tenant } from './tenant';
+export { SENTINEL_CHANNELS, Tenant } from './tenant';

@@ -4,6 +4,9 @@
  * A client gets the replies to all commands that were sent to servers, and no later command of it runs. So it may send
  * the unanswered ones again. A client in a transaction is left alone until the time is over.
  *
+ * A client that listens for the events of Sentinel is closed only when its port no longer listens. It would otherwise come back
+ * and be closed again and again, and rueidis stops listening for good if that happens while it subscribes.
+ *
  * After SIGTERM the process should end soon. So each client is closed as soon as it has its replies (`finish`).
  */
 import type { ProxyNode } from '../proxy-node';
@@ -22,7 +25,8 @@ export class Drain {
   constructor(private readonly node: ProxyNode) {}
 
   /**
-   * The node emits `shutdown` at the end. It accepts clients until then, because a load balancer needs time to notice.
+   * The node emits `shutdown` at the end. It accepts clients for `drain-timeout`, because a load balancer needs time to notice.
+   * Only the Sentinel port closes at once.
    */
   begin(isLeaving = true): void {
     if (this.isActive) return;
@@ -32,12 +36,19 @@ export class Drain {
     const { size } = sessions;
     this.isActive = true;
     this.isLeaving = isLeaving;
+    if (isLeaving) this.node.stopListeningAs('sentinel');
     dispatch.review();
     this.node.siblings.review();
     world.log('notice', `Draining ${size} clients within ${durationMs} ms`);
+    // A worker that retires has stopped listening already.
+    let isListening = isLeaving;
     const step = (): void => {
       const leftMs = endMs - world.clock.monotonicMs();
-      this.shed(Math.ceil((size * Math.max(0, leftMs)) / durationMs));
+      if (isListening && leftMs <= 0) {
+        isListening = false;
+        void this.node.stopListening();
+      }
+      this.shed(leftMs > 0 ? Math.ceil((size * leftMs) / durationMs) : 0, isListening);
       if (leftMs > (sessions.size > 0 ? -GRACE_MS : 0)) world.timers.after(STEP_MS, step, true);
       else this.node.emit('shutdown');
     };
@@ -62,9 +73,12 @@ export class Drain {
     step(0);
   }
 
-  private shed(keptCount: number): void {
-    const open = [...this.node.sessions.values()].filter(({ closing }) => !closing);
-    const closable = open.filter((session) => session.lastSpec !== null && mayClose(session));
+  private shed(keptCount: number, isListening: boolean): void {
+    const { sentinel, sessions } = this.node;
+    const wouldReturn = (each: Session): boolean =>
+      isListening && each.role !== 'sentinel' && sentinel.events.isListener(each);
+    const open = [...sessions.values()].filter(({ closing }) => !closing);
+    const closable = open.filter((each) => each.lastSpec !== null && mayClose(each) && !wouldReturn(each));
     for (const session of closable.slice(0, Math.max(0, open.length - keptCount))) close(session);
   }
 }

@@ -52,6 +52,7 @@ import {
   type ReceivedCommand,
   type ReplyWriter,
 } from '../../../resp';
+import type { TopicKind } from '../../../parts/sessions';
 import type { Split } from '../commands/split';
 import type { PortRole } from '../discovery/card';
 import type { GatewayClient } from '../gateway/gateway-client';
@@ -367,6 +368,11 @@ export class Session extends ClientState implements ConnectionHandler {
     this.name = '';
     this.reader = null;
     this.reply.protocol = 2;
+  }
+
+  override subscribe(kind: TopicKind, name: string): void {
+    super.subscribe(kind, name);
+    if (kind !== 'shard') this.node.sentinel.events.subscribed(this, name, kind === 'pattern');
   }
 
   /** Ends its transaction, subscriptions, tracking and MONITOR. */

@@ -9,7 +9,8 @@ import { timingSafeEqual } from 'node:crypto';
 import { ascii } from '../../../base';
 import { commonClusterHandlers, NO_AUTH } from '../../../commands';
 import { infoText, type Fields } from '../../../parts/metrics';
-import { portKindOf, siblingProof } from '../discovery/card';
+import { siblingProof } from '../discovery/card';
+import { otherSentinels, replicaCount, topologyFor } from '../discovery/topology';
 import { SECTIONS } from '../reports/info';
 import { CLUSTER_SLOT_COUNT } from '../../../parts/external';
 import { clusterSlotAt, type ProxyAddress } from '../routing/siblings';
@@ -78,8 +79,8 @@ export const discoveryCommands: LocalCommands = {
     (reply) => reply.array(0),
   ),
   'SENTINEL REPLICAS': asSentinel(describeReplicas),
-  'SENTINEL SENTINELS': asSentinel((call) => {
-    const others = otherSentinels(call);
+  'SENTINEL SENTINELS': asSentinel(({ node, session }) => {
+    const others = otherSentinels(node, session);
     return others.map((each) =>
       monitored(each, each.id, each.isGone ? 's_down,sentinel,disconnected' : 'sentinel', others.length),
     );
@@ -93,7 +94,7 @@ export function sentinelInfo(call: LocalCall): void {
   if (!node.siblings.admits(session)) return;
   const { clients, cpu, server, stats } = SECTIONS;
   const { listedNames } = node.sentinel;
-  const counts = `slaves=${replicaCount(call)},sentinels=${otherSentinels(call).length + 1}`;
+  const counts = `slaves=${replicaCount(node)},sentinels=${otherSentinels(node, session).length + 1}`;
   const fields: Fields = { sentinel_masters: listedNames.length, sentinel_tilt: 0 };
   for (const [i, name] of listedNames.entries()) {
     const { host, port } = node.sentinel.masterNamed(session, name);
@@ -134,48 +135,19 @@ function asSentinel(
   };
 }
 
-function otherSentinels({ node: { siblings }, session }: LocalCall): ProxyAddress[] {
-  const balancers = siblings.balancersFor(session);
-  if (balancers.length > 0) return session.mode === 'sentinel' ? [] : balancers.slice(1);
-  const kind = portKindOf(session.mode, session.connection.isTls);
-  return siblings.others.flatMap((link) => siblings.addressFor(session, link, kind) ?? []);
-}
-
-function describeMaster(call: LocalCall, name: string): ReplyValue {
-  const { sentinel } = call.node;
+function describeMaster({ node, session }: LocalCall, name: string): ReplyValue {
+  const { sentinel } = node;
   return {
-    ...monitored(sentinel.masterNamed(call.session, name), name, 'master', otherSentinels(call).length),
-    'num-slaves': String(replicaCount(call)),
+    ...monitored(sentinel.masterNamed(session, name), name, 'master', otherSentinels(node, session).length),
+    'num-slaves': String(replicaCount(node)),
     'role-reported': 'master',
     'config-epoch': String(sentinel.opinion.choice?.term ?? 0),
   };
 }
 
-/** How many replicas every key has. Like a Sentinel, it counts those that are down too. */
-function replicaCount({ node }: LocalCall): number {
-  const counts = node.backends.owners(2).map(({ group }) => group.members.length - 1);
-  return counts.length === 0 ? 0 : Math.min(...counts);
-}
-
-/** The replica ports of the proxies, at most one for each real replica. That of the master's proxy comes last. */
-function replicaPorts(call: LocalCall): ProxyAddress[] {
-  const { node, session } = call;
-  const master = node.sentinel.masterFor(session);
-  const kind = portKindOf('replica', session.connection.isTls);
-  return node.siblings
-    .nodesFor(session)
-    .flatMap((proxy) => (proxy.isGone || !proxy.ports[kind] ? [] : { ...proxy, port: proxy.ports[kind] }))
-    .sort((a, b) => Number(a.id === master.id) - Number(b.id === master.id))
-    .slice(0, replicaCount(call));
-}
-
-/** A direct name has the replica ports too while no data node can be listed, because ioredis would wait for one. */
-function describeReplicas(call: LocalCall, name: string): ReplyValue {
-  const { node, session } = call;
-  const { direct } = node.sentinel;
-  const master = node.sentinel.masterNamed(session, name);
-  const dataNodes = direct.names.includes(name) ? direct.replicasFor(session) : [];
-  return (dataNodes.length > 0 ? dataNodes : replicaPorts(call)).map((replica) => ({
+function describeReplicas({ node, session }: LocalCall, name: string): ReplyValue {
+  const { master, replicas } = topologyFor(node, session, node.sentinel.direct.names.includes(name));
+  return replicas.map((replica) => ({
     ...monitored(replica, `${replica.host}:${replica.port}`, 'slave', 0),
     'role-reported': 'slave',
     'master-link-status': 'ok',

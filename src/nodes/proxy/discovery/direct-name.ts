@@ -3,19 +3,22 @@
  * (server/direct/direct-port.ts). Whenever those cannot serve a client, the names lead where the usual ones do.
  *
  * The answer follows from the view, so the proxies need no agreement. A change is published only if a client has asked
- * for such a name, because ioredis reconnects at any message, also at one about the name of others.
+ * for such a name, because ioredis reconnects at a loss under any name.
  */
 import { DIRECT_NOTICE_MS, directGroupOf, directNameOf, directPortsOf, hasDirectPorts } from '../../../parts/views';
 import { mayHaveFailedOver, type ClusterView, type Group, type Member } from '../../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { hostFor, type ProxyAddress } from '../routing/siblings';
+import type { Fate } from './topology';
 
 export class DirectName {
   /** The group whose master has its direct port open; null if there is none. */
   private group: Group | null = null;
-  /** The master of which the clients were told last; null for a proxy. */
-  private published: Member | null = null;
+  /** The id of the last master, if it was lost and has not stopped as planned. */
+  private lostId: string | null = null;
+  /** How many views are not published yet. */
+  private notices = 0;
   private isOffered = false;
 
   constructor(private readonly node: ProxyNode) {}
@@ -32,24 +35,44 @@ export class DirectName {
     const group = directGroupOf(view);
     this.isOffered ||= hasDirectPorts(view);
     this.group = group !== null && directPortsOf(group.master!)?.isOpen === true ? group : null;
-    if (before === null) return this.group === null ? undefined : this.publish(false);
-    const now = view.group(before.id);
-    const isLost = mayHaveFailedOver(before, now) || before.state === 'failing-over';
-    // At this message, some clients drop their unanswered commands and their WATCH. So a living master must have stopped.
-    const delayMs = isLost ? 0 : (this.group === null ? 2 : 1) * DIRECT_NOTICE_MS;
-    if (this.group?.master!.id !== before.master!.id) node.world.timers.after(delayMs, () => this.publish(isLost));
-    for (const { health, id } of before.members) {
-      const replica = now?.members.find((member) => member.id === id && member.health === 'fail');
-      if (replica !== undefined && health === undefined) this.publishLoss(replica);
+    const isSwitch = this.group?.master!.id !== before?.master!.id;
+    let delayMs = 0;
+    if (isSwitch && before !== null) {
+      const isLost = mayHaveFailedOver(before, view.group(before.id)) || before.state === 'failing-over';
+      this.lostId = isLost ? before.master!.id : null;
+      // At the messages, some clients drop their unanswered commands and their WATCH. So a living master must have stopped.
+      if (!isLost) delayMs = (this.group === null ? 2 : 1) * DIRECT_NOTICE_MS;
     }
+    if (!this.isOffered) return;
+    if (isSwitch && this.names.some((name) => node.sentinel.namesInUse.includes(name)))
+      node.sentinel.events.noteSwitch();
+    this.notices++;
+    node.world.timers.after(delayMs, () => {
+      this.notices--;
+      node.sentinel.events.review();
+    });
   }
 
   /** The address of the master for this client; null if it must use a proxy. */
   masterFor(session: Session): ProxyAddress | null {
+    return this.isCutOff ? null : this.addressFor(session, this.group?.master ?? null);
+  }
+
+  /** Returns what tells later how the present master has ended. */
+  fateOfMaster(): () => Fate {
+    const { id } = this.group!.master!;
+    return () => (this.lostId === id ? 'lost' : 'stopped');
+  }
+
+  /** Whether the present answers may be published. Jedis listens at all Sentinels, and would follow one that is cut off. */
+  get isSettled(): boolean {
+    return this.notices === 0 && (this.group === null || !this.isCutOff);
+  }
+
+  /** A proxy that is cut off may have missed a change of master. */
+  private get isCutOff(): boolean {
     const { absence, mayServe, sentinel } = this.node;
-    // A proxy that is cut off may have missed a change of master.
-    const isCutOff = absence.isIsolated || (!mayServe && sentinel.health === 0);
-    return isCutOff ? null : this.addressFor(session, this.group?.master ?? null);
+    return absence.isIsolated || (!mayServe && sentinel.health === 0);
   }
 
   /** The replicas that are in sync. Without config servers nobody knows them, so there are none. */
@@ -72,22 +95,5 @@ export class DirectName {
     const port = session.connection.isTls === true ? ports.tls : ports.plain;
     const host = hostFor(session, ports.host);
     return port === 0 ? null : { id: member!.node ?? member!.id, host, port, ports, isSelf: false, isGone: false };
-  }
-
-  private publish(isLost: boolean): void {
-    const { sentinel } = this.node;
-    const former = this.published;
-    const master = this.group?.master ?? null;
-    if (master?.id === former?.id) return;
-    this.published = master;
-    sentinel.publishSwitch(sentinel.asked(this.names), isLost, (session) =>
-      [former, master].map((each) => this.addressFor(session, each) ?? sentinel.masterFor(session)),
-    );
-    if (isLost && former !== null) this.publishLoss(former);
-  }
-
-  private publishLoss(member: Member): void {
-    const { sentinel } = this.node;
-    sentinel.publishLoss(sentinel.asked(this.names), (session) => this.addressFor(session, member));
   }
 }

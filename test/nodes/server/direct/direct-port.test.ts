@@ -176,7 +176,7 @@ test('the change to a proxy is published, and a client that does not follow is c
   await move(cluster, '0-511', 2);
   for (const client of stayers) await expect(client.dbsize()).rejects.toThrow('closed');
   await expect.poll(() => once(port).ping().catch(String)).toContain('closed');
-  expect(messages).toEqual([`+switch-master ${NAME} 127.0.0.1 ${port} 127.0.0.1 ${cluster.port}`]);
+  await expect.poll(() => messages[0]).toBe(`+switch-master ${NAME} 127.0.0.1 ${port} 127.0.0.1 ${cluster.port}`);
 });
 
 test('a replica that is promoted closes its clients, so that they learn its new role', async () => {
@@ -215,7 +215,7 @@ test('a master that is cut off acknowledges nothing, and its clients find the ne
   await expect.poll(() => cluster.node('1 master')).not.toBe(master);
   expect(await Promise.all([writer.incr('n'), reader.get('other')])).toEqual([1, null]);
   expect([await reach(writer), await reach(reader)]).toEqual(Array(2).fill(directPortOf(cluster, '1 master')));
-  expect(losses[0]).toMatch(`slave 127.0.0.1:${former} `);
+  expect(losses).toContain(`master ${NAME} 127.0.0.1 ${former}`);
 });
 
 test('direct clients go on without config servers, and after a restart of everything', async () => {

@@ -2,7 +2,7 @@
  * TenantList: the tenants that one `keyPrefix` has seen. It refuses a prefix that begins with another one, or the reverse,
  * because the tenant with the shorter one would see the keys of both.
  */
-import { SWITCH_CHANNEL, Tenant } from '../../../../parts/tenants';
+import { SENTINEL_CHANNELS, Tenant } from '../../../../parts/tenants';
 import { ReplyError } from '../../../../resp';
 import type { Owner } from '../tenants/limits';
 
@@ -36,7 +36,11 @@ export class TenantList {
     }
     const at = this.placeOf(text);
     const overlaps = sorted[at]?.startsWith(text) || (at > 0 && text.startsWith(sorted[at - 1]));
-    if (overlaps || SWITCH_CHANNEL.startsWith(text) || (isTransparent && mayOverlap(text, user)))
+    if (
+      overlaps ||
+      SENTINEL_CHANNELS.some((each) => each.startsWith(text)) ||
+      (isTransparent && mayOverlap(text, user))
+    )
       throw new ReplyError(
         `NOPERM the prefix of this tenant ${overlaps ? 'overlaps' : 'could overlap'} with that of another; each prefix must end with a mark that no name contains`,
       );

@@ -1,0 +1,231 @@
+/**
+ * Events: publishes each change of a topology as Redis Sentinel does. A *listener* is a client that has subscribed to one of
+ * those channels. It gets the difference between the topology that it was told last and the present one, whatever the cause is.
+ *
+ * No channel can be left out, because the libraries listen to different ones:
+ *
+ *   +switch-master          all but node-redis, which misspells it; Jedis and ioredis to nothing else
+ *   +slave, +sdown, -sdown  node-redis, and rueidis and Lettuce if they read from replicas
+ *   +sentinel               those three, and StackExchange.Redis
+ *   none                    redis-py, the clients of PHP and Ruby, and Redisson, which asks every second
+ *
+ * Two libraries leave their master at a message about any name, and would lose something in a planned change. ioredis
+ * forgets its WATCH, so it is told only of a loss. Otherwise the former master closes it, between its transactions.
+ * node-redis sends its unanswered commands again, so its messages wait while the former master would still run them.
+ */
+import { ascii, globMatch } from '../../../base';
+import { replyBulk } from '../../../commands';
+import { SENTINEL_CHANNELS } from '../../../parts/tenants';
+import type { Session } from '../clients/session';
+import type { ProxyNode } from '../proxy-node';
+import type { ProxyAddress } from '../routing/siblings';
+import type { SiblingLink } from './sibling-link';
+import { proxyAsMaster, topologyFor, type Master, type Topology } from './topology';
+
+/** A client that subscribes within this time after a switch may have asked for the master before it. */
+const LATE_LISTENER_MS = 10_000;
+const KINDS = ['usual', 'direct'] as const;
+
+type Kind = (typeof KINDS)[number];
+type Message = readonly [channel: (typeof SENTINEL_CHANNELS)[number], text: string];
+
+interface Listener {
+  readonly told: Record<Kind, Topology>;
+  /** The replicas and Sentinels that it knows to be down, as `name host port`. */
+  readonly down: Set<string>;
+  /** The messages that wait, and the former masters that still serve. */
+  withheld: { readonly messages: readonly Message[]; readonly formers: readonly Master[] } | null;
+}
+
+interface Change {
+  readonly before: Topology;
+  readonly now: Topology;
+  readonly messages: readonly Message[];
+}
+
+export class Events {
+  private readonly listeners = new WeakMap<Session, Listener>();
+  private hasHadListener = false;
+  private switchedMs = -Infinity;
+
+  constructor(private readonly node: ProxyNode) {}
+
+  /** Must be called for each new subscription to a channel or pattern. */
+  subscribed(session: Session, topic: string, isPattern: boolean): void {
+    const { listeners, node } = this;
+    const isHeard = (channel: string): boolean => (isPattern ? matches(topic, channel) : topic === channel);
+    if (listeners.has(session) || !SENTINEL_CHANNELS.some(isHeard)) return;
+    // Lettuce asks first, and never again without a message. So after a switch the replicas count as new, as at a Sentinel.
+    const isLate = node.world.clock.monotonicMs() - this.switchedMs < LATE_LISTENER_MS;
+    const [usual, direct] = [false, true].map((isDirect) => ({
+      ...topologyFor(node, session, isDirect),
+      ...(isLate && { replicas: [] }),
+    }));
+    listeners.set(session, { told: { usual, direct }, down: new Set(), withheld: null });
+    this.hasHadListener = true;
+  }
+
+  isListener(session: Session): boolean {
+    return session.isSubscriber && this.listeners.has(session);
+  }
+
+  /** Must be called when a name has changed its master. */
+  noteSwitch(): void {
+    const { sentinel, world } = this.node;
+    if (sentinel.isAsked) this.switchedMs = world.clock.monotonicMs();
+  }
+
+  /** The next review calls the clients of this lost proxy to the master, as if the names had led there. */
+  callClientsOf(link: SiblingLink): void {
+    for (const [session, { told }] of this.all()) {
+      const lost: Master = { master: proxyAsMaster(this.node, session, link).master, fate: () => 'lost' };
+      if (sameAddress(told.direct.master, told.usual.master)) told.direct = { ...told.direct, ...lost };
+      told.usual = { ...told.usual, ...lost };
+    }
+  }
+
+  /** Must be called when a topology may have changed. */
+  review(): void {
+    const { node } = this;
+    const { direct, namesInUse } = node.sentinel;
+    const directNames = direct.names;
+    const names = {
+      usual: namesInUse.filter((name) => !directNames.includes(name)),
+      direct: namesInUse.filter((name) => directNames.includes(name)),
+    };
+    const kinds = KINDS.filter((kind) => kind === 'usual' || direct.isSettled);
+    const known = new Map<string, Topology>();
+    for (const [session, listener] of this.all()) {
+      const { isLocal, isTls, localAddress } = session.connection;
+      const changes = kinds.map((kind): Change => {
+        const viewpoint = `${kind} ${session.role} ${isLocal} ${isTls} ${localAddress}`;
+        const now = known.get(viewpoint) ?? topologyFor(node, session, kind === 'direct');
+        known.set(viewpoint, now);
+        const before = listener.told[kind];
+        listener.told[kind] = now;
+        return {
+          before,
+          now,
+          messages: names[kind].flatMap((name) => messagesAbout(name, before, now, listener.down)),
+        };
+      });
+      const isCutOff = changes.some(({ before, now }) => now.isMasterDown && !before.isMasterDown);
+      for (const message of dueMessages(session, listener, changes)) this.send(session, message);
+      // rueidis listens at one Sentinel until that closes it.
+      if (isCutOff) session.closeWhenAnswered();
+    }
+  }
+
+  private *all(): Generator<[Session, Listener]> {
+    if (!this.hasHadListener) return;
+    for (const session of this.node.sessions.values()) {
+      const listener = session.closing ? undefined : this.listeners.get(session);
+      if (listener !== undefined) yield [session, listener];
+    }
+  }
+
+  private send(session: Session, [channel, text]: Message): void {
+    const { subscriptions } = session;
+    if (subscriptions === null) return;
+    // At the usual ports, a pattern such as * is that of an application, unless clients use this proxy as a Sentinel.
+    const patterns = session.role === 'sentinel' || this.node.sentinel.isAsked ? [...subscriptions.pattern] : [];
+    const heads = patterns.filter((each) => matches(each, channel)).map((each) => ['pmessage', each]);
+    if (subscriptions.channel.has(channel)) heads.unshift(['message']);
+    this.node.beginTurn();
+    for (const head of heads) {
+      const writer = session.beginPush();
+      writer.push(head.length + 2);
+      for (const word of [...head, channel, text]) replyBulk(writer, word);
+      session.endPush();
+    }
+  }
+}
+
+/** The messages in the order and the format of Sentinel. It updates `down`. */
+function messagesAbout(name: string, before: Topology, now: Topology, down: Set<string>): Message[] {
+  const messages: Message[] = [];
+  const former = `master ${name} ${wordsOf(before.master)}`;
+  const isSwitch = isSwitched({ before, now });
+  const isDown = isSwitch ? before.fate() === 'lost' : now.isMasterDown;
+  if (isDown && !before.isMasterDown) messages.push(['+sdown', former]);
+  if (isDown && isSwitch) messages.push(['+odown', `${former} #quorum 1/1`]);
+  if (isSwitch) messages.push(['+switch-master', `${name} ${wordsOf(before.master)} ${wordsOf(now.master)}`]);
+  else if (before.isMasterDown && !isDown) messages.push(['-sdown', former]);
+
+  const compare = (
+    type: 'slave' | 'sentinel',
+    old: readonly ProxyAddress[],
+    present: readonly ProxyAddress[],
+  ): void => {
+    const textOf = (each: ProxyAddress): string =>
+      `${type} ${type === 'slave' ? `${each.host}:${each.port}` : each.id} ${wordsOf(each)} @ ${name} ${wordsOf(now.master)}`;
+    // A Sentinel forgets the replicas in a switch, and finds them all again.
+    const isReset = isSwitch && type === 'slave';
+    for (const each of isReset ? present : without(present, old)) {
+      const wasDown = down.delete(`${name} ${wordsOf(each)}`);
+      messages.push([wasDown && !isReset ? '-sdown' : `+${type}`, textOf(each)]);
+    }
+    for (const each of without(old, [...present, now.master])) {
+      down.add(`${name} ${wordsOf(each)}`);
+      messages.push(['+sdown', textOf(each)]);
+    }
+  };
+  // The former master counts as a replica from now on.
+  compare('slave', isSwitch ? [...before.replicas, before.master] : before.replicas, now.replicas);
+  compare('sentinel', livingSentinels(before), livingSentinels(now));
+  return messages;
+}
+
+/** The messages that this listener gets now. It updates `withheld`. */
+function dueMessages({ libraryName }: Session, listener: Listener, all: readonly Change[]): readonly Message[] {
+  const changes = all.filter(({ messages }) => messages.length > 0);
+  const messagesOf = (some: readonly Change[]): Message[] => some.flatMap(({ messages }) => messages);
+  if (libraryName.startsWith('ioredis'))
+    return messagesOf(changes.filter((each) => !isSwitched(each) || each.before.fate() === 'lost'));
+  if (!libraryName.startsWith('node-redis')) return messagesOf(changes);
+
+  const { withheld } = listener;
+  const switches = changes.filter(isSwitched);
+  // It asks for everything again at any message, so the newest ones are enough.
+  const messages = changes.length > 0 ? messagesOf(changes) : (withheld?.messages ?? []);
+  const formers = [...(withheld?.formers ?? []), ...switches.map(({ before }) => before)];
+  // It may have left the former master by itself, so it must hear of each further server that ends.
+  const mayWait =
+    formers.every(({ fate }) => fate() === 'serving') &&
+    (switches.length > 0 || !changes.some((each) => hasLoss(each, formers)));
+  listener.withheld = formers.length > 0 && mayWait ? { messages, formers } : null;
+  return listener.withheld === null ? messages : [];
+}
+
+function isSwitched({ before, now }: Pick<Change, 'before' | 'now'>): boolean {
+  return !sameAddress(before.master, now.master);
+}
+
+/** Whether a data node or a proxy besides `formers` has gone, and not only a replica port from the list. */
+function hasLoss({ before, now }: Change, formers: readonly Master[]): boolean {
+  const replicas = before.areReplicasProxies ? [] : without(before.replicas, now.replicas);
+  const proxies = without(livingSentinels(before), livingSentinels(now));
+  return (
+    now.isMasterDown || [...replicas, ...proxies].some(({ id }) => formers.every(({ master }) => master.id !== id))
+  );
+}
+
+function livingSentinels({ sentinels }: Topology): ProxyAddress[] {
+  return sentinels.filter(({ isGone }) => !isGone);
+}
+
+function without(all: readonly ProxyAddress[], others: readonly ProxyAddress[]): ProxyAddress[] {
+  return all.filter((each) => !others.some((other) => sameAddress(each, other)));
+}
+
+function sameAddress(a: ProxyAddress, b: ProxyAddress): boolean {
+  return a.port === b.port && a.host === b.host;
+}
+
+function wordsOf({ host, port }: ProxyAddress): string {
+  return `${host} ${port}`;
+}
+
+function matches(pattern: string, channel: string): boolean {
+  return globMatch(ascii(pattern), 0, pattern.length, ascii(channel), 0, channel.length, false);
+}

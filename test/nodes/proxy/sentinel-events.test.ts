@@ -1,0 +1,134 @@
+/**
+ * The events that clients of Sentinel get. Their order and format are those that Redis 7.0 has logged for the same changes.
+ */
+import { Redis } from 'ioredis';
+import { createSentinel } from 'redis';
+import { expect, onTestFinished, test } from 'vitest';
+import type { ProxyNode } from '../../../src/nodes/proxy';
+import { startCluster, type NodeName, type TestCluster } from '../../../src/public/testing';
+import { freePort } from '../../harness/ports';
+import { rounds } from '../../rounds';
+import { startPeers, startProxy, viewOver } from './over-tcp';
+
+const HOST = '127.0.0.1';
+const NAME = 'mymaster-direct';
+const PATIENTLY = { timeout: 25_000, interval: 10 };
+
+/** Without the name of its library, it gets all messages. Those about the name are collected without the host. */
+async function listen(port: number, name: string) {
+  const client = new Redis({ port, disableClientInfo: true, retryStrategy: null }).on('error', () => undefined);
+  onTestFinished(() => client.disconnect());
+  const heard: string[] = [];
+  await client.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name);
+  client.on('pmessage', (_, channel, text) => {
+    if (text.split(' ').includes(name)) heard.push(`${channel} ${text}`.replaceAll(/127\.0\.0\.1[ :]|\w{40} /g, ''));
+  });
+  await client.psubscribe('*');
+  return { client, heard, hears: (line: string) => expect.poll(() => heard, PATIENTLY).toContain(line) };
+}
+
+const directPortOf = (cluster: TestCluster, name: NodeName): number =>
+  (cluster.node(name).node.settings.values as any)['direct-port'];
+
+test.runIf(rounds(0, 1))('a replica that goes and returns is published under the direct name', async () => {
+  await using cluster = await startCluster({ directClients: true, configs: 1, groups: 1, replicas: 2 });
+  const { heard, hears } = await listen(cluster.port, NAME);
+  const [former, replica] = [directPortOf(cluster, '1 master'), directPortOf(cluster, 'server 1.3')];
+  await cluster.kill('server 1.3');
+  await hears(`+sdown slave ${replica} ${replica} @ ${NAME} ${former}`);
+  await cluster.restart('server 1.3');
+  await hears(`-sdown slave ${replica} ${replica} @ ${NAME} ${former}`);
+  expect(heard).toHaveLength(2);
+});
+
+test('a switch is published under the direct name, also for node-redis and for a late listener', async () => {
+  await using cluster = await startCluster({ directClients: true, configs: 1, groups: 1 });
+  const { heard } = await listen(cluster.port, NAME);
+  const former = directPortOf(cluster, '1 master');
+  const nodeRedis = createSentinel({ name: NAME, sentinelRootNodes: [{ host: HOST, port: cluster.port }] });
+  await nodeRedis.on('error', () => undefined).connect();
+  await cluster.control('GROUP', 'SWITCH', 1);
+  await cluster.settled();
+  const master = directPortOf(cluster, '1 master');
+  await expect.poll(() => nodeRedis.getMasterNode()?.port, PATIENTLY).toBe(master);
+  await nodeRedis.destroy();
+  const found = new RegExp(`(\\+slave|-sdown) slave ${former} ${former} @ ${NAME} ${master}`);
+  await expect.poll(() => heard.join(), PATIENTLY).toMatch(found);
+  expect(heard[0]).toBe(`+switch-master ${NAME} ${former} ${master}`);
+  // Lettuce may have asked before the switch, and subscribe after it.
+  await (await listen(cluster.port, NAME)).hears(`+slave slave ${former} ${former} @ ${NAME} ${master}`);
+});
+
+test.runIf(rounds(0, 1))('a subscriber of node-redis leaves a direct port that closes', async () => {
+  await using cluster = await startCluster({ directClients: true, configs: 1, groups: 2, replicas: 0 });
+  await cluster.control('SLOTS', 'MOVE', '512-1023', 1);
+  const publisher = new Redis({ port: cluster.port });
+  onTestFinished(() => publisher.disconnect());
+  const named = () => publisher.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME).then(String);
+  await expect.poll(named, PATIENTLY).toBe(`${HOST},${directPortOf(cluster, '1 master')}`);
+  const subscriber = createSentinel({ name: NAME, sentinelRootNodes: [{ host: HOST, port: cluster.port }] });
+  await subscriber.on('error', () => undefined).connect();
+  const news: string[] = [];
+  await subscriber.subscribe('news', (text) => news.push(text));
+  await cluster.control('SLOTS', 'MOVE', '0-511', 2);
+  await expect.poll(() => (cluster.node('1 master').node as any).directPort.ports.isOpen, PATIENTLY).toBe(false);
+  await expect.poll(() => publisher.publish('news', 'x').then(() => news), PATIENTLY).toContain('x');
+  await subscriber.destroy();
+});
+
+/** The first proxy is the master. Each has two replicas behind it. */
+async function startProxies() {
+  const view = viewOver([await startPeers(3)]);
+  const start = async () => {
+    const [sentinel, replica] = [freePort(), freePort()];
+    const ports = { 'sentinel-port': String(sentinel), 'replica-port': String(replica) };
+    return { ...(await startProxy(view, { ...ports, 'drain-timeout': '60000' })), sentinel, replica };
+  };
+  const proxies = await Promise.all([start(), start(), start()]);
+  const siblings = proxies.map(({ port }) => `${HOST}:${port}`).join(' ');
+  for (const { node } of proxies) node.settings.assign({ siblings });
+  await Promise.all(proxies.map(({ say }) => say('SENTINEL MASTER mymaster')));
+  return proxies.sort((a, b) => (a.node.runId < b.node.runId ? -1 : 1));
+}
+
+const shedAll = ({ drain }: ProxyNode): void => (drain as any).shed(0, true);
+
+test('a proxy that drains is published as a master, a replica and a Sentinel, and takes no listener back', async () => {
+  const [first, second, third] = await startProxies();
+  const [{ heard, hears }, atSentinelPort, atUsualPort] = await Promise.all(
+    [third.sentinel, first.sentinel, first.port].map((port) => listen(port, 'mymaster')),
+  );
+  const nodeRedis = createSentinel({ name: 'mymaster', sentinelRootNodes: [{ host: HOST, port: third.sentinel }] });
+  await nodeRedis.on('error', () => undefined).connect();
+  first.node.drain.begin();
+  await hears(`+sdown sentinel ${first.sentinel} @ mymaster ${second.port}`);
+  expect(heard[0]).toBe(`+switch-master mymaster ${first.port} ${second.port}`);
+  expect(heard).toContain(`+slave slave ${third.replica} ${third.replica} @ mymaster ${second.port}`);
+  expect(heard).toContain(`+sdown slave ${first.port} ${first.port} @ mymaster ${second.port}`);
+  shedAll(first.node);
+  await expect.poll(() => atSentinelPort.client.status).toBe('end');
+  await expect(listen(first.sentinel, 'mymaster')).rejects.toThrow('closed');
+  await atUsualPort.client.ping();
+
+  // node-redis would send its unanswered commands again, so it is called away only from a proxy that has ended.
+  expect(nodeRedis.getMasterNode()?.port).toBe(first.port);
+  await first.node.stop();
+  await expect.poll(() => nodeRedis.getMasterNode()?.port, PATIENTLY).toBe(second.port);
+  await nodeRedis.destroy();
+});
+
+test('a lost master is published as down, and a proxy that joins as new', async () => {
+  const [first, second, third] = await startProxies();
+  const { siblings } = second.node.settings.values;
+  second.node.settings.assign({ siblings: `${HOST}:${first.port}` });
+  await second.say('SENTINEL REPLICAS mymaster');
+  const { heard, hears } = await listen(second.sentinel, 'mymaster');
+  second.node.settings.assign({ siblings: siblings.join(' ') });
+  await hears(`+sentinel sentinel ${third.sentinel} @ mymaster ${first.port}`);
+  expect(heard.splice(0)).toContain(`+slave slave ${third.replica} ${third.replica} @ mymaster ${first.port}`);
+  await first.node.stop();
+  await hears(`+switch-master mymaster ${first.port} ${second.port}`);
+  expect(heard.join()).toContain(
+    `+sdown master mymaster ${first.port},+odown master mymaster ${first.port} #quorum 1/1`,
+  );
+});
