@@ -38,6 +38,13 @@ test('each secret of each daemon has a file, which no client can choose', () => 
   }
 });
 
+test('a secret of one daemon is kept out of the logs of another, which does not know that setting', () => {
+  const nodes = [serverSettings(), proxySettings(), configSettings(), mirrorSettings()];
+  for (const { table } of nodes)
+    for (const [name, { traits }] of Object.entries<Setting<unknown>>(table))
+      if (traits.sensitive) for (const other of nodes) expect(other.isSensitive(name), name).toBe(true);
+});
+
 test('a file may be saved by any editor', () => {
   for (const text of [PASSWORD, `${PASSWORD}\n`, `${PASSWORD}\r`, `\uFEFF${PASSWORD}\r\n\r\n`])
     for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])

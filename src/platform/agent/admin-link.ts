@@ -5,7 +5,7 @@
  * so that the former admin cannot command it if that comes back.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { assert, CacheError, pause, type World } from '../../base';
+import { assert, CacheError, pause, type World, withoutCredentials } from '../../base';
 import { AdminRefusal, type AdminClient } from './admin-client';
 import type { ClusterCopies } from './cluster-copies';
 import {
@@ -182,7 +182,10 @@ export class AdminLink {
     if (outage === this.outage || this.isStopped) return;
     this.outage = outage;
     const reason = error.message || (error as NodeJS.ErrnoException).code;
-    this.world.log('warning', `The admin at ${this.client.url} ${outage}: ${reason}. The agent keeps trying.`);
+    this.world.log(
+      'warning',
+      `The admin at ${withoutCredentials(this.client.url)} ${outage}: ${reason}. The agent keeps trying.`,
+    );
   }
 }
 
