@@ -36,7 +36,7 @@ export function claimDirectory(directory: string, processes: Processes): () => v
   const name = `${PREFIX}${processes.ownId}.${startOf(processes.ownId)}`;
   const path = join(directory, name);
   try {
-    closeSync(openSync(path, 'wx', 0o644));
+    closeSync(openSync(path, 'wx', 0o600));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     throw usedBy(name, ' (this one)');

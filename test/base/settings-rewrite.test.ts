@@ -132,6 +132,13 @@ describe('rewriteSettingsFile', () => {
     expect(readdirSync(directory)).toEqual(['my.conf']);
   });
 
+  it('closes a file that all users could read', () => {
+    const path = join(directory, 'my.conf');
+    writeFileSync(path, 'timeout 1\n', { mode: 0o644 });
+    expect(rewriteSettingsFile(example(), path)).toBeNull();
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+  });
+
   it.runIf(process.getuid?.() === 0)('keeps the owner', () => {
     const path = join(directory, 'my.conf');
     writeFileSync(path, 'timeout 1\n');

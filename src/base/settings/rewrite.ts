@@ -161,7 +161,8 @@ function replaceFile(path: string, bytes: Uint8Array, former: Stats | null): voi
     try {
       writeFileSync(file, bytes);
       if (former !== null) keepOwner(file, former);
-      fchmodSync(file, (former?.mode ?? 0o644) & 0o777);
+      // The file may get passwords now. Its mode is kept only if somebody has already closed it to other users.
+      if (former !== null && (former.mode & 0o007) === 0) fchmodSync(file, former.mode & 0o777);
       fsyncSync(file);
     } finally {
       closeSync(file);

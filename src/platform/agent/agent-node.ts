@@ -6,7 +6,7 @@
 import { EventEmitter } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
-import { CacheError, VERSION, type World } from '../../base';
+import { CacheError, withoutCredentials, VERSION, type World } from '../../base';
 import { openHttpPort, type Page } from '../../parts/prometheus';
 import { AdminClient } from './admin-client';
 import { AdminLink } from './admin-link';
@@ -86,7 +86,7 @@ export class AgentNode extends EventEmitter {
       throw error;
     }
     this.link.run().catch(async (error: Error) => {
-      world.log('warning', `The admin at ${admin} refuses the join: ${error.message}`);
+      world.log('warning', `The admin at ${withoutCredentials(admin)} refuses the join: ${error.message}`);
       await this.stop();
       this.emit('failed');
     });

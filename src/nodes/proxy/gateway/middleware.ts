@@ -22,7 +22,7 @@ export type LinkedClient = Command['client'] & {
 export interface Command {
   /** The name is in capitals, and includes the subcommand: `GET`, `XGROUP CREATE`. */
   readonly name: string;
-  /** The words after the name. */
+  /** The words after the name. A password is `(redacted)`, as in MONITOR; `next` and `send` put it back. */
   readonly args: readonly Buffer[];
   /** Those of the words that are keys. */
   readonly keys: readonly Buffer[];
