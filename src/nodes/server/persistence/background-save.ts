@@ -9,7 +9,7 @@
 import { CacheError } from '../../../base';
 import { RDB_VERSION, SnapshotFile, type SnapshotOptions } from '../../../storage';
 import type { DataNode } from '../data-node';
-import { namesIn, pathIn, reasonOf, UNFINISHED_SNAPSHOT } from './paths';
+import { failureOf, namesIn, pathIn, reasonOf, UNFINISHED_SNAPSHOT } from './paths';
 import { rdbOptions } from './snapshot-options';
 import { SnapshotRun } from './snapshot-run';
 
@@ -65,8 +65,6 @@ export class BackgroundSave {
     this.count++;
     const changes = node.changes;
     try {
-      this.lockDirectory();
-      node.persistence.choice.protectSave();
       const path = this.writeNow();
       node.persistence.appendOnly.keepUpWithSave();
       this.putInPlace(path);
@@ -123,7 +121,6 @@ export class BackgroundSave {
     this.triedAtMs = this.node.world.clock.monotonicMs();
     try {
       this.lockDirectory();
-      node.persistence.choice.protectSave();
       beganMs = node.world.clock.monotonicMs();
       const path = this.temporaryPath();
       this.runningChanges = node.changes;
@@ -155,11 +152,28 @@ export class BackgroundSave {
     // The first wait may be for a sync that began before the snapshot.
     const { appendOnly } = this.node.persistence;
     const synced = (): void =>
-      this.running === run ? this.rename(run, path) : this.node.world.files.removeLater(path, ignore);
+      this.running === run ? this.makeWay(run, path) : this.node.world.files.removeLater(path, ignore);
     appendOnly.prepareSwitch(() => appendOnly.prepareSwitch(synced));
   }
 
-  private rename(run: SnapshotRun, path: string): void {
+  /** The mark of the new file (own-saves.ts) is durable before the file gets its name. */
+  private makeWay(run: SnapshotRun, path: string): void {
+    const { persistence, world } = this.node;
+    const { choice } = persistence;
+    let identity: string;
+    try {
+      identity = choice.ownSaves.makeWay(path);
+    } catch (error) {
+      world.files.removeLater(path, ignore);
+      return this.finish(run, error as Error);
+    }
+    const rename = (): void =>
+      this.running === run ? this.rename(run, path, identity) : world.files.removeLater(path, ignore);
+    if (choice.markSave()) world.files.syncDirectoryLater(choice.logPath, rename);
+    else rename();
+  }
+
+  private rename(run: SnapshotRun, path: string, identity: string): void {
     const { settings, world } = this.node;
     const { dir, dbfilename } = settings.values;
     this.pathBeingRenamed = path;
@@ -167,7 +181,10 @@ export class BackgroundSave {
       if (this.running !== run) return;
       this.pathBeingRenamed = null;
       if (cannotRename === null) {
-        world.files.syncDirectoryLater(dir, (failure) => this.finish(run, failure, true));
+        world.files.syncDirectoryLater(dir, (failure) => {
+          if (this.running === run && failure === null) this.noteReplaced(identity);
+          this.finish(run, failure, true);
+        });
       } else {
         world.files.removeLater(path, ignore);
         this.finish(run, cannotRename);
@@ -250,15 +267,24 @@ export class BackgroundSave {
   }
 
   private putInPlace(path: string): void {
-    const { settings, world } = this.node;
-    const { dir, dbfilename } = settings.values;
+    const { persistence, settings, world } = this.node;
+    const { choice, savePath } = persistence;
     try {
-      world.files.rename(path, pathIn(dir, dbfilename));
-      world.files.syncDirectory(dir);
+      const identity = choice.ownSaves.makeWay(path);
+      if (choice.markSave()) failureOf(() => world.files.syncDirectory(choice.logPath));
+      world.files.rename(path, savePath);
+      world.files.syncDirectory(settings.values['dir']);
+      this.noteReplaced(identity);
     } catch (error) {
       this.removeQuietly(path);
       throw error;
     }
+  }
+
+  private noteReplaced(identity: string): void {
+    const { choice } = this.node.persistence;
+    choice.ownSaves.replaced(identity);
+    choice.markSave();
   }
 
   /** Removes temporary files that nothing uses any more. The directory must be locked. */

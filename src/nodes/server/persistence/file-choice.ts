@@ -1,18 +1,20 @@
 /**
  * FileChoice: lets a start load the newer kind of file, whatever `appendonly` says, and lets no file be replaced unseen.
  *
- * A node whose `appendonly` has changed has both an RDB file and append-only files, the *log*. Their times may be wrong, so a save
- * says in a field what it knows: that the log was being written, or the *stamp* at which the log had ended. A log that has not
- * grown since then is older. Times decide only without such a proof, as for the files of Redis, or a backup that an operator has put there.
+ * A node whose `appendonly` has changed has both an RDB file and append-only files, the *log*. Their times may be wrong, so the log has
+ * a mark for the RDB file that belongs to it (own-saves.ts), and a save says in a field what it knows: that the log was being written,
+ * or the *stamp* at which the log had ended. A log that has not grown since then is older. If the two do not belong together, an
+ * operator has put one of them there, and `appendonly` says which is wanted, as in Redis. Times decide only for files without marks.
  * A node that saves nothing notes the stamp in a file of its own, so that its old data do not come back. For the same reason
  * it removes a *parting* save, which only carries its data over one restart, as soon as they have changed.
  *
  * What always holds: a log that is not known to be an earlier state of the present data is set aside before a rewrite replaces
- * it. So is an RDB file to which CONFIG SET has pointed the node.
+ * it. So is such an RDB file before a save replaces it.
  */
 import { CacheError, readWhole, replaceFile } from '../../../base';
 import { RdbLoader } from '../../../storage';
 import type { DataNode } from '../data-node';
+import { identityOf, NONE, OwnSaves } from './own-saves';
 import { fileNameOf, namesIn, pathIn } from './paths';
 
 const FIELD = 'slotcache:log';
@@ -25,15 +27,18 @@ const TIME_ERROR_MS = 2000;
 export class FileChoice {
   /** Whether the next save is a parting one. */
   isParting = false;
+  readonly ownSaves: OwnSaves;
   private kind: 'log' | 'save' | null = null;
   /** Whether the present data are those of the log, or come from them. */
   private isLogKnown = false;
   /** The changes of the node when the log had them all; NaN once it is noted that the node has gone on. */
   private loggedChanges = 0;
-  /** The RDB files that belong to this process. */
-  private readonly savePaths = new Set<string>();
+  /** The identities of the files of the log when the node last read or wrote it. */
+  private logIdentities: readonly string[] = [];
 
-  constructor(private readonly node: DataNode) {}
+  constructor(private readonly node: DataNode) {
+    this.ownSaves = new OwnSaves(node);
+  }
 
   /** Whether the directory must be locked for `loadsLog`, although the settings may name no files. */
   get hasLog(): boolean {
@@ -49,9 +54,15 @@ export class FileChoice {
     return this.kind === 'log';
   }
 
-  /** The RDB file that the settings name now may be replaced. */
-  noteOwnSave(): void {
-    this.savePaths.add(this.node.persistence.savePath);
+  /** Must be called after the start, and when the node has stopped writing the log. From then on, any change to it is that of others. */
+  noteLog(): void {
+    this.logIdentities = this.isLogKnown ? this.identitiesOfLog() : [];
+  }
+
+  /** Marks the RDB file as belonging to the log, if it does. Returns whether the folder of the log needs a sync. */
+  markSave(): boolean {
+    const { directoryLock } = this.node.persistence;
+    return directoryLock.isHeld && this.knowsLog && this.hasLog && this.ownSaves.mark();
   }
 
   /** `dir` has changed. */
@@ -63,7 +74,7 @@ export class FileChoice {
   get fields(): (readonly [string, string])[] {
     const { health, state } = this.node.persistence.appendOnly;
     if (state === 'on') return health.failure === null ? [[FIELD, LIVE]] : [];
-    const word = this.isLogKnown ? this.stamp() : null;
+    const word = this.knowsLog ? this.stamp() : null;
     const fields: [string, string][] = this.isParting ? [[PARTING_FIELD, '1']] : [];
     return word === null ? fields : [...fields, [FIELD, word]];
   }
@@ -71,20 +82,14 @@ export class FileChoice {
   /** Must be called before a rewrite. @throws CacheError FILE_FAILED */
   protectLog(): void {
     const { appendOnly, setAside } = this.node.persistence;
-    if (!this.isLogKnown && this.hasLog) {
+    // Opening the folder moves the single file of an older Redis into it.
+    this.attempt(() => appendOnly.directory);
+    if (!this.knowsLog && this.hasLog) {
       appendOnly.closeDirectory();
-      setAside.takeLog(this.logNames);
+      setAside.takeLog([...this.logNames, ...this.ownSaves.markNames]);
     }
     this.isLogKnown = true;
-  }
-
-  /** Must be called before a save. @throws CacheError FILE_FAILED */
-  protectSave(): void {
-    const { persistence, world } = this.node;
-    const { savePath } = persistence;
-    const isOthers = persistence.hasStarted && !this.savePaths.has(savePath) && world.files.size(savePath) !== null;
-    if (isOthers) persistence.setAside.takeSave(savePath);
-    this.noteOwnSave();
+    if (appendOnly.state !== 'on') this.noteLog();
   }
 
   /** Must be called regularly, and when the node stops. */
@@ -93,10 +98,28 @@ export class FileChoice {
     if (persistence.keepsFiles || persistence.rewrites.isBusy || !persistence.hasStarted) this.loggedChanges = changes;
     if (!(changes > this.loggedChanges)) return;
     this.loggedChanges = NaN;
-    const stamp = this.isLogKnown ? this.stamp() : null;
+    const stamp = this.knowsLog ? this.stamp() : null;
     if (stamp !== null) this.attempt(() => replaceFile(world.files, this.pathOf(LEFT_FILE), stamp));
     if (this.isParting || !persistence.directoryLock.isHeld) return;
-    this.attempt(() => this.fieldsOfSave().has(PARTING_FIELD) && world.files.remove(persistence.savePath));
+    this.attempt(() => {
+      if (this.ownSaves.mayReplace && this.fieldsOfSave().has(PARTING_FIELD)) world.files.remove(persistence.savePath);
+    });
+  }
+
+  /** While the node does not write the log, an operator may put another one in its place. */
+  private get knowsLog(): boolean {
+    const { appendOnly, rewrites } = this.node.persistence;
+    if (!this.isLogKnown || appendOnly.state === 'on' || rewrites.isBusy) return this.isLogKnown;
+    return this.identitiesOfLog().every((identity) => this.logIdentities.includes(identity));
+  }
+
+  /** After a rewrite, other threads still remove the former files, and change the manifest. */
+  private identitiesOfLog(): string[] {
+    const { files } = this.node.world;
+    return this.logNames
+      .filter((name) => !name.endsWith('.manifest'))
+      .flatMap((name) => this.attempt(() => identityOf(files, pathIn(this.logPath, name))) ?? [])
+      .filter((identity) => identity !== NONE);
   }
 
   private choose(): 'log' | 'save' {
@@ -120,26 +143,41 @@ export class FileChoice {
   private isLogWanted(stamp: string): boolean {
     const { persistence, settings, world } = this.node;
     if (persistence.keepsFiles) return true;
-    this.isLogKnown = isWithin(
-      stamp,
-      this.attempt(() => readWhole(world.files, this.pathOf(LEFT_FILE)).toString()),
-    );
-    return !this.isLogKnown && settings.sourceOf('appendonly') === 'default';
+    const left = this.attempt(() => readWhole(world.files, this.pathOf(LEFT_FILE)).toString());
+    this.isLogKnown = left === stamp;
+    return !isWithin(stamp, left) && settings.sourceOf('appendonly') === 'default';
   }
 
+  /** Also notes whether the older of the two is an earlier state of the newer one, and so may be replaced. */
   private isLogNewer(stamp: string): boolean {
     const { persistence, settings, world } = this.node;
     const { appendonly } = settings.values;
-    const fields = this.attempt(() => this.fieldsOfSave());
-    if (fields === null) return appendonly;
-    const said = fields.get(FIELD);
-    this.isLogKnown = isWithin(stamp, said);
-    if (this.isLogKnown) return false;
-    const loggedMs = world.files.modifiedMs?.(persistence.appendOnly.directory.parts.at(-1)!.path) ?? null;
-    if (loggedMs === null) return appendonly || said !== undefined;
+    const save = this.attempt(() => ({ fields: this.fieldsOfSave(), isMarked: this.ownSaves.isMarked }));
+    if (save === null) return appendonly;
+    const { fields, isMarked } = save;
+    const said = isMarked === false ? undefined : fields.get(FIELD);
+    this.isLogKnown = said === stamp;
+    if (isWithin(stamp, said)) return false;
+    const lastPath = persistence.appendOnly.directory.parts.at(-1)!.path;
+    const [modifiedMs, touchedMs] = [world.files.modifiedMs?.(lastPath) ?? null, world.files.touchedMs?.(lastPath) ?? null];
     // A copy of the directory changes the times of its files. So only the time within the RDB file may speak against the setting.
-    if (appendonly) return said !== undefined || !(1000 * Number(fields.get('ctime')) > loggedMs + TIME_ERROR_MS);
-    return loggedMs >= world.files.modifiedMs!(persistence.savePath)!;
+    const isSavedLater = touchedMs !== null && 1000 * Number(fields.get('ctime')) > touchedMs + TIME_ERROR_MS;
+    if (appendonly && said === undefined && isSavedLater) return false;
+    if (isMarked === false || (touchedMs === modifiedMs && this.isSavePutBack(touchedMs))) return appendonly;
+    if (isMarked === true || (appendonly && fields.has('slotcache-ver'))) this.attempt(() => this.ownSaves.adopt());
+    if (isMarked === true || appendonly) return true;
+    return modifiedMs === null ? said !== undefined : modifiedMs >= world.files.modifiedMs!(persistence.savePath)!;
+  }
+
+  /**
+   * A backup may be a copy of the node's very last save. It has then come after the last write to the log and after the marks.
+   * That proves nothing if the log was touched after that write, as by a copy or a chown of the whole directory.
+   */
+  private isSavePutBack(loggedMs: number | null): boolean {
+    const { persistence, world } = this.node;
+    if (loggedMs === null) return false;
+    const markedMs = this.ownSaves.markNames.map((name) => world.files.modifiedMs!(pathIn(this.logPath, name))!);
+    return world.files.touchedMs!(persistence.savePath)! > Math.max(loggedMs, ...markedMs);
   }
 
   private fieldsOfSave(): ReadonlyMap<string, string> {
@@ -184,7 +222,7 @@ export class FileChoice {
     return names.some((name) => !name.endsWith('.manifest')) ? names : [];
   }
 
-  private get logPath(): string {
+  get logPath(): string {
     return this.pathOf(this.node.settings.values['appenddirname']);
   }
 

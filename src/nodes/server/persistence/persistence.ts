@@ -180,7 +180,8 @@ export class Persistence {
     if (this.choice.loadsLog) await this.loadAppendOnly();
     else if (values['appendonly']) await this.adoptSave();
     else await this.loadSave();
-    this.choice.noteOwnSave();
+    this.choice.noteLog();
+    this.choice.markSave();
     this.choice.tick();
     this.removeUnusedBacklog();
     this.setAside.copyIfCut();
@@ -203,6 +204,7 @@ export class Persistence {
   private async loadSave(): Promise<void> {
     const { node } = this;
     const path = this.savePath;
+    this.choice.ownSaves.adopt();
     if (node.world.files.size(path) !== null) this.resumeStream(await this.load(Loading.ofRdb(node, path)));
     this.isSaveUnmarked = this.lastKeysLoaded > 0 && this.mark === null;
     this.saves.noteLoaded();
@@ -236,6 +238,7 @@ export class Persistence {
       `${this.choice.hasLog ? 'The append-only file is outdated' : 'There is no append-only file yet'}. It will begin with the data of ${this.savePath}`,
     );
     await this.loadSave();
+    this.choice.noteLog();
     appendOnly.state = 'starting';
     await new Promise<void>((resolve) => {
       this.onFirstRewrite = resolve;
@@ -455,7 +458,7 @@ export class Persistence {
     this.tail.end();
     if (!keepsKeys) this.dropData();
     this.loadNow(Loading.ofRdb(this.node, this.savePath, replaces));
-    this.choice.noteOwnSave();
+    this.choice.ownSaves.adopt();
     this.saves.noteLoaded();
   }
 
@@ -531,11 +534,13 @@ export class Persistence {
   }
 
   private closeAppendOnly(): void {
+    const wasOn = this.appendOnly.state === 'on';
     try {
       this.appendOnly.close();
     } catch (error) {
       this.node.world.log('warning', `The append-only file could not be written completely: ${reasonOf(error)}`);
     }
+    if (wasOn) this.choice.noteLog();
   }
 
   // ── refusals ─────────────────────────────────────────────────────────────────────────────────────────────────

@@ -184,6 +184,8 @@ export class Rewrite {
     this.consecutiveFailures = 0;
     if (this.appendOnly.state !== 'off') this.node.persistence.loadPeak.replaced();
     this.appendOnly.rewritten(attempt.syncFailuresBefore);
+    this.node.persistence.choice.noteLog();
+    this.node.persistence.choice.markSave();
     this.node.world.log('notice', 'Background AOF rewrite finished successfully');
     this.ended();
   }
@@ -217,6 +219,7 @@ export class Rewrite {
     this.running?.abandon();
     this.running = null;
     this.appendOnly.directory.abandonRewrite();
+    this.node.persistence.choice.noteLog();
   }
 
   /**

@@ -70,6 +70,7 @@ test.each([
       `appendonly.aof.2.base.${extension}`,
       'appendonly.aof.2.incr.aof',
       'appendonly.aof.manifest',
+      'slotcache-save-none',
     ]);
     const third = await StoredNode.start(settings);
     expect(await third.say('DEBUG DIGEST')).toBe(rewritten);
@@ -95,7 +96,7 @@ test('many starts create few files', async () => {
     expect(await node.say('DBSIZE')).toBe(i + 1);
     await node.stop();
   }
-  expect(readdirSync(join(settings.dir, 'appendonlydir')).length).toBe(3);
+  expect(readdirSync(join(settings.dir, 'appendonlydir')).length).toBe(4);
 });
 
 test('a growing file is rewritten automatically', async () => {
@@ -157,7 +158,7 @@ test('switched on while an old file exists: it is replaced, not continued', asyn
   await node.stop();
   const again = await StoredNode.start({ dir, appendonly: 'yes' });
   expect(await again.say('DBSIZE')).toBe(2);
-  expect(readdirSync(join(dir, 'appendonlydir')).length).toBe(3);
+  expect(readdirSync(join(dir, 'appendonlydir')).length).toBe(4);
 });
 
 test('an incomplete end is cut off, or refused', async () => {

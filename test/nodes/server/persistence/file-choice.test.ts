@@ -1,9 +1,10 @@
 /**
  * A start loads the newer kind of file, and what a node has not loaded is set aside before it is replaced.
  */
-import { copyFileSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdtempSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { DAY_MS, realFiles, realWorld } from '../../../../src/base';
 import { until } from '../../../harness/until';
@@ -22,11 +23,11 @@ const LOG = { appendonly: 'yes' };
 const SAVES = { save: '3600 1' };
 
 /** Starts a node, sends the lines, and stops it without a save. Returns the value that `k` had at the start. */
-async function run(settings: Settings, ...lines: string[]): Promise<unknown> {
+async function run(settings: Settings, ...lines: (string | (() => unknown))[]): Promise<unknown> {
   const stored = await StoredNode.start({ dir, 'enable-protected-configs': 'yes', ...settings });
   const value = await stored.say('GET k');
   for (const line of lines) {
-    await stored.say(line);
+    await (typeof line === 'string' ? stored.say(line) : line());
     await until(() => !stored.node.persistence.isSnapshotRunning);
   }
   await stored.stop();
@@ -34,6 +35,16 @@ async function run(settings: Settings, ...lines: string[]): Promise<unknown> {
 }
 
 const setAside = (folder = dir): string[] => readdirSync(folder).filter((name) => /^(former|lost)-/.test(name));
+
+/** Returns a step that copies a file or folder as `cp -a` does. It waits first, because the times of files are coarse. */
+const copy = (from: string, to: string) => async (): Promise<void> => {
+  await sleep(15);
+  cpSync(join(dir, from), join(dir, to), { recursive: true, preserveTimestamps: true });
+};
+const move = (from: string, to: string) => async (): Promise<void> => {
+  await sleep(15);
+  renameSync(join(dir, from), join(dir, to));
+};
 
 function shiftTime(path: string, days: number): void {
   const time = new Date(Date.now() + days * DAY_MS);
@@ -70,13 +81,56 @@ test('append-only files that were not loaded are set aside before a rewrite', as
   expect(await run({ ...LOG, dir: join(dir, ...setAside()) })).toBe('only');
 });
 
-test('a backup that an operator has put in place is loaded, and the append-only files are kept', async () => {
-  await run(LOG, 'SET k old', 'SAVE', 'SET k new');
-  copyFileSync(join(dir, 'dump.rdb'), join(dir, 'backup'));
-  copyFileSync(join(dir, 'backup'), join(dir, 'dump.rdb'));
-  shiftTime(join(dir, 'dump.rdb'), 1);
+test.each([
+  ['a copy', copy, ['SAVE']],
+  ['a moved file', move, ['BGSAVE']],
+  ['a copy of the last save', copy, []],
+  ['the last save itself', move, []],
+])('a backup that keeps its date is loaded, and the append-only files are kept: %s', async (_, put, saves) => {
+  await run(LOG, 'SET k old', 'SAVE', put('dump.rdb', 'backup'), 'SET k new', ...saves, 'SET other 1');
+  await put('backup', 'dump.rdb')();
   expect(await run(SAVES, 'CONFIG SET appendonly yes')).toBe('old');
   expect(await run({ ...LOG, dir: join(dir, ...setAside()) })).toBe('new');
+});
+
+test.each(['SAVE', 'BGSAVE'])('%s sets aside a backup that was not loaded, also after restarts', async (save) => {
+  await run(LOG, 'SET k old', save, move('dump.rdb', 'backup'), 'SET k new', save, move('backup', 'dump.rdb'));
+  expect([await run(LOG), await run(LOG, save, save), setAside().length]).toEqual(['new', 'new', 1]);
+  expect(await run({ dbfilename: setAside()[0], appenddirname: 'none' })).toBe('old');
+});
+
+test('a backup that is put in place while the node runs is set aside', async () => {
+  await run({}, 'SET k old', 'SAVE', copy('dump.rdb', 'backup'), 'SET k new', 'SAVE', copy('backup', 'dump.rdb'), 'SAVE');
+  expect([await run({}), await run({ dbfilename: setAside().join() })]).toEqual(['new', 'old']);
+});
+
+test('own files are not set aside, also in a copy of the directory, or without marks', async () => {
+  await run({}, 'SAVE', 'CONFIG SET appendonly yes', 'SET k old');
+  await run(LOG, 'BGSAVE', 'BGREWRITEAOF', 'CONFIG SET appendonly no', 'CONFIG SET appendonly yes', 'SET k new');
+  for (const name of ['appendonlydir', 'dump.rdb']) await copy(name, `copy/${name}`)();
+  expect(await run({ dir: join(dir, 'copy') }, 'SAVE', 'CONFIG SET appendonly yes')).toBe('new');
+  rmSync(join(dir, 'appendonlydir', readdirSync(join(dir, 'appendonlydir')).at(-1)!));
+  expect([await run(LOG, 'SAVE'), setAside(), setAside(join(dir, 'copy'))]).toEqual(['new', [], []]);
+});
+
+test('append-only files that are put back are loaded, and the RDB file is kept', async () => {
+  await run(LOG, 'SET k old', copy('appendonlydir', 'backup'), 'SET k new', 'CONFIG SET appendonly no', 'SAVE');
+  rmSync(join(dir, 'appendonlydir'), { recursive: true });
+  await move('backup', 'appendonlydir')();
+  expect(await run(LOG, 'SAVE')).toBe('old');
+  expect(await run({ dbfilename: setAside().join(), appenddirname: 'none' })).toBe('new');
+});
+
+test('append-only files that are put back while the node does not write them are set aside', async () => {
+  const [backUp, putBack] = [copy('appendonlydir', 'backup'), copy('backup', 'appendonlydir')];
+  await run(LOG, 'SET k old', backUp, 'SET k new', 'CONFIG SET appendonly no', putBack, 'CONFIG SET appendonly yes');
+  expect(await run({ ...LOG, dir: join(dir, ...setAside()) })).toBe('old');
+});
+
+test('so is the single append-only file of an older Redis', async () => {
+  writeFileSync(join(dir, 'appendonly.aof'), '*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\nold\r\n');
+  await run({}, 'CONFIG SET appendonly yes');
+  expect(await run({ ...LOG, dir: join(dir, ...setAside()) })).toBe('old');
 });
 
 test('a save sets aside the file to which CONFIG SET has pointed it, but not its own', async () => {
