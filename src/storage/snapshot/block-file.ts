@@ -26,6 +26,8 @@ interface Block {
 export class BlockFile implements ByteSink {
   /** Number of bytes accepted so far. */
   takenBytes = 0;
+  /** Whether far too much data has waited. The disk has then reported no error. */
+  hasOverflowed = false;
 
   private file: WritableFile | null = null;
   private block: Block | null = null;
@@ -36,6 +38,8 @@ export class BlockFile implements ByteSink {
   private syncedBytes = 0;
   private isComplete = false;
   private isOver = false;
+  /** The error that is reported when the running write has returned. */
+  private failure: Error | null = null;
 
   constructor(
     private readonly files: Files,
@@ -60,6 +64,7 @@ export class BlockFile implements ByteSink {
   /** Throws FILE_FAILED if far too much data is waiting. */
   write(bytes: Uint8Array): boolean {
     if (this.full.length > BLOCKS_MAX) {
+      this.hasOverflowed = true;
       throw new CacheError('FILE_FAILED', `${this.path} cannot be written as fast as keys change`);
     }
     this.takenBytes += bytes.length;
@@ -112,10 +117,21 @@ export class BlockFile implements ByteSink {
 
   /** Cancels the file. It is removed as soon as no other thread uses it. */
   abandon(): void {
+    this.failure = null;
     this.end();
     // The process may end before the write does. The final save of a shutdown may also need the room.
     if (this.isWriting || this.isSyncing) this.files.removeLater(this.path, () => undefined);
     this.removeIfFree();
+  }
+
+  /**
+   * Cancels the file, and frees its memory at once. `ended` waits for a write that hangs, because each new attempt would
+   * take one more of the few threads that do all work on files.
+   */
+  fail(error: Error): void {
+    this.abandon();
+    this.failure = this.isWriting ? error : null;
+    if (!this.isWriting) this.ended(error);
   }
 
   /** Releases all blocks except the one that another thread is writing; `reuse` will release that one. */
@@ -166,14 +182,11 @@ export class BlockFile implements ByteSink {
   }
 
   private goOn(error: Error | null): void {
-    if (this.isOver) this.removeIfFree();
+    const { failure } = this;
+    if (failure !== null) this.fail(failure);
+    else if (this.isOver) this.removeIfFree();
     else if (error !== null) this.fail(error);
     else this.advance();
-  }
-
-  private fail(error: Error): void {
-    this.abandon();
-    this.ended(error);
   }
 
   private opened(): WritableFile {

@@ -56,6 +56,11 @@ export class SnapshotFile implements Snapshot {
     return { bytes: waitingBytes + this.walk.waitingBytes, progress: takenBytes - waitingBytes };
   }
 
+  /** @internal */
+  get isGivenUp(): boolean {
+    return this.file.hasOverflowed || this.packing.hasLostThread;
+  }
+
   /** Continues the walk until `isTimeUp` returns true. Pauses the walk while the disk is behind. */
   run(isTimeUp: () => boolean): void {
     if (this.isOver) return;
@@ -63,8 +68,8 @@ export class SnapshotFile implements Snapshot {
     try {
       if (this.isWalking) this.advance(isTimeUp);
     } catch (error) {
-      this.abandon();
-      this.done(error as Error);
+      this.endWalk();
+      this.file.fail(error as Error);
       return;
     }
     this.file.advance();

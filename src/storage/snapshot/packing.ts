@@ -43,6 +43,8 @@ export interface SnapshotSink extends ByteSink {
 export class Packing {
   /** Whether the sink has received everything. */
   isDone = false;
+  /** Whether its thread has failed in the middle. */
+  hasLostThread = false;
   /** Null if the snapshot has no keys. */
   readonly walk: SnapshotWalk | null;
   private readonly out: Output;
@@ -119,7 +121,8 @@ export class Packing {
     this.threads = undefined;
     const state = this.thread?.state;
     if (state !== 'failed') return state !== 'starting';
-    if (this.takenBytes > 0) throw new CacheError('FILE_FAILED', 'the thread that packs the snapshot has failed');
+    this.hasLostThread = this.takenBytes > 0;
+    if (this.hasLostThread) throw new CacheError('FILE_FAILED', 'the thread that packs the snapshot has failed');
     this.dropThread();
     return true;
   }

@@ -19,6 +19,8 @@ export interface Snapshot {
   readonly preImageBytes: number;
   /** @internal The bytes that wait in memory, and those that the receiver has taken. */
   readonly backlog?: { readonly bytes: number; readonly progress: number };
+  /** @internal Whether it has failed for a reason within the process, and not of the disk or the data. A new attempt may succeed. */
+  readonly isGivenUp?: boolean;
   /** Continues until `isTimeUp` returns true. Pauses the walk while the receiver of the output is behind. */
   run(isTimeUp: () => boolean): void;
   /** Cancels the snapshot. */

@@ -8,7 +8,8 @@
  * do while the process is full and memory is being won back. Readers go on. Publishers wait if they are a cause, or by MessageFlow.
  *
  * No command waits longer than WAIT_MS_MAX, so that nobody takes the node for dead. A sink that takes nothing at all is
- * not waited for: its backlog then reaches the limit, and the walk fails.
+ * not waited for: its backlog then reaches the limit, and the walk fails. A save or rewrite then begins again, with more *patience*,
+ * which multiplies both times. So it ends on any disk that works at all.
  */
 import { KIB, MIB } from '../../../base';
 import {
@@ -35,6 +36,7 @@ const WALK_SHARE_MAX = 1 / 16;
 export interface WalkBacklog {
   /** Its part of the memory account; null if it is counted elsewhere. */
   readonly part: 'snapshots' | 'moves' | null;
+  readonly patience?: number;
   /** Returns null when the walk is over. `progress` is any number that changes while the sink takes bytes. */
   read(walkBytesMax: number): { bytes: number; bytesMax: number; progress: number } | null;
 }
@@ -57,6 +59,8 @@ export class Throttle {
   private isWakePlanned = false;
   /** When a write has last waited in vain. */
   private gaveUpMs = -Infinity;
+  /** The longest wait, by the patience of the backlogs that are waited for. */
+  private waitMsMax = WAIT_MS_MAX;
 
   constructor(private readonly node: DataNode) {
     this.messages = new MessageFlow(node);
@@ -146,7 +150,7 @@ export class Throttle {
 
   /** After one wait that has brought no room, a write that would be refused is refused at once. A pipeline would wait for each. */
   private isInVain(flags: number, waitedMs: number, nowMs: number): boolean {
-    const isOver = waitedMs >= WAIT_MS_MAX;
+    const isOver = waitedMs >= this.waitMsMax;
     if ((!isOver && nowMs - this.gaveUpMs >= WAIT_MS_MAX) || (flags & FLAG_DENYOOM) === 0) return isOver;
     const isRefused = this.node.memory.refusal() !== null;
     if (isOver && isRefused) this.gaveUpMs = nowMs;
@@ -162,6 +166,7 @@ export class Throttle {
     const walkBytesMax = Math.min(WALK_BYTES_MAX, this.node.memory.account.limitBytes * WALK_SHARE_MAX);
     const overdrawnLoad = this.node.memory.overdrawnBytes / walkBytesMax;
     let load = 0;
+    this.waitMsMax = WAIT_MS_MAX;
     for (const [backlog, seen] of this.backlogs) {
       const now = backlog.read(walkBytesMax);
       if (now === null) {
@@ -171,7 +176,10 @@ export class Throttle {
       if (now.progress !== seen.progress) seen.movedMs = nowMs;
       seen.progress = now.progress;
       seen.bytes = now.bytes;
-      if (nowMs - seen.movedMs < STALLED_MS_MAX) load = Math.max(load, now.bytes / now.bytesMax, overdrawnLoad);
+      const { patience = 1 } = backlog;
+      if (nowMs - seen.movedMs >= patience * STALLED_MS_MAX) continue;
+      load = Math.max(load, now.bytes / now.bytesMax, overdrawnLoad);
+      this.waitMsMax = Math.max(this.waitMsMax, patience * WAIT_MS_MAX);
     }
     return load;
   }
@@ -185,7 +193,7 @@ export class Throttle {
     if (!this.holdsMaster) replication.replicaRole.setPaused(false, this);
     for (const [session, sinceMs] of [...this.waiting].sort(([a], [b]) => this.bytesOf(a) - this.bytesOf(b))) {
       const mayGo = this.level === 'nobody' || (this.level === 'causes' && this.bytesOf(session) <= LIGHT_BYTES_MAX);
-      if ((mayGo && !this.messages.holds(session)) || nowMs - sinceMs >= WAIT_MS_MAX) session.proceed();
+      if ((mayGo && !this.messages.holds(session)) || nowMs - sinceMs >= this.waitMsMax) session.proceed();
       if (session.deferral !== 'throttle') this.waiting.delete(session);
     }
   }

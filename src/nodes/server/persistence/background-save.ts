@@ -2,9 +2,9 @@
  * BackgroundSave: writes the RDB file for SAVE, BGSAVE and the `save` points, and knows the result of the last save.
  *
  * A save writes a temporary file, `temp-<pid>-<n>.rdb`, and renames it over the former RDB file when it is complete
- * and synced. So there is one good file at any time. After a failed save, the save points try again after 5 s at the
- * earliest. Until then writes are refused (`stop-writes-on-bgsave-error`), because a save that fails unnoticed leads
- * to data loss. Texts, conditions and times are Redis'.
+ * and synced. So there is one good file at any time. After a failed save, a node with save points tries again every 5 s.
+ * Until then writes are refused (`stop-writes-on-bgsave-error`), because a save that fails unnoticed leads
+ * to data loss. A save that the node itself gives up has not failed, and begins again at once. Texts and times are Redis'.
  */
 import { CacheError } from '../../../base';
 import { RDB_VERSION, SnapshotFile, type SnapshotOptions } from '../../../storage';
@@ -37,6 +37,8 @@ export class BackgroundSave {
   private savedAtMs = 0;
   private triedAtMs = -Infinity;
   private filesMade = 0;
+  /** The number of saves that were given up since the last good one. */
+  private givenUp = 0;
   /** The file that another thread is renaming. */
   private pathBeingRenamed: string | null = null;
 
@@ -130,6 +132,7 @@ export class BackgroundSave {
         node,
         (done) => new SnapshotFile(node.keyspace, node.world.files, path, options, done),
         (error) => this.snapshotWritten(run, path, error),
+        this.givenUp,
       );
       this.running = run;
     } catch (error) {
@@ -204,6 +207,11 @@ export class BackgroundSave {
         node.persistence.tail.saved(true);
         if (!node.settings.values['appendonly']) node.persistence.loadPeak.replaced();
         this.succeeded(this.runningChanges);
+      } else if (run.isGivenUp) {
+        node.world.log('notice', `Background saving begins again: ${reasonOf(error)}`);
+        node.persistence.tail.saveFailed(false);
+        this.givenUp++;
+        this.isScheduled = true;
       } else {
         node.persistence.tail.saveFailed(isRenamed);
         this.failed(error);
@@ -241,12 +249,17 @@ export class BackgroundSave {
     files.removeLater(elsewhere, ignore);
   }
 
-  /** Begins a save if a save point is reached, or if the last save would no longer fit into memory. */
+  /** Begins a save if a save point is reached, or if the last save has failed or would no longer fit into memory. */
   tick(): void {
     const { node } = this;
     const nowMs = node.world.clock.monotonicMs();
     if (this.hasFailed && nowMs - this.triedAtMs <= 1000 * RETRY_AFTER_SECONDS) return;
     const { appendonly, save } = node.settings.values;
+    // While writes are refused, the next save point may never be reached.
+    if (this.hasFailed && save.length > 0) {
+      this.begin();
+      return;
+    }
     if (!appendonly && save.length > 0 && node.persistence.loadPeak.isUnfit) {
       node.world.log('notice', 'The data have shrunk. Saving...');
       this.begin();
@@ -306,6 +319,7 @@ export class BackgroundSave {
 
   private succeeded(changes: number): void {
     this.savedChanges = changes;
+    this.givenUp = 0;
     this.noteSaved();
     this.setFailed(false);
   }

@@ -159,7 +159,10 @@ export class FileChoice {
     this.isLogKnown = said === stamp;
     if (isWithin(stamp, said)) return false;
     const lastPath = persistence.appendOnly.directory.parts.at(-1)!.path;
-    const [modifiedMs, touchedMs] = [world.files.modifiedMs?.(lastPath) ?? null, world.files.touchedMs?.(lastPath) ?? null];
+    const [modifiedMs, touchedMs] = [
+      world.files.modifiedMs?.(lastPath) ?? null,
+      world.files.touchedMs?.(lastPath) ?? null,
+    ];
     // A copy of the directory changes the times of its files. So only the time within the RDB file may speak against the setting.
     const isSavedLater = touchedMs !== null && 1000 * Number(fields.get('ctime')) > touchedMs + TIME_ERROR_MS;
     if (appendonly && said === undefined && isSavedLater) return false;

@@ -57,6 +57,8 @@ export class Rewrite {
 
   private attempt: Attempt | null = null;
   private nextTryMs = 0;
+  /** The number of rewrites that were given up since the last good one; see SnapshotRun. */
+  private givenUp = 0;
   private receivesUntilMs = -Infinity;
 
   constructor(
@@ -150,6 +152,7 @@ export class Rewrite {
       node,
       (done) => new SnapshotFile(node.keyspace, node.world.files, base, options, done),
       (error) => this.baseWritten(attempt, error),
+      this.givenUp,
     );
     if (attempt.startsAnew && appendOnly.state !== 'off') appendOnly.appendTo(increment, appendOnly.state);
     node.persistence.snapshotBegan(beganMs);
@@ -168,9 +171,10 @@ export class Rewrite {
 
   private baseWritten(attempt: Attempt, error: Error | null): void {
     if (this.attempt !== attempt) return;
-    this.lastPreImageBytes = this.running!.preImageBytes;
+    const { isGivenUp, preImageBytes } = this.running!;
+    this.lastPreImageBytes = preImageBytes;
     this.running = null;
-    if (error !== null) return this.fail(attempt, error);
+    if (error !== null) return isGivenUp ? this.beginAgain(error) : this.fail(attempt, error);
     attempt.isFinishing = true;
     this.appendOnly.directory.finishRewrite(attempt.isRdb, (failure) => this.finished(attempt, failure));
   }
@@ -182,6 +186,7 @@ export class Rewrite {
     this.noteEnd(attempt);
     this.hasFailed = false;
     this.consecutiveFailures = 0;
+    this.givenUp = 0;
     if (this.appendOnly.state !== 'off') this.node.persistence.loadPeak.replaced();
     this.appendOnly.rewritten(attempt.syncFailuresBefore);
     this.node.persistence.choice.noteLog();
@@ -194,6 +199,14 @@ export class Rewrite {
     this.giveUp();
     this.noteEnd(attempt);
     this.failed(error);
+    this.ended();
+  }
+
+  private beginAgain(cause: Error): void {
+    this.giveUp();
+    this.node.world.log('notice', `Background AOF rewrite begins again: ${reasonOf(cause)}`);
+    this.givenUp++;
+    this.isScheduled = true;
     this.ended();
   }
 

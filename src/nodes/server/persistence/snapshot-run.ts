@@ -59,12 +59,14 @@ export class SnapshotRun {
    * @param begin makes the snapshot, which calls the given function when it is stored completely, or with the error if
    * it fails
    * @param done called after that
+   * @param givenUpBefore how many attempts in a row were given up; writers wait twice as long after each
    * @throws what `begin` throws
    */
   constructor(
     private readonly node: SnapshotHost,
     begin: (done: (error: Error | null) => void) => Snapshot,
     done: (error: Error | null) => void,
+    givenUpBefore = 0,
   ) {
     const { clock, timers } = node.world;
     this.beganMs = clock.monotonicMs();
@@ -75,6 +77,7 @@ export class SnapshotRun {
     });
     node.throttle.add({
       part: 'snapshots',
+      patience: 2 ** givenUpBefore,
       read: (bytesMax) => (this.isOver ? null : { bytes: 0, progress: 0, ...this.snapshot.backlog, bytesMax }),
     });
     timers.endOfTurn(this.runSlice);
@@ -86,6 +89,11 @@ export class SnapshotRun {
 
   get keysTotal(): number {
     return this.snapshot.keysTotal;
+  }
+
+  /** Whether it has failed although the disk has reported no error: most often in order to bound the memory of pre-images. */
+  get isGivenUp(): boolean {
+    return this.snapshot.isGivenUp === true;
   }
 
   /** The most memory that pre-images have needed. */

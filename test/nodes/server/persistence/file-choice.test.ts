@@ -100,7 +100,16 @@ test.each(['SAVE', 'BGSAVE'])('%s sets aside a backup that was not loaded, also 
 });
 
 test('a backup that is put in place while the node runs is set aside', async () => {
-  await run({}, 'SET k old', 'SAVE', copy('dump.rdb', 'backup'), 'SET k new', 'SAVE', copy('backup', 'dump.rdb'), 'SAVE');
+  await run(
+    {},
+    'SET k old',
+    'SAVE',
+    copy('dump.rdb', 'backup'),
+    'SET k new',
+    'SAVE',
+    copy('backup', 'dump.rdb'),
+    'SAVE',
+  );
   expect([await run({}), await run({ dbfilename: setAside().join() })]).toEqual(['new', 'old']);
 });
 
