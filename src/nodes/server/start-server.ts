@@ -12,7 +12,10 @@ export interface RunningServer {
   readonly url: string;
   /** The node itself, for its keyspace, its statistics and connections in memory. */
   readonly node: DataNode;
-  /** Closes everything. It saves nothing: data that is not on disk is lost. */
+  /**
+   * Saves the data if there are save points, as at SIGTERM, and closes everything.
+   * @throws CacheError FILE_FAILED (rejects) if the save fails; the server has stopped anyway
+   */
   stop(): Promise<void>;
 }
 

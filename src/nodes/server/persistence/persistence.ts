@@ -18,7 +18,7 @@ import { FileChoice } from './file-choice';
 import { LoadPeak } from './load-peak';
 import { LoadRoom } from './load-room';
 import { Loading, type LoadingProgress } from './loading';
-import { pathIn, reasonOf } from './paths';
+import { failureOf, pathIn, reasonOf } from './paths';
 import { Rewrite } from './rewrite';
 import { SaveTail } from './save-tail';
 import { SetAside } from './set-aside';
@@ -27,9 +27,6 @@ import { SetAside } from './set-aside';
 const TICK_MS = 100;
 /** Duration of a slice of loading. Between slices, clients get -LOADING. */
 const LOADING_SLICE_MS = 4;
-
-/** If one of these settings is given, the user expects persistence, and a locked directory is an error. */
-const SETTINGS_OF_FILES = ['dir', 'dbfilename', 'save', 'appendonly'] as const;
 
 export class Persistence {
   readonly appendOnly: AppendOnly;
@@ -135,31 +132,23 @@ export class Persistence {
   // ── start and stop ───────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Locks the directory if the settings let the node write there. If another process has locked it and no setting
-   * about files was given, the node runs without save points.
-   * @throws CacheError FILE_FAILED
+   * Locks the directory if the settings let the node write there.
+   * @throws CacheError FILE_FAILED: no save would succeed there
    */
   lockDirectoryAtStart(): void {
-    const { settings, world } = this.node;
-    const { values } = settings;
+    const { values } = this.node.settings;
     if (!this.usesDirectory) {
       const mayLoadLog = this.choice.hasLog && this.lockFailure(values['dir']) === null;
       if (mayLoadLog && !this.choice.loadsLog) this.directoryLock.drop();
       return;
     }
     try {
+      // The lock is a new file. Node's permission model lets a program write files, but not sync them.
       this.lockDirectory();
+      this.node.world.files.syncDirectory(values['dir']);
     } catch (error) {
-      const { message } = error as CacheError;
-      if (SETTINGS_OF_FILES.some((name) => settings.sourceOf(name) !== 'default')) {
-        throw new CacheError(
-          'FILE_FAILED',
-          `${message}; give this server a directory of its own ('dir'), or no persistence ('save ""', 'appendonly no')`,
-          { cause: error },
-        );
-      }
-      world.log('warning', `${message}. This server will not save its data: give it a directory of its own ('dir')`);
-      settings.set('save', [''], 'default');
+      const remedy = `give this server a directory of its own that it can write ('dir'), or no persistence ('save ""', 'appendonly no')`;
+      throw new CacheError('FILE_FAILED', `${(error as CacheError).message}; ${remedy}`, { cause: error });
     }
   }
 
@@ -364,6 +353,8 @@ export class Persistence {
   }
 
   private snapshotEnded(): void {
+    const isRepeated = this.onFirstRewrite !== null && this.rewrites.isScheduled && !this.isStopped;
+    if (isRepeated && this.rewrites.begin()) return;
     this.onFirstRewrite?.();
     if (this.isStopped) return;
     this.node.tasks.betweenCommands(() => {
@@ -492,11 +483,20 @@ export class Persistence {
     }
   }
 
+  /** Returns why the node cannot begin to keep files; null if it can. A node that keeps some already does not wait for its disk. */
+  private storeFailure(): string | null {
+    const { settings, world } = this.node;
+    const { dir } = settings.values;
+    if (this.directoryLock.isHeld) return this.lockFailure(dir);
+    const failure = this.lockFailure(dir) ?? failureOf(() => world.files.syncDirectory(dir));
+    if (failure !== null) this.directoryLock.drop();
+    return failure;
+  }
+
   private followSettings(): void {
     const { settings } = this.node;
-    const { values } = settings;
-    settings.guard('appendonly', (isOn) => (isOn ? this.lockFailure(values['dir']) : null));
-    settings.guard('save', (points) => (points.length > 0 ? this.lockFailure(values['dir']) : null));
+    settings.guard('appendonly', (isOn) => (isOn ? this.storeFailure() : null));
+    settings.guard('save', (points) => (points.length > 0 ? this.storeFailure() : null));
     settings.guard('dir', (directory) => {
       if (this.appendOnly.state !== 'off') return "can't be changed while appendonly is on";
       if (this.isSnapshotRunning) return "can't be changed while a save or rewrite is under way";

@@ -59,6 +59,7 @@ export class Shutdown {
   /** The stream offset that replicas must reach. */
   private offset = 0;
   private endMs = 0;
+  private isFinished = false;
 
   constructor(private readonly node: DataNode) {
     node.once('stopped', () => this.endHandOver());
@@ -140,6 +141,26 @@ export class Shutdown {
     return !persistence.isLoading && (saves ?? (isWanted && persistence.hasStarted && !persistence.isSuspended));
   }
 
+  /**
+   * @internal The node is stopped without a shutdown, and so at once. Saves as `shutdown-on-sigterm` and the save points say. An RDB file
+   * also stands in for an append-only file that is not complete yet. Returns why the data are not stored; null if they are, or need not be.
+   */
+  saveAtStop(): string | null {
+    const { persistence, scripting, settings, suspension } = this.node;
+    if (this.isFinished || !persistence.hasStarted || persistence.isSuspended) return null;
+    const { saves, isForced } = optionsOfWords(settings.values['shutdown-on-sigterm']);
+    const isLogIncomplete = persistence.appendOnly.state === 'starting';
+    if (!(saves ?? (isLogIncomplete || this.hasToSave({})))) return null;
+    const isParting = !persistence.keepsFiles && saves === undefined;
+    persistence.choice.isParting = isParting;
+    persistence.saves.isScheduled = persistence.rewrites.isScheduled = false;
+    persistence.saves.abandon();
+    persistence.rewrites.abandon();
+    const isTorn = suspension.isActive && scripting.runner.bridge.hasWritten;
+    const failure = isTorn ? 'a script has made only a part of its writes' : persistence.saves.save();
+    return isForced === true || isParting ? null : failure;
+  }
+
   /** Aborts a shutdown that waits for replicas. Returns whether there was one. */
   abort(): boolean {
     if (!this.isWaiting) return false;
@@ -194,6 +215,7 @@ export class Shutdown {
       return 'failed';
     }
     this.waiting = null;
+    this.isFinished = true;
     node.suspension.abandon();
     node.setWritePause(this, true);
     for (const session of this.sessions) session.kill();

@@ -1,15 +1,26 @@
 /**
  * SAVE, BGSAVE, save points, FLUSHALL and shutdown: the content of the file afterwards, and the replies.
  */
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
-import { Random } from '../../../../src/base';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { CacheError, Random, realClock, realWorld, silentLog } from '../../../../src/base';
+import { DataNode, serverSettings } from '../../../../src/nodes/server';
 import type { SimulatedDisk } from '../../../../src/public/sim';
+import { BlockFile } from '../../../../src/storage/snapshot/block-file';
 import { makeFolder } from '../../../harness/folder';
-import { endAll, simulatedDisk, StoredNode } from './stored-node';
+import { until } from '../../../harness/until';
+import { endAll, simulatedDisk, StoredNode, type Settings } from './stored-node';
 
 afterEach(endAll);
+
+/** Starts a node whose disk works only when the test lets it, and whose clock the test can advance. */
+async function onSlowDisk(settings: Settings) {
+  const disk = simulatedDisk();
+  const time = { aheadMs: 0 };
+  const clock = { wallMs: () => realClock.wallMs(), monotonicMs: () => realClock.monotonicMs() + time.aheadMs };
+  return { disk, time, node: await StoredNode.start({ dir: '/data', ...settings }, { clock, files: disk }) };
+}
 
 describe('the RDB file', () => {
   test.each(['SAVE', 'BGSAVE'])('%s: everything is there after a restart', async (command) => {
@@ -105,18 +116,66 @@ describe('the RDB file', () => {
     expect(await node.say('SET k v')).toBe('OK');
   });
 
-  test('shutdown saves if there are save points, stop does not', async () => {
-    const dir = makeFolder();
-    const node = await StoredNode.start({ dir, save: '1000 1000' });
-    await node.say('SET a 1');
-    await node.stop();
-    expect(existsSync(join(dir, 'dump.rdb'))).toBe(false);
-    const second = await StoredNode.start({ dir, save: '1000 1000' });
-    await second.say('SET b 1');
-    expect(second.node.shutdown()).toBe('ready');
-    await second.stop();
-    const third = await StoredNode.start({ dir });
-    expect(await third.say('KEYS *')).toEqual(['b']);
+  test('a failed save is repeated although no save point is reached', async () => {
+    const { disk, node, time } = await onSlowDisk({ save: '1000 1000' });
+    disk.failNext('create', 'EIO');
+    await node.say('BGSAVE');
+    await node.reaches('rdb_last_bgsave_status', 'err');
+    time.aheadMs = 6000;
+    await until(() => disk.runPending() > 0 && !node.node.persistence.saves.hasFailed);
+    expect(await node.say('SET k v')).toBe('OK');
+  });
+
+  test.each([
+    ['BGSAVE', { save: '1000 1000' }],
+    ['BGREWRITEAOF', {}],
+  ])('%s begins again if too much has waited for the disk, and no write is refused', async (command, settings) => {
+    const { disk, node } = await onSlowDisk(settings);
+    const { persistence } = node.node;
+    await node.say('SETRANGE k 1000000 v');
+    await node.say('CONFIG SET rdbcompression no');
+    // Instead of 128 MiB of pre-images, the second block overflows.
+    const write = vi.spyOn(BlockFile.prototype, 'write');
+    const overflow = new Promise<void>((resolve) => {
+      write.mockImplementationOnce(function (this: BlockFile) {
+        this.hasOverflowed = true;
+        resolve();
+        throw new CacheError('FILE_FAILED', 'too slow');
+      });
+    });
+    await node.say(command);
+    disk.runPending();
+    await overflow;
+    write.mockRestore();
+    expect(await node.say('SET other 1')).toBe('OK');
+    await until(() => disk.runPending() === 0 && !persistence.isSnapshotRunning);
+    expect([persistence.saves.hasFailed, persistence.rewrites.hasFailed]).toEqual([false, false]);
+    const again = await StoredNode.start({ dir: '/data' }, { files: disk.crash(new Random(1), 'power') });
+    expect(await again.say('STRLEN k')).toBe(1_000_001);
+  });
+
+  test.each<[Settings, string, string[]]>([
+    [{ save: '1000 1000' }, 'PING', ['k']],
+    [{ save: '1000 1000', 'shutdown-on-sigterm': 'nosave' }, 'PING', []],
+    [{ 'shutdown-on-sigterm': 'save' }, 'PING', ['k']],
+    [{}, 'PING', []],
+    [{}, 'CONFIG SET appendonly yes', ['k']],
+  ])('a stop saves as the settings say: %o, %s', async (settings, line, keys) => {
+    const { disk, node } = await onSlowDisk(settings);
+    await node.say('SET k v');
+    await node.say(line);
+    await node.node.stop();
+    const again = await StoredNode.start({ dir: '/data' }, { files: disk });
+    expect(await again.say('KEYS *')).toEqual(keys);
+  });
+
+  test('a stop reports a save that fails, and does not save after SHUTDOWN NOSAVE', async () => {
+    const [first, second] = [await onSlowDisk({ save: '1000 1' }), await onSlowDisk({ save: '1000 1' })];
+    first.disk.failNext('write', 'ENOSPC');
+    await expect(first.node.node.stop()).rejects.toThrow(/not saved: No space/);
+    expect(second.node.node.shutdown({ saves: false })).toBe('ready');
+    await second.node.node.stop();
+    expect(second.disk.list('/data')).toEqual([]);
   });
 
   test('temporary files of earlier processes are removed', async () => {
@@ -130,7 +189,17 @@ describe('the RDB file', () => {
 });
 
 describe('the lock of a directory', () => {
-  test('a second node refuses to start, or runs without files if no setting asks for them', async () => {
+  test.each(['lock', 'syncDirectory'] as const)(
+    'a node on default settings does not start without %s',
+    async (step) => {
+      const files = simulatedDisk();
+      files.failNext(step, 'EACCES');
+      const node = new DataNode(realWorld({ files, log: silentLog }), serverSettings());
+      await expect(node.start()).rejects.toThrow(/Permission denied; give this server a directory of its own/);
+    },
+  );
+
+  test('a second node refuses to start, or to begin to keep files', async () => {
     const dir = makeFolder();
     await StoredNode.start({ dir, save: '1000 1000' });
     const second = new StoredNode({ dir, save: '1000 1000' });

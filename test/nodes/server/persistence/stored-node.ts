@@ -64,8 +64,10 @@ export class StoredNode {
     while ((await this.info(field)) !== value) await new Promise((resolve) => setTimeout(resolve, 5));
   }
 
+  /** Stops without a save, so that the files stay as they are. */
   stop(): Promise<void> {
     nodes.delete(this);
+    this.node.settings.assign({ 'shutdown-on-sigterm': 'nosave' });
     return this.node.stop();
   }
 }
