@@ -13,7 +13,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
 const COMPILER = 'clang-14';
-const ADDONS = ['sockets', 'tls', 'threads', 'memory'];
+const ADDONS = ['sockets', 'tls', 'threads', 'memory', 'lock'];
 const TARGETS = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
 const WARNINGS = ['-Wall', '-Wextra', '-Wconversion', '-Wno-unused-parameter', '-Werror'];
 const HEADERS = resolve(process.execPath, '../../include/node');

@@ -1,5 +1,5 @@
 /**
- * Lets only one process at a time use a directory. Node has no flock(2), so a claim is an empty file
+ * Lets only one process at a time use a directory. A claim is an empty file
  * whose name identifies the process: `slotcache.lock.<pid>.<start>`.
  *
  * A process first creates its own claim and then searches for others. Thus of two processes at least one sees
@@ -9,11 +9,14 @@
  * process id nor a power failure leaves a directory locked. On other systems, only the process id is compared.
  *
  * If several processes start at the same time, the first in the order of names waits until the others
- * have given up, so that one succeeds. A process cannot see the processes of another machine or
- * container, and treats their claims as dead.
+ * have given up, so that one succeeds.
+ *
+ * A process cannot see those of another container or machine. So the owner also holds its claim with flock(2), which the kernel
+ * gives up when the owner ends, and a claim that is held is never dead. Node has no such call, so this needs an addon, and Linux.
  */
 import { closeSync, openSync, readdirSync, readFileSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { openAddon } from './system/addon';
 
 /** The information about the machine's processes that a claim needs. */
 export interface Processes {
@@ -28,6 +31,20 @@ const CLAIM = /^slotcache\.lock\.([1-9]\d*)\.([0-9a-f-]+)$/;
 const WAIT_MS = 10;
 const WAITS_MAX = 50;
 
+/** The numbers of Linux for flock(2). */
+const LOCK_SHARED = 1;
+const LOCK_EXCLUSIVE = 2;
+const LOCK_WITHOUT_WAIT = 4;
+const WOULD_BLOCK = -11;
+
+interface LockAddon {
+  /** Returns 0, or a negative errno. */
+  flock(descriptor: number, operation: number): number;
+}
+
+/** Null where it does not run. */
+let addon: LockAddon | null | undefined;
+
 /**
  * Claims a directory until the returned function is called or this process ends.
  * @throws Error if another live process, or this one, has already claimed it; or the system's error
@@ -35,21 +52,25 @@ const WAITS_MAX = 50;
 export function claimDirectory(directory: string, processes: Processes): () => void {
   const name = `${PREFIX}${processes.ownId}.${startOf(processes.ownId)}`;
   const path = join(directory, name);
+  let descriptor: number;
   try {
-    closeSync(openSync(path, 'wx', 0o600));
+    descriptor = openSync(path, 'wx', 0o600);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     throw usedBy(name, ' (this one)');
   }
+  const release = releaseOf(path, descriptor);
   try {
+    // This waits at most for a rival's look at the claim.
+    flock(descriptor, LOCK_EXCLUSIVE);
     for (let waits = 0; ; waits++) {
       const rivals = rivalsOf(name, directory, processes);
-      if (rivals.length === 0) return releaseOf(path);
+      if (rivals.length === 0) return release;
       if (rivals[0] < name || waits === WAITS_MAX) throw usedBy(rivals[0]);
       sleep(WAIT_MS);
     }
   } catch (error) {
-    removeClaim(path);
+    release();
     throw error;
   }
 }
@@ -60,11 +81,13 @@ function usedBy(claim: string, remark = ''): Error {
 }
 
 /** Returns a function whose first call removes the claim; later calls do nothing. */
-function releaseOf(path: string): () => void {
-  let isHeld = true;
+function releaseOf(path: string, descriptor: number): () => void {
+  let isReleased = false;
   return () => {
-    if (isHeld) removeClaim(path);
-    isHeld = false;
+    if (isReleased) return;
+    isReleased = true;
+    closeSync(descriptor);
+    removeClaim(path);
   };
 }
 
@@ -74,10 +97,33 @@ function rivalsOf(own: string, directory: string, processes: Processes): string[
   for (const name of readdirSync(directory).sort()) {
     const claim = CLAIM.exec(name);
     if (claim === null || name === own) continue;
-    if (isAlive(Number(claim[1]), claim[2], processes)) rivals.push(name);
-    else removeClaim(join(directory, name));
+    const path = join(directory, name);
+    if (isAlive(Number(claim[1]), claim[2], processes) || isHeld(path)) rivals.push(name);
+    else removeClaim(path);
   }
   return rivals;
+}
+
+function isHeld(path: string): boolean {
+  let descriptor: number;
+  try {
+    descriptor = openSync(path, 'r');
+  } catch {
+    return false;
+  }
+  const result = flock(descriptor, LOCK_SHARED | LOCK_WITHOUT_WAIT);
+  closeSync(descriptor);
+  return result === WOULD_BLOCK;
+}
+
+/** Without the addon, or on a file system without locks, the names of the claims decide alone. */
+function flock(descriptor: number, operation: number): number {
+  try {
+    if (addon === undefined) addon = openAddon<LockAddon>('lock');
+  } catch {
+    addon = null;
+  }
+  return addon?.flock(descriptor, operation) ?? 0;
 }
 
 function isAlive(id: number, start: string, processes: Processes): boolean {
