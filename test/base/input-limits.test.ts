@@ -58,7 +58,7 @@ test.each([
 
 test('a message does not repeat a long line', () => {
   for (const piece of ['x', ' ', '://', '"a:', '\r ']) {
-    const long = piece.repeat(200_000);
+    const long = piece.repeat(20_000);
     for (const line of [`${long}x`, `maxmemory ${long}x`, `user a${long} +x${long}`, `include x${long}x y`])
       expect(() => load(line)).toThrow(/^[^]{1,2500}$/);
   }

@@ -130,3 +130,12 @@ test('workers are replaced and added without a refused connection, and drain at 
   expect((await get('/ready')).status).toBe(404);
   expect((await proxy.ended).code).toBe(0);
 });
+
+test('workers get more settings from standard input than a variable of the environment holds', async () => {
+  const port = freePort();
+  const users = Array.from({ length: 2000 }, (_, i) => `user u${i} on >pw ~${'k'.repeat(100)} +@read\n`).join('');
+  const flags = `--port ${port} --group 1 127.0.0.1:${freePort()} --workers 2 -`.split(' ');
+  await new Daemon('dist/bin/cache-proxy.js', flags, undefined, users).says(/Ready to accept/);
+  const client = await connectTo(port);
+  expect(await client.command('AUTH', 'u1999', 'pw').finally(() => client.close())).toBe('OK');
+});

@@ -36,9 +36,10 @@ export function parseAclFile(
     const comment = words.indexOf('#', 2);
     // A blank after the # of a hash must not drop the password and the rules after it.
     if (comment >= 0 && !/^[0-9a-f]{64}$/i.test(words[comment + 1] ?? '')) words.length = comment;
-    const excess = room.take(words.slice(1));
+    const excess = room.refusalOf(words);
     if (excess !== null) return `${path}:${i + 1}: ${excess}.`;
     const error = addUser(users, words, hasAllChannels);
+    room.take(users.get(words[1] ?? ''));
     const doubt = doubtAbout(words);
     const reasons = [error, doubt].filter(Boolean).join('. ');
     const message = `${path}:${i + 1}: ${cutMessage(Buffer.from(reasons, 'latin1').toString())}.`;

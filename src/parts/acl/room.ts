@@ -2,19 +2,22 @@
  * What users take of V8's heap. It is estimated from the text of their rules, so that too many are refused before they exist.
  */
 import { ascii, HEAP } from '../../base';
+import type { User } from './user';
 
 /** Whatever the heap is, the text of all users must fit into one string of V8, for ACL SAVE and CONFIG REWRITE. */
 const HEAP_BYTES_MAX = 768 * 1024 * 1024;
 /** These include the copies that a change and ACL LIST make. */
 const HEAP_BYTES_PER = { byte: 8, word: 300, selector: 2500 };
-/** A line of a file may leave out the flags and rules that every user has. */
-const IMPLIED_BYTES = 2000;
 const SPACE = 32;
 const OPEN = 40;
 
 /** How much of the heap commands may fill with users. */
 export function usersBytesMax(): number {
   return Math.min(HEAP_BYTES_MAX, HEAP.usableBytes / 2);
+}
+
+export function weightOf(user: User | undefined): number {
+  return user === undefined ? 0 : heapBytesOf(ascii(String(user)), 1);
 }
 
 export function heapBytesOf(rules: Uint8Array, wordCount: number): number {
@@ -30,9 +33,14 @@ export function heapBytesOf(rules: Uint8Array, wordCount: number): number {
 export class FileRoom {
   private leftBytes = 2 * usersBytesMax();
 
-  /** Returns why the user with this name and these rules does not fit, or null. */
-  take(words: readonly string[]): string | null {
-    this.leftBytes -= IMPLIED_BYTES + heapBytesOf(ascii(words.join(' ')), 1);
-    return this.leftBytes < 0 ? "The users need more than half of Node's heap (--max-old-space-size)" : null;
+  /** Returns why a user with these rules does not fit, or null. */
+  refusalOf(rules: readonly string[]): string | null {
+    const fits = heapBytesOf(ascii(rules.join(' ')), 1) <= this.leftBytes;
+    return fits ? null : "The users need more than half of Node's heap (--max-old-space-size)";
+  }
+
+  /** A user counts as it would be saved, so that a file that is loaded and saved still fits. */
+  take(user: User | undefined): void {
+    this.leftBytes -= weightOf(user);
   }
 }

@@ -29,15 +29,17 @@ const userLines: Setting<UserLines> & { readonly hasOwnLimit: true } = {
     if (list.names.has(name)) {
       return new Refusal('Duplicate user found. A user can only be defined once in config files');
     }
-    const excess = list.room.take([name, ...rules]);
+    const excess = list.room.refusalOf(rules);
     if (excess !== null) return new Refusal(excess);
-    const error = new User(name).change(rules);
+    const user = new User(name);
+    const error = user.change(rules);
     if (error !== null) {
       const reason = error.reason ?? 'Unmatched parenthesis in a selector';
       return new Refusal(`Error in user declaration '${words[0]}': ${reason} (${placeOf(error, rules)})`);
     }
     list.lines.push([name, ...rules]);
     list.names.add(name);
+    list.room.take(user);
     growing.set(list.lines, list);
     return list.lines;
   },

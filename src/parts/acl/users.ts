@@ -12,7 +12,6 @@
  */
 import { resolve } from 'node:path';
 import {
-  ascii,
   CacheError,
   encodeUtf8,
   NameMap,
@@ -28,7 +27,7 @@ import {
 import { closeClient, type CallSession, type CommandCall } from '../../commands';
 import type { AccessControl } from './access-control';
 import { parseAclFile } from './acl-file';
-import { heapBytesOf, usersBytesMax } from './room';
+import { heapBytesOf, usersBytesMax, weightOf } from './room';
 import type { Denial } from './selector';
 import { ACCESS_SETTINGS } from './settings';
 import { User } from './user';
@@ -270,10 +269,6 @@ export class Users {
 
 /** A user that the login hook of a gateway has made for one connection. It is in no list. */
 export class Guest extends User {}
-
-function weightOf(user: User | undefined): number {
-  return user === undefined ? 0 : heapBytesOf(ascii(String(user)), 1);
-}
 
 export interface AclSession extends CallSession {
   user: User;

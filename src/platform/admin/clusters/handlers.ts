@@ -87,7 +87,7 @@ export function clusterHandlers(
 /** A mistyped URL can put a password into any word. So of a dual write, only known words and addresses are kept. */
 function auditedWords(words: readonly string[]): readonly string[] {
   if (['USER', 'CLUSTER'].includes(words[0].toUpperCase())) return words.slice(0, 3);
-  if (!words.some((word) => /^DUALWRITE|^ACCESS$|:\/\/|:.*@/is.test(word))) return words;
+  if (!words.some((word) => /^DUALWRITE|^ACCESS$|:\/\/|^[^:]*:.*@/is.test(word))) return words;
   return words.map((word, i) => {
     if (DUAL_WRITE_WORD.test(word)) return word;
     const isAddress = /^(FROM|TO|UPDATE)$/i.test(words[i - 1] ?? '') && DUAL_WRITE_WORD.test(words[i + 1] ?? 'FORCE');
