@@ -185,7 +185,7 @@ export const createBackup = action({
 export const restoreBackup = action({
   verb: 'backups restore',
   title: 'Restore backup',
-  text: 'Creates a new cluster with its data, users and settings. An empty field has the value of the old cluster.',
+  text: 'Creates a new cluster with its data, users and settings. An empty field has the value of the old cluster. To bring the data back into a cluster that exists, use Load.',
   fields: [argument('backup', 'Backup'), ...Object.values(SPEC).map((field) => ({ ...field, placeholder: '' }))],
   review: 'plan',
   request: (values) => api('POST /plans/create', specOf(values)),
@@ -200,11 +200,21 @@ export const loadBackup = action({
     argument('backup', 'Backup'),
     option('flush', 'Delete all keys first', { kind: 'check' }),
     option('no-backup', 'Without a backup of the present data', { kind: 'check' }),
+    option('force', 'Even if keys are evicted, or those of one group are divided', { kind: 'check' }),
   ],
   review: 'plan',
   confirm: 'cluster',
-  request: ({ backup: from, cluster: name, flush, 'no-backup': noBackup }) =>
-    api('POST /plans/restore', { name, from, flush: Boolean(flush), force: false, backup: !noBackup }),
+  request: ({ backup: from, cluster: name, flush, force, 'no-backup': noBackup }) =>
+    api('POST /plans/restore', { name, from, flush: Boolean(flush), force: Boolean(force), backup: !noBackup }),
+});
+
+export const abandonRestore = action({
+  verb: 'restore',
+  flags: ['--abandon'],
+  title: 'Abandon restore',
+  text: 'Keeps the keys that an interrupted restore has left, so that backups go on.',
+  fields: [{ ...CLUSTER, place: 'cluster' }],
+  request: ({ cluster }) => api('POST /clusters/{cluster}/control', { cluster, words: ['RESTORE', 'END'] }),
 });
 
 export const runPlan = {
@@ -235,5 +245,5 @@ export const cancelTask = steering(
 export const abandonTask = steering(
   'abandon',
   'Abandon task',
-  'Leaves everything as it is now, and frees the cluster for other tasks.',
+  'Leaves everything as it is now, and frees the cluster for other tasks and for backups.',
 );

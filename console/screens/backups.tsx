@@ -89,7 +89,7 @@ function Stored({ backups }: { backups: AnswerOf<'GET /backups'> }) {
       columns={[
         { title: 'Cluster', value: ({ spec }) => spec.name },
         { title: 'Made', unit: 'time', value: ({ createdAtMs }) => createdAtMs },
-        { title: 'By', value: ({ origin }) => origin ?? 'request', isOptional: true },
+        { title: 'By', value: ({ origin }) => origin?.replace('-', ' ') ?? 'request' },
         { title: 'Id', unit: 'code', value: ({ id }) => id, isOptional: true },
         { title: 'Groups', unit: 'count', value: ({ files }) => files.length, isOptional: true },
         { title: 'Keys', unit: 'count', value: ({ keys }) => keys ?? null, isOptional: true },

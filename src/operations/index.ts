@@ -19,7 +19,7 @@ export {
   whyRulesAreLost,
   type Layout,
 } from './backup/layout';
-export { checkRdb, loadRdb, type FileSize } from './backup/load-rdb';
+export { checkRdb, loadRdb, type RdbFile } from './backup/load-rdb';
 export {
   beforeDrops,
   contentText,
@@ -35,8 +35,8 @@ export {
   retentionOf,
   type Retained,
 } from './backup/retention';
-export { requirePlainRoom } from './backup/room';
-export { hasKeys, restore, type RestoreContext } from './backup/restore';
+export { findShortage, FULL_CACHE_FACTOR, Room, type Shortage } from './backup/room';
+export { evictedKeysOf, hasKeys, restore, type RestoreContext } from './backup/restore';
 export { restoreControlSettings, setupIn, type Setup } from './backup/setup';
 export { seriesShelf } from './backup/shelves';
 export { findSurvivors } from './backup/survivors';

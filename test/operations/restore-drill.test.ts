@@ -170,11 +170,14 @@ test('it takes RDB files of other slots, and deletes nothing before it has check
   expect(await say('DBSIZE')).toBe(KEYS);
 });
 
-test('a full store fails, and a full cache counts its evictions', async () => {
+test('a store or a cache that is too small is left as it is, unless that is forced', async () => {
   for (const server of cluster.servers) await askOf(server, ['CONFIG', 'SET', 'maxmemory', '4mb']);
-  await expect(cluster.cachectl('restore', dump)).rejects.toThrow(/OOM.*Only a part is restored/s);
+  await expect(cluster.cachectl('restore', dump)).rejects.toThrow(/group \d would hold .*no key was restored/);
+  expect(await say('DBSIZE')).toBe(0);
+  await expect(cluster.cachectl('restore', '--force', dump)).rejects.toThrow(/OOM.*Only a part is restored/s);
   for (const server of cluster.servers) await askOf(server, ['CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru']);
-  const { evicted, keys } = JSON.parse(await cluster.cachectl('restore', '--replace', '--json', dump));
+  await expect(cluster.cachectl('restore', '--replace', dump)).rejects.toThrow('accept evictions with --force');
+  const { evicted, keys } = JSON.parse(await cluster.cachectl('restore', '--replace', '--force', '--json', dump));
   expect(keys).toBe(KEYS);
   expect(evicted).toBeGreaterThan(KEYS / 4);
 });

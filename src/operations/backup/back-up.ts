@@ -27,7 +27,6 @@ export interface Snapshot {
   readonly member: string;
   /** The memory that the data take. */
   readonly usedBytes: number;
-  readonly isCompressed: boolean;
   readonly pieces: Pieces;
 }
 
@@ -46,8 +45,7 @@ export async function backUp(
       const { group, id } = member;
       const info = await identify(context, member);
       const usedBytes = Number(infoField(info, 'used_memory_dataset'));
-      const isCompressed = Number(infoField(info, 'slotcache_compressed_keys')) > 0;
-      yield { group, member: id, usedBytes, isCompressed, pieces: snapshotOf(world, context.loginAt(id), signal) };
+      yield { group, member: id, usedBytes, pieces: snapshotOf(world, context.loginAt(id), signal) };
       // The member may have been emptied, or filled, between the first look and the start of its snapshot.
       keys += Math.min(keysIn(info), keysIn(await identify(context, member)));
     }
@@ -85,12 +83,20 @@ async function readSources({ control, prefersReplicas }: BackupContext) {
   return { view, members, stamp: JSON.stringify([view.ranges(), list['first-id'], epochs, restoreCount]) };
 }
 
-/** Returns how many restores have begun. A cluster of an older version does not know. @throws Problem conflict (rejects) */
-export async function refuseUnfinishedRestore(control: ConfigClient, view: ClusterView, hints: string[] = []) {
+/**
+ * Returns how many restores have begun. A cluster of an older version does not know.
+ * @param name that of a cluster on the platform, whose verbs differ
+ * @throws Problem conflict (rejects)
+ */
+export async function refuseUnfinishedRestore(control: ConfigClient, view: ClusterView, name?: string) {
   if (!clusterCan(view, 'restores')) return 0;
   const { count, running } = await control.read('RESTORE SHOW');
-  if (running === 'yes') throw new Problem('conflict', `a restore has not ended. ${RESTORE_REMEDY}`, { hints });
-  return count;
+  if (running !== 'yes') return count;
+  const remedy =
+    name === undefined
+      ? RESTORE_REMEDY
+      : `Load or delete without a backup (--no-backup), or keep the keys as they are with 'slotcache backups restore --abandon --cluster ${name}'`;
+  throw new Problem('conflict', `a restore has not ended. ${remedy}`);
 }
 
 /** Returns the INFO of a member. A process that the config servers have not seen yet may be empty, and is refused. */

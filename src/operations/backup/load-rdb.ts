@@ -12,16 +12,7 @@
  */
 import { createHash } from 'node:crypto';
 import { CacheError, KIB, MIB, nextTurn, type ReadableFile, type World } from '../../base';
-import { estimateFile } from '../../nodes/mirror';
-import {
-  COMPRESSED_FIELD,
-  forEachKey,
-  RdbLoader,
-  SnapshotWalk,
-  TransferFormat,
-  type Keyspace,
-  type LargeLimits,
-} from '../../storage';
+import { forEachKey, RdbLoader, SnapshotWalk, TransferFormat, type Keyspace, type LargeLimits } from '../../storage';
 import { StandardKeyspace } from '../../values';
 import { Sender, type Target } from './sender';
 
@@ -39,9 +30,15 @@ const LARGE_IF_HEAVY: LargeLimits = { ...LARGE, elements: 1, nodes: 1 };
 /** The part of the progress that is for the checksum. */
 const CHECKSUM_SHARE = 0.05;
 /** Only the target decides which databases exist. This limit is against damaged numbers. */
-const DATABASES_MAX = 65_536;
+export const DATABASES_MAX = 65_536;
 /** `redis-cli --rdb -` cannot remove the mark that ends a transfer. */
 const END_MARK_BYTES = 40;
+
+export interface RdbFile {
+  readonly path: string;
+  readonly sha256: string;
+  readonly skipsUnknownKeys?: boolean;
+}
 
 /**
  * Sends nothing unless the checksum is right. Rejects if the target keeps refusing something; it then has a part of the keys.
@@ -50,7 +47,7 @@ const END_MARK_BYTES = 40;
  */
 export async function loadRdb(
   world: World,
-  { path, sha256, skipsUnknownKeys = false }: { path: string; sha256: string; skipsUnknownKeys?: boolean },
+  { path, sha256, skipsUnknownKeys = false }: RdbFile,
   target: Target,
   signal: AbortSignal,
   progress: (share: number) => void,
@@ -83,15 +80,8 @@ export async function loadRdb(
   }
 }
 
-export interface FileSize {
-  /** About how much memory its data take without compression; 0 if the file does not tell. */
-  readonly plainBytes: number;
-  /** Whether its node has saved memory by compression. */
-  readonly wasCompressed: boolean;
-}
-
 /** Decodes a whole file, and keeps nothing of it. @throws CacheError BAD_RDB */
-export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean): FileSize & { isEmpty: boolean } {
+export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean): { isEmpty: boolean } {
   const file = world.files.open(path);
   const keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
   try {
@@ -102,11 +92,7 @@ export function checkRdb(world: World, path: string, skipsUnknownKeys: boolean):
     if (text !== '' && !(text.length === END_MARK_BYTES && /^\w+$/.test(text)))
       throw new CacheError('BAD_RDB', 'more data follow the RDB, as in an append-only file or in joined files');
     // A trial loads no key, and counts each as expired.
-    const isEmpty = loader.keysExpired === 0;
-    if (!loader.aux.has(COMPRESSED_FIELD))
-      return { isEmpty, plainBytes: Number(loader.aux.get('used-mem')) || 0, wasCompressed: false };
-    const { compressedBytes, plainBytes } = estimateFile(world, path);
-    return { isEmpty, plainBytes, wasCompressed: compressedBytes < plainBytes };
+    return { isEmpty: loader.keysExpired === 0 };
   } finally {
     keyspace.flushAll();
     file.close();

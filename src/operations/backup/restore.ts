@@ -35,7 +35,7 @@ export interface RestorePlan {
 
 export interface Restored {
   readonly keys: number;
-  /** How many keys a full cache has evicted meanwhile. They may be old ones or restored ones. */
+  /** How many keys a full cache has evicted meanwhile, old ones or restored ones. Unless that was accepted, it is no success. */
   readonly evicted: number;
 }
 
@@ -65,11 +65,6 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
             `The restore has not reached ${late.join(', ')} yet. Until then, a crash can lose keys.`,
           );
         const evicted = Math.max(0, after.evicted - before.evicted);
-        if (evicted > 0)
-          world.log(
-            'warning',
-            `The cache is full, and has evicted ${evicted} keys during the restore. To keep all, add memory and repeat it.`,
-          );
         await markRestore(context, 'RESTORE END');
         return { keys, evicted };
       }
@@ -108,6 +103,10 @@ async function applyLayout(control: ConfigClient, { flushes, isForced, layout }:
 
 export async function hasKeys(context: RestoreContext): Promise<boolean> {
   return /^db\d+:keys=[1-9]/m.test(await poll(context, () => completeInfo(context)));
+}
+
+export async function evictedKeysOf(context: RestoreContext): Promise<number> {
+  return Number(infoField(await poll(context, () => completeInfo(context)), 'evicted_keys'));
 }
 
 /** The stamp changes with each change or restart of a master. `replicas` are those that follow their masters. */

@@ -53,7 +53,7 @@ export class Sender {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** Resolves when all that one run of `send` has sent is confirmed. The other methods are only for `send`. */
+  /** Resolves when all that one run of `send` has sent is confirmed. `restore` and `command` are only for `send`. */
   async repeating(send: () => Promise<void>): Promise<void> {
     const { signal, target, world } = this;
     for (let failures = 0; ; failures++) {
@@ -97,6 +97,22 @@ export class Sender {
     await this.answered();
     this.start([command], () => what);
     return (await this.answered())[0];
+  }
+
+  /** Returns what these keys take in the target, with 0 for a missing one. The database must exist, also if no key is given. */
+  async sizesOf(database: number, keys: readonly Uint8Array[], samples: number): Promise<number[]> {
+    let sizes: number[] = [];
+    await this.repeating(async () => {
+      await this.select(String(database));
+      if (keys.length === 0) return;
+      const commands = keys.map((key) => ['MEMORY', 'USAGE', key, 'SAMPLES', samples]);
+      const replies = await within(this.world.timers, ANSWER_MS_MAX, 'the cluster', this.client!.pipeline(commands));
+      const passing = replies.find((reply) => reply instanceof CacheError && errorCodeOf(reply) === 'UNKNOWN_OUTCOME');
+      if (passing instanceof CacheError) throw new CacheError('UNKNOWN_OUTCOME', passing.message);
+      // If the command is denied, all present keys are taken to stay.
+      sizes = replies.map((reply) => (typeof reply === 'number' ? reply : 0));
+    });
+    return sizes;
   }
 
   /** Closes only a connection that it has opened. */

@@ -94,9 +94,14 @@ export async function runProgram(
 }
 
 export async function parse(program: Command, args: readonly string[]): Promise<void> {
-  const words = joinTlsField(joinOptionAddresses(args.map(trimFileMarks)));
+  const words = joinTlsField(joinOptionAddresses(withCommonAbandon(args.map(trimFileMarks))));
   const isFullHelp = program.name() === 'slotcache' && words.join(' ') === 'help --all';
   await program.parseAsync(isFullHelp ? ['help'] : words, { from: 'user' });
+}
+
+/** `backups restore` is another verb on the platform. With `--abandon` it is that of the cluster in every setup, as the config servers advise. */
+function withCommonAbandon(args: readonly string[]): string[] {
+  return args.filter((word, i) => !(word === 'backups' && args[i + 1] === 'restore' && args.includes('--abandon')));
 }
 
 /**

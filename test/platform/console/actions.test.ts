@@ -37,7 +37,6 @@ const WITHOUT_ACTION = {
   dump: 'the backups of the admin',
   console: 'nothing: it opens the console',
   dumps: 'the backups of the admin',
-  restore: 'the backups of the admin',
   shape: 'nothing: the admin scales its clusters by plans',
   'nodes admit': 'Send command',
   'machines add': 'nothing: the platform has hosts',

@@ -21,7 +21,7 @@ export interface Restores {
 }
 
 export const RESTORE_REMEDY =
-  "If it was interrupted, repeat it with --replace, or keep the keys as they are with 'slotcache backups restore --abandon'";
+  "If it was interrupted, repeat it, or keep the keys as they are with 'slotcache backups restore --abandon'";
 
 export const RESTORE_COMMANDS: Readonly<Record<string, Declaration>> = {
   'RESTORE BEGIN': {

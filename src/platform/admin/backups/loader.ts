@@ -8,11 +8,13 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { CacheError, realWorld, replaceFileLater, type World, packagePath } from '../../../base';
+import { join, resolve } from 'node:path';
+import { CacheError, MINUTE_MS, realWorld, replaceFileLater, type World, packagePath } from '../../../base';
 import type { Client } from '../../../net';
-import { checkRdb, DirectoryDestination, loadRdb, Problem, type FileSize } from '../../../operations';
-import { connectWith, type Access } from '../clusters/access';
+import { DirectoryDestination, findShortage, loadRdb, Problem, type RdbFile, type Shortage } from '../../../operations';
+import { accessOf, connectWith } from '../clusters/access';
+import { Control } from '../clusters/control';
+import { nodesOf, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import type { Backup } from './records';
 import { pathOf, placeOf } from './storage';
@@ -20,19 +22,46 @@ import { pathOf, placeOf } from './storage';
 export interface LoadJob {
   readonly settings: Platform['settings'];
   readonly backup: Backup;
-  readonly proxies: readonly Access[];
+  readonly cluster: ClusterRecord;
   readonly scratch: string;
-  readonly skipsUnknownKeys: boolean;
-  /** Whether the files are only decoded, and nothing is sent. */
-  readonly onlyChecks?: boolean;
+  /** With it, the files are only decoded and measured, and nothing is sent. */
+  readonly check?: { readonly flushes: boolean };
 }
 
-/** A load counts the keys, and a check measures the files. */
-type Loaded = { readonly keys: number; readonly sizes: readonly FileSize[] };
+/** A load counts the keys, and a check looks for a shortage. */
+type Loaded = { readonly keys: number; readonly shortage: Shortage | null };
 type Outcome = Loaded | { readonly failure: string; readonly isLasting: boolean };
 type LoadMessage = Outcome | { readonly percent: number } | { readonly log: Parameters<World['log']> };
 
 const CONNECT_MS_MAX = 10_000;
+
+/** @param id that of a task, or another one that no job has meanwhile */
+export function scratchOf({ settings }: Platform, id: string): string {
+  return resolve(settings.dir, 'restores', id);
+}
+
+/**
+ * Refuses a backup that is damaged, or that a cluster in use has no room for. The remedies are in the message, because a task keeps
+ * no hints. Returns the shortage that `force` has overruled, or null.
+ * @throws Problem refused (rejects)
+ */
+export async function requireRoom(
+  world: World,
+  job: LoadJob,
+  { flush, force }: Record<'flush' | 'force', boolean>,
+  signal: AbortSignal,
+): Promise<Shortage | null> {
+  const { shortage } = await loadInProcess(world, { ...job, check: { flushes: flush } }, signal, () => undefined);
+  if (shortage === null || force) return shortage;
+  const { name } = job.cluster.spec;
+  const remedies = [
+    `run 'slotcache clusters set ${name} --maxmemory ${shortage.needed}' first`,
+    ...(shortage.fitsCompressed ? [`run 'slotcache settings set value-compression yes --cluster ${name}' first`] : []),
+    ...(shortage.fitsAlone ? ['delete all keys first (--flush)'] : []),
+    ...(shortage.evicts ? ['accept evictions (--force)'] : []),
+  ];
+  throw new Problem('refused', `${shortage.text}. No key was restored; ${remedies.join(', or ')}`);
+}
 
 /** Resolves when the process has ended. Rejects with a Problem if another try would fail in the same way. */
 export async function loadInProcess(
@@ -69,44 +98,58 @@ export async function loadInProcess(
 }
 
 /** Each connection goes to the next proxy. */
-export function connectorOf({ timers }: World, proxies: readonly Access[]): () => Promise<Client> {
+export function connectorOf({ timers }: World, cluster: ClusterRecord): () => Promise<Client> {
+  const proxies = nodesOf(cluster, 'proxy').map((node) => accessOf(cluster, node));
   let connections = 0;
   return () => connectWith(timers, proxies[connections++ % proxies.length], { protocol: 2, limitMs: CONNECT_MS_MAX });
 }
 
 /** The work of that process. Never rejects. */
 export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => void): Promise<void> {
-  const { backup, proxies, scratch, settings, skipsUnknownKeys } = job;
+  const { backup, check, cluster } = job;
   const world = realWorld({ log: (...log) => tell({ log }) });
   const { signal } = new AbortController();
-  const connect = connectorOf(world, proxies);
-  const sizes: FileSize[] = [];
+  const connect = connectorOf(world, cluster);
   let told = -1;
   let keys = 0;
+  let done = 0;
   try {
-    const place = placeOf({ settings, world }, backup);
-    for (const [i, { name, sha256 }] of backup.files.entries()) {
-      const isOnDisk = place instanceof DirectoryDestination;
-      const path = isOnDisk ? join(place.name, pathOf(backup, name)) : join(scratch, name);
-      if (!isOnDisk) {
-        await rm(scratch, { recursive: true, force: true });
-        await mkdir(scratch, { recursive: true });
-        await replaceFileLater(world.files, path, place.read(pathOf(backup, name), signal));
-      }
-      if (job.onlyChecks) {
-        sizes.push(checkRdb(world, path, skipsUnknownKeys));
-        continue;
-      }
-      const loaded = await loadRdb(world, { path, sha256, skipsUnknownKeys }, connect, signal, (share) => {
-        const percent = Math.floor((100 * (i + share)) / backup.files.length);
+    if (check !== undefined) {
+      const control = new Control(world.timers, cluster);
+      const context = { connect, control, signal, world, patienceMs: MINUTE_MS, report: () => undefined };
+      return tell({ keys, shortage: await findShortage(context, filesOf(world, job, signal), check.flushes) });
+    }
+    for await (const file of filesOf(world, job, signal)) {
+      const loaded = await loadRdb(world, file, connect, signal, (share) => {
+        const percent = Math.floor((100 * (done + share)) / backup.files.length);
         if (percent !== told) tell({ percent });
         told = percent;
       });
       keys += loaded.keys;
+      done++;
     }
-    tell({ keys, sizes });
+    tell({ keys, shortage: null });
   } catch (error) {
-    const isLasting = error instanceof CacheError && (error.code === 'BAD_RDB' || error.code === 'OUT_OF_MEMORY');
+    // A check gets an error reply if the cluster lacks a database.
+    const lasting = ['BAD_RDB', check === undefined ? 'OUT_OF_MEMORY' : 'REPLY'];
+    const isLasting = error instanceof CacheError && lasting.includes(error.code);
     tell({ failure: (error as Error).message, isLasting });
+  }
+}
+
+/** A file is there only until the next is asked for. */
+async function* filesOf(world: World, job: LoadJob, signal: AbortSignal): AsyncIterable<RdbFile> {
+  const { backup, cluster, scratch, settings } = job;
+  const skipsUnknownKeys = /^yes$/i.test(cluster.spec.settings['skip-unknown-keys'] ?? '');
+  const place = placeOf({ settings, world }, backup);
+  for (const { name, sha256 } of backup.files) {
+    const isOnDisk = place instanceof DirectoryDestination;
+    const path = isOnDisk ? join(place.name, pathOf(backup, name)) : join(scratch, name);
+    if (!isOnDisk) {
+      await rm(scratch, { recursive: true, force: true });
+      await mkdir(scratch, { recursive: true, mode: 0o700 });
+      await replaceFileLater(world.files, path, place.read(pathOf(backup, name), signal));
+    }
+    yield { path, sha256, skipsUnknownKeys };
   }
 }

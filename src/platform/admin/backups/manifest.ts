@@ -33,7 +33,7 @@ const FILE = v.object({
 const MANIFEST = v.object({
   spec: SPEC,
   createdAtMs: TIME,
-  origin: v.exactOptional(v.picklist(['schedule', 'import'])),
+  origin: v.exactOptional(v.picklist(['schedule', 'import', 'before-restore'])),
   clusterCreatedAtMs: v.exactOptional(TIME),
   wholeDatabases: v.exactOptional(v.array(v.object({ database: COUNT, group: wholeNumber(1, 99_999), bytes: SIZE }))),
   commonSettings: v.exactOptional(v.record(v.string(), v.string())),
@@ -42,7 +42,6 @@ const MANIFEST = v.object({
   sequence: v.exactOptional(COUNT),
   keys: v.exactOptional(COUNT),
   usedBytes: SIZE,
-  isCompressed: v.exactOptional(v.boolean()),
   files: v.pipe(v.array(FILE), v.nonEmpty(), v.maxLength(FILES_MAX)),
 });
 

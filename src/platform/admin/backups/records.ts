@@ -20,8 +20,8 @@ export interface Backup extends Layout {
   /** Its `databases` are the modes that the cluster had, however they were set. */
   readonly spec: ClusterSpec;
   readonly createdAtMs: number;
-  /** It is missing if a person asked for the backup. Only scheduled backups expire. */
-  readonly origin?: 'schedule' | 'import';
+  /** It is missing if a person asked for the backup. Only scheduled backups expire. `before-restore` has what a restore then replaced. */
+  readonly origin?: 'schedule' | 'import' | 'before-restore';
   /** When its cluster was created, which tells clusters of the same name apart. */
   readonly clusterCreatedAtMs?: number;
   /** Whether it is in `backup-destination`, and not in the admin's directory. */
@@ -41,8 +41,6 @@ export interface Backup extends Layout {
   readonly keys?: number;
   /** The memory that the data took. */
   readonly usedBytes: number;
-  /** Whether values were compressed in that memory. Dumps and older backups do not tell. */
-  readonly isCompressed?: boolean;
   readonly files: readonly { readonly name: string; readonly bytes: number; readonly sha256: string }[];
 }
 

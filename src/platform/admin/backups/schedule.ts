@@ -104,8 +104,9 @@ function isOf(cluster: ClusterRecord, { clusterCreatedAtMs, createdAtMs, origin,
     : clusterCreatedAtMs === cluster.createdAtMs;
 }
 
+/** A backup that was made before a restore probably has damaged data. So it shows no drop, and replaces no other. */
 function goodHistoryOf(backups: readonly Backup[], nowMs: number): (Retained & { backup: Backup })[] {
-  const good = backups.filter(({ fault }) => fault === undefined);
+  const good = backups.filter(({ fault, origin }) => fault === undefined && origin !== 'before-restore');
   return historyOf(
     good.map((backup) => {
       const { createdAtMs: atMs, files, keys, sequence } = backup;

@@ -2,7 +2,7 @@
  * What a plan refuses, and what it warns of. The functions are pure.
  */
 import { shortageOf } from '../../../nodes/config';
-import { Problem } from '../../../operations';
+import { FULL_CACHE_FACTOR, Problem } from '../../../operations';
 import { SERVER_DEFAULTS } from '../../agent';
 import { chargeOf } from '../clusters/node-spec';
 import { databaseCountOf, evicts, type ClusterSpec, type NodeRecord } from '../clusters/records';
@@ -109,9 +109,14 @@ function keepsFiles({ settings }: ClusterSpec): boolean {
   return /^yes$/i.test(appendonly) || save !== '';
 }
 
-/** A backup knows only the size that its data had in memory. */
-export function compressionWarnings(from: ClusterSpec, to: ClusterSpec): string[] {
+/**
+ * Refuses a new cluster that is plainly too small for a backup. Only the task can tell what compression changes.
+ * @param groupBytes what the fullest group will hold, by the memory that the data took in their cluster
+ */
+export function requireRoomForBackup(from: ClusterSpec, spec: ClusterSpec, groupBytes: number): void {
   const compresses = ({ settings }: ClusterSpec): boolean => /^yes$/i.test(settings['value-compression'] ?? '');
-  if (!compresses(from) || compresses(to)) return [];
-  return [`${from.name} had value-compression, so without that setting its data may need several times the memory`];
+  const shortage = shortageOf(groupBytes, spec.maxmemory);
+  if (shortage === null || (compresses(spec) && !compresses(from))) return;
+  if (evicts(spec) && groupBytes <= FULL_CACHE_FACTOR * spec.maxmemory) return;
+  throw new Problem('refused', `a group ${shortage.text}`, { hints: [`use maxmemory ${shortage.needed}`] });
 }

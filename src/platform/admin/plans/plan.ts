@@ -40,9 +40,11 @@ export interface StepFields {
   'allow-eviction': { readonly isAllowed: boolean };
   'back-up': { readonly isScheduled?: boolean };
   restore: { readonly backup: string };
-  'check-backup': { readonly backup: string; readonly isForced?: boolean };
+  'check-backup': { readonly backup: string; readonly flushes?: boolean; readonly isForced?: boolean };
   /** Loads keys and functions into a cluster that is in use. */
-  'restore-data': { readonly backup: string; readonly flushes: boolean };
+  'restore-data': { readonly backup: string; readonly flushes: boolean; readonly isForced?: boolean };
+  /** Fails if a new cluster has evicted keys of its backup. */
+  'check-keys': object;
   certify: object;
   restrict: object;
   'new-password': { readonly graceMs: number };

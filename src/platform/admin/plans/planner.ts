@@ -20,8 +20,9 @@ import {
   slotCounts,
   slotsText,
 } from '../../../slots';
-import { hashOf } from '../access/secrets';
+import { hashOf, newSecret } from '../access/secrets';
 import { changedPort, requireFreeName, requireOnePort } from '../addresses/dns-name';
+import { requireRoom, scratchOf } from '../backups/loader';
 import type { Backup } from '../backups/records';
 import { droppedNames, requireSameTls } from '../certificates/spec';
 import { Control, type SlotMeasures } from '../clusters/control';
@@ -29,7 +30,6 @@ import {
   activeNodesOf,
   CLUSTERS,
   endpointOf,
-  evicts,
   nodesOf,
   type ClusterRecord,
   type ClusterSpec,
@@ -42,10 +42,10 @@ import type { Platform } from '../platform';
 import { requireNoOrphan } from '../recovery/orphans';
 import {
   checkRoom,
-  compressionWarnings,
   mayEvictFor,
   outgrown,
   requireChangeable,
+  requireRoomForBackup,
   warningsOf,
   whyUnfit,
 } from './checks';
@@ -73,6 +73,7 @@ import {
 
 const KEEP_MS = 15 * MINUTE_MS;
 const KEPT_MAX = 200;
+const ROOM_CHECK_MS_MAX = 10_000;
 const DEFAULT_WEIGHT = 100;
 export const NO_NODES = { nodes: [], lastNumbers: { config: 0, server: 0, proxy: 0, balancer: 0 } } as const;
 
@@ -100,23 +101,25 @@ export class Planner {
 
   create(spec: ClusterSpec, backup: Backup | null): Promise<Plan> {
     if (this.platform.store.get(CLUSTERS, spec.name) !== undefined) {
+      const advice = backup === null ? '' : '. Choose another name, or load the backup into that cluster';
       const hints = backup && {
-        hints: [`to load the backup into it: slotcache clusters restore ${spec.name} ${backup.id}`],
+        hints: [`slotcache clusters restore ${spec.name} ${backup.id}`],
       };
-      throw new Problem('conflict', `there is a cluster '${spec.name}' already`, { ...hints });
+      throw new Problem('conflict', `there is a cluster '${spec.name}' already${advice}`, { ...hints });
     }
     requireNoOrphan(this.platform, { spec, added: [] });
     const wholes = backup === null ? [] : restoredWholes(backup, spec);
-    if (backup !== null) requireRestorable(backup, spec);
-    const warnings = checkRoom(spec, fullestBytes(backup?.usedBytes ?? 0, spec.groups, wholes), evicts(spec));
-    if (backup !== null) warnings.push(...compressionWarnings(backup.spec, spec));
+    if (backup !== null) {
+      requireRestorable(backup, spec);
+      requireRoomForBackup(backup.spec, spec, fullestBytes(backup.usedBytes, spec.groups, wholes));
+    }
     const modes = modeChangesOf(ClusterView.empty, spec.databases).map((change) => {
       const whole = wholes.find(({ database }) => database === change.database);
       return { ...change, ...(whole && { group: whole.group }) };
     });
     const shape = shapeOf(NO_NODES, spec, { masters: [], moving: [], down: [] });
     const request = { spec, nodes: [], masters: [], avoid: [], ...shape };
-    return this.complete('create', null, request, stepsOfCreation(shape, backup, modes), warnings);
+    return this.complete('create', null, request, stepsOfCreation(shape, backup, modes));
   }
 
   async change(cluster: ClusterRecord, spec: ClusterSpec, options: ChangeOptions = {}): Promise<Plan> {
@@ -192,7 +195,7 @@ export class Planner {
     const { id } = backup;
     const control = new Control(this.platform.world.timers, cluster);
     const view = await control.view();
-    if (options.backup) await refuseUnfinishedRestore(control, view, ['--no-backup']);
+    if (options.backup) await refuseUnfinishedRestore(control, view, spec.name);
     if (view.dualWrite !== null)
       throw new Problem(
         'conflict',
@@ -201,21 +204,32 @@ export class Planner {
     const obstacle = options.force ? null : whyNotRestorable(backup, view);
     if (obstacle !== null)
       throw new Problem('refused', obstacle, { hints: [`that with --cluster ${spec.name}`, '--force'] });
+    const shortage = await this.checkRoomBriefly(cluster, backup, options);
+    const fields = { backup: id, flushes: options.flush, isForced: options.force };
     const steps: Step[] = [
-      { does: 'check-backup', backup: id, isForced: options.force, text: `check the files of backup ${id}` },
+      { does: 'check-backup', ...fields, text: `check the files of backup ${id}, and that they fit` },
       ...(options.backup ? [BACK_UP] : []),
-      { does: 'restore-data', backup: id, flushes: options.flush, text: `load backup ${id} of ${backup.spec.name}` },
+      { does: 'restore-data', ...fields, text: `load backup ${id} of ${backup.spec.name}` },
     ];
     const warnings = [
       options.flush ? 'all keys are deleted first' : 'keys that the backup has too are replaced; the others stay',
-      ...compressionWarnings(backup.spec, spec),
-      ...checkRoom(
-        spec,
-        fullestBytes(backup.usedBytes, spec.groups, restoredWholes(backup, spec)),
-        evicts(spec) || options.force,
-      ),
+      ...(shortage === null ? [] : [`${shortage.text}, so keys will be ${shortage.evicts ? 'evicted' : 'refused'}`]),
     ];
     return this.complete('restore', cluster, unchanged(cluster), steps, warnings);
+  }
+
+  /** A large backup takes longer than a request may. The first step of the task checks again, and without a limit. */
+  private checkRoomBriefly(cluster: ClusterRecord, backup: Backup, options: Record<'flush' | 'force', boolean>) {
+    const { platform } = this;
+    const job = { settings: platform.settings, backup, cluster, scratch: scratchOf(platform, newSecret()) };
+    const control = new AbortController();
+    const cancel = platform.world.timers.after(ROOM_CHECK_MS_MAX, () => control.abort());
+    return requireRoom(platform.world, job, options, control.signal)
+      .catch((error: unknown) => {
+        if (error instanceof Problem) throw error;
+        return null;
+      })
+      .finally(cancel);
   }
 
   delete(cluster: ClusterRecord, backsUp: boolean): Promise<Plan> {

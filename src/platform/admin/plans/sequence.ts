@@ -49,6 +49,7 @@ export function stepsOfCreation(
     ...(backup === null ? [] : [{ does: 'restore', backup: backup.id, text: `load backup ${backup.id}` } as const]),
     ...binding(wanted),
     CHECK,
+    ...(backup === null ? [] : [{ does: 'check-keys', text: 'check that no key was evicted' } as const]),
   ];
 }
 

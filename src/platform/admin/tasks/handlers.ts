@@ -4,6 +4,8 @@
 import { notFound, Problem } from '../../../operations';
 import type { Requester } from '../api/route';
 import type { Call, Handlers } from '../api/routes';
+import { Control } from '../clusters/control';
+import { CLUSTERS } from '../clusters/records';
 import type { Plan } from '../plans/plan';
 import type { Planner } from '../plans/planner';
 import type { Platform } from '../platform';
@@ -12,7 +14,7 @@ import type { Task } from './machine';
 
 /** @param drillOf the id of the drill that runs on a cluster */
 export function taskHandlers(
-  { store }: Platform,
+  { store, world }: Platform,
   planner: Planner,
   engine: TaskEngine,
   drillOf: (cluster: string) => string | null,
@@ -60,7 +62,15 @@ export function taskHandlers(
     'GET /tasks/{id}': (call) => describe(idOf(call)),
     'POST /tasks/{id}/cancel': (call) => steer(call, 'cancelled'),
     'POST /tasks/{id}/retry': (call) => steer(call, 'retried'),
-    'POST /tasks/{id}/abandon': (call) => steer(call, 'abandoned'),
+    async 'POST /tasks/{id}/abandon'(call) {
+      const task = steer(call, 'abandoned');
+      const cluster = store.get(CLUSTERS, task.cluster);
+      const hasLoaded = store.get(PLANS, task.id)!.steps.some(({ does }) => /^restore(-data)?$/.test(does));
+      // The operator keeps the keys as they are, so backups go on. A cluster that does not answer says later how to end it.
+      if (hasLoaded && cluster !== undefined)
+        await new Control(world.timers, cluster).change('RESTORE END').catch(() => undefined);
+      return task;
+    },
   } satisfies Partial<Handlers>;
 }
 

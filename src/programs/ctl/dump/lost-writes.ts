@@ -11,17 +11,19 @@
  * A transaction runs whole or not at all. A server without keys gets all commands, so that an operator can look at them.
  */
 import { basename } from 'node:path';
-import { CacheError, MINUTE_MS, within, type World } from '../../../base';
+import { CacheError, MINUTE_MS, sum, within, type World } from '../../../base';
 import { commands, findKeys, KeyPositions, resolve } from '../../../commands';
 import type { Client } from '../../../net';
 import { UNACKNOWLEDGED } from '../../../nodes/server';
-import type { RestoreContext } from '../../../operations';
+import { Room, type RestoreContext, type Shortage } from '../../../operations';
 import { STREAM_LIMITS } from '../../../parts/replication';
 import { AofLoader } from '../../../storage';
 import { EXIT, Failure } from '../failure';
 
 const BATCH_COMMANDS = 1000;
 const ANSWER_MS_MAX = 5 * MINUTE_MS;
+/** About what a key or an element takes besides its bytes. */
+const WORD_BYTES = 12;
 /** These would also hit all that was written since. */
 const SWEEPING = /^(FLUSHALL|FLUSHDB|SWAPDB)$/;
 const SETS_STATE =
@@ -55,21 +57,30 @@ export function isUnacknowledged(world: World, path: string): boolean {
   return false;
 }
 
-/** Sends each command at most once. @param isFilled whether the target has keys */
+/**
+ * Sends each command at most once.
+ * @param isFilled whether the target has keys
+ * @param requireRoom is called before the first write, and may throw
+ */
 export async function replayLostWrites(
-  { connect, world }: RestoreContext,
+  context: RestoreContext,
   path: string,
   isFilled: boolean,
+  requireRoom: (shortage: Shortage | null) => void,
 ): Promise<Replayed> {
+  const { connect, world } = context;
   const client = await connect();
   const sender = new Sender(world, client);
   const result: Replayed = { commands: 0, leftOut: 0, errors: [] };
   try {
     const doubtful = isFilled ? await doubtfulKeys(world, path, sender) : null;
+    const isLeftOut = (unit: Unit): boolean =>
+      doubtful !== null && (!setsState(unit) || unit.keys.some((key) => doubtful.has(key)));
+    requireRoom(await shortageOf(context, path, isLeftOut));
     for (const unit of unitsOf(world, path)) {
       const writes = unit.commands.filter((words) => !/^(PING|ECHO|MULTI|EXEC|SELECT)$/.test(nameOf(words)));
       if (writes.length === 0) continue;
-      if (doubtful !== null && (!setsState(unit) || unit.keys.some((key) => doubtful.has(key)))) {
+      if (isLeftOut(unit)) {
         result.leftOut += writes.length;
         continue;
       }
@@ -88,6 +99,24 @@ export async function replayLostWrites(
   } finally {
     await client.close();
   }
+}
+
+/** No present key is replaced. A key is taken to need all words of its writes since its last SET. */
+async function shortageOf(context: RestoreContext, path: string, isLeftOut: (unit: Unit) => boolean) {
+  const sizes = new Map<string, number>();
+  for (const unit of unitsOf(context.world, path)) {
+    if (isLeftOut(unit)) continue;
+    const bytes = sum(unit.commands.flat(), ({ length }) => length + WORD_BYTES) / unit.keys.length;
+    const replaces = /^M?SET$/.test(nameOf(unit.commands[0]));
+    for (const key of unit.keys) sizes.set(key, bytes + (replaces ? 0 : (sizes.get(key) ?? 0)));
+  }
+  const room = await Room.read(context, false);
+  for (const [key, bytes] of sizes) room.add(Number.parseInt(key, 10), bytesOfKey(key), bytes);
+  return room.shortage;
+}
+
+function bytesOfKey(key: string): Buffer {
+  return Buffer.from(key.slice(key.indexOf(' ') + 1), 'latin1');
 }
 
 /** The keys that no command of the file may touch. */
@@ -111,7 +140,7 @@ async function doubtfulKeys(world: World, path: string, sender: Sender): Promise
   }
   for (const key of companions.keys()) {
     const database = Number.parseInt(key, 10);
-    const exists = [Buffer.from('EXISTS'), Buffer.from(key.slice(key.indexOf(' ') + 1), 'latin1')];
+    const exists = [Buffer.from('EXISTS'), bytesOfKey(key)];
     await sender.send({ commands: [exists], database, lastDatabase: database }, ([count]) => {
       if (count instanceof Error) throw new CacheError('REPLY', count.message);
       if (count !== 0) doubtful.add(key);

@@ -13,6 +13,8 @@ import {
   DirectoryDestination,
   dumpOf,
   Dumps,
+  evictedKeysOf,
+  findShortage,
   findSurvivors,
   hasKeys,
   KEPT_COUNT_MIN,
@@ -21,19 +23,19 @@ import {
   logIn,
   Problem,
   readManifest,
-  requirePlainRoom,
   restore,
   seriesShelf,
   setupIn,
   snapshotOf,
   STANDALONE_LAYOUT,
   unpack,
-  type FileSize,
   type Layout,
   type NodeLogin,
   type OpenDump,
+  type RdbFile,
   type RestoreContext,
   type Setup,
+  type Shortage,
 } from '../../../operations';
 import { bytesText } from '../../../parts/documents';
 import { EXIT, Failure } from '../failure';
@@ -58,7 +60,7 @@ interface Input {
 interface Unpacked {
   layout: Layout;
   setup: Setup | null;
-  readonly files: (FileSize & { isEmpty: boolean; path: string; sha256: string; skipsUnknownKeys: boolean })[];
+  readonly files: (RdbFile & { isEmpty: boolean })[];
 }
 
 const RDB_MAGIC = /^(REDIS|VALKEY)/;
@@ -162,9 +164,8 @@ export async function restoreFiles(
     // An application may have begun to write while the backup was unpacked.
     if (withSettings) await restoreLayout(context.control, layout, await hasKeys(target));
     const refused = withSettings ? await restoreSettings(context.control, setup!) : [];
-    const set = target.control === null ? 'CONFIG SET' : 'slotcache settings set';
     if (options.force !== true)
-      await requirePlainRoom(target, files, () => `run '${set} value-compression yes' first, or give --force`);
+      refuseShortage(target, await findShortage(target, files, flushes), !paths.some(isFolder));
     const load = async (): Promise<number> => {
       let keys = 0;
       for (const [i, file] of files.entries()) {
@@ -174,15 +175,36 @@ export async function restoreFiles(
       return keys;
     };
     const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
-    const evictions = restored.evicted > 0 ? `; ${countText(restored.evicted)} keys were evicted` : '';
     if (withSettings) await restoreUsers(context.control, setup!);
     else if (options.backup !== undefined) context.say('users and settings stay as they are; see --with-settings');
     const more = withSettings ? ', with users and settings' : '';
-    context.show(restored, `restored ${countText(restored.keys)} keys${more}${evictions}`);
+    showOutcome(context, restored, `restored ${countText(restored.keys)} keys${more}`, options);
     if (refused.length > 0) throw new Failure(EXIT.refused, ['these settings were left out:', ...refused].join('\n  '));
   } finally {
     folder.remove();
   }
+}
+
+/** @param mayFlush whether the input is a whole backup, so that `--flush` is a remedy */
+function refuseShortage({ control }: RestoreContext, shortage: Shortage | null, mayFlush: boolean): void {
+  if (shortage === null) return;
+  const { evicts, fitsAlone, fitsCompressed, needed, text } = shortage;
+  const set = control === null ? 'CONFIG SET' : 'slotcache settings set';
+  const remedies = [
+    `give ${control === null ? 'it' : 'each data node'} the memory for a maxmemory of ${needed}`,
+    ...(fitsCompressed ? [`run '${set} value-compression yes' first`] : []),
+    ...(fitsAlone && mayFlush ? ['delete all present keys with --flush'] : []),
+    ...(evicts ? ['accept evictions with --force'] : []),
+  ];
+  throw new Failure(EXIT.refused, [`${text}; no key was restored`, ...remedies].join('\n  try: '));
+}
+
+/** An estimate may be wrong, and clients may write meanwhile. So evictions are possible although the data seemed to fit. */
+function showOutcome(context: VerbContext, outcome: { evicted: number }, text: string, options: VerbOptions): void {
+  if (outcome.evicted === 0) return context.show(outcome, text);
+  const loss = `${text}, but ${countText(outcome.evicted)} keys were evicted`;
+  if (options.force === true) return context.show(outcome, loss);
+  throw new Failure(EXIT.degraded, `${loss}. The others stay. To keep all, add memory, and repeat it with --replace`);
 }
 
 /** `--flush` asks for the state of a backup. These inputs are more likely a mistake than such a state. */
@@ -211,8 +233,14 @@ async function replay(
     );
   if (isFilled && options.replace !== true)
     throw new Failure(EXIT.refused, 'there are keys already; --replace adds those that are missing, also deleted ones');
-  const { commands, errors, leftOut } = await replayLostWrites(target, paths[0], isFilled);
-  context.show({ commands, failed: errors.length, leftOut }, `ran ${countText(commands)} commands`);
+  const requireRoom = (shortage: Shortage | null): void => {
+    if (options.force !== true) refuseShortage(target, shortage, false);
+  };
+  const evictedBefore = await evictedKeysOf(target);
+  const { commands, errors, leftOut } = await replayLostWrites(target, paths[0], isFilled, requireRoom);
+  const evicted = Math.max(0, (await evictedKeysOf(target)) - evictedBefore);
+  const outcome = { commands, failed: errors.length, leftOut, evicted };
+  showOutcome(context, outcome, `ran ${countText(commands)} commands`, options);
   if (errors.length > 0) throw new Failure(EXIT.refused, `${errors.length} of them have failed, first ${errors[0]}`);
   if (leftOut > 0)
     throw new Failure(

@@ -51,7 +51,7 @@ export const DUMP_VERBS: readonly Verb[] = [
         ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
         [
           '--force',
-          'even if keys of one group may be divided, the data fit only compressed, --flush leaves little, or lost writes were not acknowledged',
+          'even if keys of one group may be divided, the data may not fit, --flush leaves little, or lost writes were not acknowledged',
         ],
         ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
         STANDALONE,

@@ -2,20 +2,22 @@
  * The steps that make and load a backup.
  */
 import { rm } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { shortageOf } from '../../../../nodes/config';
 import {
   backUp,
   DELETED_AT_ONCE_MAX,
+  evictedKeysOf,
   isDestinationFull,
   layoutOf,
   nextSequence,
   notFound,
-  requirePlainRoom,
+  Problem,
+  refuseUnfinishedRestore,
   restore,
   restoreControlSettings,
 } from '../../../../operations';
 import { expire } from '../../backups/expiry';
-import { connectorOf, loadInProcess, type LoadJob } from '../../backups/loader';
+import { connectorOf, loadInProcess, requireRoom, scratchOf, type LoadJob } from '../../backups/loader';
 import { BACKUPS, type Backup } from '../../backups/records';
 import { backupsOf } from '../../backups/schedule';
 import {
@@ -34,7 +36,7 @@ import { restoreUsers, usersOf } from '../../credentials/users';
 import { wholesOf } from '../../plans/databases';
 import type { StepContext, StepHandlers } from './context';
 
-export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' | 'restore-data'> = {
+export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' | 'restore-data' | 'check-keys'> = {
   'back-up': {
     run: ({ isScheduled = false }, context) => saveWithRoom(context, isScheduled),
     undo: (_, { plan, platform }) =>
@@ -42,18 +44,33 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' |
   },
   restore: { run: ({ backup }, context) => restoreAll(context, jobOf(context, backup)), undo: removeScratch },
   'check-backup': {
-    async run({ backup, isForced }, context) {
-      const { cluster, platform } = context;
+    async run({ backup, flushes = false, isForced = false }, context) {
+      const { platform, signal } = context;
       const job = jobOf(context, backup);
-      const remedy = `run 'slotcache settings set value-compression yes --cluster ${cluster.spec.name}' first, or give --force`;
-      await checkFiles(context, job, isForced ? null : () => remedy);
+      await requireRoom(platform.world, job, { flush: flushes, force: isForced }, signal);
       await verify(platform, job.backup);
     },
     undo: removeScratch,
   },
   'restore-data': {
     reversibility: 'final',
-    run: ({ backup, flushes }, context) => restoreData(context, jobOf(context, backup), flushes),
+    async run({ backup, flushes, isForced = false }, context) {
+      const evicted = await restoreData(context, jobOf(context, backup), flushes);
+      if (evicted === 0 || isForced) return;
+      const remedy = 'Abandon this task; the other keys stay. To keep all, then raise maxmemory and restore again';
+      throw new Problem('refused', `the load has ended, but ${evicted} keys were evicted meanwhile. ${remedy}`);
+    },
+  },
+  // The backup of a full cache may lose a few keys in an equal one. That is no success, but no reason to delete the cluster unasked.
+  'check-keys': {
+    reversibility: 'costly',
+    async run(_, { cluster, operation }) {
+      const evicted = await evictedKeysOf({ ...operation, connect: connectorOf(operation.world, cluster) });
+      if (evicted === 0) return;
+      const { needed } = shortageOf(cluster.spec.maxmemory, cluster.spec.maxmemory)!;
+      const remedy = `To use it as it is, abandon this task. To keep all, cancel it, and repeat it with --maxmemory ${needed}`;
+      throw new Problem('refused', `the cluster is ready, but full, and has evicted ${evicted} keys. ${remedy}`);
+    },
   },
 };
 
@@ -73,6 +90,7 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
   const { cluster, control, plan, platform, signal } = context;
   const { store, world } = platform;
   if (store.get(BACKUPS, plan.id) !== undefined) return;
+  await refuseUnfinishedRestore(control, await control.view(), cluster.spec.name);
   const loginAt = (member: string) =>
     sourceOf(accessOf(cluster, cluster.nodes.find((node) => endpointOf(node) === member) ?? notFound('node', member)));
   const { keys, snapshots, view } = await backUp({ ...context.operation, loginAt, prefersReplicas: true });
@@ -82,12 +100,10 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
   const createdAtMs = world.clock.wallMs();
   const files = [];
   let usedBytes = 0;
-  let isCompressed = false;
   for await (const snapshot of snapshots) {
     context.report(`group ${snapshot.group}`);
     const name = `group-${snapshot.group}.rdb`;
     usedBytes += snapshot.usedBytes;
-    isCompressed ||= snapshot.isCompressed;
     files.push({ name, ...(await placeOf(platform, folder).write(pathOf(folder, name), snapshot.pieces, signal)) });
   }
   const databases = view.databases.entries;
@@ -96,6 +112,7 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
     spec: { ...cluster.spec, databases: Object.fromEntries(databases.map(({ database, mode }) => [database, mode])) },
     createdAtMs,
     ...(isScheduled && { origin: 'schedule' }),
+    ...(plan.kind === 'restore' && { origin: 'before-restore' }),
     clusterCreatedAtMs: cluster.createdAtMs,
     ...layoutOf(view),
     wholeDatabases: wholesOf(view, await control.measureSlots(view)),
@@ -104,7 +121,6 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
     sequence: nextSequence(backupsOf(store, cluster)),
     keys: keys(),
     usedBytes,
-    isCompressed,
     files,
   };
   await writeManifest(platform, backup, await usersOf(control, cluster));
@@ -112,26 +128,15 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
   store.commit(BACKUPS.put(plan.id, backup));
 }
 
-/** @param remedyOf for data that fit only compressed; null if they are accepted */
-async function checkFiles(
-  { operation }: StepContext,
-  job: LoadJob,
-  remedyOf: ((maxmemory: string) => string) | null,
-): Promise<void> {
-  const { report, signal, world } = operation;
-  const { sizes } = await loadInProcess(world, { ...job, onlyChecks: true }, signal, report);
-  if (remedyOf !== null)
-    await requirePlainRoom({ ...operation, connect: connectorOf(world, job.proxies) }, sizes, remedyOf);
-}
-
-/** The plan has checked the layout, and may have chosen other modes for the databases. */
-async function restoreData({ operation }: StepContext, job: LoadJob, flushes: boolean): Promise<void> {
+/** Returns how many keys were evicted. The plan has checked the layout, and may have chosen other modes for the databases. */
+async function restoreData({ operation }: StepContext, job: LoadJob, flushes: boolean): Promise<number> {
   const { report, signal, world } = operation;
   const load = async () => (await loadInProcess(world, job, signal, report)).keys;
-  await restore(
-    { ...operation, connect: connectorOf(world, job.proxies) },
+  const { evicted } = await restore(
+    { ...operation, connect: connectorOf(world, job.cluster) },
     { layout: job.backup, isForced: true, flushes, load },
   );
+  return evicted;
 }
 
 async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
@@ -140,12 +145,12 @@ async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
   const users = await usersIn(platform, job.backup);
   const proxies = nodesOf(cluster, 'proxy');
   await restoreControlSettings(control, job.backup.controlSettings);
-  if (job.backup.isCompressed !== false)
-    await checkFiles(
-      context,
-      job,
-      (needed) => `repeat it with --setting value-compression=yes, or with --maxmemory ${needed}`,
-    );
+  const check = { flushes: true };
+  const { shortage } = await loadInProcess(platform.world, { ...job, check }, context.signal, context.report);
+  if (shortage !== null) {
+    const other = shortage.fitsCompressed ? ', or with --setting value-compression=yes' : '';
+    throw new Problem('refused', `${shortage.text}. Repeat it with --maxmemory ${shortage.needed}${other}`);
+  }
   await restoreData(context, job, false);
   await context.untilReady(nodesOf(cluster, 'server'));
   for (const [name, value] of Object.entries(commonSettings))
@@ -154,21 +159,11 @@ async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
   await restoreUsers(context, users);
 }
 
-function jobOf(context: StepContext, id: string): LoadJob {
-  const { cluster, platform } = context;
-  return {
-    settings: platform.settings,
-    backup: platform.store.get(BACKUPS, id) ?? notFound('backup', id),
-    proxies: nodesOf(cluster, 'proxy').map((node) => accessOf(cluster, node)),
-    scratch: scratchOf(context),
-    skipsUnknownKeys: /^yes$/i.test(cluster.spec.settings['skip-unknown-keys'] ?? ''),
-  };
+function jobOf({ cluster, plan, platform }: StepContext, id: string): LoadJob {
+  const backup = platform.store.get(BACKUPS, id) ?? notFound('backup', id);
+  return { settings: platform.settings, backup, cluster, scratch: scratchOf(platform, plan.id) };
 }
 
-function removeScratch(_step: unknown, context: StepContext): Promise<void> {
-  return rm(scratchOf(context), { recursive: true, force: true });
-}
-
-function scratchOf({ plan, platform }: StepContext): string {
-  return resolve(platform.settings.dir, 'restores', plan.id);
+function removeScratch(_step: unknown, { plan, platform }: StepContext): Promise<void> {
+  return rm(scratchOf(platform, plan.id), { recursive: true, force: true });
 }
