@@ -1,6 +1,7 @@
 /**
  * The command line that does the same as an action.
  */
+import { shellWord } from '../../src/parts/documents';
 import { IS_SINGLE } from '../core/mode';
 import { linesOf, wordsOf, type Action, type Field, type Values } from './action';
 
@@ -12,11 +13,7 @@ export function commandLine({ fields, flags = [], verb }: Action, values: Values
   for (const { hasFlag, name } of fields) if (hasFlag && values[name]) options.push(`--${name}`);
   // Otherwise the parser would take such an argument for an option.
   const rest = args.some((word) => word.startsWith('-')) ? [...options, '--', ...args] : [...args, ...options];
-  return ['slotcache', ...(IS_SINGLE ? [] : wordsAt('cluster')), ...verb.split(' '), ...rest].map(quoted).join(' ');
-}
-
-function quoted(word: string): string {
-  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return ['slotcache', ...(IS_SINGLE ? [] : wordsAt('cluster')), ...verb.split(' '), ...rest].map(shellWord).join(' ');
 }
 
 function wordsOfField({ isRequired, kind, name, place }: Field, value: string): string[] {

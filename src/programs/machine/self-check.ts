@@ -8,7 +8,7 @@ import type { Facts } from '../../operations/machines/facts';
 import { hostNamed, on, type Layout } from '../../operations/machines/layout';
 import { holds, SAME_SIZE } from '../../operations/machines/memory';
 import { nextMasterOf, without, zoneArrivalOf, type Plan } from '../../operations/machines/placement';
-import { bytesText, durationText } from '../../parts/documents';
+import { bytesText, durationText, shellWord } from '../../parts/documents';
 import { CLOCK_REMEDY, type Trouble } from '../../parts/views';
 import type { Card } from './cards';
 import type { DaemonFault } from './daemons';
@@ -146,7 +146,7 @@ export function daemonTrouble({ host, options }: Site, facts: Facts | null, faul
           (each) => each.group === group && each.isMaster && each.host !== host && facts.sizes.has(group),
         );
   const isDiskFull = /ENOSPC|no space left/i.test(error);
-  const afresh = ` If its files are damaged, run 'rm -r ${/^[\w./-]+$/.test(folder) ? folder : JSON.stringify(folder)}' there: the other machines have its data.`;
+  const afresh = ` If its files are damaged, run 'rm -r ${shellWord(folder)}' there: the other machines have its data.`;
   return {
     kind: 'daemon-fails',
     id: `${host}:${port}`,

@@ -9,6 +9,7 @@ import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { formatMemory, GIB, memoryLimitBytes, MIB, realFiles, realWorld, systemReason } from '../../base';
+import { shellWord } from '../../parts/documents';
 import { isLoopback } from '../../net';
 import { destinationOf } from '../../operations/backup/destinations/settings';
 import { NODE_BYTES_MIN } from '../../operations/machines/memory';
@@ -161,7 +162,7 @@ function checkRecord({ dir, peers, port }: MachineOptions, host: string, record:
   if (record.host !== host)
     refuse(
       `'${dir}' belongs to the machine ${record.host}, and this is ${host}. If it has only got a new address, run ` +
-        `'slotcache node rename ${dir} ${listFor(record, host)}', which keeps its data. If other machines have new addresses too, ` +
+        `'slotcache node rename ${shellWord(dir)} ${listFor(record, host)}', which keeps its data. If other machines have new addresses too, ` +
         `add their pairs, and run the same list on each. ${remedy}`,
     );
   if (record.port !== port) refuse(`'${dir}' belongs to a cluster with --port ${record.port}. ${remedy}`);

@@ -21,6 +21,7 @@ import { Agent } from 'node:https';
 import { isIPv6 } from 'node:net';
 import { dirname, isAbsolute, join } from 'node:path';
 import { realTimers, sleep, type CommandLine } from '../../base';
+import { shellWord } from '../../parts/documents';
 import { httpRequest } from '../../net';
 import { SERVICE_SETTINGS } from '../ctl/machine-login';
 import { admit, firstKeysOf } from './admission';
@@ -61,13 +62,15 @@ export async function installService(commandLine: CommandLine, options: MachineO
   for (const path of site.files) {
     if (spawnSync('runuser', ['-u', USER, '--', 'test', '-r', path]).status === 1)
       refuse(
-        `the user ${USER} cannot read ${path}. Run 'chgrp ${USER} ${path}; chmod g+r ${path}', and check its folders`,
+        `the user ${USER} cannot read ${path}. Run 'chgrp ${USER} ${shellWord(path)}; chmod g+r ${shellWord(path)}', and check its folders`,
       );
   }
   const backups = [options['backup-destination']].filter((path) => isAbsolute(path));
   for (const path of backups) {
     if (spawnSync('runuser', ['-u', USER, '--', 'test', '-d', path, '-a', '-w', path]).status === 1)
-      refuse(`the user ${USER} cannot write to ${path}. Mount that directory, and run 'chown ${USER} ${path}'`);
+      refuse(
+        `the user ${USER} cannot write to ${path}. Mount that directory, and run 'chown ${USER} ${shellWord(path)}'`,
+      );
   }
   // The umask of root must not keep the service out of the new folders.
   process.umask(0o022);

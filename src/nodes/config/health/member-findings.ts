@@ -2,7 +2,7 @@
  * The findings about one data node, from what the monitor has observed. Redis and Valkey get all that their INFO permits.
  */
 import { diagnoseAny } from '../../../net';
-import { bytesText, percentText } from '../../../parts/documents';
+import { bytesText, percentText, shellWord } from '../../../parts/documents';
 import type { Group, Member } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding } from '../api/reply-types';
@@ -127,7 +127,7 @@ export function setAsideNotes({ members }: ConfigState, status: ClusterStatus): 
     if (path === undefined) return [];
     const files = count === 1 ? 'one file' : `${count} files`;
     const effect = path.endsWith('.aof') ? 'if it has acknowledged writes' : 'also over newer keys of the same names';
-    const remedy = `On its machine, 'slotcache backups restore --replace ${path}' loads ${count === 1 ? 'it' : 'the newest'}, ${effect}`;
+    const remedy = `On its machine, 'slotcache backups restore --replace ${shellWord(path)}' loads ${count === 1 ? 'it' : 'the newest'}, ${effect}`;
     return `set-aside: ${id} keeps data that the cluster may lack, in ${files} of ${bytesText(bytes!)}. ${remedy}.`;
   });
 }

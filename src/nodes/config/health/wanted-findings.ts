@@ -2,6 +2,7 @@
  * The differences between what a cluster should have and what it has: its shape, its config servers and its settings.
  */
 import { decodeUtf8, groupBy } from '../../../base';
+import { shellWord } from '../../../parts/documents';
 import { User } from '../../../parts/acl';
 import { needsRestart, riskOf, type SettingFault } from '../../../parts/views';
 import { serverCan, type Member } from '../../../slots';
@@ -112,7 +113,7 @@ function* differences(status: ClusterStatus, members: readonly Member[]): Iterab
     const parties = [...groupBy(seen, ({ value }) => value)].sort(([, a], [, b]) => b.length - a.length);
     if (parties.length < 2) continue;
     const values = parties.map(([value, all]) => `${value} at ${someOf(all.map(({ id }) => id))}`);
-    const commands = parties.map(([value]) => `'slotcache settings set ${name} ${value}'`);
+    const commands = parties.map(([value]) => `'slotcache settings set ${name} ${shellWord(value)}'`);
     return yield about({ group: null, id: parties.at(-1)![1][0].id, role: 'none' }).warning(
       'settings-differ',
       `${name} is ${values.join(', but ')}.`,

@@ -11,6 +11,7 @@
 import { join } from 'node:path';
 import { writeSettingsBytes } from '../../../base';
 import { Problem } from '../../../operations';
+import { shellWord } from '../../../parts/documents';
 import type { Role } from '../api/route';
 import type { Platform } from '../platform';
 import { Table } from '../store';
@@ -73,7 +74,7 @@ export class Accounts {
     const token = newSecret();
     this.setupHash = hashOf(token);
     writeSettingsBytes(this.setupPath, Buffer.from(`${token}\n`));
-    world.log('notice', `There is no account yet. Run 'slotcache setup <name> ${this.setupPath}'`);
+    world.log('notice', `There is no account yet. Run 'slotcache setup <name> ${shellWord(this.setupPath)}'`);
   }
 
   get needsSetup(): boolean {
