@@ -40,6 +40,8 @@ export interface Action<Answer = unknown> {
   readonly role?: Right;
   readonly fields: readonly Field[];
   readonly request: (values: Values) => ApiRequest<Answer>;
+  /** For an action that adds with a request that would also change: the field with the name, and the request that lists those in use. */
+  readonly unique?: readonly [field: string, list: (values: Values) => ApiRequest<readonly { name: string }[]>];
   /** The request changes nothing, and returns this for a second look. */
   readonly review?: 'plan' | 'drill' | 'rebalance' | 'adoption' | 'change';
   /** The field whose value must be typed again, because the action cannot be undone or disturbs clients. */

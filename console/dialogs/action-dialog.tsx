@@ -3,9 +3,9 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiRequest } from '../../src/platform/api';
-import { completed, type Values } from '../actions/action';
+import { completed, type Action, type Values } from '../actions/action';
 import { commandLine } from '../actions/command';
-import { request, transfer } from '../core/api';
+import { Refusal, request, transfer } from '../core/api';
 import { rightText, useRole } from '../core/fleet';
 import { IS_SINGLE, SINGLE_NAME } from '../core/mode';
 import { refreshResources } from '../core/resources';
@@ -39,6 +39,7 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
   };
   const change = async (sent: ApiRequest): Promise<void> => {
     const file = document.querySelector<HTMLInputElement>('dialog [type=file]')?.files?.[0];
+    await refuseTakenName(action, values);
     const answer = await request(sent);
     if (action.isTransfer) await transfer(answer as { path: string }, file);
     refreshResources();
@@ -105,6 +106,13 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
       </form>
     </Modal>
   );
+}
+
+async function refuseTakenName({ unique }: Action, values: Values): Promise<void> {
+  if (unique === undefined) return;
+  const [field, list] = unique;
+  if ((await request(list(values))).some(({ name }) => name === values[field]))
+    throw new Refusal('conflict', `'${values[field]}' exists already. Choose another name, or change it in the list`);
 }
 
 function Confirmation({ text }: { text: string }) {

@@ -4,12 +4,20 @@
 import type { AccountDescription } from '../../src/platform/admin';
 import { api } from '../../src/platform/api';
 import { changePassword, createToken, deleteAccount, revokeToken, setAccount, setPassword } from '../actions/access';
+import type { Action } from '../actions/action';
 import { useIdentity, useRole } from '../core/fleet';
 import { useResource } from '../core/resources';
 import { ActionButton } from '../dialogs/action-button';
 import { Block, Heading } from '../parts/layout';
 import { Loaded } from '../parts/states';
 import { Table } from '../parts/table';
+
+const ADD_ACCOUNT: Action = {
+  ...setAccount,
+  title: 'Add account',
+  text: 'It also needs a password or a token.',
+  unique: ['account', () => api('GET /accounts')],
+};
 
 export function Access() {
   const { hasPassword = true, name = '' } = useIdentity().data ?? {};
@@ -67,7 +75,7 @@ function Accounts({ own }: { own: string }) {
     </>
   );
   return (
-    <Block title="Accounts" tools={<ActionButton action={setAccount}>Add account</ActionButton>}>
+    <Block title="Accounts" tools={<ActionButton action={ADD_ACCOUNT} />}>
       <Loaded of={useResource(api('GET /accounts'))}>
         {(rows) => (
           <Table

@@ -3,6 +3,7 @@
  */
 import type { UserDescription } from '../../../src/platform/admin';
 import { api } from '../../../src/platform/api';
+import type { Action } from '../../actions/action';
 import { showUrl } from '../../actions/clusters';
 import { addRules, deleteUser, retirePassword, rotatePassword, rotateSecret, setUser } from '../../actions/credentials';
 import { SELDOM_MS, useResource } from '../../core/resources';
@@ -12,6 +13,13 @@ import { Block } from '../../parts/layout';
 import { Loaded, Notice } from '../../parts/states';
 import { Table } from '../../parts/table';
 import type { TabProps } from './tab';
+
+const ADD_USER: Action = {
+  ...setUser,
+  title: 'Add user',
+  text: 'A user of the proxies needs access and a password.',
+  unique: ['name', ({ cluster }) => api('GET /clusters/{cluster}/users', { cluster })],
+};
 
 export function Users({ cluster: { task }, name: cluster }: TabProps) {
   const fixed = { cluster };
@@ -85,9 +93,7 @@ function UserList({ cluster }: { cluster: string }) {
       ),
     );
   const add = (
-    <ActionButton action={setUser} fixed={{ cluster }} initial={{ access: 'write', keys: '*', channels: '*' }}>
-      Add user
-    </ActionButton>
+    <ActionButton action={ADD_USER} fixed={{ cluster }} initial={{ access: 'write', keys: '*', channels: '*' }} />
   );
   return (
     <Block title="Users" tools={add}>

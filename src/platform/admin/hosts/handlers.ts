@@ -29,7 +29,18 @@ export function hostHandlers(platform: Platform, noteOn: NoteOn) {
       const { name, zone } = call.input;
       const known = hostsOf(call).find((host) => host.name === name);
       const { business = known?.business ?? DEFAULT_BUSINESS } = call.input;
-      if (known !== undefined && (known.zone !== zone || known.business !== business)) requireEmpty(known);
+      if (known !== undefined && (known.zone !== zone || known.business !== business)) {
+        requireEmpty(known);
+        // Until its agent has joined, a host is only an invitation, which may be corrected.
+        if (known.record.keyHash !== '')
+          throw new Problem(
+            'conflict',
+            `there is a host '${name}' in zone ${known.zone} and business ${known.business}`,
+            {
+              hints: [`slotcache hosts remove ${name}`],
+            },
+          );
+      }
       const token = newSecret();
       const invitation = { tokenHash: hashOf(token), tokenExpiresAtMs: world.clock.wallMs() + JOIN_WITHIN_MS };
       const record = known?.record ?? { name, address: '', port: 0, isCordoned: false, keyHash: '' };
