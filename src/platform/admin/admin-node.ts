@@ -41,6 +41,7 @@ import { historyHandlers } from './history/handlers';
 import { AgentService } from './hosts/agent-service';
 import { Agents } from './hosts/agents';
 import { Deployer } from './hosts/deployer';
+import { startPurging } from './hosts/purging';
 import { upkeepOf } from './hosts/upkeep';
 import { importHandlers } from './imports/handlers';
 import { adminSamples } from './metrics';
@@ -174,6 +175,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     });
     this.server = await serve(platform, router, backups.transfers, new AgentService(platform, audit, copies));
     deployer.start(isBusy);
+    startPurging(platform);
     renewal.start();
     engine.start();
     startPasswordExpiry(platform, deployer.copies);

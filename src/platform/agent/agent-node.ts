@@ -22,7 +22,9 @@ import type { AgentSettings } from './settings';
 
 const FORMER_REPORTED_MAX = 64;
 const HTTP_LIMITS = { connectionsMax: 256, idleMsMax: 30_000 };
-const COMMANDS = 'ensure restart certify stop remove busy-ports describe log scrape begin-fault end-fault'.split(' ');
+const COMMANDS = 'ensure restart certify stop remove purge busy-ports describe log scrape begin-fault end-fault'.split(
+  ' ',
+);
 
 export class AgentNode extends EventEmitter {
   addresses: readonly { readonly host: string; readonly port: number }[] = [];
@@ -149,6 +151,8 @@ export class AgentNode extends EventEmitter {
         return nodes.stop(command.node);
       case 'remove':
         return nodes.remove(command.node, command.setsAside === true);
+      case 'purge':
+        return nodes.purge(command.cluster);
       case 'busy-ports':
         return nodes.busyPorts(command.ports);
       case 'describe': {

@@ -40,6 +40,7 @@ export function checkCommand(command: AgentCommand): void {
       return need(isWithin(command.lines, 0, Infinity), 'lines');
     case 'busy-ports':
       return need(isListOf(command.ports, isPort), 'ports');
+    case 'purge':
     case 'describe':
       return need(isName(command.cluster), 'cluster');
     case 'scrape':

@@ -96,6 +96,15 @@ export class Nodes implements NodeHost {
     });
   }
 
+  purge(cluster: string): Promise<void> {
+    const { directory } = this.installation;
+    return this.queues.run(TIDYING, async () => {
+      for (const name of this.world.files.list(directory))
+        if (/^former-(.+)-server-\d+-\d{13,}$/.exec(name)?.[1] === cluster)
+          await rm(join(directory, name), { recursive: true, force: true });
+    });
+  }
+
   /** Checks one port after another, because two checks of one port would disturb each other. */
   busyPorts(ports: readonly number[]): Promise<number[]> {
     return this.queues.run('', async () => {

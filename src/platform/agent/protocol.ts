@@ -114,6 +114,8 @@ export interface AgentCommands {
   stop: [{ readonly node: string }, null];
   /** Ends the node at once and deletes its directory, or sets that aside. An unknown node is no error. */
   remove: [{ readonly node: string; readonly setsAside?: boolean }, null];
+  /** Deletes the directories that were set aside for the nodes of a cluster, which is deleted. */
+  purge: [{ readonly cluster: string }, null];
   /** Returns those of the ports on which the host's address cannot listen. */
   'busy-ports': [{ readonly ports: readonly number[] }, number[]];
   /** Returns what the host has of a cluster. */

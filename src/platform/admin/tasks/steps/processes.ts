@@ -7,6 +7,7 @@ import { defaultsOf, type DirectiveField } from '../../clusters/directives';
 import { nodeSpecOf } from '../../clusters/node-spec';
 import { endpointOf, type NodeRecord } from '../../clusters/records';
 import { NODE_COMMAND_MS_MAX } from '../../hosts/deployer';
+import { purge } from '../../hosts/purging';
 import type { Step } from '../../plans/plan';
 import type { StepContext, StepHandlers } from './context';
 import { stepDown } from './membership';
@@ -41,6 +42,7 @@ export const PROCESS_STEPS: StepHandlers<'start' | 'configure' | 'await' | 'rest
     reversibility: 'final',
     async run({ nodes }, context) {
       await remove(context.nodes(nodes), context);
+      if (context.plan.kind === 'delete') await purge(context.platform, context.plan.spec.name);
       const { bound, nodes: all } = context.cluster;
       context.save({
         nodes: all.filter(({ id }) => !nodes.includes(id)),
