@@ -231,6 +231,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(N) where N is the number of slots',
   },
+  'SLOTCACHE SUBSCRIBERS': {
+    usage: '<CHANNEL | PATTERN | SHARD> name count',
+    flags: 'noscript no_multi loading stale fast no_auth',
+    reply: 'OK',
+    does: 'Says for how many clients a proxy has subscribed to a channel, pattern or shard channel, so that PUBLISH counts them.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(1)',
+  },
   'SLOTCACHE TENANTS': {
     usage: 'round [prefix limit ceiling]...',
     flags: 'noscript no_multi loading stale no_auth',

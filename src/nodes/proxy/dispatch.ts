@@ -241,8 +241,9 @@ export class Dispatch {
     if (!replicas.keepsOrder(session, spec, decision)) return;
     if (session.tracker !== null) tracing.tracking.beforeRead(session, spec, session.command);
     if (decision === FORWARD) return this.forward(session, replicas.serverFor(session, route.slot));
-    // The cursors of SCAN must name the group.
-    const isForHome = this.placement.isWhole(session.database) && isAboutDatabase(spec) && spec.name !== 'SCAN';
+    // The cursors of SCAN must name the group, and a user may have to get fewer keys than the server lists.
+    const needsHandler = spec.name === 'SCAN' || (spec.name === 'KEYS' && !session.user.seesAllKeys);
+    const isForHome = this.placement.isWhole(session.database) && isAboutDatabase(spec) && !needsHandler;
     if (isForHome || hasSeveralPlaces(spec, decision)) return this.forwardByPlaces(session, spec);
     // The keys cannot be found. Any server words the error better than the proxy could.
     if (decision === INVALID_ARGUMENTS || decision === REFUSED)

@@ -107,7 +107,7 @@ const FEATURE_SETTINGS = {
     does: 'Milliseconds that middleware may take before it passes a command on, and again after the reply.',
   }),
   'trust-scripts': yesNo(false, {
-    does: 'Lets restricted users run scripts at stock servers too, where only the declared keys are checked.',
+    does: 'Runs the scripts and functions whose calls cannot be checked, as those of restricted users at stock servers.',
   }),
   'enable-debug-command': oneOf('no', ['no', 'yes', 'local'], {
     immutable: true,

@@ -10,6 +10,7 @@
  */
 import { Bytes, globMatch, MIB, NameMap, stringOfBytes } from '../../base';
 import { replyBulk } from '../../commands';
+import { audienceOf } from '../../parts/acl';
 import type { DataNode } from './data-node';
 import type { Pushes } from './replies/pushes';
 import type { Session } from './session';
@@ -20,6 +21,10 @@ interface Topic {
   readonly subscribers: Set<Session>;
   /** The subscribers without the proxies; null until they are needed. */
   direct: Set<Session> | null;
+  /** The proxies that have subscribed for more than one client, with the number of the further ones; null until there is one. */
+  further: Map<Session, number> | null;
+  /** The sum of those numbers. */
+  furtherCount: number;
   /** Null for a channel. */
   readonly pattern: Bytes | null;
 }
@@ -76,6 +81,8 @@ export class Broker {
       topic = {
         subscribers: new Set(),
         direct: null,
+        further: null,
+        furtherCount: 0,
         pattern: kind === 'pattern' ? new Bytes(Buffer.from(name, 'latin1')) : null,
       };
       this.topics[kind].set(name, topic);
@@ -86,6 +93,7 @@ export class Broker {
   }
 
   unsubscribe(session: Session, kind: TopicKind, name: string): void {
+    this.setClients(session, kind, name, 1);
     if (session.subscriptions?.[kind].delete(name) !== true) return;
     this.pushes.flush();
     if (session.subscriptions.isEmpty) session.subscriptions = null;
@@ -93,6 +101,15 @@ export class Broker {
     subscribers.delete(session);
     direct?.delete(session);
     if (subscribers.size === 0) this.topics[kind].delete(name);
+  }
+
+  /** Notes for how many clients a proxy has one of its subscriptions. */
+  setClients(session: Session, kind: TopicKind, name: string, count: number): void {
+    const topic = session.isLink ? this.topics[kind].get(name) : undefined;
+    if (topic?.subscribers.has(session) !== true) return;
+    topic.furtherCount += count - 1 - (topic.further?.get(session) ?? 0);
+    if (count === 1) topic.further?.delete(session);
+    else (topic.further ??= new Map()).set(session, count - 1);
   }
 
   /** @param digits 1 for each slot to listen to; empty for none */
@@ -197,11 +214,12 @@ export class Broker {
   }
 
   private deliver(topic: Topic, type: string, channel: Bytes, message: Bytes, isForAll: boolean): number {
-    const receivers = isForAll
+    const subscribers = isForAll
       ? topic.subscribers
       : (topic.direct ??= new Set([...topic.subscribers].filter(({ isDirect }) => isDirect)));
+    const receivers = audienceOf(subscribers, channel, message);
     if (receivers.size > 0) this.send(receivers, type, topic.pattern, channel, message);
-    return receivers.size;
+    return receivers.size + (isForAll ? topic.furtherCount : 0);
   }
 
   private send(

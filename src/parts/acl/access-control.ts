@@ -114,8 +114,9 @@ export class AccessControl implements CallAccess {
     args: CommandArguments,
     isInScript = false,
     user = session.user,
+    prefix?: Uint8Array,
   ): string | null {
-    const denial = user.isUnrestricted ? null : user.denialOf(spec, args);
+    const denial = user.isUnrestricted ? null : user.denialOf(spec, args, prefix);
     if (denial === null) return null;
     const { reason } = denial;
     const context = isInScript ? 'lua' : contextOf(session);

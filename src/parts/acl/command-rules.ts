@@ -38,6 +38,12 @@ export class CommandRules {
     return this.allowed[id] === 1 || this.allowsFirstArgument(id, args);
   }
 
+  /** Whether a rule allows the command by its name or by that of its container, and not only by a category. */
+  names({ lowerCaseName }: CommandSpec): boolean {
+    const words = lowerCaseName.split(' ');
+    return [words[0], words.join('|')].some((name) => this.rules.get(name) === `+${name}`);
+  }
+
   private allowsFirstArgument(id: number, { argc, buffer, starts, ends }: CommandArguments): boolean {
     const first = argc > 1 ? new Bytes(buffer, starts[1], ends[1]) : null;
     for (const word of this.firstArguments.get(id) ?? []) if (first?.is(word) === true) return true;

@@ -4,6 +4,7 @@
 export { ADMIN_USER, Users } from './users';
 export { User } from './user';
 export { AccessControl } from './access-control';
+export { audienceOf } from './key-events';
 export { aclHandlers } from './handlers';
 export { ACCESS_SETTINGS } from './settings';
 export { ACCESS_LEVELS, commandRulesOf, describeUser, rulesOf, type AccessLevel, type UserDescription } from './levels';

@@ -9,7 +9,6 @@ export type AccessLevel = (typeof ACCESS_LEVELS)[number];
 const RULES = {
   /** Clients of Sentinel send ROLE, and job queues find their workers with CLIENT LIST. */
   full: '+@all -@admin +role +client|list +lastsave',
-  /** These commands name no key, so a pattern of keys would not limit them. */
   write: '+@all -@admin +role -flushall -flushdb -swapdb -function',
   read: '-@all +@read +@connection +@transaction +@pubsub -publish -spublish +info +cluster +sentinel -@admin +role',
 };

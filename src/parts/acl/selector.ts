@@ -3,8 +3,11 @@
  *
  * The key specs of a command say whether it reads or writes each key, and one pattern must grant all of that access. A
  * user's selectors are checked for every command, so what each command needs is computed once, at the start.
+ *
+ * In Redis, patterns do not limit a command that names no key, so `~app:* +@all` may flush all keys. Here a category
+ * grants such a command only together with all keys. A rule that names the command still grants it.
  */
-import { ascii, globMatch, isGlob, NameMap, sameBytes } from '../../base';
+import { ascii, EMPTY_BUFFER, globMatch, isGlob, NameMap, sameBytes } from '../../base';
 import {
   commands,
   findKeys,
@@ -43,6 +46,19 @@ const accessByWords = new Map<string, number>();
 const MOST_ACCESS = Uint8Array.from(commands.all, ({ id, declaration }) =>
   declaration.keysOf === undefined ? (NEEDED_ACCESS[id][0] ?? READ_WRITE) : READ_WRITE,
 );
+/** The access to all keys that these commands need. A function is run by all users, with their rights. */
+const ACCESS_TO_ALL: Readonly<Record<string, number | undefined>> = {
+  'CLUSTER GETKEYSINSLOT': READ,
+  FLUSHALL: WRITE,
+  FLUSHDB: WRITE,
+  'FUNCTION DELETE': WRITE,
+  'FUNCTION FLUSH': WRITE,
+  'FUNCTION LOAD': WRITE,
+  'FUNCTION RESTORE': WRITE,
+  RANDOMKEY: READ,
+  SWAPDB: WRITE,
+};
+const NEEDED_OF_ALL = Uint8Array.from(commands.all, ({ name }) => ACCESS_TO_ALL[name] ?? 0);
 const positions = new KeyPositions();
 
 class Pattern {
@@ -64,6 +80,11 @@ class Pattern {
     if (end - start < length - 1) return false;
     for (let i = 0; i < length - 1; i++) if (this.bytes[i] !== buffer[start + i]) return false;
     return true;
+  }
+
+  /** Whether it matches all names that begin with these bytes. */
+  coversPrefix(buffer: Uint8Array, start = 0, end = buffer.length): boolean {
+    return this.isPrefix && this.matches(buffer, start, end);
   }
 
   equals(buffer: Uint8Array, start: number, end: number): boolean {
@@ -119,15 +140,30 @@ export class Selector {
   }
 
   get mayReadAllKeys(): boolean {
-    return this.keys?.all.some(({ text, access }) => text === '*' && (access & READ) !== 0) ?? true;
+    return this.covers(EMPTY_BUFFER, READ);
+  }
+
+  /** Whether it has this access to all keys with the prefix. With 0, any access is enough. @internal */
+  covers(prefix: Uint8Array, needed: number): boolean {
+    return this.keys?.all.some((each) => (each.access & needed) === needed && each.coversPrefix(prefix)) ?? true;
+  }
+
+  /** @internal */
+  hasKey(buffer: Uint8Array, start: number, end: number): boolean {
+    return this.keys?.all.some((each) => each.matches(buffer, start, end)) ?? true;
   }
 
   // ── checks ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  denialOf(spec: CommandSpec, args: CommandArguments): Denial | null {
+  /** @param prefix that of the keys to which FLUSHDB and the like are confined */
+  denialOf(spec: CommandSpec, args: CommandArguments, prefix: Uint8Array = EMPTY_BUFFER): Denial | null {
     if ((spec.flags & FLAG_NO_AUTH) === 0 && !this.commandRules.allows(spec, args)) return { reason: 'command', at: 0 };
     if (spec.family === 'pubsub') return this.denialOfChannels(spec, args);
     if (this.keys === null) return null;
+    if (NEEDED_OF_ALL[spec.id] !== 0)
+      return this.covers(prefix, NEEDED_OF_ALL[spec.id]) || this.commandRules.names(spec)
+        ? null
+        : { reason: 'command', at: 0 };
     const hasOneKey = spec.firstKey > 0 && spec.firstKey === spec.lastKey && !spec.movableKeys;
     if (hasOneKey && allowsKey(this.keys.all, MOST_ACCESS[spec.id], args, spec.firstKey)) return null;
     return this.denialOfKeys(this.keys.all, spec, args);
@@ -145,12 +181,16 @@ export class Selector {
     return null;
   }
 
-  /** A subscription to a pattern needs a rule with exactly that pattern. */
+  /**
+   * In Redis, a subscription to a pattern needs a rule with exactly that pattern. Here `&app:*` also allows `app:news.*`,
+   * because otherwise users of patterns would need `&*`.
+   */
   allowsChannel(buffer: Uint8Array, start: number, end: number, isPattern: boolean): boolean {
-    return (
-      this.channels?.all.some((each) =>
-        isPattern ? each.equals(buffer, start, end) : each.matches(buffer, start, end),
-      ) ?? true
+    if (this.channels === null) return true;
+    if (!isPattern) return this.channels.all.some((each) => each.matches(buffer, start, end));
+    const hasWildcard = isGlob(buffer.subarray(start, end));
+    return this.channels.all.some(
+      (each) => each.equals(buffer, start, end) || (hasWildcard && each.coversPrefix(buffer, start, end)),
     );
   }
 

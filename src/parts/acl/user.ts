@@ -6,7 +6,7 @@
  * Names, passwords and rules have one character per byte, because they need not be UTF-8.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { ascii } from '../../base';
+import { ascii, EMPTY_BUFFER } from '../../base';
 import type { CommandArguments, CommandSpec } from '../../commands';
 import { BAD_SYNTAX, isOneWord } from './command-rules';
 import { Selector, type Denial } from './selector';
@@ -32,6 +32,8 @@ export class User {
   isUnrestricted = false;
   /** Whether it may do all that a script can. */
   mayRunAnyScript = false;
+  /** Whether `seesKey` is true of all keys. @internal */
+  seesAllKeys = false;
   passwordHashes: readonly string[] = [];
   /** The first one gets the rules that are not in parentheses. */
   selectors: readonly Selector[];
@@ -82,11 +84,14 @@ export class User {
     return this.isUnrestricted || this.denialOf(spec, args) === null;
   }
 
-  /** Returns null if the user may run the command, and else the denial of the selector that came closest. */
-  denialOf(spec: CommandSpec, args: CommandArguments): Denial | null {
+  /**
+   * Returns null if the user may run the command, and else the denial of the selector that came closest.
+   * @param prefix that of the keys to which the caller confines FLUSHDB and the like
+   */
+  denialOf(spec: CommandSpec, args: CommandArguments, prefix?: Uint8Array): Denial | null {
     let closest: Denial | null = null;
     for (let i = 0; i < this.selectors.length; i++) {
-      const denial = this.selectors[i].denialOf(spec, args);
+      const denial = this.selectors[i].denialOf(spec, args, prefix);
       if (denial === null) return null;
       if (closest === null || denial.at > closest.at) closest = denial;
     }
@@ -96,6 +101,11 @@ export class User {
   /** Checks a command whose keys are known only when it runs, such as SORT with BY. */
   mayReadAllKeysWith(spec: CommandSpec, args: CommandArguments): boolean {
     return this.selectors.some((selector) => selector.mayReadAllKeys && selector.denialOf(spec, args) === null);
+  }
+
+  /** Whether the user may learn the name of this key, from KEYS, SCAN, an event or an invalidation. @internal */
+  seesKey(buffer: Uint8Array, start = 0, end = buffer.length): boolean {
+    return this.seesAllKeys || this.selectors.some((selector) => selector.hasKey(buffer, start, end));
   }
 
   maySubscribe(name: string, isPattern: boolean): boolean {
@@ -119,6 +129,7 @@ export class User {
     draft.selectors = lists.selectors;
     draft.isUnrestricted = draft.selectors.some(({ allowsAll }) => allowsAll);
     draft.mayRunAnyScript = draft.selectors.some(({ allowsAnyScript }) => allowsAnyScript);
+    draft.seesAllKeys = draft.selectors.some((selector) => selector.covers(EMPTY_BUFFER, 0));
     Object.assign(this, draft);
     return null;
   }

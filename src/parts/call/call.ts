@@ -261,9 +261,13 @@ export class Call extends CommandCall {
 
   /** @internal Whether the user may read any key with this command. In a script, so must the user of a proxy. */
   get mayReadAllKeys(): boolean {
-    const { args, isInScript, session, spec } = this;
-    const users = [session.user, ...((isInScript && session.callers) || [])];
-    return users.every((user) => user.isUnrestricted || user.mayReadAllKeysWith(spec, args));
+    return this.users.every((user) => user.isUnrestricted || user.mayReadAllKeysWith(this.spec, this.args));
+  }
+
+  /** @internal All users whose rules apply to this command. */
+  get users(): User[] {
+    const { isInScript, session } = this;
+    return [session.user, ...((isInScript && session.callers) || [])];
   }
 
   /**

@@ -8,6 +8,7 @@
  * Near `memory-limit` the table *gives way*: it halves its size by invalidating its oldest keys, until memory is no longer tight.
  */
 import {
+  ascii,
   HEAP,
   NameMap,
   stringOfBytes,
@@ -52,6 +53,8 @@ const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 const NO_CLIENT = 0;
 
 export interface TrackingClient extends CallSession {
+  /** @internal */
+  readonly user?: { readonly name: string; readonly seesAllKeys: boolean; seesKey(key: Uint8Array): boolean };
   tracker: Tracker | null;
   readonly transaction: object | null;
 }
@@ -240,7 +243,9 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
       if (pending.size === 0) continue;
       const all = [...pending.keys()].sort();
       for (const session of clients) {
-        const keys = session.tracker!.isNoLoop ? all.filter((key) => pending.get(key) !== session.id) : all;
+        const { id, tracker, user } = session;
+        const seen = user?.seesAllKeys === false ? all.filter((key) => user.seesKey(ascii(key))) : all;
+        const keys = tracker!.isNoLoop ? seen.filter((key) => pending.get(key) !== id) : seen;
         if (keys.length > 0) this.send(session, keys);
       }
       pending.clear();

@@ -65,6 +65,8 @@ describe.skipIf(oracleVersion === null)('a data node and redis-server', () => {
         // Its `%R~*` does not match the empty key.
         if (hasNewerOption(sentence) || /RANK$|PFMERGE|^Z.*STORE/.test(sentence[0]) || sentence.includes('')) continue;
         const [ours, theirs] = await both(['ACL', 'DRYRUN', 'u', ...sentence]);
+        // Here these also need the right to all keys.
+        if (ours === false && /^(?:FLUSH|FUNCTION|RANDOMKEY|SWAPDB)/.test(sentence[0])) continue;
         expect(ours, `${rules.join(' ')}: ${sentence.join(' ')}`).toBe(theirs);
       }
     }

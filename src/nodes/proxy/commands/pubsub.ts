@@ -107,14 +107,14 @@ function publish(call: LocalCall): void {
     node.world.timers.after(1, () => session.wake());
     return;
   }
-  const merge = withUncounted(node, call.spec.name, call.arg(1));
+  const merge = withUncounted(node, master.id, call.spec.name, call.arg(1));
   if (merge === null) session.forward(master, args);
   else ask(session, [master], merge);
 }
 
-/** A server counts the subscribers of this proxy as one. Returns what adds the others; null if there are none. */
-export function withUncounted({ broker }: ProxyNode, command: string, channel: Bytes): Merger | null {
-  const uncounted = broker.uncounted(command === 'PUBLISH' ? 'channel' : 'shard', channel);
+/** Redis counts the subscribers of this proxy as one. Returns what adds the others; null if there are none. */
+export function withUncounted({ broker }: ProxyNode, masterId: string, command: string, channel: Bytes): Merger | null {
+  const uncounted = broker.uncounted(masterId, command === 'PUBLISH' ? 'channel' : 'shard', channel);
   return uncounted === 0 ? null : unlessError(([count], reply) => reply.integer((integerOf(count) ?? 0) + uncounted));
 }
 
@@ -134,8 +134,11 @@ function listChannels(call: LocalCall): void {
   const servers = mastersToAsk(call);
   const placeOf = placeAmong(servers);
   const { view } = node.router;
+  const { user } = session;
   const isShown = (name: Buffer, list: number): boolean =>
-    stringOfBytes(name.subarray(0, OWN_PREFIX.length)) !== OWN_PREFIX && list === placeOf(groupOf(view, name));
+    stringOfBytes(name.subarray(0, OWN_PREFIX.length)) !== OWN_PREFIX &&
+    list === placeOf(groupOf(view, name)) &&
+    (user.isUnrestricted || user.maySubscribe(stringOfBytes(name), false));
   const merge = unlessError((lists, reply) => reply.raw(arrayWhere(lists, isShown)));
   if (servers.length === 0) askAny(session, node, merge);
   else ask(session, servers, merge);

@@ -12,6 +12,7 @@
  */
 import { ascii, stringOfBytes } from '../../../base';
 import type { CommandArguments } from '../../../commands';
+import type { User } from '../../../parts/acl';
 import { encodeCommand, type ReplyWriter } from '../../../resp';
 import { fixedTagEnd, type ClusterView, type Group, type SlotId } from '../../../slots';
 import { reencode } from '../clients/well-formed';
@@ -58,12 +59,18 @@ interface PageRequest {
 }
 
 export function scan({ args, node, reply, session }: LocalCall): void {
-  const { merge, message, server } = pageRequestOf(node, session.database, session.lane, args);
+  const { merge, message, server } = pageRequestOf(node, session.user, session.database, session.lane, args);
   if (message === PING) merge([], reply);
   else ask(session, [server], merge, message);
 }
 
-export function pageRequestOf(node: ProxyNode, database: number, lane: Lane, args: CommandArguments): PageRequest {
+export function pageRequestOf(
+  node: ProxyNode,
+  user: User,
+  database: number,
+  lane: Lane,
+  args: CommandArguments,
+): PageRequest {
   const { view } = node.router;
   const { layout } = node.backends;
   const cursor = cursorOf(args.buffer.subarray(args.starts[1], args.ends[1]), CURSORS);
@@ -99,7 +106,8 @@ export function pageRequestOf(node: ProxyNode, database: number, lane: Lane, arg
     if (next === null || keys === undefined) return writer.error(BAD_PART);
     const isLast = next === 0n || next >= end;
     const isFiltered = includes !== null && (isLast || !areAllOurs);
-    replyPage(writer, isLast ? after : start + next, isFiltered ? keysWhere(view, [keys], includes) : keys);
+    const own = isFiltered || !user.seesAllKeys ? keysWhere(view, user, [keys], isFiltered ? includes : null) : keys;
+    replyPage(writer, isLast ? after : start + next, own);
   };
   return { server, merge, message: reencode(args, (at) => (at === 1 ? ascii(String(from)) : null)) };
 }
@@ -208,27 +216,34 @@ function showsForeignKeys({ leftovers, moves }: ClusterView, { engine, id }: Gro
   );
 }
 
-/** Returns one array with those keys of the arrays that pass. */
+/** Returns one array with those keys of the arrays that the user may see, and that pass. */
 function keysWhere(
   { rules }: ClusterView,
+  user: User,
   arrays: readonly Uint8Array[],
-  test: (slot: SlotId, array: number) => boolean,
+  test: ((slot: SlotId, array: number) => boolean) | null,
 ): Uint8Array {
-  return arrayWhere(arrays, (key, i) => test(rules.slotOf(key, 0, key.length), i));
+  return arrayWhere(arrays, (key, i) => user.seesKey(key) && (test?.(rules.slotOf(key, 0, key.length), i) ?? true));
 }
 
 export function listKeys({ args, node, session, spec }: LocalCall): void {
   const slot = node.isFollower && node.external.group === null ? slotOfPattern(node.router.view, args, 1) : null;
   const owner = slot === null ? null : node.backends.at(session.database, slot, session.lane);
-  const masters = owner === null ? node.backends.owners(session.lane) : [owner];
+  const masters = owner === null ? node.backends.ownersOf(session.database, session.lane) : [owner];
   const groups = masters.map(({ group }) => group);
-  ask(session, masters, ownKeysMerger(node.router.view, session.database, groups) ?? spec.merge!);
+  ask(session, masters, ownKeysMerger(node.router.view, session.user, session.database, groups) ?? spec.merge!);
 }
 
-/** Returns what takes foreign keys out of the replies of these groups to KEYS; null if they have none. */
-export function ownKeysMerger(view: ClusterView, database: number, groups: readonly Group[]): Merger | null {
-  if (view.databases.modeOf(database) === 'whole' || !groups.some((group) => showsForeignKeys(view, group)))
-    return null;
+/** Returns what takes the keys of other groups and users out of the replies of these groups to KEYS; null if they have none. */
+export function ownKeysMerger(
+  view: ClusterView,
+  user: User,
+  database: number,
+  groups: readonly Group[],
+): Merger | null {
+  const hasForeign =
+    view.databases.modeOf(database) !== 'whole' && groups.some((group) => showsForeignKeys(view, group));
+  if (!hasForeign && user.seesAllKeys) return null;
   const isOwn = (slot: SlotId, i: number): boolean => view.ownerOf(slot)?.id === groups[i].id;
-  return unlessError((parts, reply) => reply.raw(keysWhere(view, parts, isOwn)));
+  return unlessError((parts, reply) => reply.raw(keysWhere(view, user, parts, hasForeign ? isOwn : null)));
 }

@@ -105,7 +105,7 @@ export class TransactionPart {
     if (spec.fanout === 'by key') return places.map((place) => placement.serverAt(place, lane));
     if (kindOf(spec) === 'everywhere' || isAboutDatabase(spec)) {
       if (held !== null) return [held];
-      if (spec.name === 'SCAN') return [pageRequestOf(node, database, lane, args).server];
+      if (spec.name === 'SCAN') return [pageRequestOf(node, this.session.user, database, lane, args).server];
       const owners = isAboutDatabase(spec) ? backends.ownersOf(database, lane) : backends.owners(lane);
       return owners.length > 0 ? owners : [null];
     }
@@ -153,10 +153,11 @@ export class TransactionPart {
       }
       bodies.add(node.scripts.bodyFor(spec, name.startsWith('EVALSHA') ? sent : args));
       if (sent !== args) return sent.buffer;
-      const page = name === 'SCAN' ? pageRequestOf(node, database, lane, args) : null;
+      const page = name === 'SCAN' ? pageRequestOf(node, session.user, database, lane, args) : null;
       let merger = page?.merge ?? null;
-      if (name === 'KEYS') merger = ownKeysMerger(node.router.view, database, [server.group]);
-      if (family === 'pubsub') merger = withUncounted(node, name, new Bytes(args.buffer, args.starts[1], args.ends[1]));
+      if (name === 'KEYS') merger = ownKeysMerger(node.router.view, session.user, database, [server.group]);
+      if (family === 'pubsub')
+        merger = withUncounted(node, server.member.id, name, new Bytes(args.buffer, args.starts[1], args.ends[1]));
       if (name === 'SCRIPT FLUSH') forgetScriptsInAllWorkers(node);
       if (name === 'SCRIPT EXISTS' && 'scripts' in server)
         for (let at = 2; at < args.argc; at++) node.scripts.load(digestIn(args, at), server);

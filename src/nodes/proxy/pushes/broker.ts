@@ -8,8 +8,10 @@
  * A server therefore counts proxies, but PUBSUB NUMSUB must count clients: socket.io waits for exactly so many answers.
  * So a proxy states how many more subscribers it has, as a binary number: for each bit that is set, it subscribes to a
  * *marker* channel. Any proxy can then add them up, and the count of a proxy ends with its connection.
+ * That would cost too much for each PUBLISH, so a cache-server is also told the number (SLOTCACHE SUBSCRIBERS).
  */
-import { ascii, globMatch, HEAP, NameMap, noHeapRoomFor, stringOfBytes, type Bytes, type Output } from '../../../base';
+import { ascii, Bytes, globMatch, HEAP, NameMap, noHeapRoomFor, stringOfBytes, type Output } from '../../../base';
+import { audienceOf } from '../../../parts/acl';
 import type { ReplyParser } from '../../../resp';
 import {
   FanOut,
@@ -120,23 +122,32 @@ export class Broker extends FanOut<Session> implements PushUser {
       for (const name of session.subscriptions?.[kind] ?? []) this.unsubscribe(session, kind, name);
   }
 
-  /** How many more clients of this proxy get a message than the server counts. */
-  uncounted(kind: 'channel' | 'shard', { buffer, start, end }: Bytes): number {
+  /** How many more clients of this proxy get a message than this master counts. */
+  uncounted(masterId: string, kind: 'channel' | 'shard', { buffer, start, end }: Bytes): number {
     const { topics } = this;
-    let count =
+    const link = this.upstream.links.get(masterId);
+    const server = link && this.servers.get(link);
+    if (server === undefined) return 0;
+    const own =
       topics[kind].size === 0 || end - start > NAME_BYTES_MAX
-        ? 0
-        : (topics[kind].get(stringOfBytes(buffer, start, end))?.count ?? 1) - 1;
+        ? undefined
+        : topics[kind].get(stringOfBytes(buffer, start, end));
+    let count = own === undefined || server.counts(own) ? 0 : own.count - 1;
     if (kind === 'shard') return count;
     for (const topic of topics.pattern.values()) {
-      if (topic.count > 1 && globMatch(ascii(topic.name), 0, topic.name.length, buffer, start, end, false))
+      if (
+        topic.count > 1 &&
+        !server.counts(topic) &&
+        globMatch(ascii(topic.name), 0, topic.name.length, buffer, start, end, false)
+      )
         count += topic.count - 1;
     }
     return count;
   }
 
   prepare(link: SideLink): void {
-    this.servers.set(link, new ServerTopics(link, () => this.allTopics(), this.foreignSlotsOf(link)));
+    const mayBeOurs = linkingOf(this.node, link.member).length > 0;
+    this.servers.set(link, new ServerTopics(link, () => this.allTopics(), this.foreignSlotsOf(link), mayBeOurs));
   }
 
   pushed({ buffer, start, end }: ReplyParser, isRepeatedLater: boolean): boolean {
@@ -149,7 +160,8 @@ export class Broker extends FanOut<Session> implements PushUser {
     if (topic === undefined) return false;
     const last = parts.at(-1)!;
     const payload = contentOf(last);
-    this.begin(topic.subscribers).out.bytes(buffer, start, end - last.length);
+    const receivers = audienceOf(topic.subscribers, new Bytes(contentOf(parts.at(-2))), new Bytes(payload));
+    this.begin(receivers).out.bytes(buffer, start, end - last.length);
     this.end(payload, 0, payload.length, kind === 'pattern');
     // Middleware takes one push at a time.
     if (this.node.middleware?.length) this.flush();

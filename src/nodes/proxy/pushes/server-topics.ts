@@ -67,6 +67,8 @@ export class ServerTopics {
     private readonly link: SideLink,
     private readonly topics: () => Iterable<Topic>,
     foreign: ForeignSlots | null,
+    /** Whether the master takes the numbers of clients, as far as is known. */
+    private takesCounts: boolean,
   ) {
     // The master needs a while for so many subscriptions, and clients may already publish there.
     if (foreign !== null) this.listen({ ...foreign, digits: '1'.repeat(SLOT_COUNT) });
@@ -82,6 +84,11 @@ export class ServerTopics {
   /** Whether a client's confirmation need not wait for this master. */
   get isUninvolved(): boolean {
     return this.foreign !== null && this.doubts === 0 && this.unanswered.isEmpty();
+  }
+
+  /** Whether the reply of the master to PUBLISH includes all clients with this topic. */
+  counts(topic: Topic): boolean {
+    return this.takesCounts && topic.isNeededWith(this.foreign);
   }
 
   /** The count of a topic has changed. */
@@ -123,6 +130,8 @@ export class ServerTopics {
       this.link.request([`${LETTERS[kind]}${isOn ? '' : 'UN'}SUBSCRIBE`, ascii(channel)], this.answered);
     };
     if (before === 0 || after === 0) send(name, before === 0);
+    if (this.takesCounts && after > 0 && Math.max(before, after) > 1)
+      this.link.request(['SLOTCACHE', 'SUBSCRIBERS', kind, ascii(name), after], this.counted);
     const more = Math.max(0, after - 1);
     const changed = kind === 'pattern' ? 0 : more ^ Math.max(0, before - 1);
     for (let bit = 0; changed >> bit > 0; bit++)
@@ -132,6 +141,10 @@ export class ServerTopics {
   private readonly answered = (reply: Buffer): void => {
     const topic = this.unanswered.shift()!;
     if (this.isRefusal(reply)) topic.refusal = reply;
+  };
+
+  private readonly counted = (reply: Buffer): void => {
+    if (this.isRefusal(reply)) this.takesCounts = false;
   };
 
   /** Any other error ends the link, and the next one subscribes again. */

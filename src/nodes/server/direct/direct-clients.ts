@@ -35,7 +35,7 @@ import {
 } from '../../../slots';
 import type { DataNode } from '../data-node';
 import { REACHES } from '../moves/command-slots';
-import { NON_LOCAL_KEY } from '../moves/script-keys';
+import { NON_LOCAL_KEY } from '../../../parts/places';
 import type { Session } from '../session';
 import { endpointOf } from './endpoints';
 import { ForwardedWaits } from './forwarded-waits';

@@ -21,6 +21,7 @@ import {
   READ_ONLY,
 } from '../../../commands';
 import { User } from '../../../parts/acl';
+import { NAME_BYTES_MAX, TOPIC_KINDS } from '../../../parts/sessions';
 import { ScriptLimit, Tenant } from '../../../parts/tenants';
 import { SLOT_COUNT, SlotRules } from '../../../slots';
 import type { ControlPlaneClient } from '../control/control-plane-client';
@@ -38,6 +39,7 @@ const PSYNC = commands.all.find(({ name }) => name === 'PSYNC')!;
 const EPOCH = commands.all.find(({ name }) => name === 'SLOTCACHE EPOCH')!;
 const HOLD_MS_MAX = 600_000;
 const SHORT_RULES_BYTES_MAX = 8192;
+const NOT_A_LINK = 'NOPERM Only a proxy that has sent SLOTCACHE LINK can say this.';
 const NOBODY = new User('');
 
 /** The user with which each session has sent EPOCH. That command is subject to ACL rules, so it shows who is a proxy. */
@@ -45,7 +47,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'TENANTS' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'SUBSCRIBERS' | 'TENANTS' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -67,7 +69,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE CALLER'(call) {
     const { args, node, reply, session } = call;
     if (!session.authenticated) return reply.error(NO_AUTH);
-    if (!session.isLink) return reply.error('NOPERM Only a proxy that has sent SLOTCACHE LINK can say this.');
+    if (!session.isLink) return reply.error(NOT_A_LINK);
     // If the rules cannot be read, the scripts that are already on their way may do nothing.
     session.callers = [NOBODY];
     const bytes = args.ends[2] - args.starts[2];
@@ -150,6 +152,17 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const fork = { epoch, forkOffset, forkStream: call.shortText(5) };
     node.tasks.betweenCommands(() => controlPlane.grantedTo(masterNode, fork));
     reply.integer(durationMs);
+  },
+
+  'SLOTCACHE SUBSCRIBERS'(call) {
+    const { args, node, reply, session } = call;
+    if (!session.isLink) return reply.error(NOT_A_LINK);
+    const count = call.integer(4);
+    if (Number.isNaN(count)) return;
+    const kind = TOPIC_KINDS.find((each) => call.is(2, each));
+    if (kind === undefined || count < 1 || call.arg(3).length > NAME_BYTES_MAX) return call.syntaxError();
+    node.broker.setClients(session, kind, argumentString(args, 3), count);
+    reply.ok();
   },
 
   'SLOTCACHE LISTEN'(call) {

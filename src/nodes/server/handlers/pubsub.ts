@@ -78,17 +78,23 @@ function confirm({ node, reply, session, spec }: NodeCall, kind: TopicKind, name
 function listChannels(call: NodeCall, kind: TopicKind): void {
   if (call.argc > 3) return call.reply.error(unknownSubcommandOrArity(call.args, 'PUBSUB'));
   const { buffer, start, end } = call.arg(call.argc - 1);
+  const { users } = call;
   const names = [...call.node.broker.topics[kind].keys()].filter(
-    (name) => call.argc === 2 || globMatch(buffer, start, end, ascii(name), 0, name.length, false),
+    (name) =>
+      (call.argc === 2 || globMatch(buffer, start, end, ascii(name), 0, name.length, false)) &&
+      users.every((user) => user.isUnrestricted || user.maySubscribe(name, false)),
   );
   replyBulks(call.reply, names);
 }
 
 function countSubscribers(call: NodeCall, kind: TopicKind): void {
   if (!checkChannels(call, 2)) return;
+  // A proxy counts the clients of proxies itself, in a way that works with any server.
+  const addsMarkers = call.session.isLink && !call.isInScript;
   call.reply.array(2 * (call.argc - 2));
   for (const name of eachChannel(call.args, 2)) {
     replyBulk(call.reply, name);
-    call.reply.integer(call.node.broker.topics[kind].get(name)?.subscribers.size ?? 0);
+    const topic = call.node.broker.topics[kind].get(name);
+    call.reply.integer(topic === undefined ? 0 : topic.subscribers.size + (addsMarkers ? 0 : topic.furtherCount));
   }
 }

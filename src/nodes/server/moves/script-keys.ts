@@ -5,18 +5,16 @@
  * separate the two, so the config servers are told of such a use. If the slot belongs to another group already, the
  * script would miss the key or write a stray. That is an error.
  * KEYS, FLUSHDB and the like use all slots, unless a pattern confines them to one.
- *
- * The error begins with the words of Redis Cluster. Some frameworks catch it, and then send the command themselves.
  */
 import { isFailpointOn, quote } from '../../../base';
 import type { CommandArguments, CommandSpec } from '../../../commands';
 import { GROUP_NONE, NO_HOME, SLOT_COUNT, type ClusterView } from '../../../slots';
+import { NON_LOCAL_KEY } from '../../../parts/places';
 import { CrossSlotUses } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 import { ALL_SLOTS, CommandSlots, UNDECLARED, type SlotTest } from './command-slots';
 
-export const NON_LOCAL_KEY = 'ERR Script attempted to access a non local key in a cluster node';
 const SHOWN_BYTES_MAX = 64;
 
 export class ScriptKeys implements SlotTest {

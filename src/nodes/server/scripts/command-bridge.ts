@@ -143,7 +143,8 @@ export class CommandBridge {
     const { command } = this.encoder;
     const substitute = substituteOf(tenant!, spec, command, args, this.node.world.random);
     // Other commands do the work of a sweep, so the right to the sweep itself is checked here.
-    const isDenied = SWEEPS.includes(spec.name) && !callers.every((user) => user.allows(spec, command));
+    const isDenied =
+      SWEEPS.includes(spec.name) && callers.some((user) => user.denialOf(spec, command, tenant!.prefix) !== null);
     if (substitute !== null && !isDenied) return this.call(substitute.words, raises, substitute);
     return this.refuse(spec, `NOPERM a script of this tenant cannot call this ${spec.name}`, raises);
   }

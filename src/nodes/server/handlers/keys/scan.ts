@@ -6,6 +6,7 @@
  * reply.
  */
 import { Bytes } from '../../../../base';
+import type { User } from '../../../../parts/acl';
 import { NamePattern, parseCursor, ScanOptions, type Call, type Handler, type KeyOrder } from '../../../../parts/call';
 import type { generic, Handlers } from '../../../../commands';
 import { NO_HOME, SLOT_COUNT } from '../../../../slots';
@@ -77,11 +78,15 @@ class KeyFilter {
   type = ANY_TYPE;
   private readonly key = new Bytes();
   private readonly found = new NumberList();
+  /** Those that may not see all keys. */
+  private readonly limitedUsers: readonly User[];
 
   constructor(
     private readonly call: Call,
     private readonly pattern: NamePattern,
-  ) {}
+  ) {
+    this.limitedUsers = call.users.filter(({ seesAllKeys }) => !seesAllKeys);
+  }
 
   /** V8 would put a function in a field into the old generation, and keep each filter until a full collection. */
   visit(record: Address): void {
@@ -89,10 +94,14 @@ class KeyFilter {
   }
 
   private matches(record: Address): boolean {
-    const { pattern, type } = this;
+    const { limitedUsers, pattern, type } = this;
     const { records } = this.call.keyspace;
     if (type !== ANY_TYPE && records.type(record) !== type) return false;
-    return pattern.matchesAll || pattern.matches(records.key(record, this.key));
+    if (pattern.matchesAll && limitedUsers.length === 0) return true;
+    const key = records.key(record, this.key);
+    for (let i = 0; i < limitedUsers.length; i++)
+      if (!limitedUsers[i].seesKey(key.buffer, key.start, key.end)) return false;
+    return pattern.matchesAll || pattern.matches(key);
   }
 
   reply(): void {
