@@ -2,7 +2,7 @@
  * Disk syncs that fail (EIO) or take five seconds. With `always`, a server whose sync fails must not
  * acknowledge the writes of that sync, and must end. With `everysec`, it must refuse writes until it has
  * rewritten all data to a place where syncs succeed. If syncs hang with `everysec`, replies must stop before
- * more than two seconds of writes are at risk, and continue afterwards.
+ * more than two seconds of writes are at risk, and continue afterwards. Reads must go on meanwhile.
  */
 import { mkdirSync } from 'node:fs';
 import type { Client } from '../../src/net';
@@ -111,6 +111,7 @@ async function everysecFails(setup: Setup, target: Target, seed: number): Promis
 
 async function everysecHangs({ server, output, failures }: Setup, _target: Target, seed: number): Promise<Measured> {
   const load = await Load.begin(server, seed, 'load');
+  const reader = await server.connect();
   await sleep(WARM_MS);
   const strace = await Strace.attach(server.pid, `delay_enter=${HANG_MS * 1000}`, output);
   const attachedMs = performance.now();
@@ -119,10 +120,14 @@ async function everysecHangs({ server, output, failures }: Setup, _target: Targe
   let acknowledged = load.acknowledged;
   // The longest time without replies is the stall.
   let silenceMs = 0;
+  let longestReadMs = 0;
   const hasStalled = (): boolean => silenceMs > HANG_MS / 5;
   // If a rewrite is changing files just now, replies wait for several syncs in a row.
   while (performance.now() - attachedMs < (hasStalled() ? AT_RISK_MS_MAX + HANG_MS + 1000 : HANGS_MAX * HANG_MS)) {
     await sleep(POLL_MS);
+    const askedMs = performance.now();
+    await reader.command('GET', 'probe');
+    longestReadMs = Math.max(longestReadMs, performance.now() - askedMs);
     if (load.acknowledged === acknowledged) continue;
     acknowledged = load.acknowledged;
     const nowMs = performance.now();
@@ -138,9 +143,10 @@ async function everysecHangs({ server, output, failures }: Setup, _target: Targe
   if (!hasStalled()) failures.push('replies have not stopped, or have not continued');
   if (stalledAfterMs > AT_RISK_MS_MAX + LATE_MS)
     failures.push(`replies stopped only after ${milliseconds(stalledAfterMs)}`);
+  if (longestReadMs > HANG_MS / 2) failures.push('a read has waited for a sync');
   const stall = `replies stop ${milliseconds(stalledAfterMs)} after syncs begin to hang, for ${milliseconds(silenceMs)}`;
-  const figures = `${acknowledged} acknowledged, ${hasStalled() ? stall : 'replies never stop'}`;
-  return { figures, values: { acknowledged, stalledAfterMs, silenceMs } };
+  const figures = `${acknowledged} acknowledged, ${hasStalled() ? stall : 'replies never stop'}, longest read ${milliseconds(longestReadMs)}`;
+  return { figures, values: { acknowledged, stalledAfterMs, silenceMs, longestReadMs } };
 }
 
 /** Measures how long it takes until writes are accepted (or refused). Returns null if it takes too long. */

@@ -10,6 +10,9 @@
  * No command waits longer than WAIT_MS_MAX, so that nobody takes the node for dead. A sink that takes nothing at all is
  * not waited for: its backlog then reaches the limit, and the walk fails. A save or rewrite then begins again, with more *patience*,
  * which multiplies both times. So it ends on any disk that works at all.
+ *
+ * Writers also wait, without that limit, while a slow disk changes to the next append-only file. Their writes could reach no
+ * replica meanwhile, so the readers of those keys would have to wait with them.
  */
 import { KIB, MIB } from '../../../base';
 import {
@@ -87,7 +90,7 @@ export class Throttle {
     const sinceMs = this.waiting.get(session);
     // A command that waits is copied.
     const mayWait = isConcerned && (commandBytes < MIB || this.node.memory.account.hasRoom(commandBytes));
-    if (!mayWait || this.isInVain(flags, nowMs - (sinceMs ?? nowMs), nowMs)) {
+    if (!mayWait || (!(mayWrite && this.awaitsFile) && this.isInVain(flags, nowMs - (sinceMs ?? nowMs), nowMs))) {
       if (sinceMs !== undefined) this.waiting.delete(session);
       return false;
     }
@@ -122,7 +125,7 @@ export class Throttle {
     const { memory, replication, world } = this.node;
     const load = Math.max(this.highestLoad(), Number(memory.account.isFull && memory.isRecovering));
     this.reviewedBytes = this.countedBytes;
-    this.level = load > 3 / 4 ? 'writers' : load > 1 / 2 ? 'causes' : 'nobody';
+    this.level = load > 3 / 4 || this.awaitsFile ? 'writers' : load > 1 / 2 ? 'causes' : 'nobody';
     const holdsPublishers = this.messages.review();
     this.isActive =
       this.backlogs.size + this.messages.sinks.size > 0 || this.waiting.size > 0 || this.level !== 'nobody';
@@ -141,6 +144,11 @@ export class Throttle {
     const parts = { snapshots: 0, moves: 0 };
     for (const [{ part }, { bytes }] of this.backlogs) if (part !== null) parts[part] += bytes;
     return parts;
+  }
+
+  private get awaitsFile(): boolean {
+    const { appendOnly } = this.node.persistence;
+    return appendOnly.isSwitching && appendOnly.isDiskSlow && this.node.quorum !== null;
   }
 
   /** A replica cannot refuse a write. So it falls behind if the data of its master do not fit. */

@@ -30,6 +30,8 @@ const WAIT_AT_RISK_MS = 1500;
 const BLOCKING_SYNC_MS_MAX = 50;
 /** After so long, a sync that has not ended counts as a failure of the disk, so that a replica can take over. */
 const HUNG_SYNC_MS = 25_000;
+/** If a sync takes longer, the node avoids what would make readers wait for the disk. */
+const SLOW_SYNC_MS = 250;
 const TICK_GAP_MS_MAX = 1000;
 const LOG_DELAY_EVERY_MS = 60_000;
 
@@ -145,6 +147,10 @@ export class AppendOnly implements JournalSink {
     return this.current?.isSyncUnderWay === true;
   }
 
+  get isDiskSlow(): boolean {
+    return this.awaited !== null || (this.current?.lastSyncMs ?? 0) > SLOW_SYNC_MS;
+  }
+
   /** Whether writes may be acknowledged only up to `syncedOffset`, because the disk is too slow to sync them at once. */
   get defersAlways(): boolean {
     return this.awaited !== null && this.node.settings.values['appendfsync'] === 'always';
@@ -256,6 +262,7 @@ export class AppendOnly implements JournalSink {
     this.next = this.openFile(increment);
     journal.isHeld = true;
     journal.forgetDatabase();
+    if (this.isDiskSlow) this.node.throttle.review();
   }
 
   get isSwitching(): boolean {

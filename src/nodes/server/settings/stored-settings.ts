@@ -3,13 +3,13 @@
  *
  * They decide which files are loaded and whether the data fit, so they cannot wait for a config server. The file lies
  * beside the data, and has the values that are *in use*, because the data were written under those. It is synced before
- * a change is confirmed. It never has a secret or a path, because a cluster keeps none.
+ * a change is confirmed, unless the disk is so slow that readers would wait for it. It never has a secret or a path, because a cluster keeps none.
  *
  * What the cluster has changed meanwhile comes with the first view, as an ordinary change of a node that has its data. Only
  * then does a setting that the cluster has forgotten return to the value of the flags.
  */
 import { totalmem } from 'node:os';
-import { CacheError, decodeUtf8, JsonFields, readWhole, replaceFile, Settings } from '../../../base';
+import { CacheError, decodeUtf8, JsonFields, readWhole, replaceFile, replaceFileLater, Settings } from '../../../base';
 import type { Fields } from '../../../parts/metrics';
 import { mayBeCommon, roomText, StoredView } from '../../../parts/views';
 import type { ClusterView, CommonEntry } from '../../../slots';
@@ -36,6 +36,7 @@ export class StoredSettings {
   version = 0;
   private hasView = false;
   private written = '';
+  private isWriting = false;
   private retryAtMs = -Infinity;
   /** Config servers ask for this text a dozen times a second. It is made again after each change and each review. */
   private room: string | null = null;
@@ -116,16 +117,36 @@ export class StoredSettings {
     if (!persistence.directoryLock.isHeld || this.kept.size + this.version + this.written.length === 0) return;
     const settings = Array.from(this.kept, ([name, startText]) => ({ name, value: startText ?? this.textOf(name) }));
     const text = `${JSON.stringify({ v: FORMAT, version: this.version, settings })}\n`;
+    if (this.isWriting) return;
+    if (this.written !== this.path + text && persistence.appendOnly.isDiskSlow) return void this.storeLater(text);
     try {
       if (this.written !== this.path + text) replaceFile(world.files, this.path, text);
       this.written = this.path + text;
       this.failure = '';
     } catch (error) {
-      if (!(error instanceof CacheError)) throw error;
-      if (this.failure === '') world.log('warning', `The settings of the cluster are not stored yet: ${error.message}`);
-      this.failure = error.message;
-      this.retryAtMs = world.clock.monotonicMs() + RETRY_MS;
+      this.noteFailure(error);
     }
+  }
+
+  private async storeLater(text: string): Promise<void> {
+    const { path } = this;
+    this.isWriting = true;
+    try {
+      await replaceFileLater(this.node.world.files, path, [Buffer.from(text)]);
+      this.written = path + text;
+    } catch (error) {
+      this.noteFailure(error);
+    }
+    this.isWriting = false;
+    this.review();
+  }
+
+  private noteFailure(error: unknown): void {
+    const { world } = this.node;
+    if (!(error instanceof CacheError)) throw error;
+    if (this.failure === '') world.log('warning', `The settings of the cluster are not stored yet: ${error.message}`);
+    this.failure = error.message;
+    this.retryAtMs = world.clock.monotonicMs() + RETRY_MS;
   }
 
   private get path(): string {
