@@ -104,4 +104,6 @@ export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/dat
 export { MemoryAccount, tightBytesOf, type AccountOwner } from './system/memory-account';
 export { checkOptions, demand, isPlainObject } from './settings/options';
 export { JsonFields } from './json-fields';
+export { openAddon } from './system/addon';
 export { packagePath } from './system/package-path';
+export { surplusOf, type SetAsideData } from './system/surplus';
