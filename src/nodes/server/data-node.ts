@@ -347,11 +347,13 @@ export class DataNode extends DeprecatedDataNode {
 
   /**
    * Closes all listeners and connections after sending the finished replies. Replicas have a second to receive the
-   * rest of the stream. The append-only file is written and synced. No RDB file is saved: see `shutdown`.
+   * rest of the stream. The append-only file is written and synced. Unless `shutdown` has finished, the data are saved as at SIGTERM.
+   * @throws CacheError FILE_FAILED (rejects) if that save fails; the node has stopped anyway
    */
   async stop(): Promise<void> {
     if (this.isStopping) return;
     this.isStopping = true;
+    const failure = this.gracefulShutdown.saveAtStop();
     this.suspension.abandon();
     this.controlPlane?.stop();
     this.keySizes.stop();
@@ -366,6 +368,7 @@ export class DataNode extends DeprecatedDataNode {
     await haveReplicasLeft;
     await closed;
     this.emit('stopped');
+    if (failure !== null) throw new CacheError('FILE_FAILED', `the data are not saved: ${failure}`);
   }
 
   // ── sessions ─────────────────────────────────────────────────────────────────────────────────────────────────
