@@ -224,7 +224,7 @@ export class Exchange implements ChainEnd, Request {
   /** The client needs the right to the command itself, and not to those that do its work. */
   private async sweep({ bytes, limits, spec }: Message, isQueued: boolean): Promise<Reply> {
     const { gateway, node } = this;
-    const denial = node.access.reasonAgainst(gateway.session, spec!, bytes, false, this.user);
+    const denial = node.access.reasonAgainst(gateway.session, spec!, bytes, false, this.user, limits.tenant?.prefix);
     const refusal = denial === null ? node.dispatch.hooks?.denialOf(spec!) : `NOPERM ${denial}`;
     if (refusal != null) throw new ReplyError(refusal);
     if (gateway.session.role === 'replica' && spec!.isWrite) throw new ReplyError(READ_ONLY);
@@ -236,11 +236,14 @@ export class Exchange implements ChainEnd, Request {
     return isQueued ? sweep.queue((words) => this.relay(Message.of(words)), pattern) : sweep.run(send);
   }
 
-  private sendForSweep(database: number, words: readonly CommandArgument[]): Promise<Reply> {
+  private async sendForSweep(database: number, words: readonly CommandArgument[]): Promise<Reply> {
     // After the client has got an error it may write again, and those keys must stay.
     if (this.hasTimedOut) throw new CacheError('TIMEOUT', TIMED_OUT);
     this.sinceMs = this.node.beginTurn();
-    return this.sendAs(GATEWAY_USER, database, Message.of(words));
+    const reply = await this.sendAs(GATEWAY_USER, database, Message.of(words));
+    if (words[0] !== 'SCAN' || this.user.seesAllKeys) return reply;
+    const [cursor, keys] = reply as [Buffer, Buffer[]];
+    return [cursor, keys.filter((key) => this.user.seesKey(key))];
   }
 
   private async sendAs(user: User, database: number, message: Message): Promise<Reply> {
