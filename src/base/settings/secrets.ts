@@ -5,11 +5,11 @@
  * The files are read when the settings are loaded. `X-file` is immutable, because otherwise a client could read any file
  * through CONFIG SET and CONFIG GET. A file that does not clearly hold one secret is an error, and never "no password".
  */
-import { closeSync, openSync, readSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CacheError, systemReason } from '../errors';
 import { decodeText, UNKNOWN_CHARACTER } from '../text-encoding';
 import { text, type Setting } from './kinds';
+import { readSettingsBytes } from './reader';
 
 const FILE_BYTES_MAX = 16 * 1024;
 
@@ -61,11 +61,11 @@ export function readSecretFile(path: string, option = 'the file'): string {
   const fault = (reason: string): CacheError => new CacheError('BAD_SETTING', `${option} '${path}' ${reason}`);
   let bytes;
   try {
-    bytes = readStart(path, FILE_BYTES_MAX + 1);
+    bytes = readSettingsBytes(path, FILE_BYTES_MAX);
   } catch (error) {
+    if (error instanceof RangeError) throw fault(`has more than ${FILE_BYTES_MAX} bytes`);
     throw fault(`cannot be read: ${systemReason(error)}`);
   }
-  if (bytes.length > FILE_BYTES_MAX) throw fault(`has more than ${FILE_BYTES_MAX} bytes`);
   const content = decodeText(bytes);
   if (content.includes(UNKNOWN_CHARACTER) || /[^\P{Cc}\t\r\n]/u.test(content))
     throw fault('is not plain text: save it as UTF-8, or encode random bytes as hex');
@@ -76,19 +76,4 @@ export function readSecretFile(path: string, option = 'the file'): string {
   if (/^[\s\p{Cf}]|[\s\p{Cf}]$/u.test(lines[0]))
     throw fault('has blanks or invisible characters around the secret: remove them');
   return lines[0];
-}
-
-/** The file may be a pipe or a device, whose size is unknown. */
-function readStart(path: string, bytesMax: number): Buffer {
-  const bytes = Buffer.alloc(bytesMax);
-  const file = openSync(path, 'r');
-  try {
-    for (let length = 0; ;) {
-      const count = readSync(file, bytes, length, bytesMax - length, null);
-      length += count;
-      if (count === 0 || length === bytesMax) return bytes.subarray(0, length);
-    }
-  } finally {
-    closeSync(file);
-  }
 }
