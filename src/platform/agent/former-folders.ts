@@ -9,7 +9,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DAY_MS, HOUR_MS, MINUTE_MS, sum, type World } from '../../base';
-import { bytesText } from '../../parts/documents';
+import { bytesText, shellWord } from '../../parts/documents';
 import { readState, writeState } from './state-files';
 
 export interface FormerFolder {
@@ -144,5 +144,5 @@ export class FormerFolders {
 /** The note of `cachectl status` about a folder. */
 export function setAsideNote(host: string, { ageMs, bytes, node, path }: FormerFolder): string {
   const days = Math.ceil(KEPT_DAYS - ageMs / DAY_MS);
-  return `set-aside: ${host} has ${bytesText(bytes)} of the former ${node} in ${path}, for at most ${days} more ${days === 1 ? 'day' : 'days'}. There, 'slotcache backups restore --replace ${path}' loads them, also over newer keys of the same names.`;
+  return `set-aside: ${host} has ${bytesText(bytes)} of the former ${node} in ${path}, for at most ${days} more ${days === 1 ? 'day' : 'days'}. There, 'slotcache backups restore --replace ${shellWord(path)}' loads them, also over newer keys of the same names.`;
 }

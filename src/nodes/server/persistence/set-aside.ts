@@ -10,6 +10,7 @@
  */
 import { resolve } from 'node:path';
 import { CacheError, DAY_MS, sum, type Files } from '../../../base';
+import { shellWord } from '../../../parts/documents';
 import type { DataNode } from '../data-node';
 import { namesIn, pathIn, reasonOf } from './paths';
 
@@ -108,7 +109,7 @@ export class SetAside {
 
   private noteKept(cause: string, path: string): void {
     const target = this.node.controlPlane === null ? ' --standalone HOST:PORT' : '';
-    const remedy = `'slotcache backups restore --replace${target} ${resolve(path)}' loads them`;
+    const remedy = `'slotcache backups restore --replace${target} ${shellWord(resolve(path))}' loads them`;
     this.node.world.log('warning', `${cause}. They are set aside, and ${remedy}`);
     this.review();
   }

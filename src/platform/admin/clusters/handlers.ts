@@ -174,8 +174,18 @@ async function describeCluster(platform: Platform, cluster: ClusterRecord, task:
     risks,
     verdict,
     findings,
-    notes: [...notes, ...setAsideNotes(platform, cluster)] as typeof notes,
+    notes: [...notes, ...setAsideNotes(platform, cluster)].map((note) => forHost(cluster, note)) as typeof notes,
   };
+}
+
+/** A host has no login of its own, so a restore there goes to a proxy like an application. */
+function forHost({ nodes, spec }: ClusterRecord, note: string): string {
+  const proxy = nodes.find(({ kind }) => kind === 'proxy');
+  const verb = 'slotcache backups restore --replace';
+  if (proxy === undefined || !note.includes(verb)) return note;
+  const tls = spec.tls ? ", and the cluster's authority in --cacert" : '';
+  const command = `${verb} --standalone ${endpointOf(proxy)}${spec.tls ? ' --tls' : ''}`;
+  return `${note.replace(verb, command)} It needs the password of the cluster's URL in CACHECTL_PASSWORD${tls}.`;
 }
 
 function setAsideNotes({ agents, store }: Platform, { spec }: ClusterRecord): string[] {
