@@ -21,6 +21,7 @@ import {
 } from '../../../resp';
 import { fixedTagEnd } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
+import { isScript } from '../servers/outcomes';
 import { errorLine, isError } from '../servers/replies';
 import { Chain, type ChainEnd } from './chain';
 import type { GatewayClient } from './gateway-client';
@@ -61,6 +62,8 @@ export class Exchange implements ChainEnd, Request {
   private settle: ((reply: Buffer | null) => void) | null = null;
   /** Since when the middleware has the turn. */
   private sinceMs = 0;
+  /** Whether it waits for a rate, which does not count as time of the middleware. */
+  private isDelayed = false;
   hasTimedOut = false;
   /** What the login hook has decided about this AUTH or HELLO. */
   private admission: Admission | null = null;
@@ -178,10 +181,30 @@ export class Exchange implements ChainEnd, Request {
   }
 
   private passIfAdmitted(message: Message): Promise<Reply> {
-    const { gateway } = this;
-    const bytes = message.bytes.commandEnd + (this.caller!.inTransaction ? gateway.queuedRequestBytes : 0);
-    const refusal = message.spec && gateway.tenantClient.admit(message.spec, bytes);
-    return refusal === null ? this.passOn(message) : Promise.reject(new ReplyError(refusal));
+    const { queuedRequestBytes, tenantClient } = this.gateway;
+    const { spec } = message;
+    if (spec === null) return this.passOn(message);
+    const bytes = message.bytes.commandEnd + (this.caller!.inTransaction ? queuedRequestBytes : 0);
+    let waitMs: number;
+    try {
+      waitMs = tenantClient.admit(spec, bytes);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+    // No later command may overtake a script that `repeatsLater` may have to send again.
+    this.isExclusive ||= isScript(spec) && tenantClient.tenant?.takesTurns === true;
+    return waitMs === 0 ? this.passOn(message) : this.delay(waitMs).then(() => this.passOn(message));
+  }
+
+  /** Waits for a rate. The later commands of the client stay behind this one, most of them in its socket. */
+  async delay(waitMs: number): Promise<void> {
+    const { gateway, node } = this;
+    const startMs = node.beginTurn();
+    this.isDelayed = true;
+    await new Promise<void>((resolve) => node.world.timers.after(waitMs, resolve));
+    this.isDelayed = false;
+    this.sinceMs = node.beginTurn();
+    gateway.tenantClient.noteDelay(startMs);
   }
 
   private passOn(message: Message): Promise<Reply> {
@@ -289,7 +312,6 @@ export class Exchange implements ChainEnd, Request {
     const waitMs = this.state === 'passed' && this.settle !== null ? scriptPauseIn(headOf(error)) : null;
     if (waitMs === null || !gateway.isLastPassed(this)) return false;
     if (node.beginTurn() + waitMs - this.sinceMs > node.settings.values['middleware-timeout']) return false;
-    this.isExclusive = true;
     node.world.timers.after(waitMs, () => gateway.relay.request(this));
     return true;
   }
@@ -297,7 +319,7 @@ export class Exchange implements ChainEnd, Request {
   checkTimeout(nowMs: number): void {
     const limitMs = this.node.settings.values['middleware-timeout'];
     if (this.result !== null || this.state === 'passed' || this.state === 'queued') return;
-    if (nowMs - this.sinceMs <= limitMs) return;
+    if (this.isDelayed || nowMs - this.sinceMs <= limitMs) return;
     this.hasTimedOut = true;
     this.gateway.unblockSide();
     const outcome = this.state === 'kept' ? 'the command has not run' : 'the command was passed on';

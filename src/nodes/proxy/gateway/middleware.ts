@@ -70,7 +70,7 @@ export type Middleware = (
     /** The same without the ACL rules of the client, and also after `middleware-timeout`. A gateway always gives it. */
     readonly asGateway?: (...words: CommandArgument[]) => Promise<Reply>;
     /** @internal */
-    readonly exchange?: { readonly hasTimedOut: boolean };
+    readonly exchange?: { readonly hasTimedOut: boolean; delay?(waitMs: number): Promise<void> };
   },
 ) => Reply | void | Promise<Reply | void>;
 

@@ -61,7 +61,7 @@ export class PrefixShortcut implements Request {
     return this.choose(prefixed, tenant);
   }
 
-  /** The way through the middleware has the refusals, and can wait for the data nodes. */
+  /** The way through the middleware has the refusals, and can wait for the rate and for the data nodes. */
   private isAdmitted(owner: Owner, spec: CommandSpec, bytes: number): boolean {
     const { tenantClient } = this.gateway;
     if (owner.text !== tenantClient.tenant?.prefix) return false;
@@ -70,7 +70,7 @@ export class PrefixShortcut implements Request {
     } catch {
       return false;
     }
-    return tenantClient.tenant.announced === null && tenantClient.admit(spec, bytes) === null;
+    return tenantClient.admitsAtOnce(spec, bytes);
   }
 
   private choose(command: ReceivedCommand, tenant: Tenant | null): true {

@@ -194,8 +194,8 @@ test('rateLimit counts for each bucket, and lets clients connect', async () => {
     ['INCR', 1],
   ]);
   expect(replies.map(String)).toEqual(['1', '2', expect.stringContaining('ERR rate limit'), 'OK', '1']);
-  const refilled = await gatewayWith([rateLimit({ perSecond: 50, burst: 1 })]);
-  for (const count of [1, 2]) expect(await sleep(30).then(() => refilled.client.command('INCR', 1))).toBe(count);
+  const slow = await gatewayWith([rateLimit({ perSecond: 200, burst: 1 })]);
+  expect(await slow.client.pipeline(Array.from({ length: 4 }, () => ['INCR', 1]))).toEqual([1, 2, 3, 4]);
   expect(() => rateLimit({ perMinute: 1 } as never)).toThrow("'perMinute'");
 });
 

@@ -183,24 +183,21 @@ test.for([true, false])('a script ends at its limit, and its writes stay; transp
 });
 
 test('of many queued scripts or one transaction, only one runs to its limit in front of another tenant', async () => {
-  const { as } = await open({ scriptMs: 100 });
+  const { as } = await open({ scriptMs: 50 });
   const [ada, bob] = [await as('ada'), await as('bob')];
-  const counting = "redis.call('INCR', 'begun') while true do end";
-  const scripts = Array.from({ length: 20 }, (_, i) => ['EVAL', counting, 1, `k${i}`]);
+  const counting = "redis.call('RPUSH', 'begun', KEYS[1]) while true do end";
+  const scripts = Array.from({ length: 5 }, (_, i) => ['EVAL', counting, 1, `k${i}`]);
   await ada.command('GET', 'k');
   const queued = ada.pipeline(scripts);
   await sleep(20);
-  expect(await bob.command('SET', 'k', 1)).toBe('OK');
-  const codes = errorsIn(await queued).map((text) => text.split(' ')[0]);
-  // Only the last one can be sent again without changing the order.
-  expect([codes.length, codes[0], codes[19]]).toEqual([20, 'INTERRUPTED', 'INTERRUPTED']);
-  // On a loaded machine, a pause can end before all the others are refused.
-  const begun = codes.filter((code) => code !== 'OVERLIMIT').length;
-  expect(begun).toBeLessThanOrEqual(4);
+  expect(await Promise.race([bob.command('SET', 'k', 1), queued])).toBe('OK');
+  // None is refused for the turns of others.
+  expect(errorsIn(await queued).map((text) => text.split(' ')[0])).toEqual(Array(5).fill('INTERRUPTED'));
+  expect(await ada.command('LRANGE', 'begun', 0, -1)).toEqual(['k0', 'k1', 'k2', 'k3', 'k4']);
   await sleep(400);
   const replies = (await ada.pipeline([['MULTI'], ...scripts, ['EXEC']])).at(-1) as unknown[];
-  expect(errorsIn(replies)).toHaveLength(20);
-  expect(await ada.command('GET', 'begun')).toBe(String(begun + 1));
+  expect(errorsIn(replies)).toHaveLength(5);
+  expect(await ada.command('LLEN', 'begun')).toBe(6);
 });
 
 test('a tenant that loads many scripts loses its own', async () => {
@@ -230,18 +227,42 @@ test('connections count from the login on, and one too many is closed', async ()
   expect(await (await as('ada')).command('PING')).toBe('PONG');
 });
 
-test('the rate and the size of requests are limited, also in a transaction', async () => {
-  const { as, usageOf } = await open({ perSecond: 50, requestBytes: 1000 });
+test('the size of requests is limited, also in a transaction', async () => {
+  const { as, usageOf } = await open({ requestBytes: 1000 });
   const ada = await as('ada');
   await expect(ada.command('SET', 'k', 'v'.repeat(1000))).rejects.toThrow(/^OVERLIMIT the limit 'requestBytes'/);
   await expect(ada.command('ECHO', 'v'.repeat(1000))).rejects.toThrow(/^OVERLIMIT the limit 'requestBytes'/);
   const errors = errorsIn(await ada.pipeline([['MULTI'], ...sets(3, 400), ['EXEC']]));
   expect(errors).toEqual([expect.stringContaining("'requestBytes'"), expect.stringMatching(/^EXECABORT/)]);
-  const refused = errorsIn(await ada.pipeline(Array.from({ length: 500 }, () => ['INCR', 'n'])));
-  expect(new Set(refused)).toEqual(new Set(["OVERLIMIT the limit 'perSecond' of this tenant is 50"]));
-  await sleep(50);
-  expect(await ada.command('GET', 'n')).toBe(String(500 - refused.length));
-  expect((await usageOf('ada')).refusals).toMatchObject({ perSecond: refused.length, requestBytes: 3 });
+  expect((await usageOf('ada')).refusals).toMatchObject({ requestBytes: 3 });
+});
+
+test('commands beyond the rate wait in their order, also in a transaction, and a neighbour does not', async () => {
+  const { as, usageOf } = await open({ perSecond: 500 });
+  const [ada, bob] = [await as('ada'), await as('bob')];
+  const counts = Array.from({ length: 600 }, (_, i) => i + 1);
+  const increments = (count: number) => Array.from({ length: count }, () => ['INCR', 'n']);
+  const delayed = ada.pipeline([...increments(600), ['MULTI'], ...increments(3), ['EXEC']]);
+  expect(await Promise.race([bob.command('INCR', 'n'), delayed])).toBe(1);
+  expect(await delayed).toEqual([...counts, 'OK', 'QUEUED', 'QUEUED', 'QUEUED', [601, 602, 603]]);
+  expect(await usageOf('ada')).toMatchObject({ commands: 603, refusals: { perSecond: 0 } });
+});
+
+test('a command is refused if too many connections wait for the rate', async () => {
+  const { as, usageOf } = await open({ perSecond: 1 }, { settings: { 'shutdown-timeout': 0 } } as object);
+  const clients = await Promise.all(Array.from({ length: 20 }, () => as('ada')));
+  const refusal = new Promise((resolve) => clients.map((each) => each.command('GET', 'k').catch(resolve)));
+  expect(String(await refusal)).toContain("OVERLIMIT the limit 'perSecond' of this tenant is 1, and the command would");
+  expect((await usageOf('ada')).refusals.perSecond).toBeLessThanOrEqual(9);
+});
+
+test('the delayed writes of a client that has left do not go on', async () => {
+  const { as, gateway } = await open({ perSecond: 50 });
+  const [leaving, root] = [await as('ada'), await as('root')];
+  leaving.pipeline(Array.from({ length: 20_000 }, () => ['INCR', 'n'])).catch(() => undefined);
+  await until(async () => Number(await root.command('GET', '{ada}:n')) > 50);
+  leaving.close();
+  await until(() => gateway.node.sessions.size === 1);
 });
 
 test('mistaken limits are refused by name', async () => {

@@ -1,9 +1,13 @@
 /**
  * rateLimit: a token bucket for each user.
  *
- * A bucket is stored as the time at which it will be full again. A full one need not be stored at all.
+ * A bucket is stored as the time at which it will be full again. A full one need not be stored at all. A command that finds
+ * it empty takes a token of the future, and waits for that. So the commands of a bucket pass in the order of their arrival.
+ *
+ * Libraries do not repeat a refused command: BullMQ then takes a finished job for stalled, and runs it again. A gateway does
+ * not read on from a client whose command waits, so the wait grows with the number of connections and not with their pipelines.
  */
-import { CacheError, realClock } from '../../../../base';
+import { CacheError, realClock, realTimers } from '../../../../base';
 import { commands, type CommandSpec } from '../../../../commands';
 import { ReplyError } from '../../../../resp';
 import type { Command, Middleware } from '../middleware';
@@ -20,9 +24,13 @@ export interface RateLimitOptions {
 const FREE = /^(?:AUTH|HELLO|SELECT|INFO|WATCH|UNWATCH|[PS]?UNSUBSCRIBE|CLIENT (?:SETINFO|SETNAME|TRACKING|CACHING))$/;
 const IS_FREE = commands.all.map(({ name }) => FREE.test(name));
 const SWEEP_SIZE_MIN = 1000;
+/** A command that would wait longer is refused. The locks of job queues last about 30 s, and are renewed after half of that. */
+export const DELAY_MS_MAX = 10_000;
+/** No timer is shorter, so a shorter wait is left to the next commands. */
+export const DELAY_MS_MIN = 1;
 
 /**
- * Middleware that refuses the commands beyond a rate. Each gateway and each worker counts by itself.
+ * Middleware that delays the commands beyond a rate, and refuses those that would wait for over 10 s. Each gateway and each worker counts by itself.
  * @example
  * rateLimit({ perSecond: 1000 });
  */
@@ -40,19 +48,25 @@ export function rateLimit(options: RateLimitOptions): Middleware {
   const intervalMs = 1000 / perSecond;
   const fullAtMs = new Map<string | number, number>();
   let sweepSize = SWEEP_SIZE_MIN;
-  return (command, next) => {
+  return (command, next, send) => {
     const bucket = FREE.test(command.name) ? null : by(command);
     if (bucket === null) return next(command);
     const nowMs = realClock.monotonicMs();
     const owedMs = Math.max(0, (fullAtMs.get(bucket) ?? 0) - nowMs);
-    if (owedMs > (burst - 1) * intervalMs) return refusal;
+    const waitMs = owedMs - (burst - 1) * intervalMs;
+    if (waitMs > DELAY_MS_MAX) return refusal;
     fullAtMs.set(bucket, nowMs + owedMs + intervalMs);
     if (fullAtMs.size > sweepSize) {
       for (const [each, atMs] of fullAtMs) if (atMs < nowMs) fullAtMs.delete(each);
       sweepSize = Math.max(SWEEP_SIZE_MIN, 2 * fullAtMs.size);
     }
-    return next(command);
+    if (waitMs < DELAY_MS_MIN) return next(command);
+    return (send?.exchange?.delay?.(waitMs) ?? delayWithoutGateway(waitMs)).then(() => next(command));
   };
+}
+
+function delayWithoutGateway(waitMs: number): Promise<void> {
+  return new Promise((resolve) => realTimers.after(waitMs, resolve, true));
 }
 
 export function isFreeOfRate({ id }: CommandSpec): boolean {

@@ -7,7 +7,7 @@ export interface TenantLimits {
   readonly bytes?: number | undefined;
   /** Its connections to one gateway. */
   readonly connections?: number | undefined;
-  /** Its commands per second at one gateway. So many may also come at once. */
+  /** Its commands per second at one gateway. So many may also come at once, and further ones are delayed. */
   readonly perSecond?: number | undefined;
   /** The size of one command, or of all commands of a transaction. */
   readonly requestBytes?: number | undefined;

@@ -3,10 +3,12 @@
  */
 import { decodeUtf8 } from '../../../../base';
 import { FLAG_DENYOOM, FLAG_READONLY, type CommandSpec } from '../../../../commands';
+import { ReplyError } from '../../../../resp';
+import { LATE_MS } from '../../clients/presence';
 import type { Session } from '../../clients/session';
 import type { ProxyNode } from '../../proxy-node';
 import { isScript } from '../../servers/outcomes';
-import { isFreeOfRate } from '../included/rate-limit';
+import { DELAY_MS_MIN, isFreeOfRate } from '../included/rate-limit';
 import type { Owner, TenantLimits } from './limits';
 import type { TenantState } from './tenant-state';
 
@@ -15,6 +17,9 @@ export class TenantClient {
   private owner: Owner | null = null;
   private user = '';
   private loginLimits: TenantLimits | null = null;
+  /** When the present series of delays began, and when its last one ends. */
+  private delayedSinceMs = 0;
+  private delayedUntilMs = -Infinity;
 
   constructor(
     private readonly node: ProxyNode,
@@ -55,15 +60,50 @@ export class TenantClient {
     return null;
   }
 
-  /** Counts a command of the tenant that was joined last, or returns the error reply. */
-  admit(spec: CommandSpec, bytes: number): string | null {
-    const { node, tenant } = this;
-    if (tenant === null) return null;
-    const runsScript = isScript(spec);
-    const needsMemory = (spec.flags & FLAG_DENYOOM) !== 0 || (runsScript && (spec.flags & FLAG_READONLY) === 0);
-    return (
-      node.tenants!.obstacleFor(tenant, runsScript, needsMemory) ??
-      tenant.admitCommand(bytes, isFreeOfRate(spec), node.beginTurn())
-    );
+  /** Counts a command of the tenant that was joined last, unless it must wait or be refused. */
+  admitsAtOnce(spec: CommandSpec, bytes: number): boolean {
+    const tenant = this.tenant!;
+    const waitMs = this.waitMsOf(spec);
+    if (tenant.announced !== null || waitMs > 0 || this.refusalOf(spec, bytes, waitMs) !== null) return false;
+    tenant.countCommand(isFreeOfRate(spec), this.node.beginTurn());
+    return true;
   }
+
+  /** Counts a command of the tenant that was joined last. Returns how long it must wait for the rate. @throws ReplyError */
+  admit(spec: CommandSpec, bytes: number): number {
+    if (this.tenant === null) return 0;
+    const waitMs = this.waitMsOf(spec);
+    const refusal = this.refusalOf(spec, bytes, waitMs);
+    if (refusal !== null) throw new ReplyError(refusal);
+    this.tenant.countCommand(isFreeOfRate(spec), this.node.beginTurn());
+    return waitMs;
+  }
+
+  /**
+   * Must be called when a command has waited for a rate since this time. Its client gets replies meanwhile, but those behind it
+   * may be minutes old. They must not overwrite what a client that has given up has written over a new connection.
+   */
+  noteDelay(sinceMs: number): void {
+    const { node, session } = this;
+    if (sinceMs - this.delayedUntilMs > LATE_MS) this.delayedSinceMs = sinceMs;
+    this.delayedUntilMs = node.beginTurn();
+    if (this.delayedUntilMs - this.delayedSinceMs < LATE_MS) return;
+    // Its reads would use up the rate of the clients that are still there.
+    if (session.isGone) session.kill();
+    else session.presence.noteDelay();
+  }
+
+  private waitMsOf(spec: CommandSpec): number {
+    const waitMs = isFreeOfRate(spec) ? 0 : this.tenant!.waitMs(this.node.beginTurn());
+    return waitMs < DELAY_MS_MIN ? 0 : waitMs;
+  }
+
+  private refusalOf(spec: CommandSpec, bytes: number, waitMs: number): string | null {
+    const tenant = this.tenant!;
+    return this.node.tenants!.obstacleFor(tenant, isScript(spec), needsMemory(spec)) ?? tenant.refusalOf(bytes, waitMs);
+  }
+}
+
+function needsMemory(spec: CommandSpec): boolean {
+  return (spec.flags & FLAG_DENYOOM) !== 0 || (isScript(spec) && (spec.flags & FLAG_READONLY) === 0);
 }

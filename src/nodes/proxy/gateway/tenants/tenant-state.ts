@@ -5,6 +5,7 @@
 import { SECOND_MS, sum } from '../../../../base';
 import { LIMIT_NAMES, limitIn, overLimit, ScriptLimit, type LimitName } from '../../../../parts/tenants';
 import type { Session } from '../../clients/session';
+import { DELAY_MS_MAX } from '../included/rate-limit';
 import { checkedLimits, type Owner, type TenantLimits } from './limits';
 
 /** What a tenant uses. Keys and bytes are those of all groups, and the other counts are those of one gateway. */
@@ -54,6 +55,8 @@ export class TenantState {
   limits: TenantLimits = {};
   /** For SLOTCACHE CALLER. */
   scriptLine = '';
+  /** Whether a data node may make one of its scripts wait for the turns of others. */
+  takesTurns = false;
   /** When it sent its last command; -Infinity while the data nodes have no limits from this gateway. */
   activeMs = -Infinity;
   /** It resolves when the data nodes know the limit of bytes. Null if no command needs to wait for that. */
@@ -124,11 +127,8 @@ export class TenantState {
     this.limits = { ...checkedLimits('the result of limits()', given ?? {}), ...this.ofLogin };
     this.limitsMs = nowMs;
     const ms = Math.min(LONGEST, Math.ceil(this.limits.scriptMs ?? (hasLimits ? SCRIPT_MS : UNLIMITED_SCRIPT_MS)));
-    this.scriptLine = new ScriptLimit(
-      Buffer.from(this.prefix).toString('hex'),
-      ms,
-      hasLimits && ms < LONGEST,
-    ).callerLine;
+    this.takesTurns = hasLimits && ms < LONGEST;
+    this.scriptLine = new ScriptLimit(Buffer.from(this.prefix).toString('hex'), ms, this.takesTurns).callerLine;
     return this.limits.bytes !== bytes;
   }
 
@@ -140,17 +140,25 @@ export class TenantState {
     return null;
   }
 
-  /** Counts a command, or returns the error reply. @param isFree the rate does not apply to it */
-  admitCommand(bytes: number, isFree: boolean, nowMs: number): string | null {
-    const { perSecond = Infinity, requestBytes = Infinity } = this.limits;
+  /** How long the next command must wait for the rate. The token bucket is that of rate-limit.ts. */
+  waitMs(nowMs: number): number {
+    const { perSecond = Infinity } = this.limits;
+    return perSecond === Infinity ? 0 : this.fullAtMs - nowMs + SECOND_MS / perSecond - SECOND_MS;
+  }
+
+  /** The error reply to a command of this size that would have to wait for so long; else null. */
+  refusalOf(bytes: number, waitMs: number): string | null {
+    const { perSecond, requestBytes = Infinity } = this.limits;
     if (bytes > requestBytes) return overLimit('requestBytes', `is ${requestBytes}, and the request has ${bytes}`);
-    if (perSecond < Infinity && !isFree) {
-      const fullAtMs = Math.max(this.fullAtMs, nowMs) + SECOND_MS / perSecond;
-      if (fullAtMs - nowMs > SECOND_MS + 1e-3) return overLimit('perSecond', `is ${perSecond}`);
-      this.fullAtMs = fullAtMs;
-    }
+    if (waitMs <= DELAY_MS_MAX) return null;
+    return overLimit('perSecond', `is ${perSecond}, and the command would wait for over ${DELAY_MS_MAX} ms`);
+  }
+
+  /** @param isFree the rate does not apply to the command */
+  countCommand(isFree: boolean, nowMs: number): void {
+    const { perSecond = Infinity } = this.limits;
+    if (perSecond < Infinity && !isFree) this.fullAtMs = Math.max(this.fullAtMs, nowMs) + SECOND_MS / perSecond;
     this.commands++;
-    return null;
   }
 
   /** Must be called with each error that a client of the tenant gets. */
