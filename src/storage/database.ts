@@ -292,6 +292,7 @@ export class Database {
     const form = records.form(record);
     this.changing(record, 0, 0);
     const stamp = this.keyspace.writtenStamp(record);
+    const savedBytes = this.keyspace.ledger?.savedBytesOf(record) ?? 0;
     // A compressed value is copied as it is stored.
     if (form !== FORM_PLAIN) records.setForm(record, FORM_PLAIN);
     try {
@@ -299,6 +300,7 @@ export class Database {
     } finally {
       if (form !== FORM_PLAIN) records.setForm(record, form);
     }
+    if (form !== FORM_PLAIN) this.keyspace.ledger?.changedAsStored(this, record, savedBytes);
     this.probe?.written(this, record);
     return record;
   }

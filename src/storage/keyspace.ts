@@ -344,9 +344,12 @@ export class Keyspace {
 
   /** The keys of these slots, and no others, belong to another node. They are not listed, counted, drawn or evicted. */
   hide(slots: readonly number[]): void {
+    const before = this.hidden;
+    const isSame = slots.length === this.hiddenSlots.length && slots.every((slot) => this.isHidden(slot));
     this.hiddenSlots = slots;
     this.hidden = slots.length === 0 ? null : new Uint8Array(SLOT_COUNT);
     for (const slot of slots) this.hidden![slot] = 1;
+    if (!isSame) this.ledger?.hiddenChanged(before);
   }
 
   isHidden(slot: number): boolean {

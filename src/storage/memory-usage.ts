@@ -9,11 +9,13 @@ import type { Collection } from './collection';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
 import { blockBytes, type Address } from './memory/arena';
-import { Records } from './memory/records';
+import { NO_EXPIRY, Records } from './memory/records';
 
 /** An entry of a table has 8 bytes and one of a tree 12. These figures include the free entries. */
 export const TABLE_ENTRY_BYTES = 11;
 export const TREE_ENTRY_BYTES = 15;
+
+const scratch = new Bytes();
 
 /** Returns bytes. At most `samples` elements or nodes are read, but all nodes of a stream. */
 export function memoryUsage<Owner extends { readonly keyspace: Keyspace }>(
@@ -31,8 +33,10 @@ export function memoryUsage<Owner extends { readonly keyspace: Keyspace }>(
 
 /** What a compressed record would use if it were plain. */
 export function plainMemoryUsage({ records }: Keyspace, record: Address): number {
-  const { length } = records.key(record, new Bytes());
-  return blockBytes(Records.size(length, records.valueLength(record), records.expiry(record))) + TABLE_ENTRY_BYTES;
+  const keyLength = records.key(record, scratch).length;
+  // A record keeps its space for an expiry that was removed.
+  const hasExpiry = records.sizeOf(record) > Records.size(keyLength, records.stored(record, scratch).length, NO_EXPIRY);
+  return blockBytes(Records.size(keyLength, records.valueLength(record), Number(hasExpiry))) + TABLE_ENTRY_BYTES;
 }
 
 /** Estimates the members of a table. `currentBytes` returns the size of the one at which the cursor stands. */

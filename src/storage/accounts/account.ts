@@ -1,5 +1,8 @@
 /**
  * Account: how many keys begin with one prefix, and how many bytes they take. Accounts: finds the one of a key.
+ *
+ * Keys may be evicted for these totals, so they may be too low for a while, but never too high. The keys of hidden slots are
+ * copies that a move brings or has left behind. They count apart, because they count in another group too.
  */
 import { ascii, flatCopy, storeAsDoubles, type Bytes } from '../../base';
 import { hashedPartOf } from '../../slots';
@@ -8,22 +11,69 @@ import type { PositionSet } from '../victims/position-set';
 const FNV_PRIME = 0x01000193;
 const CAPACITY_MIN = 16;
 
-export abstract class Account {
-  /** It has one character per byte. */
-  readonly prefix: string;
+export class Totals {
+  /** These are certain to be in slots that are not hidden. */
   keys = 0;
   bytes = 0;
-  /** The ledger calls `nearsLimit` when `bytes` are beyond this, or `movedBytes` change. */
+  /** These may be in hidden slots. */
+  hiddenKeys = 0;
+  hiddenBytes = 0;
+  /** The sum of all rises of `bytes`. Between two readings, `bytes` was never below its last value less the rise of this. */
+  addedBytes = 0;
+
+  constructor() {
+    storeAsDoubles(this, 'bytes', 'hiddenBytes', 'addedBytes');
+  }
+
+  get hasKeys(): boolean {
+    return this.keys + this.hiddenKeys !== 0;
+  }
+
+  add(keys: number, bytes: number, isHidden: boolean): void {
+    if (isHidden) {
+      this.hiddenKeys += keys;
+      // Memory may be freed after its slot was revealed.
+      this.bytes += Math.min(0, this.hiddenBytes + bytes);
+      this.hiddenBytes = Math.max(0, this.hiddenBytes + bytes);
+    } else {
+      this.keys += keys;
+      this.bytes += bytes;
+      if (bytes > 0) this.addedBytes += bytes;
+    }
+  }
+
+  /** Slots were hidden, and any of the keys may be in them. */
+  hideAll(): void {
+    this.hiddenKeys += this.keys;
+    this.keys = 0;
+    const bytes = Math.max(0, this.bytes);
+    this.hiddenBytes += bytes;
+    this.bytes -= bytes;
+  }
+
+  /** None of the keys is in a hidden slot. */
+  revealAll(): void {
+    this.add(this.hiddenKeys, this.hiddenBytes, false);
+    this.hiddenKeys = this.hiddenBytes = 0;
+  }
+}
+
+export abstract class Account extends Totals {
+  /** It has one character per byte. */
+  readonly prefix: string;
+  /** The ledger calls `nearsLimit` when `bytes` are beyond this. */
   watchedBytes = Infinity;
-  /** By how much keys in hidden slots have changed `bytes`. That is the work of moves, and not of the tenant. */
-  movedBytes = 0;
+  /** The number of its deleted values that still count, because they are being freed. */
+  pendingFrees = 0;
   evictedKeys = 0;
   /** The `round` of the ledger in which it has changed last. */
   changedIn = 0;
   /** Whether the totals include the keys that were there before the account. */
   isComplete = false;
   /** What the running census has found so far; null if that does not count this account. */
-  recount: { keys: number; bytes: number } | null = null;
+  recount: Totals | null = null;
+  /** From where the totals were last replaced. */
+  source: Totals | null = null;
   /** It grows whenever the totals are replaced, so that memory which is freed late is not subtracted from the new ones. */
   generation = 0;
   /** Null unless its keys must be evicted, and are too rare to be found by chance. */
@@ -34,20 +84,22 @@ export abstract class Account {
   readonly tagged: Uint8Array | null;
 
   constructor(prefix: string) {
+    super();
     this.prefix = flatCopy(prefix);
     const bytes = ascii(prefix);
     this.tagged = hashedPartOf(bytes).length < bytes.length ? bytes : null;
-    storeAsDoubles(this, 'bytes', 'movedBytes');
   }
 
   abstract nearsLimit(): void;
 
   /** Replaces the totals. */
-  set(keys: number, bytes: number): void {
-    this.keys = keys;
-    this.bytes = bytes;
+  set(source: Totals): void {
+    this.add(source.keys - this.keys, source.bytes - this.bytes, false);
+    this.hiddenKeys = source.hiddenKeys;
+    this.hiddenBytes = source.hiddenBytes;
+    this.source = source;
     this.generation++;
-    if (bytes > this.watchedBytes) this.nearsLimit();
+    if (this.bytes > this.watchedBytes) this.nearsLimit();
   }
 }
 

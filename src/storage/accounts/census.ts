@@ -10,10 +10,9 @@
 import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
-import { memoryUsage } from '../memory-usage';
 import type { Address } from '../memory/arena';
 import { HASH_LIMIT } from '../tables/tables';
-import type { Account } from './account';
+import { Totals, type Account } from './account';
 import type { Ledger } from './ledger';
 
 export class Census {
@@ -58,7 +57,7 @@ export class Census {
     const tables = this.counted.map((account) => this.ledger.tableOf(account));
     this.isWanted.fill(Number(tables.includes(null)));
     for (const table of tables) if (table !== null) this.isWanted[table] = 1;
-    for (const account of this.counted) account.recount = { keys: 0, bytes: 0 };
+    for (const account of this.counted) account.recount = new Totals();
   }
 
   /** Continues the running pass. */
@@ -115,11 +114,10 @@ export class Census {
     const account = ledger.accountOf(record);
     if (account === null || account.recount === null) return;
     const { recount } = account;
-    recount.keys++;
-    recount.bytes += memoryUsage({ keyspace }, database, record, Infinity);
+    recount.add(1, ledger.usageOf(database, record, Infinity), keyspace.isTableHidden(database, this.slot));
     account.positions?.add(database.index, this.slot, hash);
     if (account.isComplete || recount.bytes <= account.bytes) return;
-    account.set(recount.keys, recount.bytes);
+    account.set(recount);
     account.changedIn = ledger.round;
   }
 
@@ -127,7 +125,7 @@ export class Census {
     for (const account of this.counted) {
       const { bytes, keys } = account.recount!;
       if (keys !== account.keys || bytes !== account.bytes) account.changedIn = this.ledger.round;
-      account.set(keys, bytes);
+      account.set(account.recount!);
       account.isComplete = true;
     }
     for (const account of this.listed) account.isListed = true;

@@ -193,7 +193,16 @@ export class Exchange implements ChainEnd, Request {
     }
     // No later command may overtake a script that `repeatsLater` may have to send again.
     this.isExclusive ||= isScript(spec) && tenantClient.tenant?.takesTurns === true;
-    return waitMs === 0 ? this.passOn(message) : this.delay(waitMs).then(() => this.passOn(message));
+    return waitMs === 0 ? this.passIfCounted(message) : this.delay(waitMs).then(() => this.passIfCounted(message));
+  }
+
+  private passIfCounted(message: Message): Promise<Reply> {
+    const { tenantClient } = this.gateway;
+    const pass = (): Promise<Reply> => {
+      tenantClient.notePassed(message.spec!, message.bytes.commandEnd);
+      return this.passOn(message);
+    };
+    return tenantClient.needsCount(message.spec!) ? this.node.tenants!.count(tenantClient.tenant!).then(pass) : pass();
   }
 
   /** Waits for a rate. The later commands of the client stay behind this one, most of them in its socket. */

@@ -1,27 +1,20 @@
 /**
  * Quotas: keeps the keys of each tenant within the bytes that gateways allow it on this node.
  *
- * Gateways name their tenants with SLOTCACHE TENANTS, and ask for the usage in the same call. What a gateway has said holds as
- * long as its connection. If several disagree, the highest limit counts, so that one with an old plan evicts nothing.
- *
- * A tenant may have keys in several groups. So besides its *limit*, a gateway gives each master a *ceiling*: the part of the
- * limit that is left for this node. It counts from `movedBytes`, so keys that arrive or leave with their slots do not use it up.
- *
- * Above the ceiling, keys of the tenant are evicted, or else its writes are refused. A command that has begun may go on until
- * the *hard* bound, which is higher by a share of the limit.
+ * Gateways name their tenants with SLOTCACHE TENANTS, and ask for the usage in the same call. quota.ts says when a tenant lacks
+ * room. Then its own keys are evicted, or else its writes are refused. No key goes for memory that is about to come back, or
+ * for a command that may only replace what is there.
  */
-import { Bytes, HOUR_MS, KIB, LimitReached, MIB, MINUTE_MS } from '../../../base';
-import { findKeys, FLAG_DENYOOM, KeyPositions, replyBulk, type CommandSpec } from '../../../commands';
-import { IDLE, ONLY_COUNTED, overLimit, REMOVED } from '../../../parts/tenants';
+import { Bytes, HOUR_MS, LimitReached, MIB, MINUTE_MS, SECOND_MS } from '../../../base';
+import { findKeys, FLAG_DENYOOM, FLAG_RUNS_SCRIPT, KeyPositions, replyBulk, type CommandSpec } from '../../../commands';
+import { IDLE, ONLY_COUNTED, REMOVED } from '../../../parts/tenants';
 import type { ReceivedCommand, ReplyWriter } from '../../../resp';
-import { Account, Accounts, Ledger, memoryUsage, type Database } from '../../../storage';
+import { Accounts, Ledger, type Database } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
+import { Quota, TIGHT_BYTES } from './quota';
 import { storeTenants } from './tenant-file';
 
-const HARD_SHARE = 1 / 8;
-/** A write that is no longer than this need not find its tenant, unless that has less room. */
-const TIGHT_BYTES = 16 * KIB;
 /** How long one write may evict keys. The periodic work continues. */
 const EVICTION_MS_MAX = 0.5;
 /** A reply may be longer than the stored values, which are packed or compressed. */
@@ -35,55 +28,11 @@ const KEPT_MS = MINUTE_MS;
 const RECOUNT_EVERY_MS = HOUR_MS;
 /** After a census, the next one waits so many times as long, in case new tenants keep coming. */
 const CENSUS_PAUSE_FACTOR = 2;
-const REPLACES = /^(?:SET|P?SETEX|GETSET|MSET|RESTORE)$/;
+/** A gateway asks once a second. One that is silent for so long may be frozen, and does not keep an excess from counting. */
+const SILENT_MS = 5 * SECOND_MS;
+/** The size of a large collection that a command may replace is estimated from so many elements. */
+const REPLACED_SAMPLES = 64;
 const ONE_STEP = (): boolean => true;
-
-interface Claim {
-  readonly limit: number;
-  readonly ceiling: number;
-}
-
-const NO_CLAIM: Claim = { limit: Infinity, ceiling: Infinity };
-
-class Quota extends Account {
-  /** The one of `claims` that counts. */
-  claim = NO_CLAIM;
-  readonly claims = new Map<Session, Claim>();
-  /** How often an operator has removed the tenant. Gateways close its clients when this grows. */
-  removals = 0;
-  namedMs = 0;
-
-  /** @param tight has all tenants with less than TIGHT_BYTES of room, and perhaps others */
-  constructor(
-    prefix: string,
-    private readonly tight: Accounts,
-  ) {
-    super(prefix);
-  }
-
-  /** Must be called when its room may have changed. */
-  nearsLimit(): void {
-    const isTight = this.roomBytes < TIGHT_BYTES;
-    this.watchedBytes = isTight ? Infinity : this.bytes + this.roomBytes - TIGHT_BYTES;
-    if (isTight) this.tight.add(this);
-    else this.tight.delete(this);
-  }
-
-  /** It is negative above the ceiling. */
-  get roomBytes(): number {
-    return this.claim.ceiling + this.movedBytes - this.bytes;
-  }
-
-  get slackBytes(): number {
-    return this.claim.limit * HARD_SHARE;
-  }
-
-  chooseClaim(): void {
-    const given = [...this.claims.values()].filter(({ limit }) => limit !== ONLY_COUNTED);
-    this.claim = given.sort((a, b) => b.limit - a.limit || b.ceiling - a.ceiling).at(0) ?? NO_CLAIM;
-    this.nearsLimit();
-  }
-}
 
 export class Quotas {
   readonly ledger: Ledger;
@@ -91,7 +40,7 @@ export class Quotas {
   private readonly byPrefix = new Map<string, Quota>();
   private readonly tight: Accounts;
   private readonly gateways = new Set<Session>();
-  /** The tenants that may be above their ceilings. */
+  /** The tenants that may lack room. */
   private readonly over = new Set<Quota>();
   private isFileDue = false;
   private censusStartMs = 0;
@@ -138,22 +87,31 @@ export class Quotas {
     if (limit === REMOVED) quota.removals++;
     if (limit === REMOVED || (limit === ONLY_COUNTED && !quota.claims.has(gateway)))
       quota.changedIn = this.ledger.round;
-    if (limit < 0) quota.claims.delete(gateway);
-    else quota.claims.set(gateway, { limit, ceiling });
+    quota.setClaim(gateway, limit < 0 ? null : { limit, ceiling });
     quota.namedMs = this.nowMs;
-    quota.chooseClaim();
+    if (quota.shortageFor(0) > 0) {
+      this.over.add(quota);
+      this.node.periodicWork.hurry();
+    }
     return true;
   }
 
-  /** Writes the next round, whether slots are moving, and six words for each tenant that has changed since a round. */
+  /** Writes the next round, whether a move makes the counts doubtful, and six words for each tenant that has changed since a round. */
   report(since: number, reply: ReplyWriter): void {
-    const changed = [...this.byPrefix.values()].filter(({ changedIn }) => changedIn >= since);
+    const { ledger, node } = this;
+    const changed: Quota[] = [];
+    for (const quota of this.byPrefix.values()) {
+      // Nobody knows how much is about to come back. Bytes that count as just added are not certain to a gateway.
+      if (quota.pendingFrees > 0) quota.addedBytes += Math.max(0, quota.bytes);
+      if (quota.pendingFrees > 0 || quota.changedIn >= since) changed.push(quota);
+    }
     reply.array(2 + 6 * changed.length);
-    reply.integer(++this.ledger.round);
-    reply.integer(Number(this.node.keyspace.hidden !== null));
-    for (const { bytes, evictedKeys, keys, movedBytes, prefix, removals } of changed) {
+    reply.integer(++ledger.round);
+    // The keys of a closed slot may already count in another group.
+    reply.integer(Number(!ledger.isExact || node.slotGate?.hasClosedSlots === true));
+    for (const { addedBytes, bytes, evictedKeys, keys, prefix, removals } of changed) {
       replyBulk(reply, prefix);
-      for (const number of [Math.max(0, keys), Math.max(0, bytes), movedBytes, evictedKeys, removals])
+      for (const number of [Math.max(0, keys), Math.max(0, bytes), addedBytes, evictedKeys, removals])
         reply.integer(number);
     }
   }
@@ -163,37 +121,44 @@ export class Quotas {
   /** Evicts keys if necessary. Returns the error reply to a write that needs memory, or null if it may run. */
   refusal(database: Database, spec: CommandSpec, args: ReceivedCommand): string | null {
     const bytes = args.commandEnd - args.commandStart;
-    const quota = this.quotaOf(spec, args, bytes);
-    if (quota === null) return null;
-    if (bytes > quota.claim.limit) return noRoomIn(quota);
-    if (bytes <= quota.roomBytes) return null;
-    // The command may only replace what is there. So keys go in advance only if it could pass the hard bound.
-    const old = REPLACES.test(spec.name) ? database.peek(this.key) : 0;
-    const addedBytes = bytes - (old === 0 ? 0 : memoryUsage(this.node, database, old, 1));
-    const neededBytes = Math.max(0, addedBytes - quota.slackBytes / 2);
-    if (neededBytes > quota.roomBytes) this.evictNow(quota, neededBytes);
-    return this.reasonAgainst(quota, addedBytes, true);
+    // Each command of a transaction comes here, but a full tenant may read and delete.
+    const quota = (spec.flags & (FLAG_DENYOOM | FLAG_RUNS_SCRIPT)) === 0 ? null : this.quotaOf(spec, args, bytes);
+    if (quota === null || quota.shortageFor(bytes) <= 0) return null;
+    if (bytes > quota.limit) return quota.refusal;
+    const growthBytes = this.growthOf(quota, database, spec, args);
+    // The command may store less than it has. So keys go in advance only if it could pass the hard bound.
+    const neededBytes = Math.max(0, growthBytes - quota.slackBytes / 2);
+    if (quota.shortageFor(neededBytes) > 0) this.evictNow(quota, neededBytes);
+    const refusal = this.reasonAgainst(quota, growthBytes, true);
+    if (refusal === null) quota.admittedBytes = bytes;
+    return refusal;
   }
 
   /** Must be called before a script or a transaction of a tenant, because no key is evicted during one. */
   makeRoomFor(owner: string): void {
     const quota = this.over.size === 0 ? undefined : this.byPrefix.get(Buffer.from(owner, 'hex').toString('latin1'));
-    if (quota !== undefined && quota.roomBytes < 0) this.evictNow(quota, 0);
+    if (quota !== undefined && quota.shortageFor(0) > 0) this.evictNow(quota, 0);
   }
 
   /** The same as `refusal` within a script or a transaction. @param isFirst nothing is written so far */
   refusalWithin(spec: CommandSpec, args: ReceivedCommand, isFirst: boolean): string | null {
     const bytes = args.commandEnd - args.commandStart;
     const quota = (spec.flags & FLAG_DENYOOM) === 0 ? null : this.quotaOf(spec, args, bytes);
-    return quota && this.reasonAgainst(quota, bytes, isFirst);
+    if (quota === null || quota.shortageFor(bytes) <= 0) return null;
+    const { dispatch, keyspace } = this.node;
+    const growthBytes = this.growthOf(quota, dispatch.lastSession!.database, spec, args);
+    // An earlier command may have deleted a large value to make room for this one.
+    while (quota.pendingFrees > 0 && keyspace.lazyFrees.pending > 0 && growthBytes > quota.roomBytes + quota.slackBytes)
+      keyspace.reclaim(ONE_STEP);
+    return this.reasonAgainst(quota, growthBytes, isFirst);
   }
 
   /** Stops a command whose result is larger than all that its tenant may store. @throws LimitReached */
   checkResult(bytes: number): void {
     const call = this.node.dispatch.runningCall;
     const quota = call && this.quotaOf(call.spec, call.args);
-    if (quota !== null && bytes > Math.max(REPLY_BYTES_MIN, REPLY_FACTOR * quota.claim.limit))
-      throw new LimitReached(noRoomIn(quota));
+    if (quota !== null && bytes > Math.max(REPLY_BYTES_MIN, REPLY_FACTOR * quota.limit))
+      throw new LimitReached(quota.refusal);
   }
 
   private refusalOfGrowth(bytes: number): string | null {
@@ -205,17 +170,34 @@ export class Quotas {
     return quota && this.reasonAgainst(quota, bytes, false);
   }
 
-  private reasonAgainst(quota: Quota, bytes: number, isFirst: boolean): string | null {
-    const { roomBytes, slackBytes } = quota;
-    if (Math.max(0, bytes) <= roomBytes) return null;
-    this.over.add(quota);
-    const evicts = this.node.settings.values['maxmemory-policy'] !== 'noeviction';
-    // A script must find room for its later writes.
-    const isFull = isFirst && roomBytes < (evicts ? -slackBytes / 2 : 0);
-    return isFull || bytes > roomBytes + slackBytes ? noRoomIn(quota) : null;
+  /** What a write adds at least: its own size, less that of the keys that it may replace. That matters only for a large one. */
+  private growthOf(quota: Quota, database: Database, spec: CommandSpec, args: ReceivedCommand): number {
+    const { key, ledger, positions } = this;
+    let bytes = args.commandEnd - args.commandStart;
+    const count = bytes > quota.slackBytes / 2 ? findKeys(spec, args, positions) : 0;
+    for (let i = 0; i < count && bytes > 0; i++) {
+      const at = positions.positions[i];
+      const old = database.peek(key.set(args.buffer, args.starts[at], args.ends[at]));
+      if (old !== 0) bytes -= ledger.usageOf(database, old, REPLACED_SAMPLES);
+    }
+    return Math.max(0, bytes);
   }
 
-  /** Returns null unless the first key belongs to a tenant with a limit, which may lack room for so many bytes. It sets `key`. */
+  /** @param isFirst the command does not continue a script or a transaction, which should not end halfway */
+  private reasonAgainst(quota: Quota, bytes: number, isFirst: boolean): string | null {
+    const { roomBytes, slackBytes } = quota;
+    // The command may take the tenant beyond its limit.
+    this.over.add(quota);
+    if (bytes > roomBytes + slackBytes) return quota.refusal;
+    if (!isFirst) return null;
+    const evicts = this.node.settings.values['maxmemory-policy'] !== 'noeviction';
+    // A script must find room for its later writes.
+    if (roomBytes < (evicts ? -slackBytes / 2 : 0)) return quota.refusal;
+    const isStuck = quota.excessBytes > 0 && (!evicts || quota.lacksVictims);
+    return isStuck && quota.isExcessAgreed(this.nowMs - SILENT_MS) ? quota.refusal : null;
+  }
+
+  /** Returns null unless the first key belongs to a tenant with a limit, which may lack room for so many bytes. */
   private quotaOf(spec: CommandSpec, args: ReceivedCommand, bytes = Infinity): Quota | null {
     const { key, positions } = this;
     const accounts = bytes > TIGHT_BYTES ? this.ledger.accounts : this.tight;
@@ -223,7 +205,7 @@ export class Quotas {
     const at = spec.movableKeys ? (findKeys(spec, args, positions) > 0 ? positions.positions[0] : 0) : spec.firstKey;
     if (at === 0) return null;
     const quota = accounts.of(key.set(args.buffer, args.starts[at], args.ends[at])) as Quota | null;
-    return quota === null || quota.claim === NO_CLAIM ? null : quota;
+    return quota === null || quota.limit === Infinity ? null : quota;
   }
 
   // ── eviction, and other work between commands ────────────────────────────────────────────────────────────────
@@ -236,16 +218,22 @@ export class Quotas {
   /** Evicts until so many bytes fit. Returns false if the time was too short. */
   private evict(quota: Quota, bytes: number, isTimeUp: () => boolean): boolean {
     const { isKeyspaceFrozen, isReplica, keyspace } = this.node;
-    while (quota.roomBytes < bytes && quota.keys > 0 && !isKeyspaceFrozen && !isReplica) {
-      const isUrgent = bytes > quota.roomBytes + quota.slackBytes / 4;
+    const { admittedBytes, slackBytes } = quota;
+    while (quota.shortageFor(bytes) > 0 && !isKeyspaceFrozen && !isReplica) {
       // No key must go for memory that is about to come back.
       if (keyspace.lazyFrees.pending > 0) keyspace.reclaim(ONE_STEP);
-      else if (!keyspace.eviction.evictFrom(quota, isUrgent)) break;
+      else if (!this.evictOne(quota, quota.shortageFor(bytes) > slackBytes / 4)) break;
       // A write that would be refused may take longer, unless its tenant is far beyond a limit that was just lowered.
-      const mayGoOn = bytes > quota.roomBytes + quota.slackBytes / 2 && quota.roomBytes > -quota.slackBytes;
+      const mayGoOn = bytes > quota.roomBytes + slackBytes / 2 && quota.roomBytes > -slackBytes - admittedBytes;
       if (!mayGoOn && isTimeUp()) return false;
     }
     return true;
+  }
+
+  private evictOne(quota: Quota, isUrgent: boolean): boolean {
+    const isFound = this.node.keyspace.eviction.evictFrom(quota, isUrgent);
+    quota.lacksVictims = isUrgent && !isFound;
+    return isFound;
   }
 
   /** A slice of the periodic work. */
@@ -256,7 +244,7 @@ export class Quotas {
       this.over.delete(quota);
       if (this.evict(quota, 0, isTimeUp) && !isTimeUp()) continue;
       // It goes to the end of the line.
-      if (quota.roomBytes < 0) this.over.add(quota);
+      if (quota.shortageFor(0) > 0) this.over.add(quota);
       break;
     }
     if (!census.isRunning) {
@@ -273,14 +261,15 @@ export class Quotas {
     const { ledger, node, nowMs, recount } = this;
     const lost = [...this.gateways].filter(({ id }) => !node.sessions.has(id));
     const isRecountDue = nowMs >= recount.atMs;
+    // The hidden slots may have lost their last keys.
+    if (!ledger.isExact) ledger.hiddenChanged(node.keyspace.hidden);
     for (const [prefix, quota] of this.byPrefix) {
-      for (const gateway of lost) quota.claims.delete(gateway);
-      if (lost.length > 0) quota.chooseClaim();
-      if (quota.roomBytes < 0) this.over.add(quota);
+      for (const gateway of lost) quota.setClaim(gateway, null);
+      if (quota.shortageFor(0) > 0) this.over.add(quota);
       if (isRecountDue && quota.changedIn > recount.round && quota.roomBytes < quota.bytes)
         ledger.census.request(quota);
       if (quota.claims.size > 0) quota.namedMs = nowMs;
-      if (quota.keys > 0 || !quota.isComplete || nowMs - quota.namedMs < KEPT_MS) continue;
+      if (quota.hasKeys || !quota.isComplete || nowMs - quota.namedMs < KEPT_MS) continue;
       this.byPrefix.delete(prefix);
       ledger.accounts.delete(quota);
       this.isFileDue = true;
@@ -290,8 +279,4 @@ export class Quotas {
     if (isRecountDue) this.recount = { atMs: nowMs + RECOUNT_EVERY_MS, round: ledger.round++ };
     if (this.isFileDue) this.isFileDue = !storeTenants(node, this.byPrefix.keys());
   }
-}
-
-function noRoomIn({ claim }: Quota): string {
-  return overLimit('bytes', `is ${claim.limit}, and leaves no room for this command`);
 }

@@ -57,7 +57,7 @@ test.for(FORMS)('a full tenant is refused, and can still read and delete: %s', a
   expect(usage.bytes / MIB).toBeCloseTo(1, 2);
   await expect(ada.command('EVAL', "redis.call('SET', 'a', 1)", 0)).rejects.toThrow(/^OOM the limit 'bytes'/);
   expect(errorsIn(await bob.pipeline(sets(2000, 1000)))).toEqual([]);
-  expect(await ada.command('STRLEN', 'k0')).toBe(1000);
+  expect((await ada.pipeline([['MULTI'], ['STRLEN', 'k0'], ['EXEC']])).at(-1)).toEqual([1000]);
   expect(await ada.command('EVAL', "return redis.call('DEL', 'k0', 'k1', 'k2')", 0)).toBe(3);
   expect(await ada.command('SET', 'k0', 'again')).toBe('OK');
 });
@@ -88,9 +88,62 @@ test.for(['noeviction', 'allkeys-lru'])(
       ['HSET', 'hash', 'f', 'v'.repeat(50 * KIB)],
     ];
     for (let i = 0; i < 3; i++) expect(errorsIn(await ada.pipeline(writes))).toEqual([]);
+    const large = 'v'.repeat(600 * KIB);
+    const members = Array.from({ length: 5000 }, (_, i) => String(i).padEnd(100));
+    const replacements = [
+      ['MSET', 'k0', 'v', 'large', large],
+      ['EVAL', "redis.call('SET', KEYS[1], ARGV[1])", 1, 'large', large],
+      ['DEL', 'large'],
+      ['SADD', 'large', ...members],
+      ['MULTI'],
+      ['DEL', 'large'],
+      ['SADD', 'large', ...members],
+      ['EXEC'],
+    ];
+    expect(errorsIn((await ada.pipeline(replacements)).flat())).toEqual([]);
     expect(await ada.command('DBSIZE')).toBe(302);
   },
 );
+
+/** Keys that begin with `a` are at one server, and all others at a second one. */
+async function openSpread(policy: string) {
+  const servers = await Promise.all([0, 1].map(() => startServer({ 'maxmemory-policy': policy as 'noeviction' })));
+  const start = () =>
+    startGateway({
+      servers: servers.map(({ url }) => url),
+      route: ({ key }) => servers[key.startsWith('t:a') ? 0 : 1].url,
+      use: [keyPrefix(() => 't:', { transparent: true, limits: { bytes: MIB } })],
+    });
+  const gateways = [await start(), await start()];
+  onTestFinished(async () => void (await Promise.all([...gateways, ...servers].map((each) => each.stop()))));
+  return { clients: await Promise.all(gateways.map(({ url }) => connect(url))), gateways };
+}
+
+const deletion = (count: number, name: string) => ['DEL', ...sets(count, 0, name).map(([, key]) => key)];
+
+test.for(['noeviction', 'allkeys-lru'])('a tenant may shift its bytes between groups, with %s', async (policy) => {
+  const { clients, gateways } = await openSpread(policy);
+  await clients[0].pipeline([...sets(46, 10_000, 'a'), ...sets(46, 10_000, 'b')]);
+  await clients[1].command('PING');
+  for (const [i, [from, to]] of ['ac', 'ba', 'cb', 'ac'].entries()) {
+    for (const gateway of gateways) await gateway.tenants();
+    expect(await clients[i % 2].command(...deletion(46, from))).toBe(46);
+    expect(errorsIn(await clients[i >> 1].pipeline(sets(46, 10_000, to)))).toEqual([]);
+  }
+  expect(await gateways[0].tenants()).toMatchObject([{ keys: 92, evictedKeys: 0 }]);
+});
+
+test('a tenant that is full in two groups can write in one as soon as it has deleted in the other', async () => {
+  const { clients, gateways } = await openSpread('noeviction');
+  const [client] = clients;
+  await client.pipeline([...sets(50, 10_000, 'a'), ...sets(30, 10_000, 'b')]);
+  await gateways[0].tenants();
+  const errors = errorsIn(await client.pipeline(sets(70, 10_000, 'c')));
+  expect(errors.at(-1)).toMatch(/^OOM the limit 'bytes'/);
+  expect((await gateways[0].tenants())[0].bytes / MIB).toBeLessThan(1.25);
+  await client.command(...deletion(50, 'a'));
+  expect(errorsIn(await client.pipeline(sets(20, 10_000, 'd')))).toEqual([]);
+});
 
 test('a volatile policy keeps the keys without an expiry', async () => {
   const { as } = await open({ bytes: 256 * KIB }, { policy: 'volatile-lru' });
@@ -261,7 +314,7 @@ test('the delayed writes of a client that has left do not go on', async () => {
   const [leaving, root] = [await as('ada'), await as('root')];
   leaving.pipeline(Array.from({ length: 20_000 }, () => ['INCR', 'n'])).catch(() => undefined);
   await until(async () => Number(await root.command('GET', '{ada}:n')) > 50);
-  leaving.close();
+  void leaving.close();
   await until(() => gateway.node.sessions.size === 1);
 });
 

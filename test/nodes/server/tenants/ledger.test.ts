@@ -6,7 +6,7 @@ import { connect } from 'slotcache';
 import { commands, FLAG_BLOCKING } from 'slotcache/commands';
 import { Bytes, Random, realWorld } from '../../../../src/base';
 import { DataNode, serverSettings } from '../../../../src/nodes/server';
-import { forEachKey, memoryUsage } from '../../../../src/storage';
+import { forEachKey, memoryUsage, plainMemoryUsage } from '../../../../src/storage';
 import { randomSentence } from '../../../fuzz/sentences';
 import { KEYS } from '../../../fuzz/words';
 import { makeFolder } from '../../../harness/folder';
@@ -37,7 +37,9 @@ async function open(changes: object = {}, dir = makeFolder()) {
       forEachKey(database, (record) => {
         if (!node.keyspace.records.key(record, new Bytes()).toLatin1().startsWith(prefix)) return;
         totals.keys++;
-        totals.bytes += memoryUsage(node, database, record, Infinity);
+        totals.bytes += node.keyspace.records.isCompressed(record)
+          ? plainMemoryUsage(node.keyspace, record)
+          : memoryUsage(node, database, record, Infinity);
       });
     return totals;
   };
@@ -66,6 +68,7 @@ test('strings and packed collections are counted exactly, under random commands'
         ][random.below(9)];
       }),
     );
+    node.keyspace.compression.catchUp(0);
     if (!accounts.every(({ isComplete }) => isComplete))
       await until(() => accounts.every(({ isComplete }) => isComplete));
     for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(account.prefix));
@@ -140,6 +143,57 @@ test('a census is not misled by uneven elements, and may stop between collection
   expect(steps).toBeGreaterThan(50);
   expect(account).toMatchObject(trueTotalsOf('{t}:'));
   expect(account.bytes / node.keyspace.arena.usedBytes).toBeCloseTo(1, 1);
+});
+
+test('a value counts the same, whether it is compressed or not', async () => {
+  const { client, count, node } = await open({ 'value-compression': 'yes' });
+  const account = await count('t:');
+  const keys = Array.from({ length: 200 }, (_, i) => `t:${i}`);
+  await client.pipeline(keys.map((key, i) => ['SET', key, 'ab'.repeat(100 + 13 * i)]));
+  const { bytes } = account;
+  node.keyspace.compression.catchUp(0);
+  expect(node.keyspace.records.compressed.count).toBe(200);
+  expect(account.bytes).toBe(bytes);
+  await client.pipeline([['SET', 't:rest', 'v'], ...keys.map((key) => ['EXPIRE', key, 100]), ['DEL', ...keys]]);
+  expect(account.bytes).toBe(await client.command('MEMORY', 'USAGE', 't:rest'));
+});
+
+test('the keys of hidden slots never count, also if a census finds them', async () => {
+  const { client, count, node, trueTotalsOf } = await open();
+  const { keyspace } = node;
+  const [a, b] = ['a', 'b'].map((tag) => keyspace.slots.of(Buffer.from(tag), 0, 1));
+  await client.pipeline(['t:{a}1', 't:{a}2', 't:{b}1', '{b}:1'].map((key) => ['SET', key, 'v']));
+  keyspace.hide([a]);
+  const [spread, tagged] = [await count('t:'), await count('{b}:')];
+  expect([spread.keys, tagged.keys]).toEqual([1, 1]);
+  keyspace.hide([]);
+  expect(spread).toMatchObject(trueTotalsOf('t:'));
+  keyspace.hide([a]);
+  expect([spread.keys, spread.bytes, tagged.keys, keyspace.ledger!.isExact]).toEqual([0, 0, 1, false]);
+  keyspace.hide([b]);
+  expect(tagged.bytes).toBe(0);
+  keyspace.hide([]);
+  expect([spread, tagged]).toMatchObject([trueTotalsOf('t:'), trueTotalsOf('{b}:')]);
+});
+
+test('a census loses a value that it has counted, and that is freed after its end', async () => {
+  const { client, node } = await open();
+  node.periodicWork.stop();
+  node.periodicWork.hurry = node.periodicWork.catchUp = () => undefined;
+  await client.command('SADD', '{t}:set', ...Array.from({ length: 5000 }, (_, i) => `member ${i}`));
+  const account = node.ensureQuotas().count('{t}:')!;
+  const { census } = node.quotas!.ledger;
+  census.begin();
+  census.run(() => true);
+  const { bytes } = account;
+  await client.pipeline([
+    ['SET', '{t}:rest', 'v'],
+    ['UNLINK', '{t}:set'],
+  ]);
+  census.run(() => false);
+  expect(account).toMatchObject({ isComplete: true, pendingFrees: 1 });
+  node.keyspace.reclaim(() => false);
+  expect(account.bytes).toBeLessThan(bytes / 5);
 });
 
 test('a node that keeps files knows its tenants after a restart', async () => {

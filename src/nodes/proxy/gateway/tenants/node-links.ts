@@ -2,7 +2,8 @@
  * NodeLinks: the gateway's side of SLOTCACHE TENANTS. It has one connection to each data node.
  *
  * In a *round*, all nodes learn which tenants to count, the masters report what has changed, and then they get the ceilings
- * that follow from all reports. Replicas only count, so that a new master knows its tenants at once.
+ * that follow from all reports. If a tenant seems to exceed its limit, they report twice; stored-bytes.ts says why.
+ * Replicas only count, so that a new master knows its tenants at once.
  *
  * A node forgets what it was told when the connection ends. So a link is replaced whenever its node changes its role, and
  * a new link is told everything.
@@ -15,19 +16,18 @@ import type { ProxyNode } from '../../proxy-node';
 import { loginOf } from '../../servers/link';
 import { errorTextOf, isError } from '../../servers/replies';
 import { SideLink } from '../../servers/side-link';
+import type { Claim, Count } from './stored-bytes';
 import type { TenantState } from './tenant-state';
 
-/** A round does not wait longer for a master. Its last report counts meanwhile. */
+/** A round does not wait longer for a master. Its last report is shown meanwhile, but causes no eviction. */
 const ANSWER_MS_MAX = 500;
 const TENANTS_PER_REQUEST = 500;
-/** A ceiling is sent again when it has changed by this share of the limit. */
+/** Without an excess, a ceiling is sent again only when it has changed by this share of the limit. */
 const STEP_SHARE = 1 / 128;
 const NO_REPORT = -1;
 const NOT_OURS = /^(?:ERR unknown|NOPERM)/i;
 /** A server that does not know the command may be upgraded. */
 const ASK_AGAIN_MS = 30_000;
-
-type Claim = readonly [limit: number, ceiling: number];
 
 interface Tenants {
   /** Those that have sent a command lately. */
@@ -43,7 +43,8 @@ class NodeLink {
   /** The first round of the node that is not reported yet. */
   round = 0;
   hasReported = false;
-  isMoving = false;
+  /** Whether its last report may have keys that count in another group too, or lack some, because slots move. */
+  isDoubtful = false;
   /** The error with which the server has refused to count, and when. */
   refusal: { readonly text: string; readonly atMs: number } | null = null;
 
@@ -67,8 +68,8 @@ class NodeLink {
         const isLast = at + TENANTS_PER_REQUEST >= claims.length;
         const words: CommandArgument[] = ['SLOTCACHE', 'TENANTS', isLast ? since : NO_REPORT];
         for (const [tenant, claim] of claims.slice(at, at + TENANTS_PER_REQUEST)) {
-          words.push(tenant.prefix, ...claim);
-          if (claim[0] < 0) this.told.delete(tenant);
+          words.push(tenant.prefix, claim.limit, claim.ceiling);
+          if (claim.limit < 0) this.told.delete(tenant);
           else this.told.set(tenant, claim);
         }
         this.link.request(words, isLast ? resolve : undefined);
@@ -85,7 +86,8 @@ export class NodeLinks {
   private due = new Set<TenantState>();
   /** The tenants whose reports have come since the last round. */
   private readonly reported: TenantState[] = [];
-  private wasMoving = false;
+  /** The groups that have answered in the last round, and those of them that were trusted, as a text to compare. */
+  private lastGroups = '';
   private last = Promise.resolve();
   private next: Promise<void> | null = null;
   private isStopped = false;
@@ -111,7 +113,7 @@ export class NodeLinks {
 
   /** Makes all gateways close the clients of a tenant. */
   announceRemoval(tenant: TenantState): void {
-    for (const link of this.usable) if (link.isMaster) void link.tell([[tenant, [REMOVED, 0]]], NO_REPORT);
+    for (const link of this.usable) if (link.isMaster) void link.tell([[tenant, codeAsClaim(REMOVED)]], NO_REPORT);
   }
 
   stop(): void {
@@ -123,23 +125,35 @@ export class NodeLinks {
   }
 
   private async round(): Promise<void> {
-    const { tenants } = this;
+    const { node, tenants } = this;
+    const startMs = node.beginTurn();
     const opened = this.followView();
     const { due } = this;
     this.due = new Set();
-    await this.answered(this.usable.map((link) => this.ask(link, opened.includes(link) ? tenants.active : due)));
+    const heard = await this.askEach(this.usable, (link) => (opened.includes(link) ? tenants.active : due));
     const masters = [...this.links.values()].filter(({ isMaster }) => isMaster);
     const refusing = masters.find(({ refusal }) => refusal !== null);
     this.obstacle = refusing === undefined ? null : `${refusing.member.id} answers: ${refusing.refusal!.text}`;
-    const isMoving = masters.some(({ hasReported, isMoving, link }) => isMoving || !hasReported || link.owed > 0);
-    const changed = new Set([
-      ...due,
-      ...this.reported.splice(0),
-      ...(this.wasMoving && !isMoving ? tenants.all.values() : []),
-    ]);
-    this.wasMoving = isMoving;
-    for (const tenant of changed) tenant.addUp(isMoving);
-    await this.answered(this.usable.map((link) => this.sendCeilings(link, changed, masters.length)));
+    let trusted = heard.filter(({ isDoubtful }) => !isDoubtful);
+    const changed = new Set([...due, ...this.reported.splice(0)]);
+    const groups = groupsText(heard, trusted);
+    if (groups !== this.lastGroups) for (const tenant of tenants.all.values()) changed.add(tenant);
+    const suspects = [...changed].filter(({ bytesMax, stored }) => stored.reportedBytes > bytesMax);
+    const firstReports = new Map(suspects.map((tenant) => [tenant, new Map(tenant.stored.byGroup)]));
+    if (suspects.length > 0) trusted = (await this.askEach(trusted, () => [])).filter(({ isDoubtful }) => !isDoubtful);
+    this.lastGroups = groupsText(heard, trusted);
+    const isMoving = masters.some(({ isDoubtful }) => isDoubtful);
+    const count: Count = { trusted: trusted.map(({ group }) => group), isMoving, startMs, endMs: node.beginTurn() };
+    for (const tenant of changed) tenant.stored.addUp(tenant.bytesMax, count, firstReports.get(tenant) ?? null);
+    // A ceiling has a meaning only together with a report, and the node may have forgotten the tenant since an older one.
+    await this.answered(heard.map((link) => this.sendCeilings(link, changed, masters.length)));
+  }
+
+  /** Returns the masters that have reported in time. */
+  private async askEach(links: NodeLink[], tenantsOf: (link: NodeLink) => Iterable<TenantState>): Promise<NodeLink[]> {
+    const heard = new Set<NodeLink>();
+    await this.answered(links.map((link) => this.ask(link, tenantsOf(link))?.then(() => heard.add(link)) ?? null));
+    return links.filter((link) => heard.has(link) && !link.link.isClosed);
   }
 
   private async answered(requests: readonly (Promise<unknown> | null)[]): Promise<void> {
@@ -169,7 +183,7 @@ export class NodeLinks {
 
   private forgetGroup(group: number): void {
     for (const tenant of this.tenants.all.values()) {
-      tenant.setStored(group, null, false);
+      tenant.stored.byGroup.delete(group);
       this.reported.push(tenant);
     }
   }
@@ -179,10 +193,10 @@ export class NodeLinks {
     const claims: [TenantState, Claim][] = [];
     for (const tenant of tenants) {
       const isActive = this.tenants.active.has(tenant);
-      const limit = link.told.get(tenant)?.[0];
+      const limit = link.told.get(tenant)?.limit;
       const hasLostLimit = limit !== ONLY_COUNTED && tenant.limits.bytes === undefined;
-      if (isActive && (limit === undefined || hasLostLimit)) claims.push([tenant, [ONLY_COUNTED, 0]]);
-      else if (!isActive && limit !== undefined) claims.push([tenant, [IDLE, 0]]);
+      if (isActive && (limit === undefined || hasLostLimit)) claims.push([tenant, codeAsClaim(ONLY_COUNTED)]);
+      else if (!isActive && limit !== undefined) claims.push([tenant, codeAsClaim(IDLE)]);
     }
     const asks = link.isMaster && link.link.silentMs < ANSWER_MS_MAX;
     if (!asks && claims.length === 0) return null;
@@ -193,19 +207,19 @@ export class NodeLinks {
   private take(link: NodeLink, reply: Buffer, isReport: boolean): void {
     if (isError(reply)) return this.failed(link, errorTextOf(reply));
     if (!isReport || link.link.isClosed) return;
-    const [round, isMoving, ...rows] = decodeReply(reply) as number[];
-    const follows = link.hasReported;
-    if (!follows) this.forgetGroup(link.group);
+    const [round, isDoubtful, ...rows] = decodeReply(reply) as number[];
+    if (!link.hasReported) this.forgetGroup(link.group);
     for (let at = 0; at < rows.length; at += 6) {
       const tenant = this.tenants.stateOf(String(rows[at]));
       if (tenant === null) continue;
-      const [keys, bytes, movedBytes, evictedKeys, removals] = rows.slice(at + 1, at + 6);
-      if (removals > (tenant.byGroup.get(link.group)?.removals ?? Infinity)) tenant.removed();
-      tenant.setStored(link.group, { keys, bytes, movedBytes, evictedKeys, removals }, follows);
+      const { byGroup } = tenant.stored;
+      const [keys, bytes, addedBytes, evictedKeys, removals] = rows.slice(at + 1, at + 6);
+      if (removals > (byGroup.get(link.group)?.removals ?? Infinity)) tenant.removed();
+      byGroup.set(link.group, { keys, bytes, addedBytes, evictedKeys, removals });
       this.reported.push(tenant);
     }
     link.round = round;
-    link.isMoving = isMoving === 1;
+    link.isDoubtful = isDoubtful === 1;
     link.hasReported = true;
   }
 
@@ -218,15 +232,25 @@ export class NodeLinks {
 
   private sendCeilings(link: NodeLink, tenants: Iterable<TenantState>, groups: number): Promise<void> | null {
     const claims: [TenantState, Claim][] = [];
-    for (const tenant of link.hasReported ? tenants : []) {
+    for (const tenant of tenants) {
       const told = link.told.get(tenant);
       if (told === undefined || tenant.limits.bytes === undefined) continue;
-      const claim = tenant.claimFor(link.group, groups);
-      if (claim[0] !== told[0] || Math.abs(claim[1] - told[1]) > claim[0] * STEP_SHARE) claims.push([tenant, claim]);
+      const claim = tenant.stored.claimFor(tenant.bytesMax, link.group, groups);
+      const stepBytes = claim.isExceeded || told.isExceeded ? 0 : claim.limit * STEP_SHARE;
+      if (claim.limit !== told.limit || Math.abs(claim.ceiling - told.ceiling) > stepBytes)
+        claims.push([tenant, claim]);
     }
     if (claims.length === 0) return null;
     const isSilent = link.link.silentMs >= ANSWER_MS_MAX;
     const answer = link.tell(claims, NO_REPORT).then((reply) => this.take(link, reply, false));
     return isSilent ? null : answer;
   }
+}
+
+function codeAsClaim(code: number): Claim {
+  return { limit: code, ceiling: 0, isExceeded: false };
+}
+
+function groupsText(...lists: (readonly NodeLink[])[]): string {
+  return lists.map((links) => links.map(({ group }) => group)).join(';');
 }

@@ -65,7 +65,9 @@ export class TenantClient {
     const tenant = this.tenant!;
     const waitMs = this.waitMsOf(spec);
     if (tenant.announced !== null || waitMs > 0 || this.refusalOf(spec, bytes, waitMs) !== null) return false;
+    if (this.needsCount(spec)) return false;
     tenant.countCommand(isFreeOfRate(spec), this.node.beginTurn());
+    this.notePassed(spec, bytes);
     return true;
   }
 
@@ -77,6 +79,18 @@ export class TenantClient {
     if (refusal !== null) throw new ReplyError(refusal);
     this.tenant.countCommand(isFreeOfRate(spec), this.node.beginTurn());
     return waitMs;
+  }
+
+  /** Whether a command must wait until the bytes of its tenant in all groups are counted anew. */
+  needsCount(spec: CommandSpec): boolean {
+    return needsMemory(spec) && this.tenant?.stored.needsCount(this.node.beginTurn()) === true;
+  }
+
+  /** Must be called when a command that `admit` has counted is passed on. */
+  notePassed(spec: CommandSpec, bytes: number): void {
+    const stored = this.tenant?.stored;
+    if (needsMemory(spec)) stored?.noteWrite(bytes);
+    if (needsMemory(spec) ? isScript(spec) : spec.isWrite) stored?.noteDeletion(this.node.beginTurn());
   }
 
   /**

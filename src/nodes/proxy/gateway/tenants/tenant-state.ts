@@ -2,11 +2,12 @@
  * TenantState: what one gateway knows of one tenant. That is its limits, its clients and commands here, and what each group
  * has reported of its keys.
  */
-import { SECOND_MS, sum } from '../../../../base';
+import { SECOND_MS } from '../../../../base';
 import { LIMIT_NAMES, limitIn, overLimit, ScriptLimit, type LimitName } from '../../../../parts/tenants';
 import type { Session } from '../../clients/session';
 import { DELAY_MS_MAX } from '../included/rate-limit';
 import { checkedLimits, type Owner, type TenantLimits } from './limits';
+import { StoredBytes } from './stored-bytes';
 
 /** What a tenant uses. Keys and bytes are those of all groups, and the other counts are those of one gateway. */
 export interface TenantUsage {
@@ -25,22 +26,11 @@ export interface TenantUsage {
   readonly limits: TenantLimits;
 }
 
-/** What the master of a group has reported; see the server's Quotas. */
-export interface Stored {
-  readonly keys: number;
-  readonly bytes: number;
-  readonly movedBytes: number;
-  readonly evictedKeys: number;
-  readonly removals: number;
-}
-
 const SCRIPT_MS = 1000;
 /** Without any limits, a script is ended only when it is clearly endless. */
 const UNLIMITED_SCRIPT_MS = 20_000;
 const LIMITS_KEPT_MS = 1000;
 const LONGEST = Number.MAX_SAFE_INTEGER;
-/** Each group has room for its part of this share of the limit, so that it can evict the older keys and keep a new one. */
-const FLOOR_SHARE = 1 / 8;
 
 export class TenantState {
   readonly sessions = new Set<Session>();
@@ -61,9 +51,7 @@ export class TenantState {
   activeMs = -Infinity;
   /** It resolves when the data nodes know the limit of bytes. Null if no command needs to wait for that. */
   announced: Promise<void> | null = null;
-  readonly byGroup = new Map<number, Stored>();
-  /** The bytes in all groups. A key that is in two of them during a move counts once. */
-  bytes = 0;
+  readonly stored = new StoredBytes();
 
   private ofLogin: TenantLimits | null = null;
   private limitsMs = -Infinity;
@@ -76,15 +64,14 @@ export class TenantState {
   constructor(readonly prefix: string) {}
 
   get usage(): TenantUsage {
-    const { bytes, byGroup, commands, limits, prefix, refusals, sessions } = this;
-    const all = [...byGroup.values()];
-    const storedBytes = sum(all, (each) => each.bytes);
+    const { commands, limits, prefix, refusals, sessions } = this;
+    const { byGroup, bytes, evictedKeys, keys } = this.stored;
     return {
       prefix,
-      keys: Math.round(sum(all, ({ keys }) => keys) * (storedBytes === 0 ? 1 : bytes / storedBytes)),
+      keys,
       bytes,
       bytesByGroup: Object.fromEntries([...byGroup].flatMap(([id, each]) => (each.keys > 0 ? [[id, each.bytes]] : []))),
-      evictedKeys: sum(all, ({ evictedKeys }) => evictedKeys),
+      evictedKeys,
       connections: sessions.size,
       commands,
       refusals: { ...refusals },
@@ -92,9 +79,9 @@ export class TenantState {
     };
   }
 
-  get hasKeys(): boolean {
-    for (const { keys } of this.byGroup.values()) if (keys > 0) return true;
-    return false;
+  /** The limit of bytes, as a number that a data node takes. */
+  get bytesMax(): number {
+    return Math.min(LONGEST / 2, this.limits.bytes ?? Infinity);
   }
 
   /** The newest login decides for all connections of the tenant. */
@@ -166,33 +153,4 @@ export class TenantState {
     const name = limitIn(text);
     if (name !== null) this.refusals[name]++;
   }
-
-  /**
-   * Takes the report of a group; null if it has none.
-   * @param follows the former report of the group came from the same process
-   */
-  setStored(group: number, stored: Stored | null, follows: boolean): void {
-    const before = this.byGroup.get(group);
-    if (stored === null) this.byGroup.delete(group);
-    else this.byGroup.set(group, stored);
-    if (follows && stored !== null) this.bytes += writtenBytesOf(stored) - (before ? writtenBytesOf(before) : 0);
-  }
-
-  /** While slots move, the sum would count some keys twice. The total then follows what the tenant itself writes. */
-  addUp(isMoving: boolean): void {
-    const all = Array.from(this.byGroup.values(), ({ bytes }) => bytes);
-    this.bytes = isMoving ? Math.min(sum(all), Math.max(this.bytes, 0, ...all)) : sum(all);
-  }
-
-  /** The limit, and the ceiling of one of so many groups. Each may use all that is free, and gives up its share of an excess. */
-  claimFor(group: number, groups: number): readonly [limit: number, ceiling: number] {
-    const limit = Math.min(LONGEST / 2, this.limits.bytes!);
-    const { bytes: own = 0, movedBytes = 0 } = this.byGroup.get(group) ?? {};
-    const share = this.bytes <= limit ? own + limit - this.bytes : (own * limit) / this.bytes;
-    return [Math.floor(limit), Math.floor(Math.max(share, (limit * FLOOR_SHARE) / groups) - movedBytes)];
-  }
-}
-
-function writtenBytesOf({ bytes, movedBytes }: Stored): number {
-  return bytes - movedBytes;
 }

@@ -68,6 +68,12 @@ export class Tenants {
       : overLimit(name, `needs data nodes of slotcache 0.5 or later, but ${obstacle}`, 'ERR');
   }
 
+  /** Resolves when the masters know the result of a count that begins after this call. */
+  count(tenant: TenantState): Promise<void> {
+    this.links.changed(tenant);
+    return this.links.sync();
+  }
+
   /** A new master must soon get its ceilings. */
   viewChanged(): void {
     if (this.active.size > 0) void this.links.sync();
@@ -122,7 +128,7 @@ export class Tenants {
       const idleMs = nowMs - tenant.activeMs;
       isNeeded ||= tenant.sessions.size > 0;
       if (idleMs >= ACTIVE_MS) this.deactivate(tenant);
-      if (idleMs >= KEPT_MS && tenant.sessions.size === 0 && !tenant.hasKeys) this.forget(tenant);
+      if (idleMs >= KEPT_MS && tenant.sessions.size === 0 && tenant.stored.keys === 0) this.forget(tenant);
     }
     for (const tenant of this.active) this.renewLimitsOf(tenant, nowMs);
     this.isWatched = false;
