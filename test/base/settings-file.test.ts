@@ -94,7 +94,7 @@ describe('configuration files', () => {
   });
 
   it.each([
-    ['requirepass \uFFFD', 'This line is not valid UTF-8: save the file as UTF-8'],
+    ['logfile \uFFFD', 'This line is not valid UTF-8: save the file as UTF-8'],
     ['port\u00a01', 'This line has typographic quotes or no-break spaces: type them again in a plain text editor'],
     ['logfile “a”', 'This line has typographic quotes or no-break spaces: type them again in a plain text editor'],
   ])('%j is refused by a message that names the cause', (line, reason) => {

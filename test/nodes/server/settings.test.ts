@@ -78,9 +78,10 @@ describe('settings of the data node', () => {
       ].join('\n'),
     );
     expect(settings.values).toMatchObject({ masterauth: 'secret', 'slowlog-log-slower-than': 5 });
-    expect(settings.match(['primaryauth', '*auth'])).toEqual([
-      ['primaryauth', 'secret'],
-      ['masterauth', 'secret'],
+    expect(settings.match(['primaryauth', '*auth'])).toEqual([]);
+    expect(load('').match(['primaryauth', '*auth'])).toEqual([
+      ['primaryauth', ''],
+      ['masterauth', ''],
     ]);
     expect(settings.inertInUse()).toEqual(['rdb-del-sync-files']);
     expect(() => load('gopher-enabled yes')).toThrow('gopher-enabled is not supported by this server, except no');
