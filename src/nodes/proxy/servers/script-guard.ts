@@ -75,7 +75,7 @@ const BODY = String.raw`
   for name, value in pairs(real) do guarded[name] = value end
   function guarded.call(...)
     local refusal = refusalOf(...)
-    if refusal then error(real.REDIS_VERSION and {err = refusal} or refusal) end
+    if refusal then return error(real.REDIS_VERSION and {err = refusal} or refusal) end
     return real.call(...)
   end
   function guarded.pcall(...)
