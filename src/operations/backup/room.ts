@@ -137,9 +137,9 @@ export class Room {
 
 function masterOf(id: string, group: number, info: string, keepsKeys: boolean): Master {
   const bytesOf = (field: string): number => Number(infoField(info, field)) || 0;
-  const compression = infoField(info, 'slotcache_compression');
+  const isOurs = /^slotcache_/m.test(info);
   // The `maxmemory` of a Redis limits more than its data.
-  const usedBytes = (/^slotcache_/m.test(info) && bytesOf('used_memory_dataset')) || bytesOf('used_memory');
+  const usedBytes = (isOurs && bytesOf('used_memory_dataset')) || bytesOf('used_memory');
   const processBytes = bytesOf('slotcache_memory_limit');
   const fittingBytes = processBytes === 0 ? Infinity : dataBytesIn(processBytes, { 'repl-backlog-size': 0 });
   return {
@@ -147,8 +147,8 @@ function masterOf(id: string, group: number, info: string, keepsKeys: boolean): 
     group,
     limitBytes: Math.min(bytesOf('maxmemory') || Infinity, fittingBytes),
     usedBytes: keepsKeys ? usedBytes : 0,
-    canCompress: compression !== null,
-    compresses: compression === 'on',
+    canCompress: isOurs,
+    compresses: infoField(info, 'slotcache_compression') === 'on',
     density: usedBytes / (usedBytes + bytesOf('slotcache_compression_saved_bytes')) || 1,
     addedBytes: 0,
     compressedBytes: 0,

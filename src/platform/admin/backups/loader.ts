@@ -55,8 +55,8 @@ export async function requireRoom(
   if (shortage === null || force) return shortage;
   const { name } = job.cluster.spec;
   const remedies = [
-    `run 'slotcache clusters set ${name} --maxmemory ${shortage.needed}' first`,
     ...(shortage.fitsCompressed ? [`run 'slotcache settings set value-compression yes --cluster ${name}' first`] : []),
+    `run 'slotcache clusters set ${name} --maxmemory ${shortage.needed}' first`,
     ...(shortage.fitsAlone ? ['delete all keys first (--flush)'] : []),
     ...(shortage.evicts ? ['accept evictions (--force)'] : []),
   ];
