@@ -63,7 +63,7 @@ test('new clients beyond accept-rate-max wait', () => {
 });
 
 test.each(['switching', 'failing-over'] as const)(
-  'blocked clients, subscribers, a watch and a scan survive %s',
+  'blocked clients, a watch and a scan survive %s, and subscribers that may have missed a message are closed',
   async (state) => {
     const [former, next] = await startPeers(2);
     await follow(next, former);
@@ -83,11 +83,11 @@ test.each(['switching', 'failing-over'] as const)(
     await next.say('XADD', 'stream', '1-1', 'in', 'between');
     await follow(former, next);
     node.acceptView(viewOver([[next]], 2));
-    expect([await say('PUBLISH news hello'), await say('RPUSH list x')]).toEqual([1, 1]);
+    expect(await say('RPUSH list x')).toBe(1);
     await Promise.all([
       popper.until(state === 'switching' ? 'list x' : '-UNKNOWNOUTCOME'),
       reader.until('between'),
-      subscriber.until('hello'),
+      expect.poll(() => say('PUBSUB NUMPAT')).toBe(0),
       watcher.ask('MULTI; SET w 1; EXEC', '*-1'),
     ]);
     const [, rest] = (await say(`SCAN ${cursor} MATCH {k}* COUNT 1000`)) as [string, string[]];
