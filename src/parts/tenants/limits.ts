@@ -45,6 +45,9 @@ export function scriptPauseIn(error: string): number | null {
 
 /** Whose scripts follow on a connection to a data node, and how long each may run. */
 export class ScriptLimit {
+  /** The scripts of a tenant may take so much time in a row before others get a turn. */
+  static readonly BURST_MS = 30;
+
   /**
    * @param owner the prefix of the tenant, in hexadecimal digits
    * @param takesTurns whether its next script must wait after a long one

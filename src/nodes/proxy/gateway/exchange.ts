@@ -64,6 +64,8 @@ export class Exchange implements ChainEnd, Request {
   private sinceMs = 0;
   /** Whether it waits for a rate, which does not count as time of the middleware. */
   private isDelayed = false;
+  /** When it was last dispatched. */
+  private performedMs = Infinity;
   hasTimedOut = false;
   /** What the login hook has decided about this AUTH or HELLO. */
   private admission: Admission | null = null;
@@ -191,8 +193,13 @@ export class Exchange implements ChainEnd, Request {
     } catch (error) {
       return Promise.reject(error as Error);
     }
-    // No later command may overtake a script that `repeatsLater` may have to send again.
-    this.isExclusive ||= isScript(spec) && tenantClient.tenant?.takesTurns === true;
+    const { tenant } = tenantClient;
+    if (isScript(spec) && tenant?.takesTurns === true) {
+      // No later command may overtake a script that `repeatsLater` may have to send again.
+      this.isExclusive = true;
+      // A transaction cannot be sent again, so it waits beforehand.
+      if (this.caller!.inTransaction) waitMs = Math.max(waitMs, tenant.turnMs - this.node.beginTurn());
+    }
     return waitMs === 0 ? this.passIfCounted(message) : this.delay(waitMs).then(() => this.passIfCounted(message));
   }
 
@@ -294,6 +301,7 @@ export class Exchange implements ChainEnd, Request {
 
   perform(): void {
     const { session } = this.gateway;
+    this.performedMs = this.node.beginTurn();
     if (this.step !== null) this.step();
     else session.dispatch.perform(session, this.passed!.bytes);
   }
@@ -311,6 +319,8 @@ export class Exchange implements ChainEnd, Request {
     this.state = reply === null ? 'lost' : 'answered';
     this.reply = reply ?? NO_REPLY;
     this.sinceMs = this.node.beginTurn();
+    if (this.scriptLimits !== '' && this.caller?.inTransaction !== true)
+      this.gateway.tenantClient.tenant?.noteScript(this.sinceMs - this.performedMs, this.sinceMs);
     if (this.settle === null) this.result = reply;
     else this.settle(reply);
   }

@@ -4,12 +4,10 @@
  * A limit on each script alone would not bound the wait of others, because a hundred long scripts can be queued in front of them.
  */
 import type { Clock } from '../../../base';
-import { scriptPause, type ScriptLimit } from '../../../parts/tenants';
+import { scriptPause, ScriptLimit } from '../../../parts/tenants';
 
 /** Shorter scripts count as ordinary commands. */
 const COUNTED_MS_MIN = 1;
-/** So much time may be used in a row. */
-const BURST_MS = 30;
 
 export class ScriptTurns {
   /** By owner: when the others have had as much time as it has. */
@@ -22,7 +20,7 @@ export class ScriptTurns {
     if (this.evenAtMs.size === 0) return null;
     const waitMs = (this.evenAtMs.get(owner) ?? 0) - this.clock.monotonicMs();
     if (waitMs <= 0) this.evenAtMs.delete(owner);
-    return waitMs > BURST_MS ? scriptPause(waitMs) : null;
+    return waitMs > ScriptLimit.BURST_MS ? scriptPause(waitMs) : null;
   }
 
   ended({ owner, takesTurns }: ScriptLimit, startMs: number): void {

@@ -247,7 +247,6 @@ test('of many queued scripts or one transaction, only one runs to its limit in f
   // None is refused for the turns of others.
   expect(errorsIn(await queued).map((text) => text.split(' ')[0])).toEqual(Array(5).fill('INTERRUPTED'));
   expect(await ada.command('LRANGE', 'begun', 0, -1)).toEqual(['k0', 'k1', 'k2', 'k3', 'k4']);
-  await sleep(400);
   const replies = (await ada.pipeline([['MULTI'], ...scripts, ['EXEC']])).at(-1) as unknown[];
   expect(errorsIn(replies)).toHaveLength(5);
   expect(await ada.command('LLEN', 'begun')).toBe(6);

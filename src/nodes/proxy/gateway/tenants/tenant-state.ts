@@ -47,6 +47,8 @@ export class TenantState {
   scriptLine = '';
   /** Whether a data node may make one of its scripts wait for the turns of others. */
   takesTurns = false;
+  /** When the pause after its last long script at this gateway is over at the latest. */
+  turnMs = 0;
   /** When it sent its last command; -Infinity while the data nodes have no limits from this gateway. */
   activeMs = -Infinity;
   /** It resolves when the data nodes know the limit of bytes. Null if no command needs to wait for that. */
@@ -146,6 +148,12 @@ export class TenantState {
     const { perSecond = Infinity } = this.limits;
     if (perSecond < Infinity && !isFree) this.fullAtMs = Math.max(this.fullAtMs, nowMs) + SECOND_MS / perSecond;
     this.commands++;
+  }
+
+  /** Must be called with the time that the reply to a script, or to a transaction with scripts, has taken. */
+  noteScript(elapsedMs: number, nowMs: number): void {
+    if (!this.takesTurns || elapsedMs <= ScriptLimit.BURST_MS) return;
+    this.turnMs = Math.max(this.turnMs, nowMs + Math.min(elapsedMs, this.limits.scriptMs ?? SCRIPT_MS));
   }
 
   /** Must be called with each error that a client of the tenant gets. */
