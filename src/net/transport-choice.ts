@@ -4,8 +4,7 @@
  * The choice applies to the whole thread, and to sockets that are opened after it. It also decides how memory is
  * returned to the system, because `node` must load no addon.
  */
-import { BufferPool, CacheError, discardBy, realTimers, type Log, type Timers } from '../base';
-import { openAddon } from './native/addon';
+import { BufferPool, CacheError, discardBy, openAddon, realTimers, type Log, type Timers } from '../base';
 import { loadMemoryAddon, type MemoryAddon } from './native/memory-addon';
 import { NativeNetwork } from './native/network';
 import { SOCKET_BUFFERS } from './socket-buffers';

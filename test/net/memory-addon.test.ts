@@ -4,7 +4,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { openAddon } from '../../src/net/native/addon';
+import { openAddon } from '../../src/base';
 import { build, ROOT } from '../harness/daemon';
 import { HAS_ADDON } from './transports';
 

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openAddon } from '../../src/net/native/addon';
+import { openAddon } from '../../src/base';
 import { ourTarget, ServerProcess } from '../drill/server-process';
 
 const [OTHER, BATCH, IDLE] = [0, 3, 5];

@@ -1,12 +1,10 @@
 /**
- * The addon native/sockets.c: its functions, and how the prebuilt files of all addons are loaded.
+ * The addon native/sockets.c, and its functions.
  *
  * No function blocks. A negative result is an errno.
  */
-import { constants } from 'node:os';
-import { join } from 'node:path';
 import { getSystemErrorName } from 'node:util';
-import { packagePath } from '../../base';
+import { openAddon } from '../../base';
 
 /** What a socket is watched for, and what it is ready for. */
 export const READ = 1;
@@ -54,24 +52,6 @@ export interface Addon {
  */
 export function loadAddon(onReady: () => void, folder?: string): Addon {
   return openAddon<{ start(onReady: () => void): Addon }>('sockets', folder).start(onReady);
-}
-
-/** Returns the exports of an addon of native/. @throws Error if it does not run here */
-export function openAddon<Exports>(name: 'sockets' | 'tls' | 'threads' | 'memory', folder = prebuiltFolder()): Exports {
-  const module = { exports: {} };
-  // With lazy binding, a missing function would end the process at its first call.
-  process.dlopen(module, join(folder, `${name}-linux-${process.arch}.node`), constants.dlopen.RTLD_NOW);
-  return module.exports as Exports;
-}
-
-function prebuiltFolder(): string {
-  const { arch, platform, versions } = process;
-  if (platform !== 'linux' || (arch !== 'x64' && arch !== 'arm64'))
-    throw new Error(`it is built for Linux on x64 and arm64, not for ${platform} on ${arch}`);
-  // These load addons, but have no libuv, or do not run it as Node does.
-  const runtime = ['bun', 'deno', 'electron'].find((name) => name in versions);
-  if (runtime !== undefined) throw new Error(`it is built for Node, not for ${runtime}`);
-  return packagePath('native');
 }
 
 /** An error in the form of those of node:net. */

@@ -1,8 +1,7 @@
 /**
  * The addon native/memory.c, which returns the pages of a buffer to the operating system, and measures sockets.
  */
-import type { DropPages } from '../../base';
-import { openAddon } from './addon';
+import { openAddon, type DropPages } from '../../base';
 
 export interface MemoryAddon {
   /** Returns 0, or a negative errno. */

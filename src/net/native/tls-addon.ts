@@ -5,9 +5,9 @@
  * returns FAILED.
  */
 import { constants, createPrivateKey } from 'node:crypto';
+import { openAddon } from '../../base';
 import type { ServerOptions, ServerTls } from '../tls-context';
 import { isSuite, type ProtocolOptions } from '../tls-files';
-import { openAddon } from './addon';
 
 /** The states of a session, besides 0 during its handshake. ENDED: the peer has sent `close_notify`. */
 export const FAILED = -1;

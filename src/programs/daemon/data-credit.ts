@@ -6,8 +6,7 @@
  * announces gigabytes at once, which costs one collection, and takes that much back for each slab that V8 then counts.
  * No memory is allocated for this, and `process.memoryUsage` does not show it.
  */
-import { GIB, type BufferPool } from '../../base';
-import { openAddon } from '../../net/native/addon';
+import { GIB, openAddon, type BufferPool } from '../../base';
 import type { MemoryAddon } from '../../net/native/memory-addon';
 
 const CREDIT_BYTES = 8 * GIB;

@@ -8,7 +8,7 @@
 import { realpathSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
-import { openAddon } from '../../net/native/addon';
+import { openAddon } from '../../base';
 import { nodeFlags } from './node-flags';
 
 /** This variable is set only for the new Node. It has the former NODE_OPTIONS. */

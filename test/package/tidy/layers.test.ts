@@ -86,7 +86,6 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/cache/next/store.ts': 'reads the environment and the clock of Next.js',
   'src/cache/objects.ts': 'copies and freezes the Dates of a value',
   'src/cache/options.ts': 'emits a warning of the process',
-  'src/net/native/addon.ts': 'loads the addon for this platform',
   'src/base/system/addon.ts': 'loads an addon for this platform',
   'src/net/native/tls-addon.ts': 'checks the version of OpenSSL',
 };
