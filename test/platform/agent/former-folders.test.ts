@@ -7,8 +7,11 @@ import { makeFolder } from '../../harness/folder';
 
 function newMachine() {
   const directory = makeFolder();
-  const given = { wallMs: Date.UTC(2030, 0), runningMs: 0, totalBytes: 1e9 };
-  const files: Files = Object.assign(Object.create(realFiles), { totalBytes: () => given.totalBytes });
+  const given = { wallMs: Date.UTC(2030, 0), runningMs: 0, freeBytes: 1e9, totalBytes: 1e9 };
+  const files: Files = Object.assign(Object.create(realFiles), {
+    freeBytes: () => given.freeBytes,
+    totalBytes: () => given.totalBytes,
+  });
   const clock = { wallMs: () => given.wallMs++, monotonicMs: () => given.runningMs };
   const world = { ...realWorld({ log: silentLog, clock }), files };
   let former = new FormerFolders(world, directory);
@@ -29,34 +32,33 @@ function newMachine() {
   return { add, directory, given, restart, run };
 }
 
-test('a folder stays for 30 days of running, whatever the clock says', async () => {
+test('age deletes no folder', async () => {
   const { add, directory, given, restart, run } = newMachine();
   mkdirSync(join(directory, 'former-config-20300101'));
-  await add('group-1', 100);
-  expect(await run(20)).toEqual([100]);
+  for (const bytes of [100, 300, 200]) await add('group-1', bytes);
   given.wallMs += 1000 * DAY_MS;
   const former = restart();
-  expect(await run(9)).toEqual([100]);
+  expect(await run(1000)).toEqual([100, 300, 200]);
   expect(setAsideNote('a', former.withData[0])).toMatch(
-    /^set-aside: a has 100 B .* 1 more day.*'slotcache backups restore --replace \/\S+\d'/,
+    /^set-aside: a has 100 B .*'slotcache backups restore --replace \/\S+\d'/,
   );
-  expect(await run(1)).toEqual([]);
-  expect(readdirSync(directory)).toEqual(['former-config-20300101', 'former.json', 'nodes']);
+  expect(readdirSync(directory)).toContain('former-config-20300101');
 });
 
-test('a short disk takes the oldest folders, but not the last ones with data', async () => {
+test('a crowded disk takes the oldest folders, but neither the largest nor the last ones with data', async () => {
   const { add, given, run } = newMachine();
-  await add('group-1', 100);
-  await run(1);
+  await add('group-3', 100);
+  await add('group-1', 500);
+  given.wallMs += DAY_MS;
   await add('group-1', 200);
-  await run(1);
   given.wallMs -= 1000 * DAY_MS;
   await add('group-1', 300);
   await add('group-2', 400);
-  await run(1);
   await add('group-1', 0);
-  given.totalBytes = 4 * 950;
-  expect(await run(1)).toEqual([200, 300, 400]);
-  given.totalBytes = 1;
-  expect(await run(1)).toEqual([300, 400]);
+  given.totalBytes = 4000;
+  expect(await run(1)).toEqual([100, 500, 200, 300, 400]);
+  given.freeBytes = 1400;
+  expect(await run(1)).toEqual([500, 200, 300, 400]);
+  given.freeBytes = 0;
+  expect(await run(1)).toEqual([500, 300, 400]);
 });

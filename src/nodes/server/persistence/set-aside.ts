@@ -5,28 +5,23 @@
  *   former-<id or time>.rdb                the keys of a group that it has left, or an RDB file that it was about to replace
  *   former-files-<time>/                   append-only files that it was about to replace without having loaded them
  *
- * They are bounded on the disk and in age. Together they take at most as much as is still free, but the newest and the largest stay.
- * A file's age counts only if this process has seen a part of it pass, so that a wrong clock removes nothing.
+ * They stay until the operator deletes them, or until they crowd the disk (`surplusOf`).
  */
 import { resolve } from 'node:path';
-import { CacheError, DAY_MS, sum, type Files } from '../../../base';
+import { CacheError, sum, surplusOf, type Files, type SetAsideData } from '../../../base';
 import { shellWord } from '../../../parts/documents';
 import type { DataNode } from '../data-node';
 import { namesIn, pathIn, reasonOf } from './paths';
 
 const NAME = /^(lost-\d+(-\d+)?\.(aof|rdb)|former-([0-9a-f]{40}|\d{13})\.rdb|former-files-\d{13})$/;
-const AGE_MS_MAX = 30 * DAY_MS;
-const SEEN_MS_MIN = 7 * DAY_MS;
 /** A full cache can load a little more than it had, because its tables have other sizes. */
 const CUT_FACTOR_MIN = 1.5;
 const REVIEW_EVERY_MS = 5000;
 const TIME_DIGITS = 13;
 
-interface Entry {
+interface Entry extends SetAsideData {
   readonly path: string;
-  readonly bytes: number;
-  /** The time of day at which it was written, and the monotonic time at which this process has first seen it. */
-  readonly writtenMs: number;
+  /** The monotonic time at which this process has first seen it. */
   readonly seenMs: number;
 }
 
@@ -53,7 +48,7 @@ export class SetAside {
 
   /** Finds the files, and removes those beyond the bounds. Must be called after a new one was written. */
   review(): void {
-    const { settings, world } = this.node;
+    const { memory, settings, world } = this.node;
     const { dir } = settings.values;
     this.reviewAtMs = world.clock.monotonicMs() + REVIEW_EVERY_MS;
     try {
@@ -61,8 +56,8 @@ export class SetAside {
       const known = new Map(this.entries.map((entry) => [entry.path, entry]));
       this.entries = paths
         .map((path) => known.get(path) ?? this.entryOf(path))
-        .sort((a, b) => a.seenMs - b.seenMs || a.writtenMs - b.writtenMs);
-      this.removeSurplus();
+        .sort((a, b) => a.seenMs - b.seenMs || a.timeMs - b.timeMs);
+      for (const entry of surplusOf(this.entries, world.files, dir, memory.usedBytes())) this.remove(entry);
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
       world.log('verbose', `The files that were set aside cannot be reviewed: ${error.message}`);
@@ -125,26 +120,20 @@ export class SetAside {
 
   private entryOf(path: string): Entry {
     const { clock, files } = this.node.world;
-    const writtenMs = files.modifiedMs?.(path) ?? clock.wallMs();
-    return { path, bytes: bytesIn(files, path), writtenMs, seenMs: this.reviewAtMs - REVIEW_EVERY_MS };
+    const timeMs = files.modifiedMs?.(path) ?? clock.wallMs();
+    return {
+      node: 'this',
+      path,
+      bytes: bytesIn(files, path),
+      hasData: true,
+      timeMs,
+      seenMs: this.reviewAtMs - REVIEW_EVERY_MS,
+    };
   }
 
-  private removeSurplus(): void {
-    const { clock, files } = this.node.world;
-    for (const entry of this.entries) {
-      const isOld = clock.wallMs() - entry.writtenMs > AGE_MS_MAX && clock.monotonicMs() - entry.seenMs > SEEN_MS_MIN;
-      const sizes = this.entries.map(({ bytes }) => bytes);
-      const maySpare =
-        entry !== this.entries.at(-1) && sizes.lastIndexOf(Math.max(...sizes)) !== this.entries.indexOf(entry);
-      if (isOld) this.remove(entry, 'it is 30 days old');
-      else if (maySpare && sum(sizes) > (files.freeBytes?.(this.node.settings.values['dir']) ?? Infinity))
-        this.remove(entry, 'the disk is short');
-    }
-  }
-
-  private remove(entry: Entry, reason: string): void {
+  private remove(entry: Entry): void {
     const { files, log } = this.node.world;
-    log('warning', `Removing ${entry.path}: ${reason}`);
+    log('warning', `Removing ${entry.path}: the disk is short`);
     this.entries = this.entries.filter((each) => each !== entry);
     const removed = (error: Error | null): void => {
       if (error !== null) log('warning', `${entry.path} cannot be removed: ${reasonOf(error)}`);

@@ -149,7 +149,7 @@ test('a save sets aside the file to which CONFIG SET has pointed it, but not its
   expect(await run({ dbfilename: setAside().join() })).toBe('backup');
 });
 
-test('old files are removed, but not by a clock that is ahead, and not those of others', async () => {
+test('age removes no file, and those of others do not count', async () => {
   const names = ['former-employees.rdb', 'lost-1.aof', 'lost-2.rdb'];
   for (const name of names) writeFileSync(join(dir, name), 'data');
   const { clock } = realWorld();
@@ -160,10 +160,9 @@ test('old files are removed, but not by a clock that is ahead, and not those of 
   };
   const stored = await StoredNode.start({ dir, ...SAVES }, { clock: shifted });
   await until(async () => (await stored.info('slotcache_set_aside')).startsWith(`2 8 ${dir}/lost-`));
-  expect(setAside()).toEqual(names);
-  ahead.monotonic = 8 * DAY_MS;
-  await until(() => setAside().length === 1);
-  expect(setAside()).toEqual(['former-employees.rdb']);
+  ahead.monotonic = 400 * DAY_MS;
+  stored.node.persistence.setAside.review();
+  expect(await stored.info('slotcache_set_aside')).toMatch(/^2 8 /);
 });
 
 test('on a short disk, the newest and the largest file stay', async () => {
