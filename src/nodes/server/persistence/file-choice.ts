@@ -28,7 +28,8 @@ export class FileChoice {
   /** Whether the next save is a parting one. */
   isParting = false;
   readonly ownSaves: OwnSaves;
-  private kind: 'log' | 'save' | null = null;
+  /** Whether the start loads the log. */
+  loadsLog = false;
   /** Whether the present data are those of the log, or come from them. */
   private isLogKnown = false;
   /** The changes of the node when the log had them all; NaN once it is noted that the node has gone on. */
@@ -40,18 +41,15 @@ export class FileChoice {
     this.ownSaves = new OwnSaves(node);
   }
 
-  /** Whether the directory must be locked for `loadsLog`, although the settings may name no files. */
+  /** Whether the directory must be locked for `decide`, although the settings may name no files. */
   get hasLog(): boolean {
     return this.logNames.length > 0;
   }
 
-  /** Whether the start loads the log. The first call decides. */
-  get loadsLog(): boolean {
-    if (this.kind === null) {
-      this.kind = this.choose();
-      this.isLogKnown ||= this.kind === 'log';
-    }
-    return this.kind === 'log';
+  /** Must be called at the start, before anything touches the files: even a change of their mode hides which was put there last. */
+  decide(): void {
+    this.loadsLog = this.choose() === 'log';
+    this.isLogKnown ||= this.loadsLog;
   }
 
   /** Must be called after the start, and when the node has stopped writing the log. From then on, any change to it is that of others. */
@@ -95,7 +93,9 @@ export class FileChoice {
   /** Must be called regularly, and when the node stops. */
   tick(): void {
     const { changes, persistence, world } = this.node;
-    if (persistence.keepsFiles || persistence.rewrites.isBusy || !persistence.hasStarted) this.loggedChanges = changes;
+    // After CONFIG SET, the log is closed a moment later, and its stamp then changes once more.
+    const isLogged = persistence.appendOnly.state !== 'off' || persistence.rewrites.isBusy;
+    if (persistence.keepsFiles || isLogged || !persistence.hasStarted) this.loggedChanges = changes;
     if (!(changes > this.loggedChanges)) return;
     this.loggedChanges = NaN;
     const stamp = this.knowsLog ? this.stamp() : null;

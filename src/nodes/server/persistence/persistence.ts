@@ -132,20 +132,22 @@ export class Persistence {
   // ── start and stop ───────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Locks the directory if the settings let the node write there.
+   * Locks the directory if the settings let the node write there, and chooses the files to load.
    * @throws CacheError FILE_FAILED: no save would succeed there
    */
   lockDirectoryAtStart(): void {
     const { values } = this.node.settings;
-    if (!this.usesDirectory) {
-      const mayLoadLog = this.choice.hasLog && this.lockFailure(values['dir']) === null;
-      if (mayLoadLog && !this.choice.loadsLog) this.directoryLock.drop();
-      return;
-    }
+    if (this.usesDirectory) this.demandDirectory();
+    const mayLoadLog = !this.usesDirectory && this.choice.hasLog && this.lockFailure(values['dir']) === null;
+    this.choice.decide();
+    if (mayLoadLog && !this.choice.loadsLog) this.directoryLock.drop();
+  }
+
+  private demandDirectory(): void {
     try {
       // The lock is a new file. Node's permission model lets a program write files, but not sync them.
       this.lockDirectory();
-      this.node.world.files.syncDirectory(values['dir']);
+      this.node.world.files.syncDirectory(this.node.settings.values['dir']);
     } catch (error) {
       const remedy = `give this server a directory of its own that it can write ('dir'), or no persistence ('save ""', 'appendonly no')`;
       throw new CacheError('FILE_FAILED', `${(error as CacheError).message}; ${remedy}`, { cause: error });

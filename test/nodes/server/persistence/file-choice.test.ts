@@ -172,7 +172,7 @@ test('on a short disk, the newest and the largest file stay', async () => {
   }
   await StoredNode.start(
     { dir, ...SAVES },
-    { files: Object.assign(Object.create(realFiles), { freeBytes: () => 100 }) },
+    { files: Object.assign(Object.create(realFiles), { freeBytes: () => 100, totalBytes: () => 1000 }) },
   );
   await until(() => setAside().length === 2);
   expect(setAside()).toEqual(['lost-1.aof', 'lost-3.aof']);

@@ -150,7 +150,10 @@ describe('the RDB file', () => {
     expect(await node.say('SET other 1')).toBe('OK');
     await until(() => disk.runPending() === 0 && !persistence.isSnapshotRunning);
     expect([persistence.saves.hasFailed, persistence.rewrites.hasFailed]).toEqual([false, false]);
-    const again = await StoredNode.start({ dir: '/data' }, { files: disk.crash(new Random(1), 'power') });
+    const again = await StoredNode.start(
+      { dir: '/data', save: '1000 1' },
+      { files: disk.crash(new Random(1), 'power') },
+    );
     expect(await again.say('STRLEN k')).toBe(1_000_001);
   });
 
