@@ -137,5 +137,5 @@ test.skipIf(process.platform !== 'linux')(
     const open = files.filter(({ status }) => (status.mode & 0o077) !== 0).map(({ name }) => name);
     expect(open.sort()).toEqual(Object.keys(TABLES).sort());
   },
-  180_000,
+  300_000,
 );

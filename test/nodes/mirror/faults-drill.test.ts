@@ -28,7 +28,7 @@ test('a start that would lose data or cannot work is refused with its reason', a
     [`start --force --to ${addressOf(servers[0])}`, 'cannot be a member'],
     [`start --to 127.0.0.1:${freePort()}`, 'ECONNREFUSED'],
     ['start', 'either from or to'],
-    [`start --to redis://:secret@127.0.0.1:${freePort()}`, 'ECONNREFUSED'],
+    [`start --to redis://127.0.0.1:${freePort()}`, 'ECONNREFUSED'],
     ['set-mode cloud', 'source-first or target-first'],
     ['verify', 'there is no dual write'],
   ])

@@ -146,11 +146,9 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
       expect(await show()).toEqual({ mode: 'off' });
     }
     const wide = await startRedis({ settings: ['--databases', '256'] });
-    for (const line of ['ACL SETUSER part on >p ~app:* +@all', 'SELECT 200', 'SET high 1'])
-      await wide.say(...line.split(' '));
+    for (const line of ['SELECT 200', 'SET high 1']) await wide.say(...line.split(' '));
     for (const server of [wide, await withSparseInfo(wide)])
       await expectRefused(addressOf(server), "database 200.*'databases 201'");
-    await expectRefused(`redis://part:p@${addressOf(wide)}`, 'refuses TYPE.*all keys');
     await expectRefused(`redis://:p@${addressOf(await startRedis({ password: 'p' }))}`, 'have no requirepass');
 
     const closed = await startRedis({ settings: ['--databases', '2', ...CLOUDS.Tair] });
@@ -174,6 +172,8 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
     vi.stubEnv('CACHECTL_SERVER_PASSWORD', 'S3CRET-data');
     const show = async (): Promise<unknown> => JSON.parse((await ctl('dualwrite show --json')).slice(2));
     await sentinels.master.say('SET', 'a', '1');
+    await sentinels.master.say('ACL', 'SETUSER', 'part', 'on', '>p', '~app:*', '+@all');
+    expect(await ctl(`import redis://part:p@${addressOf(sentinels.master)}`)).toMatch(/^1 .*refuses TYPE.*all keys/);
     const line = `import redis://:data@${addressOf(sentinels)}`;
     expect(await ctl(line)).toMatch(/^1 .*--sentinel-password-file/);
     vi.stubEnv('CACHECTL_SENTINEL_PASSWORD', 'watch');
