@@ -41,7 +41,7 @@ test('a node that waits for memory is a problem, and data that it has set aside 
   expect(kindsWith('up', true, { memory_short: 1 })).toEqual(['memory-short', 'one-machine']);
   const [state, status] = clusterWith('up', true, { set_aside: '2 4096 /my data/lost-1.rdb' });
   expect(setAsideNotes(state, status)).toEqual([
-    expect.stringMatching(/2 files of 4 KiB.*restore --replace \/my data\/lost-1\.rdb' loads the newest/),
+    expect.stringMatching(/2 files of 4 KiB.*restore --replace "\/my data\/lost-1\.rdb"' loads the newest/),
   ]);
 });
 

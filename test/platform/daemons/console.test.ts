@@ -327,6 +327,19 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     expect(text).toMatch(/^: open\n\n(data: (hosts|metrics|alerts)\n\n)+$/);
   });
 
+  test('Add account does not change an account that exists', async () => {
+    await testbed.cachectl('accounts set carol viewer');
+    await visitor.go('access');
+    await visitor.press('Add account');
+    await visitor.fill({ Account: 'carol', Role: 'admin' });
+    await visitor.press('Add account');
+    await visitor.sees('exists already');
+    await visitor.press('Close');
+    expect(await testbed.call('GET /accounts')).toContainEqual(
+      expect.objectContaining({ name: 'carol', role: 'viewer' }),
+    );
+  });
+
   test('logging out revokes the token; a viewer is told which role is missing', async () => {
     const tokenCount = async (): Promise<number> => (await testbed.call('GET /tokens')).length;
     await testbed.cachectl('accounts set bob viewer');
