@@ -139,3 +139,8 @@ test.skipIf(process.platform !== 'linux')(
   },
   300_000,
 );
+
+test('an admin without a certificate does not listen to other machines', async () => {
+  const admin = new Daemon('dist/bin/cache-admin.js', ['--bind', '0.0.0.0', '--port', String(freePort())]);
+  expect([(await admin.ended).code, admin.log]).toEqual([1, expect.stringContaining('needs tls-cert-file')]);
+});
