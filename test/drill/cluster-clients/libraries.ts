@@ -5,15 +5,14 @@
  * Each connection to it stands for one client, which is created at its first command. A request is the line
  * `library route host port verb key`, and the reply is a line with the value, or with `-` and an error.
  *
- * SLOTCACHE_JEDIS is the class path of Jedis. SLOTCACHE_CLIENTS names further programs, as `library=path` with blanks between.
+ * SLOTCACHE_CLIENTS names further programs, as `library=path` with blanks between.
  */
-import { execFileSync } from 'node:child_process';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Child } from '../../harness/child';
-import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
+import { compileClients } from '../compiled-clients';
 
 /** `proxy` is the library's client for one server. The others are its cluster client, and say where it reads. */
 export type Route = 'proxy' | 'masters' | 'replicas';
@@ -22,19 +21,16 @@ export type Send = (verb: 'get' | 'incr', key: string) => Promise<string>;
 
 export const NO_REPLY = '-the client hangs, or its program has ended';
 
-const { SLOTCACHE_CLIENTS = '', SLOTCACHE_JEDIS = '', SLOTCACHE_PYTHON = 'python3' } = process.env;
+const { SLOTCACHE_CLIENTS = '', SLOTCACHE_PYTHON = 'python3' } = process.env;
 const sourceOf = (name: string) => join(import.meta.dirname, 'programs', name);
 
 export class Libraries {
   private readonly commands: Record<string, readonly string[]>;
   private readonly running = new Map<readonly string[], { child: Child; port: number }>();
 
-  /** Compiles the programs. The Go libraries are those of Debian. */
+  /** Compiles the programs. */
   constructor() {
-    const built = makeFolder();
-    const env = { ...process.env, GO111MODULE: 'off', GOPATH: '/usr/share/gocode' };
-    execFileSync('go', ['build', '-o', built, sourceOf('client.go')], { env });
-    execFileSync('javac', ['-proc:none', '-cp', SLOTCACHE_JEDIS, '-d', built, sourceOf('Client.java')]);
+    const { go, java } = compileClients(sourceOf(''));
     const node = [process.execPath, sourceOf('client.mjs')];
     this.commands = {
       ioredis: node,
@@ -43,8 +39,8 @@ export class Libraries {
       BullMQ: node,
       'redis-py': [SLOTCACHE_PYTHON, sourceOf('client.py')],
       phpredis: ['php', sourceOf('client.php')],
-      redisc: [join(built, 'client')],
-      Jedis: ['java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', `${built}:${SLOTCACHE_JEDIS}`, 'Client'],
+      redisc: go,
+      Jedis: java,
     };
     for (const [, library, path] of SLOTCACHE_CLIENTS.matchAll(/(\S+)=(\S+)/g)) this.commands[library] = [path];
   }

@@ -9,27 +9,39 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Child } from '../../harness/child';
+import { compileClients } from '../compiled-clients';
 
 const PYTHON = process.env['SLOTCACHE_PYTHON'] ?? '/usr/bin/python3';
-const program = (ending: string): string => join(import.meta.dirname, 'programs', `client.${ending}`);
+const SOURCES = join(import.meta.dirname, 'programs');
+const program = (ending: string): string => join(SOURCES, `client.${ending}`);
 
 export const SEEDS = Array.from({ length: 20 }, (_, i) => `seed:${i}`);
 export const SEED_VALUE = 'value';
 export const WAYS = ['defaults', 'replicas'] as const;
-export const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
-  ioredis: [process.execPath, program('mjs')],
-  'node-redis': [process.execPath, program('mjs')],
-  'redis-py': [PYTHON, program('py')],
-  Predis: ['php', program('php')],
-  phpredis: ['php', program('php')],
-  Ruby: ['ruby', program('rb')],
-};
 
-export const hasLibraries = [
-  [PYTHON, '-c', 'import redis'],
-  ['php', '-r', "require 'Predis/Autoloader.php'; new Redis();"],
-  ['ruby', '-rredis', '-e1'],
-].every(([command, ...args]) => spawnSync(command, args).status === 0);
+/** Returns the command of each library. */
+export function compileLibraries(): Record<string, readonly string[]> {
+  const { go, java } = compileClients(SOURCES);
+  return {
+    ioredis: [process.execPath, program('mjs')],
+    'node-redis': [process.execPath, program('mjs')],
+    'redis-py': [PYTHON, program('py')],
+    Predis: ['php', program('php')],
+    phpredis: ['php', program('php')],
+    Ruby: ['ruby', program('rb')],
+    redigo: go,
+    Jedis: java,
+  };
+}
+
+export const hasLibraries =
+  'SLOTCACHE_JEDIS' in process.env &&
+  [
+    [PYTHON, '-c', 'import redis'],
+    ['php', '-r', "require 'Predis/Autoloader.php'; new Redis();"],
+    ['ruby', '-rredis', '-e1'],
+    ['go', 'version'],
+  ].every(([command, ...args]) => spawnSync(command, args).status === 0);
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -53,9 +65,9 @@ export class SentinelClient {
   readonly steps: Step[] = [];
   readonly child: Child;
 
-  constructor(library: string, way: (typeof WAYS)[number], variables: Variables) {
+  constructor(library: string, command: readonly string[], way: (typeof WAYS)[number], variables: Variables) {
     this.name = `${library} (${way})`;
-    this.child = new Child([...LIBRARIES[library], library, way, this.list], { env: { ...process.env, ...variables } });
+    this.child = new Child([...command, library, way, this.list], { env: { ...process.env, ...variables } });
     createInterface(this.child.child.stdout!).on('line', (line) => {
       const [, kind, round, reply] = /^([WR]) (\d+) ?(.*)/.exec(line) ?? [];
       if (kind) this.steps.push({ kind, round, reply, isError: reply.startsWith('- '), atMs: performance.now() });

@@ -11,7 +11,7 @@ import { makeFolder } from '../../harness/folder';
 import { withMachines } from '../../harness/machines';
 import { sleep, until } from '../../harness/until';
 import { Zones, type Zone } from '../../harness/zones';
-import { hasLibraries, LIBRARIES, SEED_VALUE, SEEDS, SentinelClient, WAYS } from './clients';
+import { compileLibraries, hasLibraries, SEED_VALUE, SEEDS, SentinelClient, WAYS } from './clients';
 import { askMaster, masterOf, slotcacheOn, startRedis, type Product } from './products';
 
 interface Event {
@@ -36,6 +36,8 @@ const RECOVERY_MS = 20_000;
 /** Sentinel closes the clients of a former master only ten seconds after a switch. */
 const AFTERMATH_MS = { ours: 2000, redis: 14_000 };
 
+let libraries: ReturnType<typeof compileLibraries>;
+
 async function play(product: Product, event: Event) {
   await product.untilHealthy();
   const { host } = addressOf(await masterOf(product));
@@ -43,7 +45,9 @@ async function play(product: Product, event: Event) {
   const rank = (address: string): number => Number(address.startsWith(`${host}:`) === (event.isSilent === true));
   const sentinels = product.variables['CACHE_SENTINELS'].split(',').sort((a, b) => rank(a) - rank(b));
   const variables = { ...product.variables, CACHE_SENTINELS: sentinels.join() };
-  const clients = Object.keys(LIBRARIES).flatMap((name) => WAYS.map((way) => new SentinelClient(name, way, variables)));
+  const clients = Object.entries(libraries).flatMap(([name, command]) =>
+    WAYS.map((way) => new SentinelClient(name, command, way, variables)),
+  );
   for (const client of clients) await until(`${client.name} works`, () => client.worksSince(0));
   await sleep(1000);
   const startMs = performance.now();
@@ -87,6 +91,7 @@ afterEach(killChildren);
 const canRun = hasLibraries && hasProgram('redis-server') && Zones.reasonAgainst() === null;
 
 test.skipIf(!canRun)('each client that works with Sentinel works here', { timeout: 1_500_000 }, async () => {
+  libraries = compileLibraries();
   const zones = Zones.make(3);
   onTestFinished(() => zones.dispose());
   const theirs = await playAll('Redis', await startRedis(zones.all));
