@@ -52,7 +52,8 @@ async function play(product: Product, event: Event) {
   await sleep(1000);
   const startMs = performance.now();
   const mend = await event.begin(product, zone);
-  if (event.isPlanned) await sleep(product.reshape ? AFTERMATH_MS.ours : AFTERMATH_MS.redis);
+  // After a failure too, because lines from before it may still be in the pipes, and would count as a recovery.
+  await sleep(event.isPlanned && !product.reshape ? AFTERMATH_MS.redis : AFTERMATH_MS.ours);
   const endMs = performance.now();
   await until('all work', () => clients.every((each) => each.worksSince(endMs)), RECOVERY_MS).catch(() => undefined);
   await Promise.all(clients.map(({ child }) => child.kill()));
