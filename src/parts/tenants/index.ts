@@ -16,4 +16,4 @@ export {
   type LimitName,
 } from './limits';
 export { confine, hasOnlyKeys, isHarmless, replyChangeOf, SWEEPS } from './rules';
-export { SENTINEL_CHANNELS, Tenant } from './tenant';
+export { NODE_REDIS_PATTERN, SENTINEL_CHANNELS, Tenant } from './tenant';

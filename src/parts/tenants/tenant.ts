@@ -13,7 +13,7 @@ const HEAD_BYTES_MAX = 64;
 /** Proxies tell Sentinel clients of changes here. All tenants hear them, and no prefix may lead to them. */
 export const SENTINEL_CHANNELS = ['+switch-master', '+slave', '+sentinel', '+sdown', '-sdown', '+odown'] as const;
 /** node-redis subscribes to this pattern, which matches only two of those channels. */
-const SENTINEL_PATTERN = '[-+]sdown';
+export const NODE_REDIS_PATTERN = '[-+]sdown';
 
 export class Tenant {
   readonly prefix: Buffer;
@@ -61,7 +61,7 @@ export class Tenant {
   topicOf(name: Buffer, isPattern: boolean): Buffer | null {
     const prefix = isPattern ? this.pattern : this.prefix;
     const head = headOf(name);
-    if (SENTINEL_CHANNELS.some((each) => each === head) || (isPattern && head === SENTINEL_PATTERN)) return name;
+    if (SENTINEL_CHANNELS.some((each) => each === head) || (isPattern && head === NODE_REDIS_PATTERN)) return name;
     if (!OF_SERVER.test(head)) return Buffer.concat([prefix, name]);
     if (!this.isTransparent || head.startsWith('__subkey')) return null;
     const at = KEYSPACE_HEAD.exec(head)?.[0].length;

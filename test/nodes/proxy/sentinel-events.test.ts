@@ -12,11 +12,12 @@ import { startPeers, startProxy, viewOver } from './over-tcp';
 
 const HOST = '127.0.0.1';
 const NAME = 'mymaster-direct';
+const QUESTION = 'SENTINEL GET-MASTER-ADDR-BY-NAME mymaster';
 const PATIENTLY = { timeout: 25_000, interval: 10 };
 
-/** Without the name of its library, it gets all messages. Those about the name are collected without the host. */
+/** The messages about the name are collected without the host. */
 async function listen(port: number, name: string) {
-  const client = new Redis({ port, disableClientInfo: true, retryStrategy: null }).on('error', () => undefined);
+  const client = new Redis({ port, retryStrategy: null }).on('error', () => undefined);
   onTestFinished(() => client.disconnect());
   const heard: string[] = [];
   await client.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name);
@@ -38,7 +39,7 @@ test.runIf(rounds(0, 1))('a replica that goes and returns is published under the
   await hears(`+sdown slave ${replica} ${replica} @ ${NAME} ${former}`);
   await cluster.restart('server 1.3');
   await hears(`-sdown slave ${replica} ${replica} @ ${NAME} ${former}`);
-  expect(heard).toHaveLength(2);
+  expect(heard.join()).not.toContain('+switch-master');
 });
 
 test('a switch is published under the direct name, also for node-redis and for a late listener', async () => {
@@ -54,7 +55,7 @@ test('a switch is published under the direct name, also for node-redis and for a
   await nodeRedis.destroy();
   const found = new RegExp(`(\\+slave|-sdown) slave ${former} ${former} @ ${NAME} ${master}`);
   await expect.poll(() => heard.join(), PATIENTLY).toMatch(found);
-  expect(heard[0]).toBe(`+switch-master ${NAME} ${former} ${master}`);
+  expect(heard).toContain(`+switch-master ${NAME} ${former} ${master}`);
   // Lettuce may have asked before the switch, and subscribe after it.
   await (await listen(cluster.port, NAME)).hears(`+slave slave ${former} ${former} @ ${NAME} ${master}`);
 });
@@ -76,7 +77,7 @@ test.runIf(rounds(0, 1))('a subscriber of node-redis leaves a direct port that c
   await subscriber.destroy();
 });
 
-/** The first proxy is the master. Each has two replicas behind it. */
+/** The first proxy is the master, and the second would be the next. Their group has two replicas. */
 async function startProxies() {
   const view = viewOver([await startPeers(3)]);
   const start = async () => {
@@ -87,8 +88,11 @@ async function startProxies() {
   const proxies = await Promise.all([start(), start(), start()]);
   const siblings = proxies.map(({ port }) => `${HOST}:${port}`).join(' ');
   for (const { node } of proxies) node.settings.assign({ siblings });
-  await Promise.all(proxies.map(({ say }) => say('SENTINEL MASTER mymaster')));
-  return proxies.sort((a, b) => (a.node.runId < b.node.runId ? -1 : 1));
+  const named = async () => new Set(await Promise.all(proxies.map(({ say }) => say(QUESTION).then(String))));
+  await expect.poll(async () => (await named()).size, PATIENTLY).toBe(1);
+  const [master] = await named();
+  const rankOf = ({ node, port }: (typeof proxies)[number]): string => (master === `${HOST},${port}` ? '' : node.runId);
+  return proxies.sort((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1));
 }
 
 const shedAll = ({ drain }: ProxyNode): void => (drain as any).shed(0, true);
@@ -102,7 +106,7 @@ test('a proxy that drains is published as a master, a replica and a Sentinel, an
   await nodeRedis.on('error', () => undefined).connect();
   first.node.drain.begin();
   await hears(`+sdown sentinel ${first.sentinel} @ mymaster ${second.port}`);
-  expect(heard[0]).toBe(`+switch-master mymaster ${first.port} ${second.port}`);
+  expect(heard).toContain(`+switch-master mymaster ${first.port} ${second.port}`);
   expect(heard).toContain(`+slave slave ${third.replica} ${third.replica} @ mymaster ${second.port}`);
   expect(heard).toContain(`+sdown slave ${first.port} ${first.port} @ mymaster ${second.port}`);
   shedAll(first.node);

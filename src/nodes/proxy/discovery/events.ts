@@ -15,7 +15,7 @@
  */
 import { ascii, globMatch } from '../../../base';
 import { replyBulk } from '../../../commands';
-import { SENTINEL_CHANNELS } from '../../../parts/tenants';
+import { NODE_REDIS_PATTERN, SENTINEL_CHANNELS } from '../../../parts/tenants';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import type { ProxyAddress } from '../routing/siblings';
@@ -33,8 +33,8 @@ interface Listener {
   readonly told: Record<Kind, Topology>;
   /** The replicas and Sentinels that it knows to be down, as `name host port`. */
   readonly down: Set<string>;
-  /** The messages that wait, and the former masters that still serve. */
-  withheld: { readonly messages: readonly Message[]; readonly formers: readonly Master[] } | null;
+  /** The message that waits, and the former masters that still serve. */
+  withheld: { readonly message: Message; readonly formers: readonly Master[] } | null;
 }
 
 interface Change {
@@ -176,25 +176,31 @@ function messagesAbout(name: string, before: Topology, now: Topology, down: Set<
   return messages;
 }
 
-/** The messages that this listener gets now. It updates `withheld`. */
-function dueMessages({ libraryName }: Session, listener: Listener, all: readonly Change[]): readonly Message[] {
+/** The messages that this listener gets now. Programs that only watch the events use the same libraries, and get all. */
+function dueMessages({ libraryName, subscriptions }: Session, listener: Listener, all: readonly Change[]): Message[] {
   const changes = all.filter(({ messages }) => messages.length > 0);
-  const messagesOf = (some: readonly Change[]): Message[] => some.flatMap(({ messages }) => messages);
-  if (libraryName.startsWith('ioredis'))
-    return messagesOf(changes.filter((each) => !isSwitched(each) || each.before.fate() === 'lost'));
-  if (!libraryName.startsWith('node-redis')) return messagesOf(changes);
+  if (subscriptions?.pattern.has(NODE_REDIS_PATTERN) === true) return dueForNodeRedis(listener, changes);
+  const isFailoverDetector =
+    libraryName.startsWith('ioredis') && subscriptions?.channel.size === 1 && subscriptions.pattern.size === 0;
+  return changes.flatMap(({ before, messages }) =>
+    messages.filter(([channel]) => !isFailoverDetector || channel !== '+switch-master' || before.fate() === 'lost'),
+  );
+}
 
+/** It updates `withheld`. */
+function dueForNodeRedis(listener: Listener, changes: readonly Change[]): Message[] {
   const { withheld } = listener;
   const switches = changes.filter(isSwitched);
-  // It asks for everything again at any message, so the newest ones are enough.
-  const messages = changes.length > 0 ? messagesOf(changes) : (withheld?.messages ?? []);
+  // At each message it holds its commands back and asks for everything again. So it gets only the last, which is never a switch.
+  const message = changes.at(-1)?.messages.at(-1) ?? withheld?.message;
+  if (message === undefined) return [];
   const formers = [...(withheld?.formers ?? []), ...switches.map(({ before }) => before)];
   // It may have left the former master by itself, so it must hear of each further server that ends.
   const mayWait =
     formers.every(({ fate }) => fate() === 'serving') &&
     (switches.length > 0 || !changes.some((each) => hasLoss(each, formers)));
-  listener.withheld = formers.length > 0 && mayWait ? { messages, formers } : null;
-  return listener.withheld === null ? messages : [];
+  listener.withheld = formers.length > 0 && mayWait ? { message, formers } : null;
+  return listener.withheld === null ? [message] : [];
 }
 
 function isSwitched({ before, now }: Pick<Change, 'before' | 'now'>): boolean {

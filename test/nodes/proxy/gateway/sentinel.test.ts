@@ -54,7 +54,10 @@ test.each(['port', 'sentinel'] as const)('a tenant that asks at the %s follows t
   await listener.ask('AUTH ada right; SUBSCRIBE +switch-master other', ':2');
   expect(await master.publish('+switch-master', 'forged')).toBe(0);
   await new TextClient(second.port).ask('AUTH +switch- right; PUBLISH master forged', 'NOPERM');
+  const nodeRedis = new TextClient(second[kind]);
+  await nodeRedis.ask('AUTH ada right; PSUBSCRIBE [-+]sdown', ':1');
   await first.gateway.stop();
+  await nodeRedis.until('[-+]sdown +sdown ');
   await listener.until(`mymaster ${host} ${first.port} ${host} ${second.port}`);
   expect(await master.get('k')).toBe('of ada');
 });

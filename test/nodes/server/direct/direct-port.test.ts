@@ -166,11 +166,10 @@ test.each([false, true])(
 test('the change to a proxy is published, and a client that does not follow is closed without another reply', async () => {
   await using cluster = await start({ groups: 2 });
   const port = directPortOf(cluster, '1 master');
-  // ioredis is not told of a planned change, so this client does not give its name.
-  const listener = once(cluster.port, { disableClientInfo: true });
+  const listener = once(cluster.port);
   const messages: string[] = [];
   await listener.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME);
-  await listener.on('pmessage', (_, channel, line) => messages.push(`${channel} ${line}`)).psubscribe('+*');
+  await listener.on('pmessage', (_, channel, line) => messages.push(`${channel} ${line}`)).psubscribe('+*', '-*');
   const stayers = [once(port), once(directPortOf(cluster, '1 replica'))];
   await Promise.all(stayers.map(reach));
   await move(cluster, '0-511', 2);
