@@ -260,14 +260,16 @@ describe.runIf(availableParallelism() > 1)('with a second thread', () => {
     await expect(open(dir)).rejects.toThrow('the checksum is wrong');
   });
 
-  test('a save fails when its thread ends, and leaves the old file', async () => {
+  test('a save begins again when its thread ends', async () => {
     const { dir, server } = await filled();
     await server.ask('SAVE');
     const old = readFileSync(join(dir, 'dump.rdb'));
-    useThreads(stopMidway);
+    await server.ask('SET', 'new', 1);
+    const kinds: string[] = useThreads((thread) => kinds.length === 1 && stopMidway(thread));
     await server.finish('BGSAVE');
-    expect(await server.info()).toContain('rdb_last_bgsave_status:err');
-    expect(readFileSync(join(dir, 'dump.rdb')).equals(old)).toBe(true);
+    expect(kinds).toEqual(['pack', 'pack']);
+    expect(await server.info()).toContain('rdb_last_bgsave_status:ok');
+    expect(readFileSync(join(dir, 'dump.rdb')).equals(old)).toBe(false);
     expect(server.node.keyspace.walks.isAny).toBe(false);
     await until(() => !readdirSync(dir).some((name) => name.startsWith('temp')));
   });

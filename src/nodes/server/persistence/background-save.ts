@@ -51,6 +51,11 @@ export class BackgroundSave {
     this.noteSaved();
   }
 
+  /** A client that waits for its BGSAVE must not take the moment between two attempts for the end. */
+  get isInProgress(): boolean {
+    return this.running !== null || (this.isScheduled && this.givenUp > 0);
+  }
+
   get unsavedChanges(): number {
     return this.node.changes - this.savedChanges;
   }

@@ -39,7 +39,7 @@ export function persistenceFields(node: DataNode): Fields {
     current_save_keys_processed: run?.keysDone ?? 0,
     current_save_keys_total: run?.keysTotal ?? 0,
     rdb_changes_since_last_save: saves.unsavedChanges,
-    rdb_bgsave_in_progress: Number(saves.running !== null),
+    rdb_bgsave_in_progress: Number(saves.isInProgress),
     rdb_last_save_time: saves.lastSavedAt,
     rdb_last_bgsave_status: state.rdb_last_bgsave_status,
     rdb_last_bgsave_time_sec: saves.lastSeconds,
