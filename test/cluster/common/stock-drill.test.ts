@@ -57,7 +57,7 @@ describe.skipIf(oracleVersion === null)('stock servers', () => {
   test('a proxy with fixed groups repairs a master, but not with what another proxy has deleted', async () => {
     const [first, second, replica] = [await redis(), await redis(), await redis()];
     const view = viewOver([[first], [second, replica]]);
-    const [one, other] = [await startProxy(view, { 'trust-scripts': true }), await startProxy(view)];
+    const [one, other] = [await startProxy(view, { 'trust-scripts': 'yes' }), await startProxy(view)];
     await replica.stop();
     expect(await one.say(`CONFIG SET ${EVENTS} Ex`)).toBe('OK');
     for (const name of ['kept', 'gone']) await one.say(`FUNCTION LOAD ${codeOf(name)}`);

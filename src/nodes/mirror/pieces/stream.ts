@@ -124,7 +124,7 @@ class StreamCopy {
     transfer.readsAll = true;
     const [payload] = await transfer.ask(primary, [['DUMP', key]]);
     if (payload === null) transfer.abandon();
-    if (payload instanceof Error) refuseReceipts(`DUMP fails: ${payload.message}`);
+    if (payload instanceof Error) refuseReceipts(`its DUMP fails: ${payload.message}`);
     this.addReceipts(receiptsIn(payload as Buffer) ?? refuseReceipts('its DUMP cannot be read'));
   }
 
