@@ -11,8 +11,8 @@ import { Redis } from 'ioredis';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { forHaproxy, fullNameOf } from '../../../src/programs/ctl/entrances';
 import {
+  compileLibraries,
   hasLibraries,
-  LIBRARIES,
   SEED_VALUE,
   SEEDS,
   SentinelClient,
@@ -46,9 +46,10 @@ test.skipIf(!hasLibraries)('each client works with both names, also at the addre
       expect(direct).toEqual({ ...usual, CACHE_MASTER_NAME: 'mymaster-direct' });
       const former = usual['CACHE_SENTINELS'].replaceAll(/:\d+/g, `:${OWN_PORTS[1]}`);
       expect(former).not.toBe(usual['CACHE_SENTINELS']);
+      const libraries = compileLibraries();
       for (const variables of [usual, direct, { ...usual, CACHE_SENTINELS: former }]) {
-        for (const library of Object.keys(LIBRARIES)) {
-          const { child, steps } = new SentinelClient(library, 'replicas', variables);
+        for (const [library, command] of Object.entries(libraries)) {
+          const { child, steps } = new SentinelClient(library, command, 'replicas', variables);
           await until(() => steps.length >= 2 || !child.isAlive).finally(() => child.kill());
           const replies = steps.slice(0, 2).map(({ reply }) => reply);
           expect(replies, `${library}: ${child.stderr}`).toEqual(['1', SEED_VALUE]);
