@@ -246,11 +246,16 @@ describe('the command sent', () => {
     ['proxies', 'PROXY LIST'],
     ['failover', 'FAILOVER LIST'],
     ['configs', 'CONFIG LIST'],
-    ['settings', 'SETTINGS'],
   ])('by %s asks for a list', async (line, words) => {
     const server = await serve(0, () => []);
     expect(await run(...line.split(' '), '--json')).toEqual({ code: 0, stdout: '[]\n', stderr: '' });
     expect(server.asked).toEqual([words.split(' ')]);
+  });
+
+  test('by settings asks for them, and leaves out those that are gone', async () => {
+    const server = await serve(0, () => ({ 'lease-ms': 800, 'strict-slots': 0 }));
+    expect(JSON.parse((await run('settings', '--json')).stdout)).toEqual({ 'lease-ms': 800 });
+    expect(server.asked).toEqual([['SETTINGS']]);
   });
 
   test('by raw is unchanged', async () => {

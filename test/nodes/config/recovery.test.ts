@@ -134,7 +134,7 @@ test('stock servers keep their real roles, and the version exceeds any that a pr
   servers['g1:1'].info['role'] = 'slave';
   expect(recover(`${backupOf(STOCK)} SETTINGS {"lease-ms":1}`)).toMatch(/^-REFUSED lease-ms is/);
   recover(`${backupOf(STOCK)} SETTINGS {"lease-ms":500} ID former`);
-  expect(plane.state).toMatchObject({ clusterId: 'former', settings: { 'lease-ms': 500, 'down-after-ms': 1000 } });
+  expect(plane.state).toMatchObject({ clusterId: 'former', settings: { 'lease-ms': 500, 'down-after-ms': 3000 } });
   expect(plane.state.view.group(1)!.master!.id).toBe('g1:2');
   expect(plane.state.view.version).toBeGreaterThan(1e9);
 });

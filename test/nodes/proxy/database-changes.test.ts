@@ -16,7 +16,7 @@ function wholeAt(home: number): Changes {
 }
 
 function start(first: Changes) {
-  const cluster = new FakeCluster({ databases: 4 });
+  const cluster = new FakeCluster({ databases: 4, 'trust-scripts': true });
   const push = (changes: Changes): number => {
     const view = cluster.viewOf({ epoch: 1, master: 'a', hasIds: true });
     cluster.proxy.controlPlane!.view(view.with({ ...changes, version: view.version }));
@@ -78,12 +78,12 @@ test('a command of several slots waits while any of them is held', () => {
 
 test('refused commands follow a whole database', () => {
   const { a, push, send } = start(wholeAt(5));
-  const lines = ['RENAME a b', 'EVAL x 0', 'DBSIZE', 'MGET a b', 'BLPOP a b 0'];
+  const lines = ['RENAME a b', 'FCALL x 0', 'DBSIZE', 'MGET a b', 'BLPOP a b 0'];
   for (const line of [...lines, 'EXEC']) a.replies[line] = `-${MOVED}`;
   const refused = [...lines, 'MULTI; GET a; FLUSHDB; EXEC'].map(send);
   const publishing = send('RENAME a b; PUBLISH c m');
   push({ ...wholeAt(5), slots: [[0, 1023, 2]] });
-  for (const replies of refused) expect(replies()).toBe('+c');
+  expect(refused.map((replies) => replies())).toEqual(refused.map(() => '+c'));
   expect(publishing()).toBe('+c +a');
 });
 

@@ -51,13 +51,14 @@ test('a switch is published under the direct name, also for node-redis and for a
   await cluster.control('GROUP', 'SWITCH', 1);
   await cluster.settled();
   const master = directPortOf(cluster, '1 master');
+  // Lettuce may have asked before the switch, and subscribe after it.
+  const late = await listen(cluster.port, NAME);
   await expect.poll(() => nodeRedis.getMasterNode()?.port, PATIENTLY).toBe(master);
   await nodeRedis.destroy();
   const found = new RegExp(`(\\+slave|-sdown) slave ${former} ${former} @ ${NAME} ${master}`);
   await expect.poll(() => heard.join(), PATIENTLY).toMatch(found);
   expect(heard).toContain(`+switch-master ${NAME} ${former} ${master}`);
-  // Lettuce may have asked before the switch, and subscribe after it.
-  await (await listen(cluster.port, NAME)).hears(`+slave slave ${former} ${former} @ ${NAME} ${master}`);
+  await late.hears(`+slave slave ${former} ${former} @ ${NAME} ${master}`);
 });
 
 test.runIf(rounds(0, 1))('a subscriber of node-redis leaves a direct port that closes', async () => {
