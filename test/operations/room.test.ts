@@ -46,7 +46,7 @@ test.each(['noeviction', 'allkeys-lru'] as const)(
     expect(refusal.includes('--force')).toBe(policy !== 'noeviction');
     expect(await client.command('DBSIZE')).toBe(160);
 
-    await client.command('CONFIG', 'SET', 'maxmemory', /maxmemory of (\w+)/.exec(refusal)![1]);
+    await client.command('CONFIG', 'SET', 'maxmemory', /CONFIG SET maxmemory (\w+)/.exec(refusal)![1]);
     expect(await restore(`${file} --replace`)).toMatch(/^0 /);
     expect(await client.command('DBSIZE')).toBe(320);
     await client.command('CONFIG', 'SET', 'maxmemory', '1mb');

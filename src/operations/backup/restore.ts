@@ -55,6 +55,8 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
     for (let loads = 1; loads <= LOADS_MAX; loads++) {
       if (loads > 1) world.log('warning', 'A master has changed, so the restore starts over.');
       if (plan.flushes) await poll(context, () => ask(context, 'FLUSHALL'));
+      // Until the flush, a full cache may still evict keys that nobody wants to keep.
+      const evictedBefore = plan.flushes ? await evictedKeysOf(context) : before.evicted;
       const keys = await plan.load();
       const late = await awaitReplicas(context, before.replicas);
       const after = await poll(context, () => readState(context));
@@ -64,7 +66,7 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
             'warning',
             `The restore has not reached ${late.join(', ')} yet. Until then, a crash can lose keys.`,
           );
-        const evicted = Math.max(0, after.evicted - before.evicted);
+        const evicted = Math.max(0, after.evicted - evictedBefore);
         await markRestore(context, 'RESTORE END');
         return { keys, evicted };
       }

@@ -1,10 +1,11 @@
 /**
  * `cachectl tenants`: PROXY TENANTS and PROXY REMOVE-TENANT, at proxies that it finds and logs in to as a restore does.
  */
-import { CacheError, groupBy, sum, within } from '../../base';
+import { CacheError, decodeUtf8, groupBy, sum, within } from '../../base';
 import { bytesText, printable } from '../../parts/documents';
 import type { CommandArgument, Reply } from '../../resp';
 import { EXIT, Failure } from './failure';
+import { checkedAddress } from './login';
 import { countText } from './move-texts';
 import { textOf } from './present';
 import { read, valuesOf, type Verb, type VerbContext, type VerbOptions } from './verb';
@@ -45,15 +46,26 @@ async function listAtAllProxies(
   options: VerbOptions,
 ): Promise<{ answered: VerbOptions; rows: Row[] }> {
   const { registeredProxies } = await import('./dump/steps');
-  const isNamed = options.proxy !== undefined || context.login!.proxy !== undefined;
-  const all = isNamed ? [options] : (await registeredProxies(context)).map((proxy) => ({ ...options, proxy }));
-  const results = await Promise.allSettled(all.map((each) => ask(context, each, context.timeoutMs, 'TENANTS')));
-  const answered = all.find((_, i) => results[i].status === 'fulfilled');
-  if (answered === undefined) throw (results[0] as PromiseRejectedResult).reason;
+  const { askProxyOf } = await import('./relay');
+  const { timeoutMs } = context;
+  const login = context.login!;
+  const usesMachines = options.proxy === undefined && login.proxy !== undefined;
+  const proxies = options.proxy === undefined ? new Set(await registeredProxies(context)) : [String(options.proxy)];
+  const all = Array.from(proxies, (proxy) => ({ ...options, proxy }));
+  const rowsAt = async (each: (typeof all)[number]): Promise<Row[]> => {
+    if (!usesMachines) return ((await ask(context, each, timeoutMs, 'TENANTS')) as Reply[][]).map(rowOf);
+    const rows = (await askProxyOf(login, checkedAddress(each.proxy).host, ['PROXY', 'TENANTS'], timeoutMs)) as Row[];
+    // A machine passes each byte of a text on as one character.
+    return rows.map((row) => ({ ...row, prefix: decodeUtf8(row.prefix) }));
+  };
+  const results = await Promise.allSettled(all.map(rowsAt));
+  const first = all.find((_, i) => results[i].status === 'fulfilled');
+  if (first === undefined) throw (results[0] as PromiseRejectedResult).reason;
+  const answered = usesMachines ? options : first;
   for (const [i, result] of results.entries())
     if (result.status === 'rejected')
-      context.say(`the clients of ${String(all[i].proxy)} are not counted: ${(result.reason as Error).message}`);
-  const rows = results.flatMap((each) => (each.status === 'fulfilled' ? (each.value as Reply[][]).map(rowOf) : []));
+      context.say(`the clients of ${all[i].proxy} are not counted: ${(result.reason as Error).message}`);
+  const rows = results.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
   return { answered, rows: Array.from(groupBy(rows, ({ prefix }) => prefix).values(), merged) };
 }
 
@@ -82,7 +94,11 @@ async function ask(
     const remedy = /cannot confine/.test(error.message)
       ? "; let keyPrefix return null for this user, or give the proxies 'admin-user yes'"
       : '';
-    return askForPassword('the proxy', '--proxy-password-file')(new Failure(EXIT.refused, error.message + remedy));
+    return askForPassword(
+      options,
+      'the proxy',
+      '--proxy-password-file',
+    )(new Failure(EXIT.refused, error.message + remedy));
   }
 }
 

@@ -52,6 +52,14 @@ export class FileChoice {
     this.isLogKnown ||= this.loadsLog;
   }
 
+  /** Tells an operator who has put an RDB file there why the start does not load it. */
+  noteUnusedSave(): void {
+    const { persistence, world } = this.node;
+    if (this.attempt(() => this.ownSaves.mayReplace) !== false) return;
+    const remedy = "To load it, start with 'appendonly no'. Otherwise the next save sets it aside";
+    world.log('warning', `The append-only files are loaded, and not ${persistence.savePath}. ${remedy}`);
+  }
+
   /** Must be called after the start, and when the node has stopped writing the log. From then on, any change to it is that of others. */
   noteLog(): void {
     this.logIdentities = this.isLogKnown ? this.identitiesOfLog() : [];

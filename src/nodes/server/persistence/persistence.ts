@@ -168,6 +168,7 @@ export class Persistence {
     const { values } = this.node.settings;
     // After a crash, the load may need the room of these files.
     if (!this.node.replication.storedBacklog.exists) this.removeUnusedBacklog();
+    if (this.choice.loadsLog) this.choice.noteUnusedSave();
     if (this.choice.loadsLog) await this.loadAppendOnly();
     else if (values['appendonly']) await this.adoptSave();
     else await this.loadSave();

@@ -2,23 +2,21 @@
  * Gives the console the logins of cachectl. On a machine of `slotcache node` they are read anew for each use, so the console
  * outlasts a change of the secret.
  */
-import { readFileSync } from 'node:fs';
-import { Agent } from 'node:https';
 import type { CacheError } from '../../../base';
-import { addressText, httpRequest, isLoopback } from '../../../net';
+import { addressText, isLoopback } from '../../../net';
 import type { DualWriteFactsReply } from '../../../nodes/config';
 import { Caller, ConfigClient, isRefusal } from '../../../operations';
 import { serveSingle, type SingleReach } from '../../../platform/admin';
 import { effectiveSettings } from '../effective-settings';
 import { EXIT, Failure } from '../failure';
 import { callerOptions, checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from '../login';
-import { findMachineLogin, RELAY_HEADER, type MachineLogin } from '../machine-login';
+import { findMachineLogin, type MachineLogin } from '../machine-login';
+import { askProxyOf } from '../relay';
 import { countOf } from '../shape/verb';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { Changes } from './changes';
 
 const FIRST_CALL_MS_MAX = 3000;
-const agent = new Agent({ keepAlive: true });
 
 export async function serveConsole(context: VerbContext, options: VerbOptions): Promise<void> {
   const { login: first } = context;
@@ -65,7 +63,7 @@ function reachOf(
   options: VerbOptions,
   facts: DualWriteFactsReply | null,
 ): SingleReach {
-  const { application, cacert, machines, outage } = login;
+  const { application, machines, outage } = login;
   const { proxy, survivor } = valuesOf(options);
   const { servers: configs } = callerOptions(login, 0);
   const ofServers = serverAccessOf(login, options, facts);
@@ -85,20 +83,8 @@ function reachOf(
       login.directory === undefined
         ? `If it has a password of its own, give slotcache console --${kind}-password-file.`
         : "Check that 'slotcache node' runs there, in this version.",
-    // The port of a proxy may have no TLS, and its admin password must not cross the network in plain text.
     ...(login.directory !== undefined && {
-      async relay({ address }, words, limitMs) {
-        if (machines === undefined) throw new Error("'slotcache node' was not restarted after its upgrade");
-        const { body, status } = await httpRequest(new URL(`https://${address}:${machines.cardPort}`), {
-          agent,
-          ca: readFileSync(cacert!, 'utf8'),
-          headers: { authorization: machines.token, [RELAY_HEADER]: words.map(String).join(' ') },
-          signal: AbortSignal.timeout(limitMs),
-        });
-        const { error, reply } = (status === 200 ? JSON.parse(body) : {}) as { error?: string; reply?: unknown };
-        if (reply === undefined) throw new Error(error ?? 'its machine does not pass questions on');
-        return reply;
-      },
+      relay: ({ address }, words, limitMs) => askProxyOf(login, address, words, limitMs),
     }),
   };
 }

@@ -107,7 +107,7 @@ export async function dump(context: VerbContext, path: string | undefined, optio
           if (context.isFront === true && keys !== undefined) context.say(`${countText(keys())} keys are saved`);
         })
       : addToSeries(context, resolve(path!), Number(keep), open);
-  await saving.catch(askForPassword('the data nodes', '--server-password-file'));
+  await saving.catch(askForPassword(options, 'the data nodes', '--server-password-file'));
   context.say('the dump is complete');
 }
 
@@ -139,7 +139,7 @@ export async function restoreFiles(
   const target = await targetOf(context, options);
   const { connect, report, signal, world } = target;
   const flushes = options.flush === true;
-  const isFilled = await hasKeys(target).catch(askForPassword('the proxy', '--proxy-password-file'));
+  const isFilled = await hasKeys(target).catch(askForPassword(options, 'the proxy', '--proxy-password-file'));
   if (paths.some(hasLostWrites)) return replay(context, target, paths, options, isFilled);
   if (isFilled && options.replace !== true && !flushes)
     throw new Failure(
@@ -191,7 +191,7 @@ function refuseShortage({ control }: RestoreContext, shortage: Shortage | null, 
   const { evicts, fitsAlone, fitsCompressed, needed, text } = shortage;
   const set = control === null ? 'CONFIG SET' : 'slotcache settings set';
   const remedies = [
-    `give ${control === null ? 'it' : 'each data node'} the memory for a maxmemory of ${needed}`,
+    `run '${set} maxmemory ${needed}' first, with machines that have the memory for it`,
     ...(fitsCompressed ? [`run '${set} value-compression yes' first`] : []),
     ...(fitsAlone && mayFlush ? ['delete all present keys with --flush'] : []),
     ...(evicts ? ['accept evictions with --force'] : []),
@@ -389,12 +389,11 @@ export async function registeredProxies({ control }: VerbContext): Promise<strin
   return proxies.map(({ id }) => id.split('/')[0]);
 }
 
-export function askForPassword(node: string, option: string): (error: Error) => never {
+export function askForPassword(options: VerbOptions, node: string, option: string): (error: Error) => never {
+  const whose = options.standalone === undefined ? `${node} with ${option}` : 'that server with --password-file';
   return (error) => {
     const code = /\b(NOAUTH|WRONGPASS)\b/.exec(error.message)?.[1];
-    throw code === undefined
-      ? error
-      : new Failure(EXIT.refused, `${code}: give the password of ${node} with ${option}`);
+    throw code === undefined ? error : new Failure(EXIT.refused, `${code}: give the password of ${whose}`);
   };
 }
 

@@ -7,7 +7,7 @@ import { Refusal } from '../../../operations/control/refusal';
 import { EXIT, Failure } from '../failure';
 import { change, read, type Verb } from '../verb';
 
-const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password'] as const;
+const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password-file'] as const;
 
 export const DUMP_VERBS: readonly Verb[] = [
   read('dump', '[file]', 'back up the keys, functions, users and settings, to a file or standard output', {

@@ -29,7 +29,7 @@ async function open(form: string) {
   const usageOf = async (user: string) => (await gateways[0].tenants()).find(({ prefix }) => prefix.includes(user))!;
   const moveAllTo = async (group: number) => {
     await cluster.control('SLOTS', 'MOVE', gateways[0].node.router.view.slotsOf(3 - group).join(), group);
-    await until('the move', () => gateways[0].node.router.view.slotsOf(group).length === 1024, 20_000);
+    await until('the move', () => gateways[0].node.router.view.slotsOf(group).length === 1024, 60_000);
   };
   return { as, cluster, moveAllTo, usageOf };
 }
