@@ -420,7 +420,11 @@ export class AppendOnly implements JournalSink {
     this.needsSync = this.owesSync = false;
     if (duty === 'hold') this.holdUntilSynced(this.current);
     else diskHold.release();
-    if (this.isSyncRequested && this.health.syncFailure === null) this.current.syncAfresh();
+    if (this.isSyncRequested && this.health.syncFailure === null) {
+      // The offset that is waited for may lie behind messages, which no file has.
+      if (!journal.isPending) this.current.writtenOffset = journal.offset;
+      this.current.syncAfresh();
+    }
     this.isSyncRequested = false;
     this.health.writeSucceeded();
     return true;
