@@ -47,7 +47,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   net: 'memory-addon tls transport',
   'nodes/config': 'peers-sockets state',
   'nodes/config/admission': 'admission',
-  'nodes/proxy': 'features neighbours resend tagged-fuzz',
+  'nodes/proxy': 'features neighbours resend sentinel-events tagged-fuzz',
   'nodes/proxy/gateway': 'cluster key-prefix middleware tenant-cluster tenant-limits',
   'nodes/raft-service': 'service',
   'nodes/server':
@@ -82,8 +82,9 @@ const isMedium = (name: string): boolean => MEDIUM_NAMES.includes(name);
 /** The longest of them, for which the gate has no time. */
 const isLeftToRounds = matching(
   /^(values\/conformance|cluster\/forming\/reshaping|compatibility\/oracle\/rdb-files|fuzz\/differential-fuzzer)$/,
-  /^nodes\/(server\/(compaction|retained-data)|proxy\/(neighbours|tagged-fuzz))$/,
-  /^storage\/(rdb\/(feed|loader-fuzz)|snapshot\/frozen-stream)$/,
+  /^nodes\/server\/(compaction|retained-data|direct\/messages)$/,
+  /^nodes\/proxy\/(neighbours|tagged-fuzz|gateway\/tenant-cluster)$/,
+  /^storage\/(jobs\/threads|rdb\/(feed|loader-fuzz)|snapshot\/frozen-stream)$/,
 );
 const simulatesRealNodes = matching(/^sim\/real-nodes\//);
 const usesSockets = matching(/^(net|compatibility\/(clients|transcripts))\//);
