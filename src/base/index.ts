@@ -106,4 +106,4 @@ export { checkOptions, demand, isPlainObject } from './settings/options';
 export { JsonFields } from './json-fields';
 export { openAddon } from './system/addon';
 export { packagePath } from './system/package-path';
-export { surplusOf, type SetAsideData } from './system/surplus';
+export { SPARED_MS, surplusOf, type SetAsideData } from './system/surplus';

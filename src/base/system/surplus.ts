@@ -3,11 +3,12 @@
  * `former-*` of a machine or an agent.
  *
  * Any of them may be the only copy of acknowledged writes, and no program can know when an operator has seen it. So age deletes nothing.
- * They only go, the oldest first, while they crowd the disk. The largest and the newest with data stay even then.
+ * They only go, the oldest first, while they crowd the disk, and in their first month only if the running nodes need the room.
+ * The largest and the newest with data stay even then.
  */
 import type { Files } from '../files';
 import { sum } from '../lists';
-import { HOUR_MS } from '../units';
+import { DAY_MS, HOUR_MS } from '../units';
 
 export interface SetAsideData {
   /** The node that has had them. */
@@ -16,8 +17,11 @@ export interface SetAsideData {
   readonly hasData: boolean;
   /** The time of day at which they were set aside. */
   readonly timeMs: number;
+  /** The time since then, as far as no wrong clock can have added to it. */
+  readonly ageMs: number;
 }
 
+export const SPARED_MS = 30 * DAY_MS;
 const DISK_SHARE_MAX = 1 / 4;
 
 /**
@@ -43,8 +47,8 @@ export function surplusOf<Data extends SetAsideData>(
   let keptBytes = sum(all, ({ bytes }) => bytes);
   const surplus: Data[] = [];
   for (const data of all.filter((each) => !spared.has(each))) {
-    const isCrowded = keptBytes > freeBytes && (keptBytes > shareBytes || freeBytes < liveBytes);
-    if (!isCrowded) break;
+    const takesTooMuch = keptBytes > shareBytes && data.ageMs >= SPARED_MS;
+    if (keptBytes <= freeBytes || !(takesTooMuch || freeBytes < liveBytes)) continue;
     surplus.push(data);
     keptBytes -= data.bytes;
     freeBytes += data.bytes;

@@ -3,12 +3,14 @@
  *
  * Such a folder may have the only copy of writes that a failover or a split has lost. So it stays until the operator deletes it, or
  * until the folders crowd the disk (`surplusOf`). The times in the names always grow, so a wrong clock cannot change their order.
+ * Its age is the time for which this program has run since, and is kept in `former.json`.
  * A folder with another name is the operator's, and is left alone.
  */
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { MINUTE_MS, sum, surplusOf, type World } from '../../base';
-import { bytesText, durationText, shellWord } from '../../parts/documents';
+import { basename, join } from 'node:path';
+import { DAY_MS, HOUR_MS, MINUTE_MS, SPARED_MS, sum, surplusOf, type World } from '../../base';
+import { bytesText, shellWord } from '../../parts/documents';
+import { readState, writeState } from './state-files';
 
 export interface FormerFolder {
   readonly node: string;
@@ -19,12 +21,16 @@ export interface FormerFolder {
 
 const NAME = /^former-(.+)-(\d{13,})$/;
 const DATA_FILE = /\.(rdb|aof)$/;
+const FILE = 'former.json';
 const LOOK_EVERY_MS = MINUTE_MS;
 
 export class FormerFolders {
   /** Those that have data, oldest first, as of the last `tidy`. */
   withData: readonly FormerFolder[] = [];
   private lookAtMs = -Infinity;
+  private storeAtMs = -Infinity;
+  /** By name, the monotonic time at which each folder had the age 0. */
+  private bornMs: Map<string, number> | null = null;
 
   constructor(
     private readonly world: World,
@@ -49,7 +55,7 @@ export class FormerFolders {
     if (nowMs < this.lookAtMs) return;
     this.lookAtMs = nowMs + LOOK_EVERY_MS;
     try {
-      await this.deleteSurplus();
+      await this.deleteSurplus(nowMs);
     } catch (error) {
       this.world.log('warning', `Cannot tidy the folders that were set aside: ${(error as Error).message}`);
     }
@@ -65,12 +71,30 @@ export class FormerFolders {
     return folders.sort((a, b) => a.timeMs - b.timeMs);
   }
 
-  private async deleteSurplus(): Promise<void> {
+  /** If the file is damaged, all folders count as new. */
+  private storedBirths(nowMs: number): Map<string, number> {
+    try {
+      const agesMs = readState<Record<string, number>>(this.world.files, join(this.directory, FILE)) ?? {};
+      return new Map(Object.entries(agesMs).map(([name, ageMs]) => [name, nowMs - ageMs]));
+    } catch {
+      return new Map();
+    }
+  }
+
+  private async deleteSurplus(nowMs: number): Promise<void> {
     const { directory, world } = this;
+    const bornMs = (this.bornMs ??= this.storedBirths(nowMs));
     const all = this.list().map((folder) => {
       const sizes = this.sizesIn(folder.path);
       const hasData = sizes.some(([file, bytes]) => DATA_FILE.test(file) && bytes > 0);
-      return { ...folder, hasData, bytes: sum(sizes, ([, bytes]) => bytes) };
+      const name = basename(folder.path);
+      if (!bornMs.has(name)) bornMs.set(name, nowMs);
+      return {
+        ...folder,
+        hasData,
+        ageMs: Math.floor(nowMs - bornMs.get(name)!),
+        bytes: sum(sizes, ([, bytes]) => bytes),
+      };
     });
     const liveBytes = all.length === 0 ? 0 : sum(this.sizesIn(join(directory, 'nodes')), ([, bytes]) => bytes);
     const surplus = surplusOf(all, world.files, directory, liveBytes);
@@ -80,12 +104,11 @@ export class FormerFolders {
     }
     this.withData = all
       .filter((folder) => folder.hasData && !surplus.includes(folder))
-      .map(({ bytes, node, path, timeMs }) => ({
-        node,
-        path,
-        bytes,
-        ageMs: Math.max(0, world.clock.wallMs() - timeMs),
-      }));
+      .map(({ ageMs, bytes, node, path }) => ({ node, path, bytes, ageMs }));
+    if (all.length === 0 || nowMs < this.storeAtMs) return;
+    this.storeAtMs = nowMs + HOUR_MS;
+    const agesMs = Object.fromEntries(all.map(({ ageMs, path }) => [basename(path), ageMs]));
+    writeState(world.files, join(directory, FILE), agesMs);
   }
 
   private sizesIn(folder: string): [name: string, bytes: number][] {
@@ -99,5 +122,7 @@ export class FormerFolders {
 
 /** The note of `cachectl status` about a folder. */
 export function setAsideNote(host: string, { ageMs, bytes, node, path }: FormerFolder): string {
-  return `set-aside: ${host} has ${bytesText(bytes)} of the former ${node} in ${path}, from ${durationText(ageMs)} ago. There, 'slotcache backups restore --replace ${shellWord(path)}' loads them, also over newer keys of the same names. Delete the folder when you do not need it.`;
+  const days = Math.ceil((SPARED_MS - ageMs) / DAY_MS);
+  const young = days > 0 ? `, and for ${days} more ${days === 1 ? 'day' : 'days'} only if the nodes need its room` : '';
+  return `set-aside: ${host} has ${bytesText(bytes)} of the former ${node} in ${path}. There, 'slotcache backups restore --replace ${shellWord(path)}' loads them, also over newer keys of the same names. Delete the folder when you do not need it. It goes by itself only from a crowded disk${young}.`;
 }

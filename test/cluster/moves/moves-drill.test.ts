@@ -190,11 +190,11 @@ describe('while slots arrive', () => {
 
   test('the target evicts only its own keys', async () => {
     const settings = { maxmemory: '1mb', 'maxmemory-policy': 'allkeys-lru' };
-    const { finish, proxies, target } = await copying(
-      ({ must, proxies: [proxy] }) =>
-        Promise.all([must('settings set move-may-evict 1'), fill(proxy, 500, '{t}', 'v'.repeat(1000))]),
-      settings,
-    );
+    const { finish, proxies, target } = await copying(async ({ must, proxies: [proxy] }) => {
+      await must('settings set move-may-evict 1');
+      await must(`slots move ${slotOf('own')} 2`);
+      await fill(proxy, 500, '{t}', 'v'.repeat(1000));
+    }, settings);
     await fill(target, 3000, '{own}', 'v'.repeat(1000));
     expect(Number(await infoOf(target, 'evicted_keys'))).toBeGreaterThan(1000);
     await target.say('CONFIG', 'SET', 'maxmemory', '0');

@@ -46,7 +46,7 @@ test('age deletes no folder', async () => {
 });
 
 test('a crowded disk takes the oldest folders, but neither the largest nor the last ones with data', async () => {
-  const { add, given, run } = newMachine();
+  const { add, directory, given, restart, run } = newMachine();
   await add('group-3', 100);
   await add('group-1', 500);
   given.wallMs += DAY_MS;
@@ -58,7 +58,14 @@ test('a crowded disk takes the oldest folders, but neither the largest nor the l
   given.totalBytes = 4000;
   expect(await run(1)).toEqual([100, 500, 200, 300, 400]);
   given.freeBytes = 1400;
-  expect(await run(1)).toEqual([500, 200, 300, 400]);
+  // In their first month they go only if the nodes need the room. That time outlasts a restart.
+  expect(await run(11)).toEqual([100, 500, 200, 300, 400]);
+  const former = restart();
+  await run(0);
+  expect(setAsideNote('a', former.withData[0])).toContain('for 18 more days');
+  expect(await run(18)).toEqual([500, 200, 300, 400]);
+  await add('group-2', 0);
+  writeFileSync(join(directory, 'nodes', 'live'), 'x');
   given.freeBytes = 0;
   expect(await run(1)).toEqual([500, 300, 400]);
 });

@@ -19,7 +19,7 @@ const CUT_FACTOR_MIN = 1.5;
 const REVIEW_EVERY_MS = 5000;
 const TIME_DIGITS = 13;
 
-interface Entry extends SetAsideData {
+interface Entry extends Omit<SetAsideData, 'ageMs'> {
   readonly path: string;
   /** The monotonic time at which this process has first seen it. */
   readonly seenMs: number;
@@ -57,7 +57,8 @@ export class SetAside {
       this.entries = paths
         .map((path) => known.get(path) ?? this.entryOf(path))
         .sort((a, b) => a.seenMs - b.seenMs || a.timeMs - b.timeMs);
-      for (const entry of surplusOf(this.entries, world.files, dir, memory.usedBytes())) this.remove(entry);
+      const aged = this.entries.map((entry) => ({ ...entry, ageMs: world.clock.monotonicMs() - entry.seenMs }));
+      for (const entry of surplusOf(aged, world.files, dir, memory.usedBytes())) this.remove(entry);
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
       world.log('verbose', `The files that were set aside cannot be reviewed: ${error.message}`);
@@ -134,7 +135,7 @@ export class SetAside {
   private remove(entry: Entry): void {
     const { files, log } = this.node.world;
     log('warning', `Removing ${entry.path}: the disk is short`);
-    this.entries = this.entries.filter((each) => each !== entry);
+    this.entries = this.entries.filter(({ path }) => path !== entry.path);
     const removed = (error: Error | null): void => {
       if (error !== null) log('warning', `${entry.path} cannot be removed: ${reasonOf(error)}`);
     };

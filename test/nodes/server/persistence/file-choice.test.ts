@@ -170,10 +170,16 @@ test('on a short disk, the newest and the largest file stay', async () => {
     writeFileSync(join(dir, `lost-${i}.aof`), 'x'.repeat(bytes));
     shiftTime(join(dir, `lost-${i}.aof`), i - 5);
   }
-  await StoredNode.start(
+  let freeBytes = 100;
+  const stored = await StoredNode.start(
     { dir, ...SAVES },
-    { files: Object.assign(Object.create(realFiles), { freeBytes: () => 100, totalBytes: () => 1000 }) },
+    { files: Object.assign(Object.create(realFiles), { freeBytes: () => freeBytes, totalBytes: () => 1000 }) },
   );
+  await until(async () => (await stored.info('slotcache_set_aside')).startsWith('4 '));
+  // They are new, so they go only when the next save needs the room.
+  await stored.say('SETRANGE large 1000 x');
+  freeBytes = 50;
+  stored.node.persistence.setAside.review();
   await until(() => setAside().length === 2);
   expect(setAside()).toEqual(['lost-1.aof', 'lost-3.aof']);
 });
