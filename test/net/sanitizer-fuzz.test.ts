@@ -11,7 +11,7 @@ const node = (args: string[], env = {}): string =>
 
 describe.skipIf(!hasProgram('clang-14'))('each addon (needs clang-14)', () => {
   test('equals a new build, byte for byte', () => {
-    expect(node(['scripts/build-native.mjs', '--check']).match(/equal to a new build/g)).toHaveLength(8);
+    expect(node(['scripts/build-native.mjs', '--check']).match(/equal to a new build/g)).toHaveLength(10);
   });
 
   test('passes the fuzzer under the sanitizers', () => {

@@ -24,8 +24,8 @@ test('a master that is cut off refuses writes, is replaced, and returns as a rep
   expect(await (await connectTo(cluster.node('server 1.1').port)).command('GET', 'a')).toBe('2');
 });
 
-test('a crash loses what the replica lacks', async () => {
-  await using cluster = await startCluster({ groups: 1 });
+test('with write-quorum 0, a crash loses what the replica lacks', async () => {
+  await using cluster = await startCluster({ groups: 1, serverSettings: { 'write-quorum': 0 } });
   const client = await connectTo(cluster.port);
   await cluster.partition(['1 master'], ['1 replica']);
   await client.command('SET', 'a', 1);

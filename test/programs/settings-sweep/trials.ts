@@ -34,6 +34,7 @@ const MORE: Readonly<Record<string, readonly string[]>> = {
   save: ['', '1 0', '2147483647 2147483647'],
   'sentinel-master-name': ['other'],
   siblings: ['127.0.0.1:1'],
+  'write-quorum': ['0', '1'],
 };
 /** Two of these together may ask for a loss. */
 const ENDS_FILES = /^(appendonly no|save |shutdown-on-sigterm nosave)$/;
