@@ -37,20 +37,22 @@ async function nodeRedis(port: number, more: { clientSideCache?: object } = {}) 
   return client.connect();
 }
 
-/** Blocks and subscribes. The result serves each of these clients once. */
+/** Blocks. The result serves each of these clients once, and two subscribers. */
 async function startWaiters(port: number, key: string): Promise<() => Promise<void>> {
   const writer = ioredis(port);
-  const messages: string[] = [];
-  await (await nodeRedis(port)).pSubscribe(`${key}*`, (message) => messages.push(message));
-  await ioredis(port)
-    .on('message', (_channel, message) => messages.push(message))
-    .subscribe(key);
   const results = Promise.all([
     ioredis(port).blpop(`${key}:list`, 0),
     ioredis(port).xread('BLOCK', 0, 'STREAMS', `${key}:stream`, '$'),
     (await nodeRedis(port)).sendCommand(['BZPOPMIN', `${key}:set`, '100']),
   ]).catch(String);
   return async () => {
+    // A change of sides closes subscribers, so these come after it.
+    const messages: string[] = [];
+    const subscriber = await nodeRedis(port);
+    await subscriber.pSubscribe(`${key}*`, (message) => messages.push(message));
+    await ioredis(port)
+      .on('message', (_channel, message) => messages.push(message))
+      .subscribe(key);
     await writer.rpush(`${key}:list`, 'a');
     await writer.xadd(`${key}:stream`, '1-1', 'f', 'v');
     await writer.zadd(`${key}:set`, 1.5, 'm');
@@ -61,6 +63,7 @@ async function startWaiters(port: number, key: string): Promise<() => Promise<vo
       [`${key}:set`, 'm', 1.5],
     ]);
     await until('the messages', () => messages.length === 2);
+    await subscriber.pUnsubscribe();
   };
 }
 
