@@ -12,7 +12,7 @@ import * as net from 'node:net';
 import { getSystemErrorName } from 'node:util';
 import { asBuffer, copyBytes, widen } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
-import { DirectWriter } from './direct-writer';
+import { HandleWriter } from './handle-writer';
 import { lookupOf } from './name-cache';
 import {
   awaitOpening,
@@ -38,7 +38,7 @@ const shortBuffers = Array.from<Buffer | undefined>({ length: SHORT_BYTES_MAX + 
 
 class TcpConnection extends SocketConnection {
   /** Null as long as writes use `socket.write`. */
-  private direct: DirectWriter | null = null;
+  private handleWriter: HandleWriter | null = null;
   private stream: StreamWriter | null = null;
   /** Whether the last write had to wait. */
   private isBehind = false;
@@ -49,7 +49,7 @@ class TcpConnection extends SocketConnection {
   };
 
   get unsentBytes(): number {
-    return this.direct === null ? this.socket.writableLength : this.direct.unsentBytes;
+    return this.handleWriter === null ? this.socket.writableLength : this.handleWriter.unsentBytes;
   }
 
   writeShort(buffer: Uint8Array, length: number): boolean {
@@ -57,7 +57,7 @@ class TcpConnection extends SocketConnection {
       this.write(Buffer.from(buffer.subarray(0, length)));
       return true;
     }
-    if (length > SHORT_BYTES_MAX || this.direct === null) return false;
+    if (length > SHORT_BYTES_MAX || this.handleWriter === null) return false;
     const bytes = (shortBuffers[length] ??= widen(Buffer.allocUnsafeSlow(length)));
     copyBytes(buffer, 0, length, bytes, 0);
     if (!this.write(bytes)) shortBuffers[length] = undefined;
@@ -72,10 +72,10 @@ class TcpConnection extends SocketConnection {
   private send(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
     const { socket } = this;
     if (!this.isWritable) return true;
-    if (this.direct === null && HAS_NODE_INTERNALS && socket.writableLength === 0)
-      this.direct = DirectWriter.of(socket, this.drained);
-    if (this.direct === null) return (this.stream ??= new StreamWriter(socket, this.written)).write(bytes, sent);
-    const waiting = this.direct.write(bytes, sent);
+    if (this.handleWriter === null && HAS_NODE_INTERNALS && socket.writableLength === 0)
+      this.handleWriter = HandleWriter.of(socket, this.drained);
+    if (this.handleWriter === null) return (this.stream ??= new StreamWriter(socket, this.written)).write(bytes, sent);
+    const waiting = this.handleWriter.write(bytes, sent);
     if (waiting < 0) {
       this.isWritable = false;
       socket.destroy(new Error(`write failed: ${getSystemErrorName(waiting)}`));

@@ -114,6 +114,3 @@ export { disposable } from '../base/disposable';
 export function isFailpointOn(name: string): boolean {
   return isOn(name as Failpoint);
 }
-
-/** @deprecated Use `isFailpointOn`. */
-export const isPlanted = isFailpointOn;

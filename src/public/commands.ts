@@ -1,5 +1,3 @@
-import { areValidCredentials, type ServerIdentity } from '../commands/hello';
-
 export {
   appendAsLine,
   argumentString,
@@ -142,8 +140,3 @@ export { ARGC_UNLIMITED, CommandSpec, CommandTable, compile, findKeys, resolve }
 export { transactions } from '../commands/families/transactions';
 export { timeoutMsOf, timeoutMsOfSeconds } from '../commands/timeouts';
 export { needsAllSlots } from '../commands/all-slots';
-
-/** @deprecated Use `areValidCredentials`. */
-export const areRight = areValidCredentials;
-/** @deprecated Use `ServerIdentity`. */
-export type Greeter = ServerIdentity;

@@ -1,7 +1,3 @@
-import type { ClusterStatus } from '../nodes/config/api/cluster-status';
-import type { ForkPoint } from '../nodes/config/state/records';
-import type { ForwardedRequest } from '../parts/peers';
-
 export { DEFAULT_CLUSTER_SETTINGS, type ClusterSettings } from '../nodes/config/state/cluster-settings';
 export { type ControlIdentity } from '../nodes/config/peers/peer-directory';
 export { eventMessage, perform, treatmentOf, viewMessage, type Treatment } from '../nodes/config/api/commands';
@@ -60,10 +56,3 @@ export type {
   StatusReply,
   UserListReply,
 } from '../nodes/config/api/reply-types';
-
-/** @deprecated Use `ForwardedRequest`. */
-export type PassedRequest = ForwardedRequest;
-/** @deprecated Use `ForkPoint`. */
-export type Parting = ForkPoint;
-/** @deprecated Use `ClusterStatus`. */
-export type Scene = ClusterStatus;

@@ -1,2 +1,2 @@
-export { DiskCrash, type DiskOperation } from '../sim/disk/disk-faults';
-export { SimulatedDisk, type DiskOptions } from '../sim/disk/simulated-disk';
+export { DiskCrash, type DiskOperation } from '../testing/disk/disk-faults';
+export { SimulatedDisk, type DiskOptions } from '../testing/disk/simulated-disk';

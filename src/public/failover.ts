@@ -1,7 +1,3 @@
-import type { FailoverInput } from '../failover/machine';
-import { withHistoryEntry, type HistoryEntry, type ReplicationHistory } from '../failover/replication-history';
-import type { LastSeenPosition, MemberStatus } from '../failover/report';
-
 export { chooseReplica, type Candidate, type ChoiceRules } from '../failover/choose';
 export {
   Detector,
@@ -28,16 +24,3 @@ export {
   type MemberStatus,
   type Position,
 } from '../failover/report';
-
-/** @deprecated Use `HistoryEntry`. */
-export type Era = HistoryEntry;
-/** @deprecated Use `ReplicationHistory`. */
-export type Lineage = ReplicationHistory;
-/** @deprecated Use `MemberStatus`. */
-export type MemberSight = MemberStatus;
-/** @deprecated Use `LastSeenPosition`. */
-export type Sighting = LastSeenPosition;
-/** @deprecated Use `FailoverInput`. */
-export type Surroundings = FailoverInput;
-/** @deprecated Use `withHistoryEntry`. */
-export const withEra = withHistoryEntry;

@@ -1,9 +1,6 @@
-import { rejectConnection } from '../net/admission';
 import type { Client } from '../net/client';
-import { listenerSettings, type ListenerSettings } from '../net/listener-settings';
 import { connect as openConnection } from '../net/transport';
 import { connect as connectClient, type ConnectOptions } from '../parts/external/connect';
-
 export { refusalOf, rejectConnection, type AdmissionSettings } from '../net/admission';
 export { Client, type ClientEvents } from '../net/client';
 export {
@@ -41,11 +38,3 @@ export function connect(...args: Parameters<typeof connectClient | typeof openCo
   if (typeof args[2] === 'function') return openConnection(...(args as Parameters<typeof openConnection>));
   return connectClient(...(args as Parameters<typeof connectClient>));
 }
-
-/** @deprecated Use `listenerSettings`. */
-export const doorwaySettings = listenerSettings;
-/** @deprecated Use `ListenerSettings`. */
-export type DoorwaySettings = ListenerSettings;
-/** @deprecated Use `rejectConnection`. */
-export const turnAway = rejectConnection;
-export { /** @deprecated Use `Listeners`. */ Listeners as Doorway } from '../net/listeners';

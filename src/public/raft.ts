@@ -1,9 +1,3 @@
-export {
-  logStorageConformance,
-  type ConformanceTools,
-  type LogStorageUnderTest,
-} from '../raft/conformance-log-storage';
-export { transportConformance, type TransportsUnderTest } from '../raft/conformance-transport';
 export { RaftCore, type Role } from '../raft/core';
 export { DiskLog, type DiskLogOptions } from '../raft/disk-log';
 export { isJoint, isVoter, membersOf, membershipOf, NO_MEMBERS, votersOf } from '../raft/membership';
@@ -14,7 +8,6 @@ export {
   leaveJoint,
   type MembershipFault,
 } from '../raft/membership-change';
-export { MemoryLog } from '../raft/memory-log';
 export { RaftNode, type RaftPorts } from '../raft/node';
 export { type Outcome } from '../raft/pending-requests';
 export { type RaftOptions } from '../raft/options';

@@ -1,6 +1,3 @@
-import type { FileOperation } from '../storage/aof/file-operations';
-import type { StreamPosition } from '../storage/journal';
-
 export { AofDirectory, type AofDirectoryOptions, type AofPart, type RewritePaths } from '../storage/aof/directory';
 export type { FileOperation } from '../storage/aof/file-operations';
 export type { AofFileOptions } from '../storage/aof/inspection';
@@ -161,9 +158,3 @@ export { StreamId } from '../values/stream/stream-id';
 export type { EntryFields } from '../values/stream/stream-nodes';
 export type { StreamWalk } from '../values/stream/stream-walk';
 export { xxh3 } from '../values/string/xxh3';
-export type { DueKeys } from '../storage/deprecated';
-
-/** @deprecated Use `FileOperation`. */
-export type Deed = FileOperation;
-/** @deprecated Use `StreamPosition`. */
-export type StreamPlace = StreamPosition;

@@ -1,7 +1,7 @@
 /**
  * Ports: the interfaces that a Raft node needs. They are implemented by a disk log, a network of peers and a state
- * machine, or by the replacements of a simulation or an embedding program. `logStorageConformance` and
- * `transportConformance` are the tests that an implementation must pass.
+ * machine, or by the replacements of a simulation or an embedding program. test/raft/conformance-*.ts has the
+ * tests that an implementation must pass.
  *
  * They use callbacks instead of promises. The caller then decides the order of all events, and so can a simulation.
  */

@@ -430,11 +430,6 @@ export class Database {
     return this.peek(key) === 0;
   }
 
-  /** @deprecated Use `removeIfExpired`. */
-  removeIfDue(record: Address): boolean {
-    return this.removeIfExpired(record);
-  }
-
   /** Removes the key of a record to free memory. Returns whether the key still existed. */
   evict(record: Address): boolean {
     const key = this.records.key(record, new Bytes());

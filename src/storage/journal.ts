@@ -159,11 +159,6 @@ export class Journal implements RemovalListener {
     return this.depth > 0 && this.entriesOfUnit > 0;
   }
 
-  /** @deprecated Use `hasPartialUnit`. */
-  get isWithinUnit(): boolean {
-    return this.hasPartialUnit;
-  }
-
   /** The database that is selected for a reader of the whole stream; 0 if none was selected yet. */
   get selectedDatabase(): number {
     return Math.max(0, this.databaseIndex);
@@ -186,11 +181,6 @@ export class Journal implements RemovalListener {
    */
   alignOffset(offset: number): void {
     this.committedBytes = offset - this.position;
-  }
-
-  /** @deprecated Use `alignOffset`. */
-  standAt(offset: number): void {
-    this.alignOffset(offset);
   }
 
   // ── readers ──────────────────────────────────────────────────────────────────────────────────────────────────

@@ -10,7 +10,6 @@ import { SLOT_COUNT } from '../slots';
 import type { Ledger } from './accounts/ledger';
 import { Compression } from './compression/compression';
 import { Database, INTERNAL_DATABASE } from './database';
-import { fromDueKeys, toDueKeys, type DueKeys } from './deprecated';
 import { Eviction } from './eviction';
 import type { KeyProbe } from './key-probe';
 import { DEFAULT_LIMITS, type PackingLimits } from './limits';
@@ -364,20 +363,6 @@ export class Keyspace {
   /** What happens to expired keys of this slot. */
   expiredKeyPolicyOf(slot: number): ExpiredKeys {
     return this.isArriving(slot) ? 'keep' : this.expiredKeyPolicy;
-  }
-
-  /** @deprecated Use `expiredKeyPolicy`. */
-  get dueKeys(): DueKeys {
-    return toDueKeys(this.expiredKeyPolicy);
-  }
-
-  set dueKeys(dueKeys: DueKeys) {
-    this.expiredKeyPolicy = fromDueKeys(dueKeys);
-  }
-
-  /** @deprecated Use `expiredKeyPolicyOf`. */
-  dueKeysOf(slot: number): DueKeys {
-    return toDueKeys(this.expiredKeyPolicyOf(slot));
   }
 
   /** The databases that were ever used. */

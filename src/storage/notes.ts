@@ -7,7 +7,7 @@
 
 /** Up to which view the leftovers of moves are removed from the data; see server/moves/leftovers.ts. */
 export const SWEEP_MARK = 'slotcache:swept';
-/** In which views clients have changed libraries without a proxy; see server/control/direct-changes.ts. */
+/** In which views clients have changed libraries without a proxy; see server/control/local-overrides.ts. */
 export const CHANGES_MARK = 'slotcache:changed';
 /** The master has a view in which its group does not keep all keys; see server/direct/direct-port.ts. */
 export const VIEW_NOTE = 'slotcache:view';

@@ -16,7 +16,7 @@ import {
 import { addressText, memoryPair, type Connection, type ConnectionHandler, type MemoryEnd } from '../net';
 import type { CommandArgument, Reply } from '../resp';
 import { DataNode, LocalClient, serverSettings, type ServerSettings } from '../nodes/server';
-import { SimulatedDisk } from '../sim/disk';
+import { SimulatedDisk } from './disk';
 import { RDB_VERSION_PACKED_SETS, RdbLoader, SnapshotStream } from '../storage';
 import { connectorClass, type ConnectorClass } from './connector';
 import { isScalar } from './data';

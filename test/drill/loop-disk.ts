@@ -4,7 +4,7 @@
  * lost, and so are file names that were not synced.
  *
  * ext4 cannot reproduce one fault: a directory that was not synced. It persists file names together with any
- * synced file. The simulated disk (src/sim) does lose such names.
+ * synced file. The simulated disk (src/testing/disk) does lose such names.
  *
  * Each power cut is verified: a synced file exists afterwards, an unsynced file does not, and writes fail in
  * between. Only root may mount. Node has no ioctl, so a small Python process makes the call.

@@ -8,7 +8,7 @@
  * (Idea: Mohan et al., "Finding Crash-Consistency Bugs with Bounded Black-Box Crash Testing", OSDI 2018.)
  */
 import { Random } from '../../src/base';
-import { SimulatedDisk } from '../../src/public/sim';
+import { SimulatedDisk } from '../../src/testing/disk';
 import type { DiskLife } from './disk-life';
 import type { Kill, Source } from './durability-model';
 import { RestartSequence } from './restart-sequence';

@@ -8,7 +8,7 @@
  */
 import { CacheError, Random, realWorld } from '../../src/base';
 import { DataNode, serverSettings } from '../../src/nodes/server';
-import { DiskCrash, type SimulatedDisk } from '../../src/public/sim';
+import { DiskCrash, type SimulatedDisk } from '../../src/testing/disk';
 import { DiskClient, isError } from './disk-client';
 import { History, Recorder, type State } from './disk-history';
 import { DurabilityModel, type Kill, type Source } from './durability-model';

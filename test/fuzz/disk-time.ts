@@ -5,7 +5,7 @@
  * Each read of the clock can advance the time a little, so that work with a time limit needs more than one slice.
  */
 import type { Clock } from '../../src/base';
-import type { Planned } from '../../src/public/sim';
+import type { Planned } from '../sim/models/simulated-time';
 import { VirtualTime as PlainTime } from '../sim/virtual-time';
 
 const BIRTH_MS = 1_700_000_000_000;

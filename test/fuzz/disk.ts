@@ -12,7 +12,7 @@
  */
 import { Random } from '../../src/base';
 import { commands } from '../../src/commands';
-import { SimulatedDisk, type DiskOperation, type DiskOptions } from '../../src/public/sim';
+import { SimulatedDisk, type DiskOperation, type DiskOptions } from '../../src/testing/disk';
 import { isSpoken, mustNotWait } from './comparison';
 import type { DiskLife, Values } from './disk-life';
 import type { Kill } from './durability-model';

@@ -6,7 +6,7 @@
  * unit, and later units are removed.
  */
 import type { Random } from '../../src/base';
-import type { DiskOperation, SimulatedDisk } from '../../src/public/sim';
+import type { DiskOperation, SimulatedDisk } from '../../src/testing/disk';
 import { History, type State } from './disk-history';
 import { DiskLife, type TrialContext, type Values } from './disk-life';
 import { DurabilityModel, type Kill, type Source } from './durability-model';

@@ -1,12 +1,11 @@
 /**
  * Chaos: cores under random delays, losses, repetitions, network cuts, slow saves, crashes, membership changes,
- * snapshots, transfers and reads. The invariants are checked after each event. src/sim simulates whole nodes; this
+ * snapshots, transfers and reads. The invariants are checked after each event. test/sim/models simulates whole nodes; this
  * simulation has only cores, and finds their errors sooner.
  */
 import { Random } from '../../src/base';
 import {
   membershipOf,
-  MemoryLog,
   RaftCore,
   type Entry,
   type Message,
@@ -15,6 +14,7 @@ import {
   type RaftOptions,
   type Ready,
 } from '../../src/public/raft';
+import { MemoryLog } from './memory-log';
 
 const ELECTION_TIMEOUT_MS = 100;
 const HEARTBEAT_MS = 20;

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'vitest';
 import { Random, realFiles } from '../../src/base';
-import { logStorageConformance } from '../../src/raft/conformance-log-storage';
+import { logStorageConformance } from './conformance-log-storage';
 import { DiskLog } from '../../src/raft/disk-log';
-import { MemoryLog } from '../../src/raft/memory-log';
-import { SimulatedDisk } from '../../src/public/sim';
+import { MemoryLog } from './memory-log';
+import { SimulatedDisk } from '../../src/testing/disk';
 import { makeFolder } from '../harness/folder';
 
 const tools = { test: (name: string, run: () => Promise<void>) => test(name, run), assert };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { realTimers } from '../../src/base';
-import { transportConformance, type TransportsUnderTest } from '../../src/raft/conformance-transport';
+import { transportConformance, type TransportsUnderTest } from './conformance-transport';
 import type { Transport } from '../../src/raft/ports';
 import type { Message, NodeId } from '../../src/raft/types';
 import { MemoryNetwork } from './memory-network';

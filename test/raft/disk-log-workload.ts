@@ -1,10 +1,10 @@
 /** Random operations on a log, the expected state after each of them, and a machine that stops in the middle. */
 import { Random } from '../../src/base';
 import { DiskLog } from '../../src/raft/disk-log';
-import { MemoryLog } from '../../src/raft/memory-log';
+import { MemoryLog } from './memory-log';
 import type { SavedLog } from '../../src/raft/ports';
 import type { Entry, HardState, Membership, Snapshot } from '../../src/raft/types';
-import { DiskCrash, type SimulatedDisk } from '../../src/public/sim';
+import { DiskCrash, type SimulatedDisk } from '../../src/testing/disk';
 
 export const DIRECTORY = '/raft';
 

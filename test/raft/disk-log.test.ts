@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { CacheError, Random } from '../../src/base';
 import { setFailpoint } from '../../src/base/failpoints';
 import type { SavedLog } from '../../src/raft/ports';
-import { DiskCrash, SimulatedDisk } from '../../src/public/sim';
+import { DiskCrash, SimulatedDisk } from '../../src/testing/disk';
 import { rounds } from '../rounds';
 import { DIRECTORY, loadFrom, openLog, perform, play, workloadOf, type Workload } from './disk-log-workload';
 

@@ -2,7 +2,7 @@
  * A follower whose disk has returned to an earlier state.
  */
 import { expect, test } from 'vitest';
-import { MemoryLog } from '../../src/public/raft';
+import { MemoryLog } from './memory-log';
 import { ELECTION_TIMEOUT_MS, Network } from './network';
 
 /** Only the nodes 1 and 2 have the command, and then 2 forgets it. */

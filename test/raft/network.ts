@@ -7,7 +7,6 @@
  */
 import { Random } from '../../src/base';
 import {
-  MemoryLog,
   membershipOf,
   NOBODY,
   RaftCore,
@@ -18,6 +17,7 @@ import {
   type RaftOptions,
   type Ready,
 } from '../../src/public/raft';
+import { MemoryLog } from './memory-log';
 
 export const ELECTION_TIMEOUT_MS = 100;
 export const HEARTBEAT_MS = 10;

@@ -6,7 +6,7 @@ import { RaftNode } from '../../src/raft/node';
 import type { Outcome } from '../../src/raft/pending-requests';
 import type { StateMachine } from '../../src/raft/ports';
 import type { Entry, Message, NodeId } from '../../src/raft/types';
-import { SimulatedDisk } from '../../src/public/sim';
+import { SimulatedDisk } from '../../src/testing/disk';
 import { VirtualTime } from '../sim/virtual-time';
 import { MemoryNetwork } from './memory-network';
 

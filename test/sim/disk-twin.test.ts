@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CacheError, Random, realFiles, type Files, type WritableFile } from '../../src/base';
-import { SimulatedDisk } from '../../src/public/sim';
+import { SimulatedDisk } from '../../src/testing/disk';
 import { textOf } from '../base/files-conformance';
 import { makeFolder } from '../harness/folder';
 import { rounds } from '../rounds';

@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random, type WritableFile } from '../../src/base';
-import { DiskCrash, SimulatedDisk, type DiskOperation, type DiskOptions } from '../../src/public/sim';
+import { DiskCrash, SimulatedDisk, type DiskOperation, type DiskOptions } from '../../src/testing/disk';
 import { expectFailure, fill, testFiles, textOf } from '../base/files-conformance';
 
 const SEEDS = 300;

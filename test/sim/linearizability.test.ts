@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isLinearizable, type RegisterOperation } from '../../src/public/sim';
+import { isLinearizable, type RegisterOperation } from './models/linearizability';
 import { testData } from '../data';
 import { rounds } from '../rounds';
 

@@ -13,7 +13,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { appendTo } from '../../src/base';
 import { FAILPOINTS, setFailpoint } from '../../src/base/failpoints';
-import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from '../../src/public/sim';
+import { PROBES as MODEL_PROBES, simulate, STAGES, type Stage as ModelStage } from './models/simulation';
 import { failUsage, readArguments } from '../program-arguments';
 import type { RealVerdict } from './real-nodes/cluster';
 import { LINEARIZABLE_PROBES, simulateLinearizable } from './real-nodes/linearizable/linearizable';

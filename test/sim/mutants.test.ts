@@ -6,7 +6,7 @@
 import { expect, test } from 'vitest';
 import { rounds } from '../rounds';
 import { EVENTS, findMutant, isFound, MUTANTS } from './mutants';
-import { simulate } from '../../src/public/sim';
+import { simulate } from './models/simulation';
 
 const QUICK = ['vote-twice', 'ack-before-fsync', 'minority-is-enough', 'promote-before-lease-expiry'];
 const mutants = rounds(

@@ -1,7 +1,7 @@
 /**
  * Deliberate bugs (failpoints) that the simulator must find.
  *
- * - `expects`: the promises that the bug breaks, with the names from the checks (src/sim/violation.ts). Any one of
+ * - `expects`: the promises that the bug breaks, with the names from the checks (test/sim/models/violation.ts). Any one of
  *   them is right. If another promise reports the bug, that is an accident and does not count.
  * - `budget`: the bug must be found within this many seeds, starting with 1.
  * - `seed`: the first seed that is known to find it, so that the tests need not search. If a changed simulator no
@@ -13,7 +13,7 @@
  * change of master in progress already prevents. The tests of their modules find these.
  */
 import { setFailpoint, type Failpoint } from '../../src/base/failpoints';
-import { simulate, type Stage, type Verdict } from '../../src/public/sim';
+import { simulate, type Stage, type Verdict } from './models/simulation';
 
 export interface Mutant {
   /** The name in `isFailpointOn(name)`. */

@@ -1,7 +1,7 @@
 /** A change of membership is safe if any two quorums before and after it have a node in common. */
 import { expect, test } from 'vitest';
 import { membershipOf, type Membership } from '../../src/raft';
-import { quorumsIntersect } from '../../src/sim/raft/raft-checks';
+import { quorumsIntersect } from './models/raft/raft-checks';
 
 const JOINT: Membership = { ...membershipOf([4, 5, 6]), votersOutgoing: [1, 2, 3] };
 

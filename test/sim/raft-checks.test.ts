@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { membershipOf, type Entry, type EntryKind, type Message, type NodeId } from '../../src/public/raft';
-import { RaftChecks, type CheckedNode } from '../../src/sim/raft/raft-checks';
+import { RaftChecks, type CheckedNode } from './models/raft/raft-checks';
 
 const TRIO = membershipOf([1, 2, 3]);
 const NOTHING_SAVED = { hardState: { term: 0, vote: 0, commit: 0 }, snapshot: null, entries: [] };

@@ -8,7 +8,7 @@
  * Otherwise the run is invalid.
  */
 import { describe, expect, test } from 'vitest';
-import { PROBES, simulate, type Stage } from '../../src/public/sim';
+import { PROBES, simulate, type Stage } from './models/simulation';
 import { IS_FULL_RUN, rounds } from '../rounds';
 import { CANARY, simulateMutant } from './mutants';
 

@@ -8,10 +8,10 @@ import type { LookupAddress } from 'node:dns';
 import { KIB, sleep, type Random } from '../../src/base';
 import { addressText, type Address, type Connection, type ConnectionHandler, type Network } from '../../src/net';
 import { NameCache } from '../../src/net/name-cache';
-import { SimulatedMachine } from '../../src/sim/simulated-machine';
-import { SimulatedNetwork } from '../../src/sim/simulated-network';
-import { SimulatedTcp, type SimulatedSocket, type SocketEvents, type SocketHost } from '../../src/sim/simulated-tcp';
-import type { SimulatedTime } from '../../src/sim/simulated-time';
+import { SimulatedMachine } from './models/simulated-machine';
+import { SimulatedNetwork } from './models/simulated-network';
+import { SimulatedTcp, type SimulatedSocket, type SocketEvents, type SocketHost } from './models/simulated-tcp';
+import type { SimulatedTime } from './models/simulated-time';
 
 /** Bytes that the receiver has not read count as unsent only if they are more than the kernels would take. */
 const WINDOW_BYTES = 64 * KIB;

@@ -3,7 +3,7 @@
  * says so. The end of a turn is an event without a delay.
  */
 import type { Clock, Timers } from '../../src/base';
-import { SimulatedTime } from '../../src/sim/simulated-time';
+import { SimulatedTime } from './models/simulated-time';
 
 /** No work that ends needs so many events in one `run`. */
 const EVENTS_MAX = 5_000_000;

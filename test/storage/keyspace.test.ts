@@ -145,14 +145,3 @@ test('has sixteen databases by default, and creates them when they are used', ()
   expect(keyspace.databaseCount).toBe(3);
   expect([keyspace.hasDatabase(2), keyspace.database(2).index, keyspace.hasDatabase(2)]).toEqual([false, 2, true]);
 });
-
-test('the deprecated names of the policy for expired keys still work', () => {
-  const { keyspace } = new Store();
-  expect([keyspace.dueKeys, keyspace.dueKeysOf(0)]).toEqual(['go', 'go']);
-  keyspace.dueKeys = 'stay';
-  expect([keyspace.expiredKeyPolicy, keyspace.dueKeys]).toEqual(['keep', 'stay']);
-  keyspace.dueKeys = 'hide';
-  expect([keyspace.expiredKeyPolicy, keyspace.dueKeys]).toEqual(['hide', 'hide']);
-  keyspace.dueKeys = 'go';
-  expect(keyspace.expiredKeyPolicy).toBe('delete');
-});

@@ -11,6 +11,7 @@
  *
  * With default settings the server is alone: it creates a cluster of one, elects itself, and does not listen for peers.
  */
+import { EventEmitter } from 'eventemitter3';
 import { join } from 'node:path';
 import { CacheError, type World } from '../../base';
 import {
@@ -41,7 +42,6 @@ import { ConfigSession } from './api/config-session';
 import { controlParts } from './control-parts';
 import { ControlPlane } from './control-plane';
 import { admissionHostOf } from './peers/admission-host';
-import { DeprecatedConfigNode } from './deprecated';
 import { readViewFile, retireViewFile, ownIdentity, type OwnIdentity } from './peers/own-identity';
 import type { ControlIdentity } from './peers/peer-directory';
 import { initialCluster } from './forming/settings';
@@ -74,7 +74,7 @@ const REQUEST_BYTES_MAX = 1024 * 1024;
 const REQUEST_WORDS_MAX = 2048;
 
 /** A config server, as cache-config runs it. With the default settings it is the only one, and elects itself. */
-export class ConfigNode extends DeprecatedConfigNode {
+export class ConfigNode extends EventEmitter<ConfigNodeEvents> {
   /** @internal */ readonly turn: Turn;
   /** @internal */ readonly limits: ProtocolLimits = {
     ...defaultProtocolLimits(),

@@ -8,6 +8,7 @@
  * The path of a command: clients/ reads it, dispatch.ts checks it, routing/ finds its slot, and servers/ sends it.
  * commands/ has the handlers for all that is not simply forwarded.
  */
+import { EventEmitter } from 'eventemitter3';
 import { AccessControl, Users } from '../../parts/acl';
 import { assert, CacheError, Output, ProcessGauge, warnAuthor, type World } from '../../base';
 import { commands, type CommandSpec } from '../../commands';
@@ -39,7 +40,6 @@ import { HANDLING_BY_NAME } from './commands/handlers';
 import { ScriptCache } from './commands/script-cache';
 import { commonStoreOf, type CommonStore } from './common/store';
 import { ControlPlaneClient } from './control-plane-client';
-import { DeprecatedProxyNode } from './deprecated';
 import { PORT_ROLES, type PortRole } from './discovery/card';
 import { Sentinel } from './discovery/sentinel';
 import { SentinelPort } from './discovery/sentinel-port';
@@ -96,7 +96,7 @@ const BATCH_MAX = 16;
 const FIRST_VIEW_TIMEOUT_MS = 2000;
 
 /** A proxy, as cache-proxy runs it. It sends each command to the group that owns the slot of its keys. */
-export class ProxyNode extends DeprecatedProxyNode {
+export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
   /** @internal */ readonly statistics = new ProxyStatistics(commands.all.length);
   /** @internal */ readonly processGauge = new ProcessGauge();
   /** @internal */ readonly serverSockets: Listeners;

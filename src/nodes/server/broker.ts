@@ -20,7 +20,7 @@ import { KEY_EVENT_PREFIX, NAME_BYTES_MAX, Subscriptions, TOPIC_KINDS, type Topi
 interface Topic {
   readonly subscribers: Set<Session>;
   /** The subscribers without the proxies; null until they are needed. */
-  direct: Set<Session> | null;
+  applications: Set<Session> | null;
   /** The proxies that have subscribed for more than one client, with the number of the further ones; null until there is one. */
   further: Map<Session, number> | null;
   /** The sum of those numbers. */
@@ -80,7 +80,7 @@ export class Broker {
     if (topic === undefined) {
       topic = {
         subscribers: new Set(),
-        direct: null,
+        applications: null,
         further: null,
         furtherCount: 0,
         pattern: kind === 'pattern' ? new Bytes(Buffer.from(name, 'latin1')) : null,
@@ -88,7 +88,7 @@ export class Broker {
       this.topics[kind].set(name, topic);
     }
     topic.subscribers.add(session);
-    if (session.isDirect) topic.direct?.add(session);
+    if (session.isApplication) topic.applications?.add(session);
     (session.subscriptions ??= new Subscriptions())[kind].add(name);
   }
 
@@ -97,9 +97,9 @@ export class Broker {
     if (session.subscriptions?.[kind].delete(name) !== true) return;
     this.pushes.flush();
     if (session.subscriptions.isEmpty) session.subscriptions = null;
-    const { direct, subscribers } = this.topics[kind].get(name)!;
+    const { applications, subscribers } = this.topics[kind].get(name)!;
     subscribers.delete(session);
-    direct?.delete(session);
+    applications?.delete(session);
     if (subscribers.size === 0) this.topics[kind].delete(name);
   }
 
@@ -216,7 +216,7 @@ export class Broker {
   private deliver(topic: Topic, type: string, channel: Bytes, message: Bytes, isForAll: boolean): number {
     const subscribers = isForAll
       ? topic.subscribers
-      : (topic.direct ??= new Set([...topic.subscribers].filter(({ isDirect }) => isDirect)));
+      : (topic.applications ??= new Set([...topic.subscribers].filter(({ isApplication }) => isApplication)));
     const receivers = audienceOf(subscribers, channel, message);
     if (receivers.size > 0) this.send(receivers, type, topic.pattern, channel, message);
     return receivers.size + (isForAll ? topic.furtherCount : 0);
@@ -240,9 +240,9 @@ export class Broker {
   }
 }
 
-function kindsOf({ isDirect, subscriptions }: Session): number {
+function kindsOf({ isApplication, subscriptions }: Session): number {
   if (subscriptions === null) return 0;
-  if (!isDirect) return AT_PROXIES;
+  if (!isApplication) return AT_PROXIES;
   return (subscriptions.countFor('channel') > 0 ? AT_CHANNELS : 0) | (subscriptions.shard.size > 0 ? AT_SHARDS : 0);
 }
 

@@ -7,6 +7,7 @@
  * At the end of each turn, in this order: the journal is written to the append-only file (`commit`), then sent to
  * replicas, and then the replies that ReplyGate permits leave.
  */
+import { EventEmitter } from 'eventemitter3';
 import { AccessControl, Users } from '../../parts/acl';
 import { assert, CacheError, isFailpointOn, Output, ProcessGauge, realClock, type Clock, type World } from '../../base';
 import { Blocking, KeyEvents } from '../../parts/call';
@@ -31,8 +32,7 @@ import { Broker } from './broker';
 import { ClusterClock } from './control/cluster-clock';
 import { ControlPlaneClient } from './control/control-plane-client';
 import { ProxySessions } from './control/proxy-sessions';
-import { DeprecatedDataNode } from './deprecated';
-import type { DirectClients } from './direct/direct-clients';
+import type { ClusterClients } from './cluster-clients/cluster-clients';
 import { DirectPort } from './direct/direct-port';
 import { Dispatch } from './dispatch';
 import { Gate } from './gate';
@@ -88,7 +88,7 @@ export interface DataNodeEvents {
 }
 
 /** A Redis-compatible server, as cache-server runs it. `startServer` makes and starts one in a single call. */
-export class DataNode extends DeprecatedDataNode {
+export class DataNode extends EventEmitter<DataNodeEvents> {
   readonly keyspace: Keyspace;
   readonly strings: Strings;
   /** All changes of the keyspace as a stream of commands, for the append-only file and replicas. */
@@ -138,7 +138,7 @@ export class DataNode extends DeprecatedDataNode {
   /** @internal Null unless slots of this node are moving or have just left. */
   slotGate: SlotGate | null = null;
   /** @internal Null unless its cluster has `cluster-clients`. */
-  direct: DirectClients | null = null;
+  clusterClients: ClusterClients | null = null;
   /** @internal Null unless it has `direct-port` or `direct-tls-port`. */
   readonly directPort: DirectPort | null;
   /** @internal */ readonly processGauge = new ProcessGauge();
@@ -290,11 +290,11 @@ export class DataNode extends DeprecatedDataNode {
   }
 
   /** @internal */ get zone(): string {
-    return this.settings.values.zone || (this.direct?.self?.zone ?? '');
+    return this.settings.values.zone || (this.clusterClients?.self?.zone ?? '');
   }
 
   /** @internal */ get mode(): 'standalone' | 'cluster' {
-    return this.direct === null ? 'standalone' : 'cluster';
+    return this.clusterClients === null ? 'standalone' : 'cluster';
   }
 
   get masterClient(): Session | null {
@@ -445,7 +445,12 @@ export class DataNode extends DeprecatedDataNode {
     const { slotGate } = this;
     const isChecked = slotGate !== null && (session.routedVersion ?? -1) < slotGate.trustedVersion;
     if (isChecked && args !== undefined && slotGate.holds(session, spec, args)) return true;
-    if (this.direct !== null && session.isDirect && args !== undefined && this.direct.holds(session, spec, args))
+    if (
+      this.clusterClients !== null &&
+      session.isApplication &&
+      args !== undefined &&
+      this.clusterClients.holds(session, spec, args)
+    )
       return true;
     if (this.pauses.mode === 'none') return false;
     const runsScript = (spec.flags & FLAG_RUNS_SCRIPT) !== 0 && args !== undefined;

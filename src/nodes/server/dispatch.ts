@@ -48,9 +48,9 @@ import {
 } from '../../parts/sessions';
 import { limitIn } from '../../parts/tenants';
 import { MONITOR_CLIENT_NAME } from '../../parts/views';
-import { notingLibraries } from './control/direct-changes';
+import { notingLibraries } from './control/local-overrides';
 import type { DataNode } from './data-node';
-import { topologyRefusalOf } from './direct/handlers';
+import { topologyRefusalOf } from './cluster-clients/handlers';
 import { KEYSPACE_OF_REPLICA, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';
 import { takeNote } from './moves/notes';
@@ -143,7 +143,7 @@ export class Dispatch {
       return this.mayDebug(session) ? unknownSubcommandOrArity(args, root.name) : DEBUG_NOT_ALLOWED;
     }
     if (spec !== null) return wrongArity(replyName(spec));
-    const isOfTopology = root.name === 'CLUSTER' && this.node.direct !== null;
+    const isOfTopology = root.name === 'CLUSTER' && this.node.clusterClients !== null;
     return (isOfTopology ? topologyRefusalOf(args) : null) ?? unknownSubcommand(args, root.name);
   }
 
@@ -182,7 +182,7 @@ export class Dispatch {
       this.reject(session, spec, KEYSPACE_OF_REPLICA);
       return;
     }
-    if (node.direct !== null && session.isDirect && this.isRedirected(session, spec, args)) return;
+    if (node.clusterClients !== null && session.isApplication && this.isRedirected(session, spec, args)) return;
     if (session.isAtDirectPort && this.endsAtDirectPort(session, spec, args)) return;
     const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(spec, args, transaction);
     if (node.gate !== null) {
@@ -241,7 +241,7 @@ export class Dispatch {
 
   /** A client of Redis Cluster must see the code of the error, also for EXEC. */
   private isRedirected(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
-    const reason = this.node.direct!.reasonAgainst(session, spec, args);
+    const reason = this.node.clusterClients!.reasonAgainst(session, spec, args);
     if (reason !== null) this.reject(session, spec, reason, true);
     return reason !== null;
   }

@@ -49,7 +49,7 @@ export const SECTIONS: Sections<DataNode> = {
   commandstats: { title: 'Commandstats', onlyOnRequest: true, fields: commandFields },
   errorstats: { title: 'Errorstats', fields: ({ statistics }) => errorFields(statistics.errors) },
   latencystats: { title: 'Latencystats', onlyOnRequest: true, fields: latencyFields },
-  cluster: { title: 'Cluster', fields: ({ direct }) => ({ cluster_enabled: Number(direct !== null) }) },
+  cluster: { title: 'Cluster', fields: ({ clusterClients }) => ({ cluster_enabled: Number(clusterClients !== null) }) },
   keyspace: { title: 'Keyspace', fields: keyspaceFields },
   keysizes: { title: 'Keysizes', onlyOnRequest: true, fields: ({ keySizes }) => keySizes.fields() },
   slotcache: sectionInParts('Slotcache', slotcacheFields),
@@ -85,7 +85,7 @@ function nodeFields(node: DataNode): Fields[] {
       config_file: node.configFile ?? '',
       io_threads_active: 0,
       availability_zone: values['availability-zone'] || node.zone,
-      ...node.controlPlane?.directChanges.infoFields,
+      ...node.controlPlane?.localOverrides.infoFields,
       ...node.controlPlane?.storedSettings.infoFields,
     },
     node.isShuttingDown ? { shutdown_in_milliseconds: node.gracefulShutdown.remainingMs } : {},
@@ -341,14 +341,14 @@ function keyspaceFields({ keyspace }: DataNode): Fields {
 
 function slotcacheFields(node: DataNode): Fields[] {
   const { usedBytes, committedBytes } = node.keyspace.arena;
-  const direct = node.direct ?? node.directPort;
+  const unproxied = node.clusterClients ?? node.directPort;
   return [
     ownFields(node, node.statistics),
     { slotcache_arena_used_bytes: usedBytes, slotcache_arena_committed_bytes: committedBytes },
     node.skippedData.fields,
     node.moves === null ? {} : moveFields(node.moves),
-    direct === null ? {} : { slotcache_direct_commands: direct.commandCount },
-    node.direct === null ? {} : { slotcache_message_gaps: node.direct.messages.gaps },
+    unproxied === null ? {} : { slotcache_direct_commands: unproxied.commandCount },
+    node.clusterClients === null ? {} : { slotcache_message_gaps: node.clusterClients.messages.gaps },
   ];
 }
 

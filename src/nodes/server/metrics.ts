@@ -124,7 +124,7 @@ function estimateSamples({ hitEstimator }: DataNode): Sample[] {
 }
 
 function* labelledSamples({
-  direct,
+  clusterClients,
   directPort,
   keyspace,
   moves,
@@ -137,8 +137,8 @@ function* labelledSamples({
   yield ['redis_slowlog_last_id', tracing.slowLog.last(1)[0]?.id ?? 0];
   yield ['slotcache_server_longest_turn_seconds', statistics.longestTurnMs / 1000];
   yield ['slotcache_server_script_refused_calls_total', moves?.scriptKeys.refusals ?? 0];
-  yield ['slotcache_server_direct_commands_total', (direct ?? directPort)?.commandCount ?? 0];
-  yield ['slotcache_server_message_gaps_total', direct?.messages.gaps ?? 0];
+  yield ['slotcache_server_direct_commands_total', (clusterClients ?? directPort)?.commandCount ?? 0];
+  yield ['slotcache_server_message_gaps_total', clusterClients?.messages.gaps ?? 0];
   for (const spec of commands.all.filter(({ id }) => statistics.calls[id] + statistics.rejectedCalls[id] > 0)) {
     const labels = { cmd: replyName(spec) };
     yield ['redis_commands_total', statistics.calls[spec.id], labels];

@@ -21,7 +21,7 @@ export class NodeCall extends Call {
   }
 
   override offers(spec: CommandSpec): boolean {
-    return super.offers(spec) || (this.node.direct !== null && spec.name.startsWith('CLUSTER'));
+    return super.offers(spec) || (this.node.clusterClients !== null && spec.name.startsWith('CLUSTER'));
   }
 }
 

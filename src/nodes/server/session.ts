@@ -59,7 +59,7 @@ export class ClientState {
   /** @internal Whether it carries the commands or the subscriptions of a proxy's clients. */
   isLink = false;
   /** @internal False for the daemons of the cluster, which route by the view themselves. */
-  isDirect = true;
+  isApplication = true;
   /** @internal Whether it has connected to `direct-port` or `direct-tls-port`; see DirectPort. */
   isAtDirectPort = false;
   /** @internal Such a client must go elsewhere, so no further write of it runs. */
@@ -640,7 +640,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
 
   closed(): void {
     this.runDeferred();
-    this.node.direct?.messages.sessionEnding(this);
+    this.node.clusterClients?.messages.sessionEnding(this);
     this.stopWaiting();
     this.closing = true;
     this.parser.stop();

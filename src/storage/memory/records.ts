@@ -343,7 +343,7 @@ export class Records {
     if (hasExpiry) this.writeExpiry(record, expiryAtMs);
   }
 
-  /** @deprecated It only prefetches, which the walks over keys now do themselves. */
+  /** Prefetches each record, for a caller that reads their keys or values next. See `loadBlock`. */
   fetch(records: readonly Address[], count: number): number {
     const { u32s } = this.arena;
     let sum = 0;

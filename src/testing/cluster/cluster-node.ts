@@ -5,7 +5,7 @@ import { Random, type Log, type World } from '../../base';
 import type { ConfigNode } from '../../nodes/config';
 import type { ProxyNode } from '../../nodes/proxy';
 import type { DataNode } from '../../nodes/server';
-import { SimulatedDisk } from '../../sim/disk';
+import { SimulatedDisk } from '../disk';
 import { HOST, urlOf } from '../runtime/endpoint';
 import type { TestNetwork } from '../runtime/test-network';
 import { TestProcess } from '../runtime/test-process';

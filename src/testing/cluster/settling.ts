@@ -28,7 +28,8 @@ export class Settling {
       ...proxies.filter(({ node }) => !node.mayServe || node.knownVersion !== view.version),
       ...redirecting.filter(
         ({ node }) =>
-          node.direct?.view.version !== view.version || (node.direct.group !== null && node.direct.self === null),
+          node.clusterClients?.view.version !== view.version ||
+          (node.clusterClients.group !== null && node.clusterClients.self === null),
       ),
     ].find((each) => formation.hasQuorum(each));
     return (

@@ -14,7 +14,7 @@ import {
   type World,
 } from '../../base';
 import type { Listener, Network } from '../../net';
-import type { SimulatedDisk } from '../../sim/disk';
+import type { SimulatedDisk } from '../disk';
 import type { TestClock } from '../test-clock';
 import type { Endpoint } from './endpoint';
 import type { TestNetwork } from './test-network';

@@ -7,7 +7,7 @@ import { commands, FLAG_READONLY } from '../../../src/commands';
 import type { MemoryEnd } from '../../../src/net';
 import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
-import { SimulatedDisk } from '../../../src/public/sim';
+import { SimulatedDisk } from '../../../src/testing/disk';
 import { makeFolder } from '../../harness/folder';
 import { compressEverything } from '../../storage/compression/everything';
 import { command, WireSession, type Stage, type StageSession } from './session';

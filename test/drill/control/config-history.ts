@@ -11,7 +11,7 @@
 import type { Random } from '../../../src/base';
 import type { Client } from '../../../src/net';
 import type { CommandArgument, Reply } from '../../../src/resp';
-import { isLinearizable, type RegisterOperation } from '../../../src/public/sim';
+import { isLinearizable, type RegisterOperation } from '../../sim/models/linearizability';
 import { connectResp3 } from '../../harness/node';
 import { sleep, within } from '../../harness/until';
 import type { Formation } from './formation';

@@ -13,7 +13,7 @@ import { Random, sum } from '../../../src/base';
 import { addressOf } from '../../../src/net';
 import type { NodeListRow } from '../../../src/nodes/config';
 import type { Reply } from '../../../src/resp';
-import type { Violation } from '../../../src/sim/violation';
+import type { Violation } from '../../sim/models/violation';
 import { Folder } from '../../harness/folder';
 import { withMachines, type Machine } from '../../harness/machines';
 import { milliseconds, skipped, type Report } from '../../harness/report';

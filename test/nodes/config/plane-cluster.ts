@@ -14,7 +14,7 @@ import {
   type PeerNetwork,
   type ServerDialer,
 } from '../../../src/nodes/config';
-import { MemoryLog } from '../../../src/public/raft';
+import { MemoryLog } from '../../raft/memory-log';
 import { VirtualTime } from '../../sim/virtual-time';
 
 const DELAY_MS = 1;

@@ -7,7 +7,7 @@ import { Client, type Address, type ConnectionHandler } from '../../../src/net';
 import { ProxyNode, proxySettings, type Dial } from '../../../src/public/proxy';
 import type { Reply } from '../../../src/resp';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
-import type { Planned } from '../../../src/public/sim';
+import type { Planned } from '../../sim/models/simulated-time';
 import { ClusterView, slotOf, spread } from '../../../src/slots';
 import { watchInvariants } from '../../invariants';
 import { memoryClient } from '../../harness/memory-client';

@@ -3,7 +3,7 @@
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Random, replaceFile } from '../../../src/base';
-import { SimulatedDisk } from '../../../src/sim/disk';
+import { SimulatedDisk } from '../../../src/testing/disk';
 import { FakeServer } from '../../parts/views/virtual';
 import { LEASE_MS, ManagedNode } from './managed';
 

@@ -7,7 +7,7 @@ import { NO_CONNECTION } from '../../../src/net';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';
 import { ReplicaFeed } from '../../../src/parts/replication';
-import { SimulatedDisk } from '../../../src/sim/disk';
+import { SimulatedDisk } from '../../../src/testing/disk';
 import { play } from '../../cluster/moves/virtual-stage';
 import { memoryClient } from '../../harness/memory-client';
 import { until } from '../../harness/until';

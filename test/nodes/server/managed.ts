@@ -3,7 +3,7 @@
  * advances the time.
  */
 import { Random, type World } from '../../../src/base';
-import type { SimulatedDisk } from '../../../src/sim/disk';
+import type { SimulatedDisk } from '../../../src/testing/disk';
 import type { Reply } from '../../../src/resp';
 import { DataNode } from '../../../src/nodes/server/data-node';
 import { serverSettings } from '../../../src/nodes/server/settings';

@@ -5,7 +5,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Random, type WritableFile } from '../../../src/base';
-import { SimulatedDisk } from '../../../src/public/sim';
+import { SimulatedDisk } from '../../../src/testing/disk';
 import { DiskTrial } from '../../fuzz/disk';
 import { crashAtEveryOperation, workloads } from '../../fuzz/disk-crash-points';
 import type { DiskLife } from '../../fuzz/disk-life';

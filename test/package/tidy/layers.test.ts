@@ -13,7 +13,7 @@ import { groupBy } from '../../../src/base';
 const LAYERS: readonly (readonly string[])[] = [
   ['base'],
   ['prometheus'],
-  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'disk', 'documents'],
+  ['resp', 'slots', 'raft', 'failover', 'metrics', 'lua', 'documents'],
   ['storage', 'net', 'commands', 'loading'],
   ['values'],
   ['replication', 'acl', 'sessions', 'views', 'peers', 'tenants', 'places', 'analysis'],
@@ -21,7 +21,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['handlers of values', 'cache'],
   ['server', 'proxy', 'config', 'mirror', 'raft-service', 'agent'],
   ['operations'],
-  ['admin', 'sim', 'testing'],
+  ['admin', 'testing'],
   ['api'],
   ['daemon', 'ctl'],
   ['local'],
@@ -29,8 +29,8 @@ const LAYERS: readonly (readonly string[])[] = [
   ['public', 'bin'],
 ];
 
-/** Matches the folder of a module. Four folders of src/ only group modules, and the test kit loads the disk without `sim`. */
-const MODULE_FOLDER = /^(bin|src\/sim\/disk(?=\/|$)|src\/((parts|nodes|platform|programs)\/)?[^/]+)/;
+/** Matches the folder of a module. Four folders of src/ only group modules. */
+const MODULE_FOLDER = /^(bin|src\/((parts|nodes|platform|programs)\/)?[^/]+)/;
 
 /** The code of the programs is not exported. It may use the process, and is imported file by file to load less. */
 const PROGRAMS = ['daemon', 'ctl', 'local', 'machine', 'bin'];

@@ -31,7 +31,7 @@ import type { Platform } from '../../../src/platform/admin/platform';
 import { Store } from '../../../src/platform/admin/store';
 import type { AgentCommand } from '../../../src/platform/agent';
 import { DAY_MS, Random, realWorld, Settings } from '../../../src/base';
-import { SimulatedDisk } from '../../../src/sim/disk';
+import { SimulatedDisk } from '../../../src/testing/disk';
 import { externalTls, tlsSettings } from '../../../src/net';
 import { makeFolder } from '../../harness/folder';
 import { hasOpenssl } from '../../net/authority';

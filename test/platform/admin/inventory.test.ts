@@ -11,7 +11,7 @@ import { inventoryOf } from '../../../src/platform/admin/hosts/inventory';
 import { HOSTS, type HostRecord } from '../../../src/platform/admin/hosts/records';
 import { Store } from '../../../src/platform/admin/store';
 import { Random, realWorld } from '../../../src/base';
-import { SimulatedDisk } from '../../../src/sim/disk';
+import { SimulatedDisk } from '../../../src/testing/disk';
 
 function clusterOf(name: string, ...ports: number[]): ClusterRecord {
   const nodes = ports.map((port) => ({ kind: 'server', host: 'a1', address: '127.0.0.1', port }));

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { RecordLog } from '../../../src/platform/admin/record-log';
 import { Store, Table } from '../../../src/platform/admin/store';
 import { Random } from '../../../src/base';
-import { DiskCrash, SimulatedDisk } from '../../../src/sim/disk';
+import { DiskCrash, SimulatedDisk } from '../../../src/testing/disk';
 import { rounds } from '../../rounds';
 
 const NUMBERS = new Table<{ n: number; filler: string }>('numbers');

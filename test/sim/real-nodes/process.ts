@@ -3,8 +3,9 @@
  * production: it starts the node, passes on SIGTERM, and ends when the node says so.
  */
 import { Bytes, ProcessGauge, Random, type Timers, type World } from '../../../src/base';
-import { SimulatedDisk } from '../../../src/sim/disk';
-import { Violation, type SimulatedMachine } from '../../../src/public/sim';
+import { SimulatedDisk } from '../../../src/testing/disk';
+import { Violation } from '../models/violation';
+import { type SimulatedMachine } from '../models/simulated-machine';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
 import { List } from '../../../src/values/list/list';
 import type { Host } from '../virtual-network';

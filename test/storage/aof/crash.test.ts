@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Random, silentLog } from '../../../src/base';
-import { DiskCrash, SimulatedDisk } from '../../../src/public/sim';
+import { DiskCrash, SimulatedDisk } from '../../../src/testing/disk';
 import { AofDirectory } from '../../../src/storage/aof/directory';
 import { AofWriter } from '../../../src/storage/aof/writer';
 import { IS_FULL_RUN, rounds } from '../../rounds';

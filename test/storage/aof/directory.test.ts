@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { CacheError, Random, silentLog } from '../../../src/base';
-import type { SimulatedDisk } from '../../../src/public/sim';
+import type { SimulatedDisk } from '../../../src/testing/disk';
 import { AofDirectory } from '../../../src/storage/aof/directory';
 import { AofWriter } from '../../../src/storage/aof/writer';
 import { beginRewrite, finishRewrite, bytesOf, load, newDisk, resp } from './files';

@@ -3,7 +3,7 @@
  */
 import { CacheError, Random, type ReadableFile } from '../../../src/base';
 import { defaultProtocolLimits, encodeCommand, type ReceivedCommand } from '../../../src/resp';
-import { SimulatedDisk } from '../../../src/public/sim';
+import { SimulatedDisk } from '../../../src/testing/disk';
 import type { AofDirectory, RewritePaths } from '../../../src/storage/aof/directory';
 import type { Done } from '../../../src/storage/aof/file-operations';
 import { AofLoader } from '../../../src/storage/aof/loader';

@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { Random, silentLog } from '../../../src/base';
-import { DiskCrash, type SimulatedDisk } from '../../../src/public/sim';
+import { DiskCrash, type SimulatedDisk } from '../../../src/testing/disk';
 import { AofDirectory } from '../../../src/storage/aof/directory';
 import { AofWriter } from '../../../src/storage/aof/writer';
 import { bytesOf, fileOf, load, newDisk, resp } from './files';

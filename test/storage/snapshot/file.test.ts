@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../../src/base';
 import { defaultProtocolLimits } from '../../../src/resp';
-import { SimulatedDisk } from '../../../src/public/sim';
+import { SimulatedDisk } from '../../../src/testing/disk';
 import {
   AofLoader,
   Digests,

@@ -208,8 +208,8 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private isHeld(present: DualWrite): boolean {
     if (!holdsCommands(present) || this.proxies.proxiesBehind(present.version) > 0) return false;
     // The masters hold the commands of cluster clients. A forced switch does not wait for them, because they may be lost.
-    const hasDirectWrites = this.host.state.view.rules.hasClusterClients && present.phase === 'switching';
-    return !hasDirectWrites || this.fenceBlocker(present) === '';
+    const hasClusterWrites = this.host.state.view.rules.hasClusterClients && present.phase === 'switching';
+    return !hasClusterWrites || this.fenceBlocker(present) === '';
   }
 
   private considerMirror(present: DualWrite, runId: string): void {

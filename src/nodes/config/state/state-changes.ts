@@ -70,7 +70,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
   if (isMoveCommand(command)) return withoutDivisions(state, movesChangedBy(state, command, atMs), atMs);
   checkAgainstMoves(state, command);
   const forked = withForkOf(state, command);
-  const changes = { lineages: forked.lineages, ...directChangesBy(forked, command, atMs) };
+  const changes = { lineages: forked.lineages, ...ownChangesBy(forked, command, atMs) };
   const after = { ...state, ...changes };
   return {
     ...changes,
@@ -80,7 +80,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
   };
 }
 
-function directChangesBy(
+function ownChangesBy(
   state: StateParts,
   command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | FormingCommand | WantedCommand | NoteConfirmers>,
   atMs: number,

@@ -163,13 +163,13 @@ export abstract class ReplyQueue implements Flushable {
     const { out } = reply;
     this.keptBytes -= split.keptBytes;
     this.owed--;
-    const isDirect = parent === this.head && !this.closesOnLoss(parent.database) && !split.hasError;
-    reply.out = isDirect ? this.out : node.scratch;
+    const skipsScratch = parent === this.head && !this.closesOnLoss(parent.database) && !split.hasError;
+    reply.out = skipsScratch ? this.out : node.scratch;
     split.writeReply(reply);
     reply.out = out;
-    if (!isDirect && this.closesForScratch(parent.database)) return this.dropFrom(parent);
+    if (!skipsScratch && this.closesForScratch(parent.database)) return this.dropFrom(parent);
     if (parent !== this.head) this.keep(parent, node.scratch);
-    else if (!isDirect) this.out.append(node.scratch);
+    else if (!skipsScratch) this.out.append(node.scratch);
     this.settled(parent);
   }
 

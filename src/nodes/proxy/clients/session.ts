@@ -550,7 +550,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   override beginPush(): ReplyWriter {
     const writer = super.beginPush();
-    this.gateway?.directPush(writer);
+    this.gateway?.redirectPush(writer);
     return writer;
   }
 

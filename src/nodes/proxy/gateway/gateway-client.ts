@@ -362,7 +362,7 @@ export class GatewayClient {
   }
 
   /** A push that nothing precedes or changes goes straight out, so that its receivers can share it. */
-  directPush(writer: ReplyWriter): void {
+  redirectPush(writer: ReplyWriter): void {
     const { head, wire } = this.session;
     if (this.pushChanges.length + this.running.length + wire.length > 0 || head !== null) writer.raw(PUSH_MARKER);
     else writer.out = this.outgoing;

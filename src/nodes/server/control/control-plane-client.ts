@@ -38,7 +38,7 @@ import type { MasterAddress } from '../replication/replication';
 import { StoredSettings } from '../settings/stored-settings';
 import { CleanStop } from './clean-stop';
 import { Confirmers } from './confirmers';
-import { DirectChanges } from './direct-changes';
+import { LocalOverrides } from './local-overrides';
 import { Grants } from './grants';
 import { GroupLease, type Tenure } from './group-lease';
 import { Identity } from './identity';
@@ -74,7 +74,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly cleanStop: CleanStop;
   /** @internal */ readonly confirmers: Confirmers;
   readonly rollback: Rollback;
-  readonly directChanges: DirectChanges;
+  readonly localOverrides: LocalOverrides;
   /** @internal */ readonly storedSettings: StoredSettings;
   /** When the config servers last answered a renewal (monotonic ms); null before the first time. */
   answeredMs: number | null = null;
@@ -129,7 +129,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.grants = new Grants(node.world, this.identity);
     this.cleanStop = new CleanStop(node, this.identity);
     this.rollback = node.replication.rollback;
-    this.directChanges = new DirectChanges(node);
+    this.localOverrides = new LocalOverrides(node);
     this.groupLease = new GroupLease(node, this.guard);
     this.connect = connectAsSet(node.settings.values, networkOf(node.world));
   }
@@ -371,7 +371,7 @@ export class ControlPlaneClient implements ViewFollower {
     // New homes put the next keys elsewhere. A recovery from the view before would not find them, so this cannot wait.
     if (this.newestView!.databases.signature !== homes) this.identity.store(this.newestView);
     this.storedSettings.follow(this.newestView!);
-    this.directChanges.review();
+    this.localOverrides.review();
     this.node.replication.quorumChanged();
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
@@ -405,7 +405,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.behindUntilMs = answer.isBehind === true ? arrivedMs + BEHIND_MS : -Infinity;
     this.guard.answered(sentMs);
     this.consider(answer, sentMs, arrivedMs);
-    this.directChanges.review();
+    this.localOverrides.review();
     if (answer.viewVersion <= this.node.moves!.view.version) this.node.moves!.viewConfirmed(sentMs);
   }
 
@@ -499,7 +499,7 @@ export class ControlPlaneClient implements ViewFollower {
     const frozen = this.writeFreeze.last;
     if (frozen?.epoch === epoch && forkStream === replication.history.id && forkOffset >= frozen.offset) {
       if (replication.fixedQuorum === 0) this.node.quorum?.confirm(frozen.offset);
-      this.guard.releaseReplies(this.node.sessions.values(), this.node.direct !== null);
+      this.guard.releaseReplies(this.node.sessions.values(), this.node.clusterClients !== null);
     }
     this.guard.resign();
     const { discardedBytes, file, successorPosition } = this.rollback.saveWrites();

@@ -46,7 +46,7 @@ export class HandOver {
   constructor(
     private readonly node: Pick<
       DataNode,
-      'direct' | 'directPort' | 'isReplica' | 'replication' | 'runId' | 'sessions' | 'world'
+      'clusterClients' | 'directPort' | 'isReplica' | 'replication' | 'runId' | 'sessions' | 'world'
     >,
     private readonly plane: ControlPlaneClient,
     limitMs: number,
@@ -119,8 +119,8 @@ export class HandOver {
   }
 
   private get hasDirectClients(): boolean {
-    const { direct, directPort } = this.node;
-    return direct !== null || directPort?.clients.some(({ isDismissed }) => isDismissed) === true;
+    const { clusterClients, directPort } = this.node;
+    return clusterClients !== null || directPort?.clients.some(({ isDismissed }) => isDismissed) === true;
   }
 
   private get isAnyProxyBehind(): boolean {

@@ -6,7 +6,7 @@ import type { Fields } from '../../../parts/metrics';
 import { SERVER_CAPABILITIES } from '../../../slots';
 import { certificateEndOf, dutyWord } from '../../../parts/views';
 import type { DataNode } from '../data-node';
-import { announcementOf } from '../direct/endpoints';
+import { announcementOf } from '../cluster-clients/endpoints';
 import { oneLine } from '../replication/info';
 
 /** A node without config servers has none of these fields, so that it looks like a Redis. */
@@ -48,7 +48,7 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_value_compression: values['value-compression'] ? 'yes' : 'no',
     slotcache_overridden: controlPlane.overridden.join(' '),
     slotcache_room: controlPlane.storedSettings.roomText,
-    slotcache_announcement: node.direct === null && node.directPort === null ? '' : announcementOf(node),
+    slotcache_announcement: node.clusterClients === null && node.directPort === null ? '' : announcementOf(node),
     slotcache_low_disk_bytes: node.diskSpace.lowBytes() ?? '',
     slotcache_memory_short: Number(node.memory.isShort),
     slotcache_clock_correction_ms: node.clusterClock?.correctionMs ?? 0,

@@ -26,10 +26,10 @@ import type { DataNode } from '../data-node';
 import { REACHES } from '../moves/command-slots';
 import { writeNote } from '../moves/notes';
 import type { Session } from '../session';
-import { USES_DATA } from './direct-clients';
+import { USES_DATA } from '../cluster-clients/cluster-clients';
 import { EventsSetting } from './events-setting';
 import { JointUses } from './joint-uses';
-import { refusalForClusterUser, shareUsers } from './rights';
+import { refusalForClusterUser, shareUsers } from '../control/rights';
 
 const WAIT_MS_MAX = 3000;
 /** A dismissed client has so long to take its last replies, and to read the keys that it watches. */

@@ -50,7 +50,7 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
     if (error !== null) return call.reply.error(error);
     for (const name of settings.inertInUse()) if (!inertBefore.includes(name)) warn(noEffectOf(name));
     call.node.controlPlane?.storedSettings.noteChange(pairs, call.session.isOfDaemon);
-    call.node.controlPlane?.directChanges.noteSettings(call, pairs);
+    call.node.controlPlane?.localOverrides.noteSettings(call, pairs);
     call.reply.ok();
   },
 };

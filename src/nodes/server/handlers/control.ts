@@ -25,7 +25,7 @@ import { NAME_BYTES_MAX, TOPIC_KINDS } from '../../../parts/sessions';
 import { ScriptLimit, Tenant } from '../../../parts/tenants';
 import { SLOT_COUNT, SlotRules } from '../../../slots';
 import type { ControlPlaneClient } from '../control/control-plane-client';
-import { acknowledgedOffsetsOf } from '../direct/forwarded-waits';
+import { acknowledgedOffsetsOf } from '../cluster-clients/forwarded-waits';
 import { GRANT_MS_MAX } from '../control/grants';
 import { NOT_MANAGED } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
@@ -100,7 +100,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
       return reply.error('NOPERM Only a user that may run SLOTCACHE EPOCH can say this.');
     if (!session.isLink) node.proxySessions.linkCount++;
     session.isLink = true;
-    session.isDirect = false;
+    session.isApplication = false;
     reply.ok();
   },
 
@@ -112,14 +112,14 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const { controlPlane } = call.node;
     if (controlPlane !== null && isStale(call, controlPlane, group, epoch)) return;
     call.session.routedVersion ??= -1;
-    call.session.isDirect = false;
+    call.session.isApplication = false;
     proxyUsers.set(call.session, call.session.user);
     call.reply.ok();
   },
 
   'SLOTCACHE EXPECT'(call) {
     if (!call.session.authenticated) return call.reply.error(NO_AUTH);
-    call.session.isDirect = false;
+    call.session.isApplication = false;
     call.session.isOfDaemon = true;
     const identity = call.node.controlPlane?.identity;
     const mismatch = identity?.mismatch(call.shortText(2), Number(call.shortText(3)), call.shortText(4));
@@ -183,7 +183,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (!isFromMember(call)) return;
     const kind = call.is(2, 'shard') ? 'shard' : 'channel';
     const isForProxies = call.is(3, 'all');
-    node.direct?.messages.received(call.session, kind, isForProxies);
+    node.clusterClients?.messages.received(call.session, kind, isForProxies);
     node.broker.publish(kind, call.arg(4), call.arg(5), isForProxies);
   },
 
@@ -191,7 +191,7 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (!isFromMember(call)) return;
     const kinds = call.integer(2);
     if (Number.isNaN(kinds)) return;
-    call.node.direct?.messages.missed(call.session, kinds);
+    call.node.clusterClients?.messages.missed(call.session, kinds);
     call.reply.ok();
   },
 
@@ -319,7 +319,7 @@ function isStale(
 function isFromMember({ args, node, reply, session }: NodeCall): boolean {
   if (!session.authenticated) reply.error(NO_AUTH);
   else if (node.controlPlane === null) reply.error(NOT_MANAGED);
-  else if (session.isDirect || !session.user.allows(PSYNC, args))
+  else if (session.isApplication || !session.user.allows(PSYNC, args))
     reply.error('NOPERM Only a member of the cluster, with a user that may run PSYNC, can say this.');
   else return true;
   return false;

@@ -4,7 +4,7 @@
  */
 import { commonClusterHandlers } from '../../../commands';
 import { VALUE_HANDLERS } from '../../../values/handlers';
-import { clusterHandlers } from '../direct/handlers';
+import { clusterHandlers } from '../cluster-clients/handlers';
 import type { NodeHandler } from '../node-call';
 import { connectionHandlers } from './connection';
 import { genericHandlers } from './keys/generic';

@@ -41,11 +41,12 @@ export const pubsubHandlers: Handlers<typeof pubsub, NodeHandler> = {
 };
 
 function publish(call: NodeCall, kind: 'channel' | 'shard'): void {
-  const { broker, direct, memory, replication } = call.node;
+  const { broker, clusterClients, memory, replication } = call.node;
   const refusal = call.isReplay ? null : memory.refusalOfMessage(call.arg(2).length);
   if (refusal !== null) return call.reply.error(refusal);
   const isForAll =
-    direct === null || (!call.isReplay && direct.messages.send(kind, call.arg(1), call.arg(2), !call.session.isDirect));
+    clusterClients === null ||
+    (!call.isReplay && clusterClients.messages.send(kind, call.arg(1), call.arg(2), !call.session.isApplication));
   call.reply.integer(broker.publish(kind, call.arg(1), call.arg(2), isForAll));
   if (!call.isReplay) replication.forwardMessage(call.args);
 }

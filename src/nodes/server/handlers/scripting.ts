@@ -107,7 +107,7 @@ function run(call: NodeCall, script: Script, keyCount: number, isReadOnly: boole
 function reasonAgainst({ node, session }: NodeCall, script: Script, isReadOnly: boolean): string | null {
   const { states } = node;
   if (script.flags === null) return states.isStale ? MASTER_DOWN : null;
-  if (node.direct !== null && session.isDirect && script.flags.includes('no-cluster'))
+  if (node.clusterClients !== null && session.isApplication && script.flags.includes('no-cluster'))
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   if (states.isStale && !script.flags.includes('allow-stale')) return STALE;
   if (script.isReadOnly) return null;

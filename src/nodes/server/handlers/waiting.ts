@@ -53,7 +53,7 @@ export const waitingHandlers = {
 } satisfies Partial<Handlers<typeof generic, NodeHandler>>;
 
 /** Returns null if this node is a replica, and has never been the master of this client. */
-function waitsFor({ node: { direct, replication }, session }: NodeCall) {
+function waitsFor({ node: { clusterClients, replication }, session }: NodeCall) {
   if (!replication.isReplica) return replication.waits;
-  return direct?.waits.serves(session) === true ? direct.waits : null;
+  return clusterClients?.waits.serves(session) === true ? clusterClients.waits : null;
 }

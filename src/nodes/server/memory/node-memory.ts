@@ -179,8 +179,8 @@ export class NodeMemory implements AccountOwner {
 
   /** A message that other nodes must get is refused if there is no room to keep it for them. */
   refusalOfMessage(bytes: number): string | null {
-    const { direct, replication, states } = this.node;
-    if (direct === null && !replication.feeds.hasBacklog) return null;
+    const { clusterClients, replication, states } = this.node;
+    if (clusterClients === null && !replication.feeds.hasBacklog) return null;
     if (states.misconfiguration !== null && replication.waitingMessageBytes > STUCK_MESSAGE_BYTES_MAX)
       return states.misconfiguration;
     const fits = bytes > UNCHECKED_BYTES_MAX ? this.account.hasRoom(3 * bytes) : !this.account.isExhausted;
@@ -215,7 +215,7 @@ export class NodeMemory implements AccountOwner {
     compactor.mayMove = account.usedBytes < (account.exhaustedBytes + account.limitBytes) / 2 || this.isAboveLimit;
     if (!account.isFull) this.inheritedBytesMax = 0;
     const passingBytes =
-      clients.totalBytes + (node.direct?.messages.unsentBytes ?? 0) + sum(Object.values(node.throttle.parts()));
+      clients.totalBytes + (node.clusterClients?.messages.unsentBytes ?? 0) + sum(Object.values(node.throttle.parts()));
     const roomBytes =
       tightBytesOf(account.limitBytes) -
       account.usedBytes +

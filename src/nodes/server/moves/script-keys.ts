@@ -42,7 +42,7 @@ export class ScriptKeys implements SlotTest {
   /** Where `stopsAt` has found a key of another group. */
   private readonly found = { database: 0, at: 0 };
 
-  constructor(private readonly node: Pick<DataNode, 'controlPlane' | 'direct' | 'keyspace' | 'slotGate'>) {
+  constructor(private readonly node: Pick<DataNode, 'controlPlane' | 'clusterClients' | 'keyspace' | 'slotGate'>) {
     this.uses = new CrossSlotUses((words) => node.controlPlane!.ask(words, () => undefined));
   }
 
@@ -70,11 +70,13 @@ export class ScriptKeys implements SlotTest {
 
   /** The error reply for a command of the script; null if it may run. */
   reasonAgainst(session: Session, database: number, spec: CommandSpec, args: CommandArguments): string | null {
-    const { direct, slotGate } = this.node;
+    const { clusterClients, slotGate } = this.node;
     this.spec = spec;
     this.args = args;
     if (!this.isInGroup || this.isViewOutdated || !this.slots.some(database, spec, args))
-      return slotGate?.reasonInScript(database, spec, args) ?? direct?.reasonInScript(session, spec, args) ?? null;
+      return (
+        slotGate?.reasonInScript(database, spec, args) ?? clusterClients?.reasonInScript(session, spec, args) ?? null
+      );
     this.refusals++;
     return `${NON_LOCAL_KEY}: ${this.commandText(this.found.at)} needs another group; ${this.remedy}.`;
   }

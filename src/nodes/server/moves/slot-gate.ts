@@ -51,7 +51,7 @@ export class SlotGate implements SlotTest {
   private view = ClusterView.empty;
   private highestState = OPEN;
   /** The lowest state that stops a direct client. */
-  private directLimit = FOREIGN;
+  private applicationLimit = FOREIGN;
   /** The tables of the keyspace follow the rules of the view, so its lookahead knows the right slots. */
   private sharesRules = false;
   private notOpen: Pick<Keyspace, 'hidden' | 'hiddenSlots'> = { hidden: null, hiddenSlots: [] };
@@ -98,7 +98,7 @@ export class SlotGate implements SlotTest {
     if (this.changingDatabases.length > 0) this.highestState = CHANGING;
     this.notOpen = { hidden, hiddenSlots };
     this.trustedVersion = this.highestState < AWAY ? this.ownersVersion : Infinity;
-    this.directLimit = view.rules.hasClusterClients ? UNOWNED : FOREIGN;
+    this.applicationLimit = view.rules.hasClusterClients ? UNOWNED : FOREIGN;
     this.sharesRules = this.keyspace.slots.follows(view.rules);
   }
 
@@ -169,12 +169,12 @@ export class SlotGate implements SlotTest {
 
   /** The lowest state for which the keys of this client must be looked at. */
   private limitOf({ routedVersion }: Session): number {
-    if (routedVersion === null) return this.directLimit;
+    if (routedVersion === null) return this.applicationLimit;
     return routedVersion >= this.ownersVersion ? AWAY : UNOWNED;
   }
 
   private checkedLimitOf({ routedVersion }: Session): number {
-    return routedVersion === null ? this.directLimit : UNOWNED;
+    return routedVersion === null ? this.applicationLimit : UNOWNED;
   }
 
   private waits(session: Session, spec: CommandSpec, args: CommandArguments): boolean {

@@ -9,8 +9,8 @@ import { isFailpointOn, type Clock } from '../../../base';
 import { clusterCan, ClusterView, NEW_CLUSTER_RULES, SlotRules, type SlotMove } from '../../../slots';
 import type { LeftoversReport } from '../../../parts/views';
 import type { DataNode } from '../data-node';
-import { DirectClients } from '../direct/direct-clients';
-import { shareUsers } from '../direct/rights';
+import { ClusterClients } from '../cluster-clients/cluster-clients';
+import { shareUsers } from '../control/rights';
 import { Exporter } from './exporter';
 import { GateKeeper } from './gate-keeper';
 import { Importer } from './importer';
@@ -73,7 +73,8 @@ export class SlotMoves implements StockTargetHost {
     this.scriptKeys = new ScriptKeys(node);
     this.relay = new Relay(node);
     node.settings.onChange('client-password', () => {
-      if (node.direct !== null || node.directPort !== null) shareUsers(node, node.direct?.view ?? this.view);
+      if (node.clusterClients !== null || node.directPort !== null)
+        shareUsers(node, node.clusterClients?.view ?? this.view);
     });
     node.keyspace.slots.adopt(this.rules, () => false);
   }
@@ -81,7 +82,7 @@ export class SlotMoves implements StockTargetHost {
   /** Must be called before data are loaded, so that they go into the tables of the rules in the stored view. */
   expectRulesOf(view: ClusterView | null): void {
     if (view !== null) this.node.keyspace.slots.adopt(view.rules, () => false);
-    this.reviewDirectClients(view ?? ClusterView.empty, this.node.controlPlane!.identity.group);
+    this.reviewClusterClients(view ?? ClusterView.empty, this.node.controlPlane!.identity.group);
   }
 
   start(): void {
@@ -95,7 +96,7 @@ export class SlotMoves implements StockTargetHost {
     this.cancelSlowTick?.();
     this.cancelSlowTick = null;
     this.cancelFastTick?.();
-    this.node.direct?.stop();
+    this.node.clusterClients?.stop();
     this.node.directPort?.stop();
     for (const each of [this.exporter, this.importer, this.strays, ...this.stockSweeps.values()]) each?.stop();
     this.exporter = this.importer = null;
@@ -180,7 +181,7 @@ export class SlotMoves implements StockTargetHost {
     this.isBehind = viewVersion > view.version || lastView !== newestView;
     this.awaitsView = duty === 'serve' && this.isBehind && sweepMark !== null && (this.awaitsView || !this.wasServing);
     this.wasServing = duty === 'serve';
-    this.reviewDirectClients(view, group);
+    this.reviewClusterClients(view, group);
     node.directPort?.review(view, group);
     const inputs = [
       view,
@@ -200,16 +201,16 @@ export class SlotMoves implements StockTargetHost {
     if (this.leftovers.hasWork) this.pacer.wake();
   }
 
-  private reviewDirectClients(view: ClusterView, group: number): void {
+  private reviewClusterClients(view: ClusterView, group: number): void {
     const { node } = this;
     const { hasClusterClients } = view.rules;
     // New config servers send a view without groups before they have recovered the cluster.
     if (hasClusterClients || (node.settings.values['cluster-clients'] && view.group(group) === null)) {
-      node.direct ??= new DirectClients(node);
-      node.direct.review(hasClusterClients ? view : ClusterView.empty, group);
-    } else if (node.direct !== null) {
-      node.direct.stop();
-      node.direct = null;
+      node.clusterClients ??= new ClusterClients(node);
+      node.clusterClients.review(hasClusterClients ? view : ClusterView.empty, group);
+    } else if (node.clusterClients !== null) {
+      node.clusterClients.stop();
+      node.clusterClients = null;
       shareUsers(node, node.directPort === null ? ClusterView.empty : view);
     }
   }

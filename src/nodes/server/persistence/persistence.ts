@@ -43,7 +43,7 @@ export class Persistence {
   lastKeysExpired = 0;
   /** The libraries of functions that snapshots contain; see ../scripts/library-codes.ts. */
   functions: readonly Uint8Array[] = [];
-  /** @internal See control/direct-changes.ts. */
+  /** @internal See control/local-overrides.ts. */
   changesMark = '';
   /** How long it took to begin the last snapshot, and the number of snapshots since the start. */
   lastBeginMicroseconds = 0;

@@ -4,7 +4,7 @@
  *   file     The snapshot is written to a file while the old data still serve. When it is complete, it is checked: a
  *            snapshot that this server cannot read must not cost the old data. Then these are dropped and the file is
  *            loaded.
- *   direct   The snapshot is loaded as it arrives. Used if there are no old data.
+ *   stream   The snapshot is loaded as it arrives. Used if there are no old data.
  *   shadow   The snapshot is loaded as it arrives, into databases that no client sees, while the old data still serve.
  *            When it is complete, the databases are exchanged.
  *
@@ -22,7 +22,7 @@ import type { LoadingProgress } from '../persistence/loading';
 import { pathIn } from '../persistence/paths';
 import { takeMarks } from '../persistence/snapshot-options';
 
-export type FullSyncMode = 'file' | 'direct' | 'shadow';
+export type FullSyncMode = 'file' | 'stream' | 'shadow';
 
 /** The caller that receives the snapshot. */
 export interface FullSyncListener {

@@ -491,7 +491,7 @@ export class ReplicaRole implements Flushable {
     const setting = settings.values['repl-diskless-load'];
     if (setting === 'swapdb' || this.hasFileFailed) return 'shadow';
     const isEmpty = keyspace.usedDatabases().every((database) => database.size === 0);
-    return setting === 'on-empty-db' && isEmpty ? 'direct' : 'file';
+    return setting === 'on-empty-db' && isEmpty ? 'stream' : 'file';
   }
 
   private replacing(): void {

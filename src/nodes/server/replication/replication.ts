@@ -105,7 +105,7 @@ export class Replication {
     this.feeds.onAcknowledged = (feed) => this.acknowledged(feed);
     this.replicaRole.onChange = () => {
       const isSyncing = this.replicaRole.linkState === 'sync';
-      if (isSyncing && node.direct !== null) this.doubtWrites(0);
+      if (isSyncing && node.clusterClients !== null) this.doubtWrites(0);
       if (isSyncing) node.directPort?.doubtView();
       update();
     };
@@ -285,8 +285,8 @@ export class Replication {
       this.quorum.giveUp();
       node.directPort?.roleChanging();
       for (const session of node.sessions.values()) {
-        if (session.isDirect) node.direct?.waits.adopt(session);
-        if (!node.gracefulShutdown.sessions.has(session) && node.direct?.sendsOn(session) !== true)
+        if (session.isApplication) node.clusterClients?.waits.adopt(session);
+        if (!node.gracefulShutdown.sessions.has(session) && node.clusterClients?.sendsOn(session) !== true)
           session.unblock(ROLE_CHANGED);
       }
       this.doubtWrites(position?.offset ?? 0);
@@ -306,9 +306,9 @@ export class Replication {
    * acknowledged. Only direct clients keep their connection in a change of master, and their writes count up to `keptOffset`.
    */
   private doubtWrites(keptOffset: number): void {
-    const { direct, sessions } = this.node;
+    const { clusterClients, sessions } = this.node;
     for (const session of sessions.values())
-      if (session.lastWriteOffset > (direct?.waits.serves(session) ? keptOffset : 0))
+      if (session.lastWriteOffset > (clusterClients?.waits.serves(session) ? keptOffset : 0))
         session.lastWriteOffset = Infinity;
   }
 

@@ -22,7 +22,7 @@ import {
 import { LuaError, paced, type LuaValue, type Outcome } from '../../../lua';
 import { interrupted, limitIn, SWEEPS } from '../../../parts/tenants';
 import { decodeReply, encodeReplyLike, replyTypes, type ReceivedCommand } from '../../../resp';
-import { refusalForClusterUser } from '../direct/rights';
+import { refusalForClusterUser } from '../control/rights';
 import { OUT_OF_MEMORY } from '../error-replies';
 import type { Session } from '../session';
 import { CommandEncoder } from './command-encoder';

@@ -5,7 +5,7 @@
  */
 import { assert, Random } from '../../../../src/base';
 import { configMetrics, ConfigNode, configSettings, type ControlAnswer } from '../../../../src/nodes/config';
-import { DiskCrash, SimulatedDisk } from '../../../../src/sim/disk';
+import { DiskCrash, SimulatedDisk } from '../../../../src/testing/disk';
 import type { Network } from '../../../../src/net';
 import { VirtualNetwork, type Host } from '../../../sim/virtual-network';
 import { VirtualTime } from '../../../sim/virtual-time';

@@ -4,7 +4,7 @@
  */
 import { afterEach, describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/base';
-import type { SimulatedDisk } from '../../../../src/public/sim';
+import type { SimulatedDisk } from '../../../../src/testing/disk';
 import { rounds } from '../../../rounds';
 import { endAll, simulatedDisk, StoredNode, type Settings } from './stored-node';
 

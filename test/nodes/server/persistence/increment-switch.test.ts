@@ -5,7 +5,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { Random } from '../../../../src/base';
 import type { Client } from '../../../../src/net';
-import type { SimulatedDisk } from '../../../../src/public/sim';
+import type { SimulatedDisk } from '../../../../src/testing/disk';
 import { endAll, simulatedDisk, StoredNode, type Settings } from './stored-node';
 
 afterEach(endAll);

@@ -6,7 +6,7 @@ import { afterEach, expect, test } from 'vitest';
 import { MIB, Random } from '../../../../src/base';
 import { EarlyDeletions } from '../../../../src/nodes/server/persistence/early-deletions';
 import { COMMAND, CommandParser, defaultProtocolLimits, encodeCommand } from '../../../../src/resp';
-import type { SimulatedDisk } from '../../../../src/sim/disk';
+import type { SimulatedDisk } from '../../../../src/testing/disk';
 import { until } from '../../../harness/until';
 import { rounds } from '../../../rounds';
 import { endAll, simulatedDisk, StoredNode, type Settings } from './stored-node';

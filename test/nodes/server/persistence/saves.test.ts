@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { CacheError, Random, realClock, realWorld, silentLog } from '../../../../src/base';
 import { DataNode, serverSettings } from '../../../../src/nodes/server';
-import type { SimulatedDisk } from '../../../../src/public/sim';
+import type { SimulatedDisk } from '../../../../src/testing/disk';
 import { BlockFile } from '../../../../src/storage/snapshot/block-file';
 import { makeFolder } from '../../../harness/folder';
 import { until } from '../../../harness/until';

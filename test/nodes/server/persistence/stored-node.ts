@@ -4,7 +4,7 @@
 import { Random, realWorld, type World } from '../../../../src/base';
 import { Client } from '../../../../src/net';
 import { DataNode, serverSettings } from '../../../../src/nodes/server';
-import { SimulatedDisk } from '../../../../src/public/sim';
+import { SimulatedDisk } from '../../../../src/testing/disk';
 import { memoryClient } from '../../../harness/memory-client';
 
 const nodes = new Set<StoredNode>();

@@ -19,7 +19,7 @@ import { Planner } from '../../../../src/platform/admin/plans/planner';
 import type { Platform } from '../../../../src/platform/admin/platform';
 import { Store } from '../../../../src/platform/admin/store';
 import { GIB, Random, realWorld } from '../../../../src/base';
-import { SimulatedDisk } from '../../../../src/sim/disk';
+import { SimulatedDisk } from '../../../../src/testing/disk';
 import { ClusterView } from '../../../../src/slots';
 import { VirtualTime } from '../../../sim/virtual-time';
 

@@ -16,7 +16,7 @@ import { REPORTS } from '../../../../src/platform/admin/reports/records';
 import { Reports } from '../../../../src/platform/admin/reports/reports';
 import { Store } from '../../../../src/platform/admin/store';
 import { Random, realTimers, realWorld } from '../../../../src/base';
-import { SimulatedDisk } from '../../../../src/sim/disk';
+import { SimulatedDisk } from '../../../../src/testing/disk';
 import type { Report } from '../../../../src/public/admin';
 import { handle } from '../handlers';
 import { clusterOf, DAY_MS, historyOf, HOUR_MS, START_MS } from './fixture';

@@ -15,8 +15,8 @@
  * it, and can otherwise be left out.
  */
 import type { Reply } from '../../../../src/resp';
-import { isLinearizable, type RegisterOperation } from '../../../../src/sim/linearizability';
-import { Violation } from '../../../../src/sim/violation';
+import { isLinearizable, type RegisterOperation } from '../../models/linearizability';
+import { Violation } from '../../models/violation';
 import type { Words } from '../script';
 import { outcomeOf, type Outcome } from '../system/ledger';
 

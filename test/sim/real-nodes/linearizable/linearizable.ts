@@ -6,7 +6,7 @@
  */
 import { Random } from '../../../../src/base';
 import type { Reply } from '../../../../src/resp';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';
 import type { GroupLayout, Process } from '../process';
 import { send } from '../script';

@@ -31,7 +31,7 @@ import { readRecord } from '../../../../src/programs/machine/record';
 import { renameMachine } from '../../../../src/programs/machine/renaming';
 import { portsOf, readOptions } from '../../../../src/programs/machine/settings';
 import type { Site } from '../../../../src/programs/machine/site';
-import { SimulatedDisk } from '../../../../src/sim/disk';
+import { SimulatedDisk } from '../../../../src/testing/disk';
 import type { Host } from '../../virtual-network';
 import type { Cluster } from '../cluster';
 import { FIXED_GAUGE, Process, WallClock } from '../process';

@@ -22,7 +22,7 @@ import { roomIn } from '../../../../src/operations/machines/memory';
 import { TABLES } from '../../../../src/programs/ctl/daemon-settings';
 import { applicationPasswordOf } from '../../../../src/programs/machine/credentials';
 import { readRecord } from '../../../../src/programs/machine/record';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';
 import type { Words } from '../script';
 import { DIRECTORY, SCALE, type Computer } from './computer';

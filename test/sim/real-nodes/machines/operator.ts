@@ -11,7 +11,7 @@ import { addMachine, drainMachine, removeMachine, requireMayStop } from '../../.
 import { daemonSettingOf, keepSetting } from '../../../../src/programs/ctl/setting-verbs';
 import { Reshaping } from '../../../../src/programs/ctl/shape/reshaping';
 import { withLostCluster } from '../../../../src/programs/ctl/health-verbs';
-import { Violation } from '../../../../src/public/sim';
+import { Violation } from '../../models/violation';
 import { anyOf, type Cluster } from '../cluster';
 import { Computer, connect, DIRECTORY } from './computer';
 

@@ -4,7 +4,7 @@
  */
 import { DAY_MS, MINUTE_MS } from '../../../../src/base';
 import { Client } from '../../../../src/net';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import type { Computer } from './computer';
 import type { Years } from './machines';
 import { NOTICE_MS } from './operator';

@@ -9,7 +9,7 @@
  * - refused: a write whose errors said that it did not run must not exist.
  */
 import { readWhole } from '../../../../src/base';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import type { Cluster } from '../cluster';
 import { valueAt, type Ending, type Server } from '../process';
 import type { Outcome } from '../system/ledger';

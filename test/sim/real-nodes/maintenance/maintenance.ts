@@ -8,7 +8,7 @@
 import { Random } from '../../../../src/base';
 import type { ControlAnswer, StatusReply } from '../../../../src/nodes/config';
 import type { Reply } from '../../../../src/resp';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';
 import { Server, type Process } from '../process';
 import { runScript, send, type Script, type Words } from '../script';

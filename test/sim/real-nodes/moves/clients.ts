@@ -5,7 +5,7 @@
  * and the key is not used again.
  */
 import type { Reply } from '../../../../src/resp';
-import { Violation } from '../../../../src/public/sim';
+import { Violation } from '../../models/violation';
 import { slotOf } from '../../../../src/slots';
 import { GROUPS, type Cluster, type Layout } from '../cluster';
 import { groupOf, valueAt } from '../process';

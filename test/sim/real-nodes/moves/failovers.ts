@@ -13,7 +13,7 @@
  *
  * F6 needs several replicas in a group, and is left to the stage `system`.
  */
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { slotOf } from '../../../../src/slots';
 import type { Cluster } from '../cluster';
 import { groupOf, valueAt, type Server } from '../process';

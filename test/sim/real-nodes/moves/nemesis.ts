@@ -2,7 +2,7 @@
  * The operator and the faults of a simulation of moves. One fault happens at a time, mostly at a step of a move and to a
  * process that takes part in it.
  */
-import { Violation } from '../../../../src/public/sim';
+import { Violation } from '../../models/violation';
 import { slotsText, type SlotMove } from '../../../../src/slots';
 import { SLOTS, type Clients, type Swarm } from './clients';
 import { anyOf, GROUPS, type Cluster } from '../cluster';

@@ -3,7 +3,7 @@
  * milliseconds. It checks the promises M1 to M8 of docs/reference/guarantees.md. Then masters fail (failovers.ts).
  */
 import { Random } from '../../../../src/base';
-import { Violation } from '../../../../src/public/sim';
+import { Violation } from '../../models/violation';
 import { GROUP_NONE, holdMsMax, SLOT_COUNT, type SlotId } from '../../../../src/slots';
 import { Clients, EARLY_GROUP, type Swarm } from './clients';
 import { anyOf, Cluster, GROUPS, type RealVerdict } from '../cluster';

@@ -10,7 +10,7 @@
  */
 import { Random, sleep, type World } from '../../../../src/base';
 import { startService, type RaftService } from '../../../../src/nodes/raft-service/start-raft';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';
 import { HOST, Process } from '../process';
 

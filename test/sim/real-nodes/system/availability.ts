@@ -10,7 +10,7 @@
  * - F3: a lost master is replaced in time, if nothing else has happened to its group or to the config servers.
  */
 import type { ConfigState } from '../../../../src/nodes/config';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { routesOutside } from '../../../../src/slots';
 import { GROUPS, type Cluster } from '../cluster';
 import { hasDefaultQuorum, Server, type Process } from '../process';

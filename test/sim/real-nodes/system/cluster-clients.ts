@@ -5,7 +5,7 @@
  * The rule `stale`: a read finds every write that anybody had acknowledged before it, unless a takeover has lost that.
  */
 import type { Reply } from '../../../../src/resp';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { anyOf } from '../cluster';
 import { runScript, select, type Script, type Words } from '../script';
 import { outcomeOf, type Ledger } from './ledger';

@@ -5,7 +5,7 @@
  * the end of a command from before the remedy. So the rule is broken only if the verdict has been good for a while too.
  */
 import { findingsOf } from '../../../../src/nodes/config/health/findings';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import type { Cluster } from '../cluster';
 import type { Process } from '../process';
 

@@ -9,7 +9,7 @@
  */
 import type { Reply } from '../../../../src/resp';
 import type { DataNode } from '../../../../src/nodes/server';
-import { demand, type Violation } from '../../../../src/sim/violation';
+import { demand, type Violation } from '../../models/violation';
 import { listAt, valueAt } from '../process';
 
 export type Outcome = 'acknowledged' | 'refused' | 'unknown';

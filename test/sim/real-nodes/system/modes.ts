@@ -4,7 +4,7 @@
  * A database gets or loses a home only if no key would be out of reach. So each change takes an unused database, and
  * clients race it with the first keys. It may be refused. The rule `misplaced`: no master has a key of another group.
  */
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { NO_HOME, type DatabaseMode } from '../../../../src/slots';
 import { anyOf, GROUPS, type Cluster } from '../cluster';
 import { valueAt, type Process } from '../process';

@@ -15,7 +15,7 @@ import { Random } from '../../../../src/base';
 import type { ConfigState } from '../../../../src/nodes/config';
 import type { Reply } from '../../../../src/resp';
 import type { DataNode } from '../../../../src/nodes/server';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import { routesOutside } from '../../../../src/slots';
 import type { VirtualConnection } from '../../virtual-network';
 import { Cluster, GROUPS, type Print, type RealVerdict } from '../cluster';

@@ -14,7 +14,7 @@
  */
 import type { ConfigState } from '../../../../src/nodes/config';
 import type { DataNode } from '../../../../src/nodes/server';
-import { demand, Violation } from '../../../../src/sim/violation';
+import { demand, Violation } from '../../models/violation';
 import { routesOutside } from '../../../../src/slots';
 import { GROUPS, type Cluster } from '../cluster';
 import { hasDefaultQuorum, type Server } from '../process';

@@ -9,7 +9,7 @@
  * database has one more writer, whose transactions have keys of two tags.
  */
 import type { Reply } from '../../../../src/resp';
-import { demand } from '../../../../src/sim/violation';
+import { demand } from '../../models/violation';
 import type { Host } from '../../virtual-network';
 import { anyOf, GROUPS } from '../cluster';
 import { valueAt, type Process, type Server } from '../process';

@@ -1,0 +1,50 @@
+/**
+ * What a user of the cluster may do at a data node.
+ *
+ * Its rules were written for proxies, where even `+@all` cannot stop a data node, change its master, copy its data or read
+ * its secrets. So here the commands that administer a node need one of the node's own users, and another port than a direct one.
+ */
+import {
+  argumentString,
+  commands,
+  FLAG_ADMIN,
+  replyName,
+  type CommandArguments,
+  type CommandSpec,
+} from '../../../commands';
+import type { Users } from '../../../parts/acl';
+import { mayBeCommon } from '../../../parts/views';
+import { ClusterView } from '../../../slots';
+import type { DataNode } from '../data-node';
+import type { Session } from '../session';
+
+const HARMLESS = /^(?:CLIENT (?:LIST|NO-EVICT)|MODULE LIST|SLOWLOG (?:GET|LEN))$/;
+const ADMINISTERS = commands.all.map(
+  ({ flags, name }) => /^(?:SLOTCACHE|MIGRATE)\b/.test(name) || ((flags & FLAG_ADMIN) !== 0 && !HARMLESS.test(name)),
+);
+const NAME_BYTES_MAX = 100;
+
+export function shareUsers({ clusterClients, settings, users }: DataNode, view: ClusterView): void {
+  users.sharesAllPorts = clusterClients !== null;
+  // Only the view can say that `client-password` has not been replaced.
+  users.share(view.users, view === ClusterView.empty ? '' : settings.values['client-password']);
+}
+
+export function refusalForClusterUser(
+  users: Users,
+  { isAtDirectPort, user }: Session,
+  spec: CommandSpec,
+  args: CommandArguments,
+): string | null {
+  if (!ADMINISTERS[spec.id] || !(isAtDirectPort || users.isShared(user))) return null;
+  if (spec.name === 'CONFIG GET' && namesNoSecret(args)) return null;
+  return `NOPERM a user of the cluster cannot run this '${replyName(spec)}' at a data node; use a proxy, or a verb of slotcache`;
+}
+
+function namesNoSecret(args: CommandArguments): boolean {
+  for (let at = 2; at < args.argc; at++) {
+    if (args.ends[at] - args.starts[at] > NAME_BYTES_MAX) return false;
+    if (!mayBeCommon({ kind: 'setting', name: argumentString(args, at).toLowerCase() })) return false;
+  }
+  return true;
+}
