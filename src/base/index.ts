@@ -103,6 +103,7 @@ export { formatExponential, formatFixed, formatGeneral } from './float-format';
 export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/data-room';
 export { MemoryAccount, tightBytesOf, type AccountOwner } from './system/memory-account';
 export { checkOptions, demand, isPlainObject } from './settings/options';
+export { FLAG, jsonOrNull, objectOf, readJson, TRUE_OR_MISSING, type Parsed } from './json';
 export { JsonFields } from './json-fields';
 export { openAddon } from './system/addon';
 export { packagePath } from './system/package-path';
