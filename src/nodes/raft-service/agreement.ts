@@ -5,7 +5,8 @@
  * ones are only counted. A member *differs* if it has refused a command that another has applied, because a caller there may have been told of a success.
  * The rule needs no majority, and the members that do not differ have applied the same commands.
  */
-import { CacheError, JsonFields, pause, type World } from '../../base';
+import * as v from 'valibot';
+import { CacheError, jsonOrNull, objectOf, pause, type World } from '../../base';
 import type { PeerMesh } from '../../parts/peers';
 import type { NodeId } from '../../raft';
 import type { OnceMachine, Refusals } from './once-machine';
@@ -15,6 +16,13 @@ const TICKS_PER_REPETITION = 20;
 /** A member of version 0.3.0 never reports. */
 const CONFIRMATION_MS_MAX = 1000;
 const FIRST_REPORT_MS_MAX = 5000;
+
+const REPORT = objectOf<Refusals>({
+  after: v.number(),
+  through: v.number(),
+  indexes: v.array(v.number()),
+  count: v.number(),
+});
 
 export class Agreement {
   /** Why this member answers no more; null as long as it is not known to differ. */
@@ -38,17 +46,8 @@ export class Agreement {
   }
 
   take(from: NodeId, text: string): void {
-    try {
-      const fields = JsonFields.parse(text, 'the report');
-      this.reports.set(from, {
-        after: fields.number('after'),
-        through: fields.number('through'),
-        indexes: fields.numbers('indexes'),
-        count: fields.number('count'),
-      });
-    } catch (error) {
-      if (!(error instanceof CacheError)) throw error;
-    }
+    const report = jsonOrNull(REPORT, text);
+    if (report !== null) this.reports.set(from, report);
     this.compare();
   }
 

@@ -5,12 +5,29 @@
  * arrives is copied field by field, so unexpected data is dropped. A field that is missing or has another type is a
  * BAD_MESSAGE and ends the connection. Unknown fields are ignored, so a newer version may add some.
  */
-import { asBuffer, CacheError, JsonFields } from '../../base';
+import * as v from 'valibot';
+import { asBuffer, objectOf, readJson } from '../../base';
 import { decodeMessage, encodeMessage } from '../../raft';
 import type { Opinions, ForwardedRequest, PeerMessage } from './messages';
 import type { FrameKind } from './frames';
 
-const REASONS = ['silent', 'refused'] as const;
+const OPINIONS = objectOf<Opinions>({
+  isWithdrawn: v.boolean(),
+  down: v.array(
+    objectOf<Opinions['down'][number]>({
+      memberId: v.string(),
+      forMs: v.number(),
+      why: v.picklist(['silent', 'refused']),
+    }),
+  ),
+});
+const REQUEST = objectOf<ForwardedRequest & { number: number }>({
+  number: v.number(),
+  words: v.array(v.string()),
+  by: v.string(),
+  requestId: v.string(),
+});
+const ANSWER = v.object({ number: v.number(), answer: v.string() });
 
 /** The kinds of frames that contain messages. */
 export type MessageKind = PeerMessage['kind'] & FrameKind;
@@ -32,30 +49,17 @@ export function encodePayload(message: PeerMessage): Uint8Array {
 /** Decodes a payload. The result has no reference to its bytes. @throws CacheError BAD_MESSAGE */
 export function decodePayload(kind: MessageKind, payload: Uint8Array): PeerMessage {
   if (kind === 'raft') return { kind, message: decodeMessage(payload) };
-  const fields = JsonFields.parse(asBuffer(payload).toString(), kind);
+  const text = asBuffer(payload).toString();
   switch (kind) {
     case 'opinions':
-      return { kind, opinions: readOpinions(fields) };
-    case 'request':
-      return { kind, number: fields.number('number'), request: readRequest(fields) };
+      return { kind, opinions: readJson(OPINIONS, text, kind) };
+    case 'request': {
+      const { number, ...request } = readJson(REQUEST, text, kind);
+      return { kind, number, request };
+    }
     case 'answer':
-      return { kind, number: fields.number('number'), answer: fields.text('answer') };
+      return { kind, ...readJson(ANSWER, text, kind) };
   }
-}
-
-function readOpinions(fields: JsonFields): Opinions {
-  const isWithdrawn = fields.any('isWithdrawn');
-  if (typeof isWithdrawn !== 'boolean') throw new CacheError('BAD_MESSAGE', 'opinions.isWithdrawn is not a boolean');
-  const down = fields.items('down').map((item) => ({
-    memberId: item.text('memberId'),
-    forMs: item.number('forMs'),
-    why: item.word('why', REASONS) as (typeof REASONS)[number],
-  }));
-  return { isWithdrawn, down };
-}
-
-function readRequest(fields: JsonFields): ForwardedRequest {
-  return { words: fields.texts('words'), by: fields.text('by'), requestId: fields.text('requestId') };
 }
 
 function jsonOf(value: unknown): Uint8Array {

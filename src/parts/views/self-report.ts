@@ -2,7 +2,8 @@
  * What a proxy, a config server or a machine tells the leader about itself once a second (NODE REPORT), as JSON. A data node has such
  * facts in its INFO. The leader turns both into the findings of STATUS.
  */
-import { CacheError, JsonFields } from '../../base';
+import * as v from 'valibot';
+import { jsonOrNull, objectOf, type Parsed } from '../../base';
 import type { Listeners } from '../../net';
 import { printable, timeText } from '../documents';
 import type { Sample } from '../prometheus';
@@ -14,44 +15,52 @@ const ITEMS_MAX = 64;
 const TEXT_CHARS_MAX = 300;
 const SENTENCES_CHARS_MAX = 1500;
 
-export interface SelfReport {
-  /** The data nodes that it has been unable to use for a while, each with the last error. */
-  readonly unreachable: readonly { readonly id: string; readonly reason: string }[];
-  /** The last error that its clients keep getting; else ''. */
-  readonly clientError: string;
-  /** Why it keeps refusing a client; else ''. A config server puts the client's address first. */
-  readonly refusal: string;
-  /** When its certificate ends, if that is soon; else ''. */
-  readonly certificateEnd: string;
-  /** A proxy lists these only while the leader asks for them. The text of a key has one character for each byte. */
-  readonly hotKeys: readonly { readonly key: string; readonly group: number; readonly requests: number }[];
-  readonly settingFault?: SettingFault;
-  /** The version of the newest setting of the cluster that a proxy has applied or refused. */
-  readonly settingsVersion?: number;
-  /** The settings of the cluster for which its flags or its file have other values. */
-  readonly overridden?: readonly string[];
-  readonly machine?: MachineReport;
-  /** The time of day of a config server or machine. */
-  readonly wallMs?: number;
-}
+const TEXT = shownUpTo(TEXT_CHARS_MAX);
+const SENTENCES = shownUpTo(SENTENCES_CHARS_MAX);
 
 /** A setting or library of the cluster that a daemon has refused. */
-export type SettingFault = Readonly<Record<'kind' | 'name' | 'reason', string>>;
+export type SettingFault = Parsed<typeof SETTING_FAULT>;
+const SETTING_FAULT = v.object({ kind: SENTENCES, name: SENTENCES, reason: SENTENCES });
 
 /** A finding that only a machine can make. `id` is the address of a daemon, the name of a machine, or '' for the cluster. */
 export type Trouble<Kind = FindingKind> = Readonly<{ kind: Kind } & Record<'id' | 'problem' | 'remedy', string>>;
 
-export interface MachineReport {
-  readonly version: string;
-  readonly zone: string;
+export type MachineReport = Parsed<typeof MACHINE_REPORT>;
+const MACHINE_REPORT = v.object({
+  version: SENTENCES,
+  zone: SENTENCES,
   /** The address under which its proxy registers. */
-  readonly proxy: string;
+  proxy: SENTENCES,
   /** The memory for all its data nodes. */
-  readonly dataBytes: number;
+  dataBytes: v.number(),
   /** A machine of a later version may know more kinds. */
-  readonly troubles: readonly Trouble<string>[];
-  readonly notes: readonly string[];
-}
+  troubles: firstOf(
+    objectOf<Trouble<string>>({ kind: SENTENCES, id: SENTENCES, problem: SENTENCES, remedy: SENTENCES }),
+  ),
+  notes: firstOf(SENTENCES),
+});
+
+export type SelfReport = Parsed<typeof SELF_REPORT>;
+const SELF_REPORT = v.object({
+  /** The data nodes that it has been unable to use for a while, each with the last error. */
+  unreachable: v.array(v.object({ id: TEXT, reason: TEXT })),
+  /** The last error that its clients keep getting; else ''. */
+  clientError: TEXT,
+  /** Why it keeps refusing a client; else ''. A config server puts the client's address first. */
+  refusal: TEXT,
+  /** When its certificate ends, if that is soon; else ''. */
+  certificateEnd: TEXT,
+  /** A proxy lists these only while the leader asks for them. The text of a key has one character for each byte. */
+  hotKeys: firstOf(v.object({ key: v.string(), group: v.number(), requests: v.number() })),
+  settingFault: v.exactOptional(SETTING_FAULT),
+  /** The version of the newest setting of the cluster that a proxy has applied or refused. */
+  settingsVersion: v.exactOptional(v.number()),
+  /** The settings of the cluster for which its flags or its file have other values. */
+  overridden: v.exactOptional(firstOf(v.string())),
+  machine: v.exactOptional(MACHINE_REPORT),
+  /** The time of day of a config server or machine. */
+  wallMs: v.exactOptional(v.number()),
+});
 
 export const NOTHING_TO_REPORT: SelfReport = {
   unreachable: [],
@@ -66,50 +75,22 @@ export const REPORT_ANSWER = { isOutdone: 1, wantsHotKeys: 2 } as const;
 
 /** Returns null if the text is not a report. */
 export function readSelfReport(text: string): SelfReport | null {
-  const shown = (fields: JsonFields, name: string): string => printable(fields.text(name).slice(0, TEXT_CHARS_MAX));
-  try {
-    const report = JsonFields.parse(text, 'the report');
-    return {
-      unreachable: report
-        .items('unreachable')
-        .map((each) => ({ id: shown(each, 'id'), reason: shown(each, 'reason') })),
-      clientError: shown(report, 'clientError'),
-      refusal: shown(report, 'refusal'),
-      certificateEnd: shown(report, 'certificateEnd'),
-      hotKeys: report
-        .items('hotKeys')
-        .slice(0, ITEMS_MAX)
-        .map((each) => ({ key: each.text('key'), group: each.number('group'), requests: each.number('requests') })),
-      ...(report.has('settingFault') && {
-        settingFault: textsOf(report.fields('settingFault'), 'kind', 'name', 'reason'),
-      }),
-      ...(report.has('settingsVersion') && { settingsVersion: report.number('settingsVersion') }),
-      ...(report.has('wallMs') && { wallMs: report.number('wallMs') }),
-      ...(report.has('overridden') && { overridden: report.texts('overridden').slice(0, ITEMS_MAX) }),
-      ...(report.has('machine') && { machine: readMachineReport(report.fields('machine')) }),
-    };
-  } catch (error) {
-    if (error instanceof CacheError) return null;
-    throw error;
-  }
+  return jsonOrNull(SELF_REPORT, text);
 }
 
-function readMachineReport(fields: JsonFields): MachineReport {
-  const troubles = fields.items('troubles').slice(0, ITEMS_MAX);
-  return {
-    ...textsOf(fields, 'version', 'zone', 'proxy'),
-    dataBytes: fields.number('dataBytes'),
-    troubles: troubles.map((each) => textsOf(each, 'kind', 'id', 'problem', 'remedy')),
-    notes: fields.texts('notes').slice(0, ITEMS_MAX).map(sentencesOf),
-  };
+function shownUpTo(charsMax: number): v.GenericSchema<unknown, string> {
+  return v.pipe(
+    v.string(),
+    v.transform((text) => printable(text.slice(0, charsMax))),
+  );
 }
 
-function textsOf<Name extends string>(fields: JsonFields, ...names: Name[]): Record<Name, string> {
-  return Object.fromEntries(names.map((name) => [name, sentencesOf(fields.text(name))])) as Record<Name, string>;
-}
-
-function sentencesOf(text: string): string {
-  return printable(text.slice(0, SENTENCES_CHARS_MAX));
+/** A list of which only the first items are kept. */
+function firstOf<Item>(item: v.GenericSchema<unknown, Item>): v.GenericSchema<unknown, Item[]> {
+  return v.pipe(
+    v.array(item),
+    v.transform((items) => items.slice(0, ITEMS_MAX)),
+  );
 }
 
 /** The value of `certificateEnd` for a node with these listeners. */

@@ -8,42 +8,48 @@
 import { randomUUID, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, createServer, type Server } from 'node:https';
-import { JsonFields, KIB } from '../../base';
+import * as v from 'valibot';
+import { FLAG, KIB, objectOf, readJson, type Parsed } from '../../base';
 import { httpRequest, lookUpAny, rememberName } from '../../net';
-import type { ConfigSeat, Host } from '../../operations/machines/layout';
+import type { ConfigSeat } from '../../operations/machines/layout';
 import type { NodeTls } from '../../platform/agent';
 import { RELAY_HEADER } from '../ctl/machine-login';
 import type { BackupState } from './backups';
 import { acceptedOf, cardTokenOf, tlsOf, type Keys } from './credentials';
-import type { Renaming } from './renaming';
 
-export interface Card extends Host {
-  readonly peers: readonly string[];
+export type Card = Parsed<typeof CARD>;
+const CARD = v.object({
+  host: v.string(),
+  zone: v.string(),
+  /** The memory for all its data nodes, and the groups for which it runs one. */
+  dataBytes: v.number(),
+  groups: v.array(v.number()),
+  peers: v.array(v.string()),
   /** The shape that its flags give a new cluster, as a text. */
-  readonly founding: string;
+  founding: v.string(),
   /** The id of the cluster; '' until the machine has seen that it has formed. */
-  readonly cluster: string;
-  readonly configs: readonly ConfigSeat[];
+  cluster: v.string(),
+  configs: v.array(objectOf<ConfigSeat>({ host: v.string(), id: v.number() })),
   /** These four are those of its record. */
-  readonly generation: number;
-  readonly overruled: readonly number[];
-  readonly fitsWorkers: boolean;
-  readonly crossCertificates: readonly string[];
+  generation: v.exactOptional(v.number(), 0),
+  overruled: v.exactOptional(v.array(v.number()), []),
+  fitsWorkers: FLAG,
+  crossCertificates: v.exactOptional(v.array(v.string()), []),
   /** Whether it refuses to follow a later generation. */
-  readonly holdsOut: boolean;
+  holdsOut: FLAG,
   /** The fingerprints of the keys that any of its daemons may use, and of those that all of them accept. */
-  readonly uses: readonly string[];
-  readonly accepts: readonly string[];
+  uses: v.array(v.string()),
+  accepts: v.array(v.string()),
   /** The time by its clock. Version 0.4.0 does not tell. */
-  readonly wallMs?: number;
-  readonly renaming?: Pick<Renaming, 'isDone' | 'pairs'>;
+  wallMs: v.exactOptional(v.number()),
+  renaming: v.exactOptional(v.object({ pairs: v.array(v.string()), isDone: FLAG })),
   /** Identifies this run of `slotcache node`. Version 0.4.0 has none. */
-  readonly run?: string;
+  run: v.exactOptional(v.string()),
   /** It has reached another process under the name of the machine that asks, which must therefore be a copy. */
-  readonly seesTwin?: boolean;
+  seesTwin: v.exactOptional(v.boolean()),
   /** It is missing if the machine takes no backups. */
-  readonly backup?: BackupState;
-}
+  backup: v.exactOptional(objectOf<BackupState>({ lastMs: v.number(), failedAtMs: v.number(), isTaking: FLAG })),
+});
 
 /** A machine that has given no card. `isForeign`: it has answered, but with other credentials or under another name. */
 export interface NoCard {
@@ -149,7 +155,7 @@ export class Cards {
       });
       if (status === 403) return { host, isForeign: true, reason: OTHER_SECRET };
       // The certificate does not tell which machine answers, because it has the names of the peers too.
-      const card = parseCard(body);
+      const card = readJson(CARD, body, 'its answer');
       if (card.host !== host) return { host, isForeign: true, reason: OTHER_NAME };
       if (card.run !== undefined) this.runs.set(host, card.run);
       return card;
@@ -167,37 +173,4 @@ export class Cards {
       .map((key) => Buffer.from(cardTokenOf(key)))
       .some((token) => given.some((each) => each.length === token.length && timingSafeEqual(each, token)));
   }
-}
-
-function parseCard(text: string): Card {
-  const fields = JsonFields.parse(text, 'its answer');
-  const backup = fields.has('backup') && fields.fields('backup');
-  const renaming = fields.has('renaming') && fields.fields('renaming');
-  return {
-    host: fields.text('host'),
-    zone: fields.text('zone'),
-    peers: fields.texts('peers'),
-    founding: fields.text('founding'),
-    cluster: fields.text('cluster'),
-    configs: fields.items('configs').map((seat) => ({ host: seat.text('host'), id: seat.number('id') })),
-    generation: fields.has('generation') ? fields.number('generation') : 0,
-    overruled: fields.has('overruled') ? fields.numbers('overruled') : [],
-    holdsOut: fields.any('holdsOut') === true,
-    fitsWorkers: fields.any('fitsWorkers') === true,
-    crossCertificates: fields.has('crossCertificates') ? fields.texts('crossCertificates') : [],
-    dataBytes: fields.number('dataBytes'),
-    groups: fields.numbers('groups'),
-    uses: fields.texts('uses'),
-    accepts: fields.texts('accepts'),
-    ...(fields.has('run') && { run: fields.text('run'), seesTwin: fields.any('seesTwin') === true }),
-    ...(renaming && { renaming: { pairs: renaming.texts('pairs'), isDone: renaming.any('isDone') === true } }),
-    ...(fields.has('wallMs') && { wallMs: fields.number('wallMs') }),
-    ...(backup && {
-      backup: {
-        lastMs: backup.number('lastMs'),
-        failedAtMs: backup.number('failedAtMs'),
-        isTaking: backup.any('isTaking') === true,
-      },
-    }),
-  };
 }

@@ -11,7 +11,8 @@
  * One timer serves all pending requests: it ends those whose timeout is over, and repeats those whose message may have
  * been lost.
  */
-import { AwakeClock, everyUnlessCalm, JsonFields, type World } from '../../../base';
+import * as v from 'valibot';
+import { AwakeClock, everyUnlessCalm, readJson, type World } from '../../../base';
 import type { ForwardedRequest, PeerMessage } from '../../../parts/peers';
 import { NOBODY, type NodeId } from '../../../raft';
 import type { ReplyValue } from './cluster-status';
@@ -26,6 +27,13 @@ export type ControlAnswer =
  * outcome is unknown.
  */
 export type Verdict = ControlAnswer | { readonly kind: 'not-leader' | 'lost' };
+
+const VERDICT = v.variant('kind', [
+  // The other config server made this reply. Any JSON value can be passed to the client.
+  v.object({ kind: v.literal('value'), value: v.optional(v.any(), null) }),
+  v.object({ kind: v.literal('error'), text: v.string() }),
+  v.object({ kind: v.picklist(['not-leader', 'lost']) }),
+]);
 
 /** The config server that this forwarder belongs to. */
 export interface ForwardingNode {
@@ -140,10 +148,10 @@ export class RequestForwarder {
 
   /** Another config server answers a request. @throws CacheError BAD_MESSAGE */
   answered(from: NodeId, number: number, answer: string): void {
-    this.questions.get(number)?.end(readVerdict(answer));
+    this.questions.get(number)?.end(readJson(VERDICT, answer, 'an answer'));
     const pending = this.pending.get(number);
     if (pending === undefined) return;
-    const verdict = readVerdict(answer);
+    const verdict = readJson(VERDICT, answer, 'an answer');
     // A value or an error is final, whoever leads now. "Not the leader" counts only from the node that has the request
     // now.
     if (verdict.kind === 'value' || verdict.kind === 'error' || pending.sentTo === from)
@@ -198,13 +206,4 @@ export class RequestForwarder {
   private nowMs(): number {
     return this.clock.nowMs();
   }
-}
-
-function readVerdict(answer: string): Verdict {
-  const fields = JsonFields.parse(answer, 'an answer');
-  const kind = fields.word('kind', ['value', 'error', 'not-leader', 'lost']);
-  if (kind === 'error') return { kind, text: fields.text('text') };
-  // The other config server made this reply. Any JSON value can be passed to the client.
-  if (kind === 'value') return { kind, value: (fields.any('value') ?? null) as ReplyValue };
-  return { kind: kind as 'not-leader' | 'lost' };
 }

@@ -5,14 +5,17 @@
  * log. No request can supply a sealed access, or keep the password and change the rest. So someone who may read the view
  * through cache-admin cannot have the password sent to another address, or without TLS.
  */
-import { CacheError, JsonFields } from '../../../base';
+import * as v from 'valibot';
+import { CacheError, readJson } from '../../../base';
 import { NO_ACCESS, parseExternalUrl, type ExternalAccess } from '../../../parts/external';
 import { addressText } from '../../../net';
 import { FEEDS, type DualWrite } from '../../../slots';
 
 export const OPTIONS_USAGE = '[FEED feed] [SKIPUNKNOWNKEYS] [MASTERNAME name] [ACCESS json]';
 /** The fields that ACCESS adds to those of the URL. */
-const ACCESS_FIELDS = ['password', 'sentinelPassword', 'authorities', 'serverName'] as const;
+const ACCESS = v.object(
+  v.entriesFromList(['password', 'sentinelPassword', 'authorities', 'serverName'], v.exactOptional(v.string())),
+);
 /** The access is part of each view. */
 const ACCESS_CHARS_MAX = 32_768;
 
@@ -43,9 +46,7 @@ export function readExternalOptions(url: string, options: ReadonlyMap<string, st
 }
 
 function withFields(ofUrl: ExternalAccess | null, json: string): ExternalAccess {
-  const given = JsonFields.parse(json, 'ACCESS');
-  const access = { ...(ofUrl ?? NO_ACCESS) };
-  for (const name of ACCESS_FIELDS) if (given.has(name)) access[name] = given.text(name);
+  const access = { ...(ofUrl ?? NO_ACCESS), ...readJson(ACCESS, json, 'ACCESS') };
   if (!access.usesTls && (access.authorities || access.serverName))
     refuse('authorities and a name for TLS need a URL that begins with rediss://');
   return access;

@@ -1,10 +1,17 @@
 /**
  * Reads the report of a mirror, and shows it with the state of the dual write.
  */
-import { CacheError, JsonFields } from '../../../base';
+import * as v from 'valibot';
+import { FLAG, isPlainObject, jsonOrNull, objectOf } from '../../../base';
 import { addressText } from '../../../net';
 import { EXTERNAL_KINDS, type DualWrite } from '../../../slots';
-import { isAddress, MIRROR_STATES, type MirrorReport } from '../../../parts/views';
+import {
+  isAddress,
+  MIRROR_STATES,
+  type MirrorReport,
+  type Verification,
+  type WritersReport,
+} from '../../../parts/views';
 import { printable, printableUpTo } from '../api/config-reply';
 import type { DualWriteReply } from '../api/reply-types';
 
@@ -14,75 +21,65 @@ const PROBLEM_CHARS_MAX = 1000;
 const SEEDS_MAX = 32;
 const SKIPPED_TYPES_MAX = 32;
 
-/** Returns null if the text is not a report. */
-export function readMirrorReport(text: string): MirrorReport | null {
-  try {
-    const report = JsonFields.parse(text, 'the report');
-    const verification = report.fields('verification');
-    return {
-      ...integersOf(report, [
-        'version',
-        'drained',
-        'lagMs',
-        'queued',
-        'spooledBytes',
-        'scanned',
-        'copied',
-        'failed',
-        'dropped',
-      ]),
-      state: report.word('state', MIRROR_STATES) as MirrorReport['state'],
-      problem: printableUpTo(report.text('problem'), PROBLEM_CHARS_MAX),
-      feed: printable(report.text('feed')),
-      ...(report.has('delay') && { delay: printableUpTo(report.text('delay'), PROBLEM_CHARS_MAX) }),
-      ...(report.has('total') && integersOf(report, ['total'])),
-      ...(report.has('skipped') && { skipped: skippedIn(report) }),
-      ...(report.has('writers') && { writers: writersOf(report.fields('writers')) }),
-      ...(report.has('topology') && { topology: topologyOf(report.fields('topology')) }),
-      verification: {
-        ...integersOf(verification, ['number', 'checked', 'changing', 'differing']),
-        isComplete: verification.any('isComplete') === true,
-        keys: verification.texts('keys').map(printable),
-      },
-    };
-  } catch (error) {
-    if (error instanceof CacheError) return null;
-    throw error;
-  }
-}
+const INTEGER = v.pipe(v.number(), v.safeInteger());
+const SHOWN = v.pipe(v.string(), v.transform(printable));
+const PROBLEM = v.pipe(
+  v.string(),
+  v.transform((text) => printableUpTo(text, PROBLEM_CHARS_MAX)),
+);
 
-function writersOf(fields: JsonFields): NonNullable<MirrorReport['writers']> {
-  return {
-    isKnown: fields.any('isKnown') === true,
-    clients: fields.texts('clients').map(printable),
-    ...integersOf(fields, ['quietMs']),
-  };
-}
-
-function skippedIn(report: JsonFields): Record<string, number> {
-  const skipped = report.fields('skipped');
-  const counts = integersOf(skipped, Object.keys(report.any('skipped') as object).slice(0, SKIPPED_TYPES_MAX));
-  return Object.fromEntries(Object.entries(counts).map(([type, count]) => [printable(type), count]));
-}
+/** The external server names these types, and `v.record` would drop some names. */
+const SKIPPED = v.pipe(
+  v.custom<object>(isPlainObject),
+  v.transform((counts) => Object.entries(counts).slice(0, SKIPPED_TYPES_MAX)),
+  v.array(v.tuple([SHOWN, INTEGER])),
+  v.transform((counts) => Object.fromEntries(counts)),
+);
 
 /** The external server has supplied these texts. The seeds are sorted, so that another order is no change. */
-function topologyOf(fields: JsonFields): NonNullable<MirrorReport['topology']> {
-  const kind = EXTERNAL_KINDS.find((each) => each === fields.any('kind'));
-  if (kind === undefined) return {};
-  const seeds = (fields.has('seeds') ? fields.texts('seeds') : []).filter(
-    (seed) => isAddress(seed) && printable(seed) === seed,
-  );
-  return {
-    kind,
-    ...(kind === 'sentinel' && { masterName: printable(fields.text('masterName')) }),
-    seeds: seeds.sort().slice(0, SEEDS_MAX),
-  };
-}
+const SEEDS = v.pipe(
+  v.exactOptional(v.array(v.string()), []),
+  v.transform((seeds) =>
+    seeds
+      .filter((seed) => isAddress(seed) && printable(seed) === seed)
+      .sort()
+      .slice(0, SEEDS_MAX),
+  ),
+);
+const TOPOLOGY = v.union([
+  v.object({ kind: v.literal('sentinel'), masterName: SHOWN, seeds: SEEDS }),
+  v.object({ kind: v.picklist(EXTERNAL_KINDS.filter((kind) => kind !== 'sentinel')), seeds: SEEDS }),
+  // A single server has no kind, and that of a newer mirror is ignored.
+  v.pipe(
+    v.looseObject({}),
+    v.check(({ kind }) => !EXTERNAL_KINDS.some((each) => each === kind)),
+    v.object({}),
+  ),
+]);
 
-function integersOf<Name extends string>(fields: JsonFields, names: readonly Name[]): Record<Name, number> {
-  if (!names.every((name) => Number.isSafeInteger(fields.any(name))))
-    throw new CacheError('BAD_MESSAGE', 'not an integer');
-  return Object.fromEntries(names.map((name) => [name, fields.number(name)])) as Record<Name, number>;
+const REPORT = objectOf<MirrorReport>({
+  ...v.entriesFromList(
+    ['version', 'drained', 'lagMs', 'queued', 'spooledBytes', 'scanned', 'copied', 'failed', 'dropped'],
+    INTEGER,
+  ),
+  state: v.picklist(MIRROR_STATES),
+  problem: PROBLEM,
+  feed: SHOWN,
+  delay: v.exactOptional(PROBLEM),
+  total: v.exactOptional(INTEGER),
+  skipped: v.exactOptional(SKIPPED),
+  writers: v.exactOptional(objectOf<WritersReport>({ isKnown: FLAG, clients: v.array(SHOWN), quietMs: INTEGER })),
+  topology: v.exactOptional(TOPOLOGY),
+  verification: objectOf<Verification>({
+    ...v.entriesFromList(['number', 'checked', 'changing', 'differing'], INTEGER),
+    isComplete: FLAG,
+    keys: v.array(SHOWN),
+  }),
+});
+
+/** Returns null if the text is not a report. */
+export function readMirrorReport(text: string): MirrorReport | null {
+  return jsonOrNull(REPORT, text);
 }
 
 export function describeDualWrite(dualWrite: DualWrite | null, report: MirrorReport | null): DualWriteReply {

@@ -1,32 +1,35 @@
 /**
  * What the state and the log have about nodes that join by themselves. The commands need level 1.
  */
-import type { JsonFields } from '../../../base';
+import * as v from 'valibot';
+import { FLAG, TRUE_OR_MISSING, type Parsed } from '../../../base';
 import type { DatabaseMode, MemberParts } from '../../../slots';
 import type { ClusterSettings } from '../state/cluster-settings';
 
 /** The wanted size of the cluster. It limits who may join, and removes nobody. */
-export interface Shape {
+export type Shape = Parsed<typeof SHAPE>;
+export const SHAPE = v.object({
   /** The groups are numbered from 1 to this. */
-  readonly groups: number;
+  groups: v.number(),
   /** The replicas of each group; null for any number. */
-  readonly replicas: number | null;
+  replicas: v.nullable(v.number()),
   /** Whether groups were added that may not have their share of the slots yet. */
-  readonly needsRebalance?: true;
-}
+  needsRebalance: TRUE_OR_MISSING,
+});
 
 /** A cache-server that was removed from its group. */
-export interface FormerMember {
+export type FormerMember = Parsed<typeof FORMER_MEMBER>;
+export const FORMER_MEMBER = v.object({
   /** `host:port`, as it was in the view. */
-  readonly id: string;
-  readonly group: number;
+  id: v.string(),
+  group: v.number(),
   /** The id of the node, which stays with its directory; '' if it was not known. */
-  readonly node: string;
+  node: v.string(),
   /** The keys of a replica were only a copy. */
-  readonly wasReplica: boolean;
+  wasReplica: FLAG,
   /** Whether this address may join the group again, because the shape has grown since or an operator has said so. */
-  readonly mayReturn: boolean;
-}
+  mayReturn: FLAG,
+});
 
 export interface Joiner {
   readonly group: number;
@@ -101,23 +104,4 @@ function shapeText({ groups, replicas }: Shape): string {
 
 export function isSameShape(one: Shape, other: Shape): boolean {
   return one.groups === other.groups && one.replicas === other.replicas;
-}
-
-export function readShape(fields: JsonFields): Shape {
-  const replicas = fields.any('replicas') === null ? null : fields.number('replicas');
-  return {
-    groups: fields.number('groups'),
-    replicas,
-    ...(fields.any('needsRebalance') === true && { needsRebalance: true }),
-  };
-}
-
-export function readFormerMember(fields: JsonFields): FormerMember {
-  return {
-    id: fields.text('id'),
-    group: fields.number('group'),
-    node: fields.text('node'),
-    wasReplica: fields.any('wasReplica') === true,
-    mayReturn: fields.any('mayReturn') === true,
-  };
 }

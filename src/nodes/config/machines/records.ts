@@ -4,7 +4,8 @@
  * The config servers only store this list, and compare it with what they observe (health/machine-findings.ts). The
  * machines read it, and move their daemons accordingly (operations/machines/placement.ts).
  */
-import { formatMemory, type JsonFields } from '../../../base';
+import * as v from 'valibot';
+import { formatMemory, type Parsed } from '../../../base';
 import { addressOf } from '../../../net';
 import { refuse, type StateParts } from '../state/state-parts';
 import type { RenameHosts } from './renaming';
@@ -14,12 +15,13 @@ import type { ReserveStop } from './stops';
 export const MACHINE_STATES = ['active', 'draining', 'replaced', 'removed'] as const;
 export type MachineState = (typeof MACHINE_STATES)[number];
 
-export interface MachineEntry {
-  readonly host: string;
-  readonly state: MachineState;
+export type MachineEntry = Parsed<typeof MACHINE_ENTRY>;
+export const MACHINE_ENTRY = v.object({
+  host: v.string(),
+  state: v.picklist(MACHINE_STATES),
   /** The memory for data nodes on which the cluster counts, even if the machine returns with less; 0 if it is unknown. */
-  readonly dataBytes: number;
-}
+  dataBytes: v.number(),
+});
 
 export interface SetMachine {
   readonly does: 'set-machine';
@@ -94,12 +96,4 @@ export function machineCommandText(command: SetMachine | ReserveStop | RenameHos
   const { dataBytes, host, state } = command;
   const memory = dataBytes === undefined ? '' : ` MEMORY ${formatMemory(dataBytes)}`;
   return `MACHINE SET ${host}${state === undefined ? '' : ` STATE ${state}`}${memory}`;
-}
-
-export function readMachine(fields: JsonFields): MachineEntry {
-  return {
-    host: fields.text('host'),
-    state: fields.word('state', MACHINE_STATES) as MachineState,
-    dataBytes: fields.number('dataBytes'),
-  };
 }

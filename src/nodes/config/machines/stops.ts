@@ -4,19 +4,21 @@
  * It is in the state, because the leader may be on the machine that stops. It ends when the daemons of that machine have started
  * again, since the usual checks then know whether they are back. If they never stop, it lapses.
  */
-import { MINUTE_MS, type Clock, type JsonFields } from '../../../base';
+import * as v from 'valibot';
+import { MINUTE_MS, type Clock, type Parsed } from '../../../base';
 import { refuse, type StateParts } from '../state/state-parts';
 import { hostOf } from './records';
 
 export const RESERVED_MINUTES = 3;
 
-export interface ReservedStop {
-  readonly host: string;
+export type ReservedStop = Parsed<typeof RESERVED_STOP>;
+export const RESERVED_STOP = v.object({
+  host: v.string(),
   /** The version of the view that has brought it. */
-  readonly version: number;
+  version: v.number(),
   /** The data nodes and proxies that ran there at that time. */
-  readonly runIds: readonly string[];
-}
+  runIds: v.array(v.string()),
+});
 
 export interface ReserveStop {
   readonly does: 'reserve-stop';
@@ -52,10 +54,6 @@ export class StopWatch {
     const present = runIdsOn(state, stop.host);
     return present.length === 0 || present.some((runId) => stop.runIds.includes(runId)) ? stop : null;
   }
-}
-
-export function readStop(fields: JsonFields): ReservedStop {
-  return { host: fields.text('host'), version: fields.number('version'), runIds: fields.texts('runIds') };
 }
 
 function runIdsOn({ members, proxies }: StateParts, host: string): string[] {

@@ -5,52 +5,62 @@
  *
  * A move is in `queue` until it ends. While it copies or is held, the view has a SlotMove with its id too.
  */
+import * as v from 'valibot';
+import { FLAG, objectOf, type Parsed } from '../../../base';
 import type { Position } from '../../../failover';
 
-export interface PlannedMove {
+export type PlannedMove = Parsed<typeof PLANNED_MOVE>;
+const PLANNED_MOVE = v.object({
   /** See slots/slot-list.ts. */
-  readonly slots: string;
-  readonly source: number;
-  readonly target: number;
+  slots: v.string(),
+  source: v.number(),
+  target: v.number(),
   /** An estimate; 0 if unknown. */
-  readonly bytes: number;
-}
+  bytes: v.number(),
+});
 
-export interface QueuedMove extends PlannedMove {
-  readonly id: number;
+export type QueuedMove = Parsed<typeof QUEUED_MOVE>;
+const QUEUED_MOVE = v.object({
+  id: v.number(),
+  ...PLANNED_MOVE.entries,
   /** `host:port` of the relay for a source of stock servers; else ''. */
-  readonly via: string;
+  via: v.string(),
   /** How often it has begun. */
-  readonly attempts: number;
+  attempts: v.number(),
   /** Why the last attempt or hold has ended; else ''. */
-  readonly reason: string;
-}
+  reason: v.string(),
+});
 
-export const MOVE_OUTCOMES = ['done', 'cancelled', 'failed'] as const;
-
-export interface MoveReport extends QueuedMove {
-  readonly outcome: (typeof MOVE_OUTCOMES)[number];
-  readonly keys: number;
+export type MoveReport = Parsed<typeof MOVE_REPORT>;
+const MOVE_REPORT = v.object({
+  ...QUEUED_MOVE.entries,
+  outcome: v.picklist(['done', 'cancelled', 'failed']),
+  keys: v.number(),
   /** The time from the proposal of the last hold to that of the change of owner. */
-  readonly holdMs: number;
-  readonly endedAtMs: number;
-}
+  holdMs: v.number(),
+  endedAtMs: v.number(),
+});
 
-export interface MoveState {
-  readonly queue: readonly QueuedMove[];
+export type MoveState = Parsed<typeof MOVE_STATE>;
+export const MOVE_STATE = v.object({
+  queue: v.array(QUEUED_MOVE),
   /** The oldest comes first. */
-  readonly reports: readonly MoveReport[];
-  readonly nextId: number;
+  reports: v.array(MOVE_REPORT),
+  nextId: v.number(),
   /** The first move that was queued when the queue was last empty. Progress is counted from there. */
-  readonly firstId: number;
+  firstId: v.number(),
   /** Only the weights that differ from {@link WEIGHT_DEFAULT} are listed. */
-  readonly weights: readonly { readonly group: number; readonly weight: number }[];
-  readonly isPaused: boolean;
+  weights: v.array(v.object({ group: v.number(), weight: v.number() })),
+  isPaused: FLAG,
   /** The last relay that was named. It also removes the leftovers of stock servers. */
-  readonly relay: string;
+  relay: v.string(),
   /** See {@link floorOf}. It is missing below level 1. */
-  readonly floors?: readonly (Position & { readonly group: number })[];
-}
+  floors: v.exactOptional(
+    v.array(
+      objectOf<Position & { readonly group: number }>({ group: v.number(), stream: v.string(), offset: v.number() }),
+    ),
+  ),
+});
 
 export const WEIGHT_DEFAULT = 100;
 export const WEIGHT_MAX = 1000;

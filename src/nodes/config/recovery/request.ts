@@ -5,7 +5,7 @@
  * whole state. Nothing changes before that command, and it is accepted only while there are no groups. So the request
  * can be repeated at any time.
  */
-import { CacheError, JsonFields } from '../../../base';
+import { CacheError, readJson } from '../../../base';
 import { addressOf } from '../../../net';
 import { ClusterView, isIdentifier } from '../../../slots';
 import type { Declaration } from '../api/commands';
@@ -13,9 +13,10 @@ import { error, operate, printable, refusalText, type ConfigReply } from '../api
 import type { OperationsHost } from '../api/operations';
 import type { Verdict } from '../api/request-forwarder';
 import type { Typed } from '../api/usage';
-import { CLUSTER_SETTING_NAMES, type ClusterSettings } from '../state/cluster-settings';
+import type { ClusterSettings } from '../state/cluster-settings';
 import type { ConfigCommand } from '../state/records';
 import { requireAddress } from '../state/state-changes';
+import { SOME_SETTINGS } from '../state/state-json';
 import { refuse, type StateParts } from '../state/state-parts';
 import { planRecovery } from './plan';
 import { memberIdsOf, survey, type Survey } from './survey';
@@ -55,9 +56,7 @@ function parseRequest({ args, options }: Typed): ConfigReply {
     if (cluster !== null && !isIdentifier(cluster)) refuse('the id of a cluster has 1 to 64 letters and digits');
     args.forEach(requireAddress);
     const seeds = args.map(addressOf).map(({ host, port }) => `${host}:${port}`);
-    const fields = JsonFields.parse(options.get('SETTINGS') ?? '{}', 'settings');
-    const names = CLUSTER_SETTING_NAMES.filter((name) => fields.has(name));
-    const settings = Object.fromEntries(names.map((name) => [name, fields.number(name)]));
+    const settings = readJson(SOME_SETTINGS, options.get('SETTINGS') ?? '{}', 'settings');
     const backup = view === undefined ? null : ClusterView.parse(view);
     if (backup?.groups.length === 0) refuse('the view of this backup has no groups');
     return operate({ does: 'recover', request: { seeds, backup, settings, cluster, isForced: options.has('FORCE') } });

@@ -8,7 +8,8 @@
  * A request whose id already has an outcome gets that outcome again, and nothing is done. So a client that got no
  * answer may repeat its request (promise C2).
  */
-import { CacheError, JsonFields } from '../../../base';
+import * as v from 'valibot';
+import { CacheError, readJson } from '../../../base';
 import type { Entry, StateMachine } from '../../../raft';
 import { COMMAND_LEVELS, knownLevel } from './levels';
 import type { ConfigCommand } from './records';
@@ -34,6 +35,13 @@ export interface Applied {
 }
 
 const FORM = 1;
+const HEAD = v.looseObject({ v: v.number() });
+const ENTRY = v.object({
+  command: v.looseObject({ does: v.string() }),
+  atMs: v.number(),
+  by: v.string(),
+  requestId: v.string(),
+});
 
 export class ConfigMachine implements StateMachine {
   private current = ConfigState.empty;
@@ -99,18 +107,13 @@ export function encodeCommand({ command, atMs, by, requestId }: LoggedCommand): 
 /** @throws CacheError BAD_MESSAGE */
 function decodeCommand(data: Uint8Array): LoggedCommand {
   const text = Buffer.from(data.buffer, data.byteOffset, data.length).toString();
-  const fields = JsonFields.parse(text, 'the command');
-  const form = fields.number('v');
-  if (form !== FORM) throw new CacheError('BAD_MESSAGE', `it has the form ${form}; this version knows ${FORM}`);
-  const does = fields.fields('command').text('does');
-  if (!Object.hasOwn(COMMAND_LEVELS, does))
-    throw new CacheError('BAD_MESSAGE', `this version does not know the command '${does}'`);
-  if (does === 'raise-level') knownLevel(fields.fields('command').number('level'));
-  return {
-    // Only config servers write to the log, and the command is a known one, so it has this type.
-    command: fields.any('command') as ConfigCommand,
-    atMs: fields.number('atMs'),
-    by: fields.text('by'),
-    requestId: fields.text('requestId'),
-  };
+  const json = readJson(HEAD, text, 'the command');
+  if (json.v !== FORM) throw new CacheError('BAD_MESSAGE', `it has the form ${json.v}; this version knows ${FORM}`);
+  const { command, ...rest } = readJson(ENTRY, json, 'the command');
+  if (!Object.hasOwn(COMMAND_LEVELS, command.does))
+    throw new CacheError('BAD_MESSAGE', `this version does not know the command '${command.does}'`);
+  if (command.does === 'raise-level')
+    knownLevel(readJson(v.object({ level: v.number() }), command, 'the command').level);
+  // Only config servers write to the log, and the command is a known one, so it has this type.
+  return { command: json['command'] as ConfigCommand, ...rest };
 }

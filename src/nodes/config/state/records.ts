@@ -5,6 +5,8 @@
  * them are older than the terms in their comments (`lineages`, `partings`, `era`, `does`). Live status (health,
  * offsets, leases) is not here: config servers exchange it, and do not store it.
  */
+import * as v from 'valibot';
+import { objectOf, TRUE_OR_MISSING, type Parsed } from '../../../base';
 import type { Confirmers, HistoryEntry, ReplicationHistory, SyncGap } from '../../../failover';
 import type { ClusterView, DualWrite, Engine, MemberParts } from '../../../slots';
 import type { ClusterSettingName, ClusterSettings } from './cluster-settings';
@@ -21,101 +23,117 @@ import type { MoveCommand } from '../moves/records';
 export const STREAM_CHARS_MAX = 64;
 
 /** A config server. */
-export interface ConfigMember {
-  readonly id: number;
+export type ConfigMember = Parsed<typeof CONFIG_MEMBER>;
+export const CONFIG_MEMBER = v.object({
+  id: v.number(),
   /** `host:port` where its peers reach it. */
-  readonly peerAddress: string;
+  peerAddress: v.string(),
   /** `host:port` where clients reach it. */
-  readonly address: string;
-  readonly zone: string;
+  address: v.string(),
+  zone: v.string(),
   /**
    * Identifies its disk; '' before the server first connected. A server with a known number but another incarnation is
    * refused, because its old disk and its votes are lost.
    */
-  readonly incarnation: string;
-}
+  incarnation: v.string(),
+});
 
 /** A registered proxy. It may serve while it has a lease. */
-export interface ProxyRecord {
+export type ProxyRecord = Parsed<typeof PROXY_RECORD>;
+export const PROXY_RECORD = v.object({
   /** Identifies this run of the process: 40 hexadecimal digits. */
-  readonly runId: string;
+  runId: v.string(),
   /** `host:port` where clients reach it. */
-  readonly address: string;
-  readonly zone: string;
-}
-
-/** Data about a group's member that is not in the view. */
-export interface MemberRecord {
-  /** `host:port`, as in the view. */
-  readonly id: string;
-  /**
-   * The run id of the accepted process at this address; '' if unknown. A restarted process has another run id, and its
-   * data may be older.
-   */
-  readonly runId: string;
-  /**
-   * The version of the view that added this replica, until its master has confirmed that view. Before that, the master
-   * could hold the lease of its group without this member, so the member cannot fence it.
-   */
-  readonly unconfirmedSince?: number;
-  /** The replication stream of the data with which this replica was added, until it is seen to have those of its group. */
-  readonly priorStream?: string;
-  /** Present while the member is out of sync, with the Unix time in ms at which that began. This and the rest need level 2. */
-  readonly gap?: SyncGap & { readonly sinceMs: number };
-  /** It keeps no files. */
-  readonly isVolatile?: true;
-  /** Its `write-quorum`, if that is above 0. */
-  readonly writeQuorum?: number;
-  /** Who confirms the writes of this master, and the number of its request for that. Level 5. @internal */
-  readonly confirmers?: Confirmers & { readonly number: number };
-  /** See `Member.announcement`. Level 3. @internal */
-  readonly announcement?: string;
-}
+  address: v.string(),
+  zone: v.string(),
+});
 
 /**
  * The fork offset of a change of master: up to here, the new master has the data of the former master's replication
  * stream. What the former master has beyond it was not taken over.
  */
-export interface ForkPoint {
+export type ForkPoint = Parsed<typeof FORK_POINT>;
+export const FORK_POINT = v.object({
   /** The replication id of the common stream. */
-  readonly stream: string;
+  stream: v.string(),
   /** The offset in that stream up to which the new master has the data. */
-  readonly offset: number;
-}
+  offset: v.number(),
+});
+
+/** Data about a group's member that is not in the view. */
+export type MemberRecord = Parsed<typeof MEMBER_RECORD>;
+export const MEMBER_RECORD = v.object({
+  /** `host:port`, as in the view. */
+  id: v.string(),
+  /**
+   * The run id of the accepted process at this address; '' if unknown. A restarted process has another run id, and its
+   * data may be older.
+   */
+  runId: v.string(),
+  /**
+   * The version of the view that added this replica, until its master has confirmed that view. Before that, the master
+   * could hold the lease of its group without this member, so the member cannot fence it.
+   */
+  unconfirmedSince: v.exactOptional(v.number()),
+  /** The replication stream of the data with which this replica was added, until it is seen to have those of its group. */
+  priorStream: v.exactOptional(v.string()),
+  /** Present while the member is out of sync, with the Unix time in ms at which that began. This and the rest need level 2. */
+  gap: v.exactOptional(
+    objectOf<SyncGap & { readonly sinceMs: number }>({
+      goal: v.exactOptional(FORK_POINT),
+      isAway: TRUE_OR_MISSING,
+      sinceMs: v.number(),
+    }),
+  ),
+  /** It keeps no files. */
+  isVolatile: TRUE_OR_MISSING,
+  /** Its `write-quorum`, if that is above 0. */
+  writeQuorum: v.exactOptional(v.number()),
+  /** Who confirms the writes of this master, and the number of its request for that. Level 5. */
+  confirmers: v.exactOptional(
+    objectOf<Confirmers & { readonly number: number }>({
+      runIds: v.array(v.string()),
+      floor: FORK_POINT,
+      number: v.number(),
+    }),
+  ),
+  /** See `Member.announcement`. Level 3. */
+  announcement: v.exactOptional(v.string()),
+});
 
 /**
  * The kind of a change of master. `automatic`: the master is objectively down. `forced`: an operator requested it, and
  * the master may be down. `planned`: an operator requested it, the master is healthy, and no data is lost.
  */
-export type FailoverKind = 'automatic' | 'forced' | 'planned';
+export type FailoverKind = (typeof FAILOVER_KINDS)[number];
+const FAILOVER_KINDS = ['automatic', 'forced', 'planned'] as const;
 
 /** A running change of master. */
-export interface RunningFailover {
-  readonly group: number;
-  readonly kind: FailoverKind;
+export type RunningFailover = Parsed<typeof RUNNING_FAILOVER>;
+export const RUNNING_FAILOVER = v.object({
+  group: v.number(),
+  kind: v.picklist(FAILOVER_KINDS),
   /** The group's epoch since the change began. */
-  readonly epoch: number;
+  epoch: v.number(),
   /** The member that is to be master; '' for the best one. */
-  readonly target: string;
+  target: v.string(),
   /** An operator has requested the failover without FORCE. Older versions ignore it. */
-  readonly refusesLoss?: true;
-  readonly formerMaster: string;
-  readonly reason: string;
+  refusesLoss: TRUE_OR_MISSING,
+  formerMaster: v.string(),
+  reason: v.string(),
   /** The config servers that considered the master down, as `id:reason`. */
-  readonly votes: readonly string[];
+  votes: v.array(v.string()),
   /** When the leader proposed the change, in milliseconds since the Unix epoch. */
-  readonly beganAtMs: number;
+  beganAtMs: v.number(),
   /**
    * Milliseconds from the master's last reply to the proposal, as the proposer measured them; 0 for a planned change.
    */
-  readonly detectedAfterMs: number;
-}
+  detectedAfterMs: v.number(),
+});
 
 /** One phase of a change of master, with its duration. */
-export interface PhaseRecord {
-  readonly phase: string;
-  readonly ms: number;
-}
+export type PhaseRecord = Parsed<typeof PHASE_RECORD>;
+const PHASE_RECORD = v.object({ phase: v.string(), ms: v.number() });
 
 /**
  * Why a member became master or not. `priority`, `offset` and `tie` name the comparison that it lost. `passed-over`: it
@@ -138,33 +156,36 @@ export type CandidateVerdict =
   | 'passed-over';
 
 /** A member at the moment when the new master was chosen. The numbers are −1 if it was not asked or did not answer. */
-export interface CandidateRecord {
-  readonly member: string;
-  readonly offset: number;
-  readonly priority: number;
+export type CandidateRecord = Parsed<typeof CANDIDATE_RECORD>;
+const CANDIDATE_RECORD = v.object({
+  member: v.string(),
+  offset: v.number(),
+  priority: v.number(),
   /** A {@link CandidateVerdict}, or one of a newer version. */
-  readonly verdict: string;
-}
+  verdict: v.string(),
+});
 
 /** The report on a change of master that has ended, for operators. */
-export interface FailoverReport extends RunningFailover {
+export type FailoverReport = Parsed<typeof FAILOVER_REPORT>;
+export const FAILOVER_REPORT = v.object({
+  ...RUNNING_FAILOVER.entries,
   /** The new master; '' if the change was abandoned. */
-  readonly newMaster: string;
-  readonly phases: readonly PhaseRecord[];
+  newMaster: v.string(),
+  phases: v.array(PHASE_RECORD),
   /** The replicas that answered, as `host:port offset`. */
-  readonly offsets: readonly string[];
+  offsets: v.array(v.string()),
   /** How many bytes of the former master's stream the new master lacks. The upper limit is −1 if unknown. */
-  readonly bytesLostAtLeast: number;
-  readonly bytesLostAtMost: number;
+  bytesLostAtLeast: v.exactOptional(v.number(), 0),
+  bytesLostAtMost: v.number(),
   /** Present if the end of the former master's process was attested and confirmed. Older versions ignore it. */
-  readonly isAttested?: true;
+  isAttested: TRUE_OR_MISSING,
   /** Present if the change was abandoned for a new process of the former master. Older versions ignore it. */
-  readonly isRestored?: true;
+  isRestored: TRUE_OR_MISSING,
   /** All members but the former master. Older versions neither write nor keep it. */
-  readonly candidates?: readonly CandidateRecord[];
-  readonly outcome: 'promoted' | 'abandoned';
-  readonly endedAtMs: number;
-}
+  candidates: v.exactOptional(v.array(CANDIDATE_RECORD)),
+  outcome: v.picklist(['promoted', 'abandoned']),
+  endedAtMs: v.number(),
+});
 
 /** What a report says instead, if an operator has forced a change that was running already. */
 export type Takeover = Partial<Pick<RunningFailover, 'kind' | 'target'>>;

@@ -2,7 +2,8 @@
  * The state records that a restore runs, so that no backup with only a part of its keys is made, whichever program makes it.
  * An interrupted restore leaves such data too. So the record stays until a restore ends, or an operator gives it up.
  */
-import type { JsonFields } from '../../../base';
+import * as v from 'valibot';
+import { FLAG, type Parsed } from '../../../base';
 import type { Declaration } from '../api/commands';
 import { propose, value } from '../api/config-reply';
 import type { RestoreReply } from '../api/reply-types';
@@ -14,11 +15,12 @@ export interface MarkRestore {
   readonly isRunning: boolean;
 }
 
-export interface Restores {
+export type Restores = Parsed<typeof RESTORES>;
+export const RESTORES = v.object({
   /** How many have begun. By it a backup notices one that has begun and ended while the backup was read. */
-  readonly count: number;
-  readonly isRunning: boolean;
-}
+  count: v.number(),
+  isRunning: FLAG,
+});
 
 export const RESTORE_REMEDY =
   "If it was interrupted, repeat it, or keep the keys as they are with 'slotcache backups restore --abandon'";
@@ -45,8 +47,4 @@ export const RESTORE_COMMANDS: Readonly<Record<string, Declaration>> = {
 
 export function markRestore({ restores }: StateParts, { isRunning }: MarkRestore): Partial<StateParts> {
   return { restores: { count: (restores?.count ?? 0) + Number(isRunning), isRunning } };
-}
-
-export function readRestores(fields: JsonFields): Restores {
-  return { count: fields.number('count'), isRunning: fields.any('isRunning') === true };
 }

@@ -19,7 +19,7 @@ import { CacheError, isFailpointOn } from '../../../base';
 import { clusterCan, ClusterView, SLOT_COUNT, type SlotId } from '../../../slots';
 import type { ConfigCommand } from './records';
 import { changedBy } from './state-changes';
-import { readState, stateJson } from './state-json';
+import { readState, STATE, stateJson } from './state-json';
 import {
   ALL_GROUPS,
   EVENTS_MAX,
@@ -46,58 +46,21 @@ export interface Acceptance {
   readonly event: ConfigEvent;
 }
 
-export class ConfigState implements StateParts {
+const FIELDS = Object.keys(STATE.entries) as (keyof StateParts)[];
+
+// oxlint-disable-next-line no-unsafe-declaration-merging -- The constructor sets every field of this interface.
+export interface ConfigState extends Required<StateParts> {}
+
+export class ConfigState {
   /** The state of a new cluster. */
   static readonly empty = new ConfigState(NOTHING);
 
-  readonly view: StateParts['view'];
-  readonly events: StateParts['events'];
-  readonly clusterId: StateParts['clusterId'];
   readonly level: number;
-  readonly settings: StateParts['settings'];
-  readonly proxies: StateParts['proxies'];
-  readonly members: StateParts['members'];
-  readonly failovers: StateParts['failovers'];
-  readonly partings: StateParts['partings'];
-  readonly lineages: StateParts['lineages'];
-  readonly reports: StateParts['reports'];
-  readonly paused: StateParts['paused'];
-  readonly configs: StateParts['configs'];
-  readonly requests: StateParts['requests'];
-  readonly moves: StateParts['moves'];
-  readonly libraries: StateParts['libraries'];
-  readonly shape: StateParts['shape'];
-  readonly formerMembers: StateParts['formerMembers'];
-  /** @internal */ readonly machines: StateParts['machines'];
-  /** @internal */ readonly configCount: StateParts['configCount'];
-  /** @internal */ readonly restores: StateParts['restores'];
-  /** @internal */ readonly stop: StateParts['stop'];
-  /** @internal */ readonly renaming: StateParts['renaming'];
 
   constructor(parts: StateParts) {
-    this.view = parts.view;
-    this.events = parts.events;
-    this.clusterId = parts.clusterId;
+    // The order of the schema makes the snapshots of equal states equal.
+    Object.assign(this, Object.fromEntries(FIELDS.map((name) => [name, parts[name]])));
     this.level = parts.level ?? 0;
-    this.settings = parts.settings;
-    this.proxies = parts.proxies;
-    this.members = parts.members;
-    this.failovers = parts.failovers;
-    this.partings = parts.partings;
-    this.lineages = parts.lineages;
-    this.reports = parts.reports;
-    this.paused = parts.paused;
-    this.configs = parts.configs;
-    this.requests = parts.requests;
-    this.moves = parts.moves;
-    this.libraries = parts.libraries;
-    this.shape = parts.shape;
-    this.formerMembers = parts.formerMembers;
-    this.machines = parts.machines;
-    this.configCount = parts.configCount;
-    this.restores = parts.restores;
-    this.stop = parts.stop;
-    this.renaming = parts.renaming;
   }
 
   /**
@@ -105,7 +68,7 @@ export class ConfigState implements StateParts {
    * version
    */
   static parse(text: string): ConfigState {
-    return new ConfigState(readState(text, NOTHING));
+    return new ConfigState(readState(text));
   }
 
   toJSON(): object {

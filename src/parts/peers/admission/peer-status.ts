@@ -1,8 +1,8 @@
 /**
  * PeerStatus: what a member says about itself when it is called (peer-call.ts). It is sent as JSON.
  */
-import { CacheError, JsonFields } from '../../../base';
-import type { NodeId } from '../../../raft';
+import * as v from 'valibot';
+import { CacheError, FLAG, readJson, type Parsed } from '../../../base';
 import type { CallOutcome } from '../peer-call';
 
 const PHASES = [
@@ -17,12 +17,13 @@ export type Phase = (typeof PHASES)[number];
 /** The numbers that a leader gives to servers that have lost their disks begin here, far from those of operators. */
 export const ASSIGNED_ID_MIN = 100_000;
 
-export interface ListedServer {
-  readonly id: NodeId;
-  readonly peerAddress: string;
+export type ListedServer = Parsed<typeof LISTED_SERVER>;
+const LISTED_SERVER = v.object({
+  id: v.number(),
+  peerAddress: v.string(),
   /** Identifies its disk; '' if that is unknown. */
-  readonly incarnation: string;
-}
+  incarnation: v.string(),
+});
 
 /** A server as its settings describe it. */
 export interface Applicant extends Omit<ListedServer, 'incarnation'> {
@@ -38,14 +39,16 @@ export interface Applicant extends Omit<ListedServer, 'incarnation'> {
 export type Wording = Readonly<Record<'name' | 'listing' | 'recovery', string>>;
 
 /** `id` is the number in its settings. */
-export interface PeerStatus extends ListedServer {
-  readonly phase: Phase;
-  readonly isLeader: boolean;
+export type PeerStatus = Parsed<typeof PEER_STATUS>;
+const PEER_STATUS = v.object({
+  ...LISTED_SERVER.entries,
+  phase: v.picklist(PHASES),
+  isLeader: FLAG,
   /** Its setting `peers`, in a form that can be compared. */
-  readonly founders: string;
+  founders: v.string(),
   /** The config servers of its cluster, as far as it knows. */
-  readonly configs: readonly ListedServer[];
-}
+  configs: v.array(LISTED_SERVER),
+});
 
 /** An address at which no config server has answered for itself. */
 export interface NoStatus {
@@ -59,24 +62,12 @@ export type CallResult = PeerStatus | NoStatus;
 export function resultOf(peerAddress: string, outcome: CallOutcome): CallResult {
   if (outcome.kind !== 'answered') return { phase: outcome.kind, peerAddress, reason: outcome.reason };
   try {
-    const fields = JsonFields.parse(outcome.answer, 'its answer');
-    const server = readServer(fields);
+    const status = readJson(PEER_STATUS, outcome.answer, 'its answer');
     // A stale name may lead to any server.
-    if (server.peerAddress !== peerAddress)
-      return { phase: 'failed', peerAddress, reason: `${server.peerAddress} answers there` };
-    return {
-      ...server,
-      phase: fields.word('phase', PHASES) as Phase,
-      isLeader: fields.any('isLeader') === true,
-      founders: fields.text('founders'),
-      configs: fields.items('configs').map(readServer),
-    };
+    if (status.peerAddress === peerAddress) return status;
+    return { phase: 'failed', peerAddress, reason: `${status.peerAddress} answers there` };
   } catch (error) {
     if (!(error instanceof CacheError)) throw error;
     return { phase: 'failed', peerAddress, reason: error.message };
   }
-}
-
-function readServer(fields: JsonFields): ListedServer {
-  return { id: fields.number('id'), peerAddress: fields.text('peerAddress'), incarnation: fields.text('incarnation') };
 }
