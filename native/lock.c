@@ -1,5 +1,5 @@
 /*
- * flock(2), which Node lacks, for the claim of a directory (src/base/directory-claim.ts).
+ * flock(2), which Node lacks, for the lock of a directory (src/base/lock-file.ts).
  */
 #include "values.h"
 

@@ -5,7 +5,7 @@
  * The npm scripts and the tests ask only for the parts that they run, with `--if-stale`. A part is then built only if
  * one of its sources is newer than its last build.
  */
-import { existsSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 
@@ -21,6 +21,8 @@ const PARTS = {
     lines: 'dist/lines.js.br',
     async build() {
       await bundle('esm', 'js');
+      // This library is bundled, because it has no form that `require` can load under Jest.
+      copyFileSync('node_modules/@exodus/bytes/LICENSE', 'dist/LICENSE.exodus-bytes.txt');
       (await import('./build-console.mjs')).buildConsole();
     },
   },

@@ -51,7 +51,8 @@ export {
   type Timers,
   type World,
 } from './world';
-export { decodeText, encodingOf } from './text-encoding';
+export { decodeText, UNKNOWN_CHARACTER } from './text-encoding';
+export { tryLock } from './lock-file';
 export { REDIS_VERSION, VERSION } from './version';
 export { escapeGlob, globMatch, isGlob } from './glob';
 export { assignmentLine, parseCommandLine, type CommandLine } from './settings/command-line';

@@ -41,7 +41,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join, sep } from 'node:path';
-import { claimDirectory, type Processes } from './directory-claim';
+import { lockDirectory } from './lock-file';
 import { diskSpaceOf } from './system/disk-space';
 import { assert, type CacheError } from './errors';
 import { fileFailed, type Files, type ReadableFile, type WritableFile } from './files';
@@ -59,8 +59,6 @@ const DIRECTORY_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY;
 const IN_MEMORY_TYPES = [0x01021994, 0x858458f6];
 
 export class RealFiles implements Files {
-  constructor(private readonly processes: Processes) {}
-
   open(path: string): ReadableFile {
     return attempt('open', path, () => new RealReadableFile(path));
   }
@@ -184,7 +182,7 @@ export class RealFiles implements Files {
   }
 
   lock(directory: string): () => void {
-    const release = attempt('lock directory', directory, () => claimDirectory(directory, this.processes));
+    const release = attempt('lock directory', directory, () => lockDirectory(directory));
     return () => attempt('unlock directory', directory, release);
   }
 }

@@ -103,17 +103,7 @@ export const realTimers: Timers = {
   },
 };
 
-export const realFiles: Files = new RealFiles({
-  ownId: process.pid,
-  isAlive(id) {
-    try {
-      return process.kill(id, 0);
-    } catch (error) {
-      // EPERM means that the process exists, but that we may not send signals to it.
-      return (error as NodeJS.ErrnoException).code === 'EPERM';
-    }
-  },
-});
+export const realFiles: Files = new RealFiles();
 
 export const silentLog: Log = () => {};
 

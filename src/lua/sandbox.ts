@@ -4,7 +4,7 @@
  * A script can use the standard libraries and what the program passes to it, but no files, network or clock. Its
  * globals stay for later scripts of the same sandbox.
  */
-import { CacheError, decodeText, decodeUtf8, encodeUtf8, encodingOf, realClock, realTimers } from '../base';
+import { CacheError, decodeText, decodeUtf8, encodeUtf8, realClock, realTimers, UNKNOWN_CHARACTER } from '../base';
 import { OutputCopier, toLua, type SandboxInput, type SandboxOutput } from './host-values';
 import { describe } from './libraries/base';
 import { apply } from './runtime/calls';
@@ -110,8 +110,9 @@ function* call(main: LuaFunction, args: readonly SandboxInput[], result: { value
 }
 
 function textOfFile(bytes: Uint8Array, name: string): string {
-  if (encodingOf(bytes) === 'legacy') throw new CacheError('LUA_FAILED', `${name}: the text is not UTF-8 or UTF-16`);
-  return decodeText(bytes);
+  const text = decodeText(bytes);
+  if (text.includes(UNKNOWN_CHARACTER)) throw new CacheError('LUA_FAILED', `${name}: the text is not UTF-8 or UTF-16`);
+  return text;
 }
 
 function positive(name: string, value: number): number {

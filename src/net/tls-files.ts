@@ -184,7 +184,8 @@ function isEncrypted(key: string): boolean {
 
 function readText(setting: string, path: string): string {
   try {
-    return decodeText(readSettingsBytes(path));
+    // OpenSSL would skip a certificate that follows a byte-order mark, as in files that were joined.
+    return decodeText(readSettingsBytes(path)).replaceAll('\uFEFF', '');
   } catch (error) {
     throw fault(setting, path, systemReason(error));
   }

@@ -43,7 +43,6 @@ export { quote, splitArguments, UNBALANCED, unquoteArguments } from '../base/quo
 export { Random } from '../base/random';
 export { copyShort, sameShort } from '../base/short-ranges';
 export { RealFiles } from '../base/real-files';
-export { type Processes } from '../base/directory-claim';
 export {
   realClock,
   realFiles,
@@ -56,7 +55,7 @@ export {
   type Timers,
   type World,
 } from '../base/world';
-export { decodeText, encodingOf } from '../base/text-encoding';
+export { decodeText } from '../base/text-encoding';
 export { VERSION } from '../base/version';
 export { globMatch, isGlob } from '../base/glob';
 export { assignmentLine, parseCommandLine, type CommandLine } from '../base/settings/command-line';

@@ -3,10 +3,10 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { build } from 'tsup';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { realFiles, RealFiles } from '../../src/public/base';
+import { realFiles } from '../../src/public/base';
 import { makeFolder } from '../harness/folder';
 import { rounds } from '../rounds';
 import { expectFailure, fill, testFiles, textOf } from './files-conformance';
@@ -106,36 +106,25 @@ describe('the lock', () => {
       expect(starters.filter(({ said }) => said === 'has it')).toHaveLength(1);
       const others = starters.filter((each) => each !== owner);
       for (const { said } of others) {
-        expect(said).toMatch(/^cannot lock directory '.*': process \d+ uses it: 'slotcache\.lock\./);
+        expect(said).toBe(`cannot lock directory '${directory}': another process uses it`);
       }
-      const pid = owner?.child.pid;
-      expect(() => realFiles.lock(directory)).toThrow(
-        `cannot lock directory '${directory}': process ${pid} uses it: 'slotcache.lock.${pid}.`,
-      );
+      // The bundle has no addon, and this process has one.
+      expect(() => realFiles.lock(directory)).toThrow('another process uses it');
       await Promise.all(starters.map(({ child }) => kill(child)));
     }
     realFiles.lock(directory)();
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  test('the claim of a dead process does not count if its process id is in use again', () => {
-    const boot = '00000000-0000-0000-0000-000000000000';
-    writeFileSync(`${directory}/slotcache.lock.${process.ppid}.${boot}-1234`, '');
-    writeFileSync(`${directory}/slotcache.lock.${process.pid}.${boot}-1234`, '');
-    writeFileSync(`${directory}/slotcache.lock.999999999.${boot}-1234`, '');
-    writeFileSync(`${directory}/slotcache.lock.old`, '');
-    const release = realFiles.lock(directory);
-    expect(readdirSync(directory)).toHaveLength(2);
-    release();
-    expect(readdirSync(directory)).toEqual(['slotcache.lock.old']);
-  });
-
-  test('only process ids are compared if the start of a process is unknown', () => {
-    const files = new RealFiles({ ownId: 999_999_998, isAlive: (id) => id === 999_999_999 });
-    writeFileSync(`${directory}/slotcache.lock.999999999.0`, '');
-    writeFileSync(`${directory}/slotcache.lock.999999997.0`, '');
-    expect(() => files.lock(directory)).toThrow("process 999999999 uses it: 'slotcache.lock.999999999.0'");
-    expect(readdirSync(directory)).toEqual(['slotcache.lock.999999999.0']);
+  test.runIf(process.platform === 'linux')('the lock of 0.5.0 counts while its process runs', () => {
+    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
+    const start = readFileSync('/proc/self/stat', 'latin1').split(') ').at(-1)!.split(' ')[19];
+    for (const dead of [`${process.pid}.${boot}-1`, `${process.pid}.00-${start}`, `999999999.${boot}-${start}`])
+      writeFileSync(`${directory}/slotcache.lock.${dead}`, '');
+    realFiles.lock(directory)();
+    expect(readdirSync(directory)).toEqual([]);
+    writeFileSync(`${directory}/slotcache.lock.${process.pid}.${boot}-${start}`, '');
+    expect(() => realFiles.lock(directory)).toThrow('another process uses it');
   });
 });
 

@@ -46,9 +46,12 @@ test('a secret of one daemon is kept out of the logs of another, which does not 
 });
 
 test('a file may be saved by any editor', () => {
-  for (const text of [PASSWORD, `${PASSWORD}\n`, `${PASSWORD}\r`, `\uFEFF${PASSWORD}\r\n\r\n`])
-    for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
+  for (const text of [PASSWORD, `${PASSWORD}\n`, `${PASSWORD}\r`, `\uFEFF${PASSWORD}\r\n\r\n`]) {
+    const wide = (): Buffer => Buffer.from(text.replace(/^\uFEFF?/, '\uFEFF'), 'utf16le');
+    for (const bytes of [Buffer.from(text), wide(), wide().swap16()])
       expect(load(bytes).values.requirepass).toBe(PASSWORD);
+  }
+  expect(() => load(Buffer.from(PASSWORD, 'utf16le'))).toThrow('UTF-16 without a byte-order mark');
 });
 
 test.each([
@@ -57,7 +60,8 @@ test.each([
   ['has several lines', 'one\ntwo\n'],
   ['has blanks', 'one \r\n'],
   ['is not plain text', Buffer.from(PASSWORD, 'latin1')],
-  ['is not plain text', 'one\0two'],
+  ['is not plain text', 'one\x01two'],
+  ['cannot be read: the text has zero bytes', 'one\0two'],
   ['has more than', 'x'.repeat(20_000)],
 ])('refuses a file that %s', (reason, content) => {
   expect(() => load(content)).toThrow(`requirepass-file '${path}' ${reason}`);

@@ -1,7 +1,7 @@
 /**
  * Configuration files on disk: the encodings that editors write, and patterns of `include`.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { decodeText, integer, loadSettings, parseCommandLine, Settings, settingsFromDisk, text } from '../../src/base';
@@ -30,7 +30,7 @@ describe('a configuration file', () => {
     ['UTF-8 with a byte-order mark', Buffer.from(`\uFEFF${FILE}`)],
     ['UTF-16 LE', Buffer.from(`\uFEFF${FILE}`, 'utf16le')],
     ['UTF-16 BE', Buffer.from(`\uFEFF${FILE}`, 'utf16le').swap16()],
-    ['UTF-16 without a byte-order mark', Buffer.from(FILE, 'utf16le')],
+    ['two parts with a mark each', Buffer.from(`\uFEFF# first\n\uFEFF${FILE}`)],
     ['Windows line ends', Buffer.from(FILE.replaceAll('\n', '\r\n'))],
     ['old Mac line ends', Buffer.from(FILE.replaceAll('\n', '\r'))],
     ['tabs', Buffer.from(FILE.replaceAll(' ', '\t'))],
@@ -45,6 +45,11 @@ describe('a configuration file', () => {
     expect(() => load('a.conf')).toThrow('not valid UTF-8');
     writeFileSync(join(folder, 'a.conf'), Buffer.from('# für\ntimeout 5', 'latin1'));
     expect(load('a.conf')).toMatchObject({ timeout: 5 });
+  });
+
+  it('in UTF-16 without a byte-order mark is refused with that cause', () => {
+    writeFileSync(join(folder, 'a.conf'), Buffer.from(FILE, 'utf16le'));
+    expect(() => load('a.conf')).toThrow('UTF-16 without a byte-order mark');
   });
 
   it('may be empty', () => {
@@ -68,6 +73,14 @@ describe('include', () => {
       expect(load('main.conf')).toMatchObject({ timeout: 2 });
     },
   );
+
+  it('takes other marks of a path as they are, and follows links', () => {
+    const odd = join(folder, 'a (1) {b,c} +@!|');
+    mkdirSync(odd);
+    symlinkSync(join(folder, 'conf.d', 'b.conf'), join(odd, 'link.conf'));
+    writeFileSync(join(folder, 'main.conf'), `include "${odd}/*.conf"`);
+    expect(load('main.conf')).toMatchObject({ timeout: 2 });
+  });
 
   it('names the file with an invalid line', () => {
     writeFileSync(join(folder, 'main.conf'), `include ${folder}/conf.d/*`);

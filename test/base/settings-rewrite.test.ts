@@ -159,7 +159,6 @@ describe('rewriteSettingsFile', () => {
   it.each([
     ['Windows line ends', Buffer.from('# ä\r\ntimeout 1\r\ninclude b\r\n'), '# ä\r\ntimeout 2\r\ninclude b\r\n'],
     ['UTF-16', Buffer.from('\uFEFF# ä\ntimeout 1\n', 'utf16le'), '# ä\ntimeout 2\n'],
-    ['a legacy code page', Buffer.from('# ä\ntimeout 1\n', 'latin1'), Buffer.from('# ä\ntimeout 2\n', 'latin1')],
   ])('keeps comments of a file with %s', (_, before, after) => {
     const path = join(directory, 'my.conf');
     writeFileSync(path, before);
@@ -167,6 +166,13 @@ describe('rewriteSettingsFile', () => {
     settings.assign({ timeout: 2 });
     expect(rewriteSettingsFile(settings, path)).toBeNull();
     expect(readFileSync(path)).toEqual(Buffer.from(after));
+  });
+
+  it('leaves a file in a legacy code page alone', () => {
+    const path = join(directory, 'my.conf');
+    writeFileSync(path, '# ä\ntimeout 1\n', 'latin1');
+    expect(rewriteSettingsFile(example(), path)).toContain('save it as UTF-8');
+    expect(readFileSync(path, 'latin1')).toBe('# ä\ntimeout 1\n');
   });
 
   it("reports failures in Redis' words", () => {

@@ -63,7 +63,6 @@ test.each<Row>([
 
 test.each([
   ['maxmemory mb', 'has no number'],
-  ['# note\rrequirepass secret\n', 'carriage return'],
   ['bind ::1 # note', 'taken as values'],
 ])('%j gets a warning', (input, message) => {
   expect(load('server', input).warnings).toEqual([expect.stringContaining(message)]);

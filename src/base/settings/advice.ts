@@ -54,10 +54,7 @@ export function similarName(given: string, names: readonly string[]): string | u
 
 /** Says why a valid line may not mean what its author wanted; else null. */
 export function doubtAbout(line: string, isSize: boolean): string | null {
-  if (line.startsWith('#'))
-    return /\r[ \t]*[^\s#]/.test(line)
-      ? 'The text after a carriage return is part of the comment. Save the file with one kind of line end'
-      : null;
+  if (line.startsWith('#')) return null;
   if (isSize && !/^\S*\s.*(\d|auto)/is.test(line)) return `'${line}' has no number, and means 0. ${SIZE_FORM}`;
   return /^[^"']*\s#\s/.test(line) ? `The # and the words after it are taken as values. ${OWN_LINE}` : null;
 }

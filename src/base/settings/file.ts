@@ -209,7 +209,10 @@ function cannotOpen(path: string, reason: string, options?: { cause: unknown }):
   return new CacheError('BAD_SETTING', cutMessage(message), options);
 }
 
-/** `trim` would also remove no-break spaces. The lookbehind keeps a run of blanks from being tried at each of them. */
+/**
+ * `trim` would also remove no-break spaces. Files that were joined have a byte-order mark before each part. The lookbehind
+ * keeps a run of blanks from being tried at each of them.
+ */
 function trimmed(line: string): string {
-  return line.replace(/^[ \t\r]+|(?<![ \t\r])[ \t\r]+$/g, '');
+  return line.replace(/^[ \t\uFEFF]+|(?<![ \t])[ \t]+$/g, '');
 }

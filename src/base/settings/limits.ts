@@ -16,8 +16,8 @@ const LIST_WORDS_MAX = 10_000;
 const SHOWN_CHARS_MAX = 1000;
 
 /** Returns the lines of a text, or the limit that it exceeds, as a sentence that begins with "it". */
-export function linesOf(text: string, lineEnd: string | RegExp = '\n'): string[] | string {
-  const lines = text.split(lineEnd, LINES_MAX + 2);
+export function linesOf(text: string): string[] | string {
+  const lines = text.split(/\r\n?|\n/, LINES_MAX + 2);
   if (lines.length - Number(lines.at(-1) === '') > LINES_MAX) return `it has more than ${LINES_MAX} lines`;
   const tooLong = lines.findIndex(({ length }) => length > LINE_CHARS_MAX);
   return tooLong < 0 ? lines : `it has more than ${LINE_CHARS_MAX / MIB} MiB in line ${tooLong + 1}`;

@@ -6,8 +6,10 @@
  * The pattern of an `include` may have wildcards in every part of the path. As in a shell and in Redis, the files are
  * taken in alphabetical order, and a wildcard does not match a dot at the beginning of a name.
  */
-import { closeSync, constants, fstatSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
-import { globMatch, isGlob } from '../glob';
+import { closeSync, constants, existsSync, fstatSync, openSync, readSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { isAbsolute } from 'node:path';
+import { isGlob } from '../glob';
 import type { SettingsReader } from './file';
 import { FILE_BYTES_MAX } from './limits';
 import { decodeText } from '../text-encoding';
@@ -77,43 +79,12 @@ function readAvailable(file: number, into: Buffer): number | null {
   }
 }
 
-/**
- * Paths of the files that match a pattern, sorted. Directories that cannot be read have none. A path without wildcards
- * matches itself if the file exists.
- */
+/** Returns the sorted paths of the files that match a pattern of glob(3). A path without wildcards matches its own file. */
 function filesMatching(pattern: string): string[] {
-  const isAbsolute = pattern.startsWith('/');
-  let found = [isAbsolute ? '/' : ''];
-  for (const part of pattern.split('/').filter((name) => name !== '')) {
-    found = found.flatMap((folder) => namesMatching(folder, part).map((name) => `${folder}${name}/`));
-  }
-  return found.map((path) => path.slice(0, -1)).filter(isFile);
-}
-
-function namesMatching(folder: string, part: string): string[] {
-  const pattern = Buffer.from(part);
-  if (!isGlob(pattern)) return [part];
-  return namesIn(folder === '' ? '.' : folder)
-    .filter((name) => !name.startsWith('.') || part.startsWith('.'))
-    .filter((name) => {
-      const text = Buffer.from(name);
-      return globMatch(pattern, 0, pattern.length, text, 0, text.length, false);
-    })
-    .sort();
-}
-
-function namesIn(folder: string): string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    return [];
-  }
-}
-
-function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
+  if (!isGlob(Buffer.from(pattern))) return existsSync(pattern) ? [pattern] : [];
+  // Few configurations have a pattern, so the others start without this library.
+  const { globSync } = createRequire(import.meta.url)('tinyglobby') as typeof import('tinyglobby');
+  const plain = { braceExpansion: false, expandDirectories: false, extglob: false, globstar: false };
+  // These characters have a meaning only for the library.
+  return globSync(pattern.replace(/[()|]|^!/g, '\\$&'), { ...plain, absolute: isAbsolute(pattern) }).sort();
 }

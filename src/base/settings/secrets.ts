@@ -59,14 +59,13 @@ export function secretFilesOf(table: Table, values: Readonly<Record<string, unkn
  */
 export function readSecretFile(path: string, option = 'the file'): string {
   const fault = (reason: string): CacheError => new CacheError('BAD_SETTING', `${option} '${path}' ${reason}`);
-  let bytes;
+  let content;
   try {
-    bytes = readSettingsBytes(path, FILE_BYTES_MAX);
+    content = decodeText(readSettingsBytes(path, FILE_BYTES_MAX));
   } catch (error) {
     if (error instanceof RangeError) throw fault(`has more than ${FILE_BYTES_MAX} bytes`);
     throw fault(`cannot be read: ${systemReason(error)}`);
   }
-  const content = decodeText(bytes);
   if (content.includes(UNKNOWN_CHARACTER) || /[^\P{Cc}\t\r\n]/u.test(content))
     throw fault('is not plain text: save it as UTF-8, or encode random bytes as hex');
   const lines = content.split(/[\r\n]/).filter((line) => line.trim() !== '');

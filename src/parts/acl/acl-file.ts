@@ -5,7 +5,7 @@
  * As in Redis, words are not quoted, and a password or a pattern may have any character. So quotes and no-break spaces
  * in a valid rule keep their meaning, and get a warning. No message shows a word that could be a password.
  */
-import { asBuffer, cutMessage, decodeText, encodingOf, linesOf, NameMap } from '../../base';
+import { asBuffer, cutMessage, decodeText, linesOf, NameMap, UNKNOWN_CHARACTER } from '../../base';
 import { UNKNOWN_NAME } from './command-rules';
 import { FileRoom } from './room';
 import { User, type RuleError } from './user';
@@ -24,8 +24,10 @@ export function parseAclFile(
   hasAllChannels: boolean,
   warn?: (message: string) => void,
 ): User[] | string {
-  const text = (encodingOf(bytes) === 'legacy' ? asBuffer(bytes) : Buffer.from(decodeText(bytes))).toString('latin1');
-  const lines = linesOf(text, /\r\n?|\n/);
+  const text = decodeText(bytes);
+  // Names and patterns are bytes, which ACL SAVE writes as they are. So a file that is no valid text is taken unchanged.
+  const plain = text.includes(UNKNOWN_CHARACTER) ? asBuffer(bytes) : Buffer.from(text.replaceAll('\n\uFEFF', '\n'));
+  const lines = linesOf(plain.toString('latin1'));
   if (typeof lines === 'string') return `${path}: ${lines}.`;
   const users = new NameMap<string, User>();
   const room = new FileRoom();

@@ -186,13 +186,13 @@ export class Users {
 
   /** Replaces all users by those of the file. Returns the errors if it has any; then nothing is changed. */
   load(caller: AclSession | null): string | null {
-    let bytes;
+    let loaded;
     try {
-      bytes = readSettingsBytes(this.path);
+      const warn = (text: string): void => this.node.world.log('warning', text);
+      loaded = parseAclFile(readSettingsBytes(this.path), this.path, this.hasAllChannels, warn);
     } catch (error) {
       return `Error loading ACLs, opening file '${this.path}': ${systemReason(error)}`;
     }
-    const loaded = parseAclFile(bytes, this.path, this.hasAllChannels, (text) => this.node.world.log('warning', text));
     if (typeof loaded === 'string') return loaded;
     this.replace([this.userOfRequirepass(), ...loaded], caller);
     return null;

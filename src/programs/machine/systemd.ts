@@ -40,7 +40,7 @@ const LOOK_EVERY_MS = 500;
 /** A machine serves its card a moment before it opens its directory, which may still fail. */
 const ANSWERS_MIN = 3;
 const OWN_FILE =
-  /^(lost\+found|nodes|(machine\.json|cachectl\.json|password|recover|authorities\.pem)(\.new)?|former-.+|slotcache\.lock\..+)$/;
+  /^(lost\+found|nodes|(machine\.json|cachectl\.json|password|recover|authorities\.pem)(\.new)?|former-.+|slotcache\.lock.*)$/;
 const OTHERS_MAY_ENTER = 0o001;
 
 export async function installService(commandLine: CommandLine, options: MachineOptions): Promise<void> {

@@ -1,5 +1,4 @@
-import { linkSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { realWorld } from '../../../src/base';
 import { awaitPredecessor } from '../../../src/programs/daemon/predecessor';
@@ -11,9 +10,6 @@ test.skipIf(process.platform !== 'linux')('a container waits for its predecessor
   const waits = new Promise((resolve) => (log = () => resolve('waits')));
   const start = (role: string): Promise<() => void> => awaitPredecessor(realWorld({ log }), directory, role);
   const endFirst = await start('pod-0');
-  // The second name stays, like the socket of a killed process.
-  const [name] = readdirSync(directory);
-  linkSync(join(directory, name), join(directory, `${name}.sock`));
   const endOther = await start('pod-1');
   const second = start('pod-0');
   expect(await Promise.race([waits, second])).toBe('waits');

@@ -8,8 +8,7 @@ test.skipIf(process.platform === 'win32')('a node has private files, also those 
   const dir = makeFolder();
   const names = (): string[] => ['.', ...readdirSync(dir, { recursive: true, encoding: 'utf8' })];
   // The lock is an empty file.
-  const open = (): string[] =>
-    names().filter((name) => !name.includes('.lock.') && (statSync(join(dir, name)).mode & 0o077) !== 0);
+  const open = (): string[] => names().filter((name) => (statSync(join(dir, name)).mode & 0o077) !== 0);
   const settings = { dir, appendonly: true, unixsocket: join(dir, 'socket') };
   chmodSync(dir, 0o755);
   const first = await startServer(settings);
