@@ -1,4 +1,4 @@
-# One image with all daemons and cachectl. The context is a folder with the file that `npm pack` writes:
+# One image with all daemons and the command line. The context is a folder with the file that `npm pack` writes:
 #
 #   npm pack --pack-destination deploy
 #   docker build --tag slotcache deploy

@@ -109,7 +109,7 @@ services:
     ports: ['127.0.0.1:6379:6379']
 
 secrets:
-  # Applications get this password. Only the daemons and cachectl have the other.
+  # Applications get this password. Only the daemons and the command line have the other.
   password: { file: ./secrets/password }
   internal: { file: ./secrets/internal }
 

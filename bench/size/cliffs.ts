@@ -87,7 +87,7 @@ class Trial {
     };
     await this.measure('save', [master], master, task(master, 'BGSAVE', 'rdb_bgsave_in_progress', '0'));
     await this.measure('rewrite', [master], master, task(master, 'BGREWRITEAOF', 'aof_rewrite_in_progress', '0'));
-    await this.measure('dump', [master], master, () => cluster.cachectl('dump', join(proxy.dir, 'dump')));
+    await this.measure('dump', [master], master, () => cluster.cachectl('backups', 'create', join(proxy.dir, 'dump')));
     const follow = task(replica, `REPLICAOF 127.0.0.1 ${master.port}`, 'master_link_status', 'up');
     await this.measure('synchronise', [master, replica], master, follow);
     await askOf(replica, ['REPLICAOF', 'NO', 'ONE']);

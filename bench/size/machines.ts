@@ -40,7 +40,7 @@ export async function benchMachines(options: Options): Promise<Report> {
         title: 'Three machines of `slotcache node`',
         method: [
           `${figure(keys)} values of ${figure(VALUE_BYTES)} bytes, with TLS and the append-only file. All three machines share these cores and one disk. A client writes 2 MB/s while the master's machine is lost, and 1 MB/s otherwise. No write may fail.`,
-          'A return lasts from the start of the machine until `cachectl check` passes.',
+          'A return lasts from the start of the machine until `slotcache check` passes.',
           ...(await circumstances([CACHE_SERVER], options)),
         ],
         columns: ['case', 'result', 'must', 'aim', ''],
@@ -106,15 +106,15 @@ async function restartAll(machines: Machine[], keys: number): Promise<string[][]
 
 async function dump(machine: Machine, keys: number): Promise<string[][]> {
   const file = join(scratchDirectory(), 'dump');
-  const { seconds } = await underWrites(machine, keys, 1000, () => machine.cachectl('dump', file));
+  const { seconds } = await underWrites(machine, keys, 1000, () => machine.cachectl('backups', 'create', file));
   rmSync(file);
-  return [row('cachectl dump, s', seconds, null)];
+  return [row('slotcache backups create, s', seconds, null)];
 }
 
 async function addGroup(machine: Machine, keys: number): Promise<string[][]> {
   const move = await underWrites(machine, keys, 1000, () => machine.cachectl('shape', '--groups', '2'));
   return [
-    row('cachectl shape --groups 2, MB/s', (keys * VALUE_BYTES) / 2e6 / move.seconds, { must: 15, aim: 50 }),
+    row('slotcache shape --groups 2, MB/s', (keys * VALUE_BYTES) / 2e6 / move.seconds, { must: 15, aim: 50 }),
     row('… writes a second', move.perSecond, null),
     row('… longest wait of a write, ms', move.longestWaitMs, null),
   ];

@@ -15,7 +15,7 @@ export const scheduleBackups = action({
 });
 
 export const exportBackup = action({
-  verb: 'backups export',
+  verb: 'clusters backups export',
   title: 'Download backup',
   text: 'The file has all data, the settings, and the hashes of the passwords. The audit log records the download.',
   fields: [BACKUP],
@@ -24,7 +24,7 @@ export const exportBackup = action({
 });
 
 export const importBackup = action({
-  verb: 'backups import',
+  verb: 'clusters backups import',
   title: 'Upload backup',
   text: 'Adds a downloaded backup, or the output of slotcache backups create, to the list.',
   fields: [
@@ -36,7 +36,7 @@ export const importBackup = action({
 });
 
 export const scanBackups = action({
-  verb: 'backups scan',
+  verb: 'clusters backups scan',
   title: 'Scan destination',
   text: 'Checks that the files of all backups are there, and finds those of other admins.',
   role: 'admin',
@@ -46,7 +46,7 @@ export const scanBackups = action({
 });
 
 export const deleteBackup = action({
-  verb: 'backups delete',
+  verb: 'clusters backups delete',
   title: 'Delete backup',
   text: 'Deletes its files. This cannot be undone.',
   fields: [BACKUP],

@@ -174,7 +174,7 @@ export const showUrl = action({
 });
 
 export const createBackup = action({
-  verb: 'backups create',
+  verb: 'clusters backups create',
   title: 'Back up cluster',
   text: 'Saves an RDB file of each group, from a replica if it has one.',
   fields: [CLUSTER],
@@ -183,7 +183,7 @@ export const createBackup = action({
 });
 
 export const restoreBackup = action({
-  verb: 'backups restore',
+  verb: 'clusters backups restore',
   title: 'Restore backup',
   text: 'Creates a new cluster with its data, users and settings. An empty field has the value of the old cluster. To bring the data back into a cluster that exists, use Load.',
   fields: [argument('backup', 'Backup'), ...Object.values(SPEC).map((field) => ({ ...field, placeholder: '' }))],
@@ -209,7 +209,7 @@ export const loadBackup = action({
 });
 
 export const abandonRestore = action({
-  verb: 'restore',
+  verb: 'backups restore',
   flags: ['--abandon'],
   title: 'Abandon restore',
   text: 'Keeps the keys that an interrupted restore has left, so that backups go on.',

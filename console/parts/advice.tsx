@@ -66,7 +66,7 @@ function pagesOf(cluster: string, node: string): (readonly [verb: string, text: 
     ['alerts list', 'Alerts', '#/alerts'],
     ['tasks list', 'Tasks', '#/tasks'],
     ['tasks show', 'Tasks', '#/tasks'],
-    ['backups status', 'Backups', '#/backups'],
-    ['backups list', 'Backups', '#/backups'],
+    ['clusters backups status', 'Backups', '#/backups'],
+    ['clusters backups list', 'Backups', '#/backups'],
   ];
 }

@@ -1,13 +1,11 @@
 /**
- * Settings, ACL files and passwords as people type and save them.
+ * Settings and ACL files as people type and save them.
  */
-import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { parseAclFile } from '../../src/parts/acl/acl-file';
 import { adminSettings } from '../../src/platform/admin/settings';
 import { decodeText, loadSettings, parseCommandLine, type Settings } from '../../src/base';
 import { configSettings } from '../../src/nodes/config/settings';
-import { passwordFrom, passwordReader } from '../../src/programs/ctl/terminal';
 import { proxySettings } from '../../src/nodes/proxy/settings';
 import { serverSettings } from '../../src/nodes/server';
 
@@ -85,18 +83,4 @@ test.each([
   const result = parseAclFile(Buffer.from(line), 'f', false, (text) => (warning = text));
   expect(isValid ? warning : result).toContain(message);
   expect(isValid ? warning : result).not.toContain('secret');
-});
-
-test.each(['utf8', 'utf16le'] as const)('a password may arrive in %s, byte by byte', async (encoding) => {
-  const bytes = Array.from(Buffer.from('\uFEFFgrün 上\r\nmore', encoding), (byte) => Buffer.of(byte));
-  expect(await passwordFrom(Readable.from(bytes))).toBe('grün 上');
-});
-
-test('a password in an unknown code page is refused', () =>
-  expect(passwordFrom(Readable.from([Buffer.from('grün', 'latin1')]))).rejects.toThrow('save its file as UTF-8'));
-
-test('each password is the next line of a pipe', async () => {
-  const input = Readable.from(['one\r\ntwo\nth', 'ree'].map((text) => Buffer.from(text)));
-  const read = passwordReader(() => input.iterator({ destroyOnReturn: false }));
-  expect([await read(), await read(), await read()]).toEqual(['one', 'two', 'three']);
 });

@@ -195,15 +195,15 @@ describe.skipIf(lacksHelm)('as Argo CD renders it', () => {
   const args = ['cache', CHART, '--api-versions=apps/v1/StatefulSet,batch/v1/Job'];
   const render = (values: object) => new Rendering({ auth: OPTIONS.auth, ...values }, args);
 
-  /** Runs the first hook beside the record of a release, with a cachectl that prints its words. */
+  /** Runs the first hook beside the record of a release, with a slotcache that prints its words. */
   function beforeSync(record: Record<string, string>, values: object, shape = record): string {
     const job = render(values)
       .all('Job')
       .find(({ metadata }) => metadata.annotations!['helm.sh/hook'] === 'pre-upgrade')!;
     const mount = makeFolder();
     const reply = JSON.stringify({ groups: Number(shape.groups), replicas: Number(shape.replicas) });
-    const cachectl = `#!/bin/sh\nif [ "$*" = 'shape --json' ]; then echo '${reply}'; else echo "$@"; fi`;
-    for (const [name, text] of Object.entries({ ...record, cachectl }))
+    const slotcache = `#!/bin/sh\nif [ "$*" = 'shape --json' ]; then echo '${reply}'; else echo "$@"; fi`;
+    for (const [name, text] of Object.entries({ ...record, slotcache }))
       writeFileSync(join(mount, name), text, { mode: 0o755 });
     const words = job.spec.template.spec.containers[0].args.map((word) =>
       word.replaceAll('$$', '$').replace('"/record"', `"${mount}"`),

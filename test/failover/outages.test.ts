@@ -44,7 +44,7 @@ function snapshotsOf({ disk, node }: Server): string[] {
 test('status explains the wait, nothing without force ends it, and a clean restart loses 0 bytes', () =>
   play(PAIR, async (stage) => {
     const [master, replica] = await strand(stage);
-    const command = `cachectl groups failover 1 --to ${replica.address} --force`;
+    const command = `slotcache groups failover 1 --to ${replica.address} --force`;
     const problem = expect.stringMatching(/would lose at least 12\d{3} bytes of writes, among them all since 20/);
     const { problems } = (await stage.ask('STATUS')) as StatusReply;
     expect(problems).toMatchObject([

@@ -35,7 +35,7 @@ beforeAll(async () => {
   await cluster.ask('SET', 'failover-interval-ms', 0);
   for (let first = 0; first < KEYS; first += 1000)
     await say(`MSET ${Array.from({ length: 1000 }, (_, i) => `${first + i} ${'v'.repeat(200)}`).join(' ')}`);
-  await cluster.cachectl('dump', dump);
+  await cluster.cachectl('backups', 'create', dump);
   for (const [i, file] of files.entries()) {
     const master = await cluster.masterOf(i + 1);
     await askOf(master, ['SAVE'], PATIENCE_MS);
@@ -47,7 +47,7 @@ afterAll(() => cluster.stop().then(endAll));
 
 /** The restore is held while the fault happens, so that it cannot end first. */
 async function restoreDuring(fault: () => Promise<unknown>, afterwards?: (run: Child) => Promise<void>) {
-  const run = cluster.startCachectl('restore', dump);
+  const run = cluster.startCachectl('backups', 'restore', dump);
   await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 2000);
   void run.kill('SIGSTOP');
   expect(await say('DBSIZE'), run.log).toBeLessThan(KEYS);
@@ -95,7 +95,7 @@ test('it goes on while slots move', async () => {
 test.each(['SIGINT', 'SIGTERM'] as const)('%s ends it, and leaves no copy of the data', async (signal) => {
   const temporary = makeFolder();
   vi.stubEnv('TMPDIR', temporary);
-  const run = cluster.startCachectl('restore', dump);
+  const run = cluster.startCachectl('backups', 'restore', dump);
   vi.unstubAllEnvs();
   const copies = () => readdirSync(temporary).filter((name) => name.startsWith('slotcache-restore-'));
   await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 0);
@@ -103,29 +103,29 @@ test.each(['SIGINT', 'SIGTERM'] as const)('%s ends it, and leaves no copy of the
   await run.kill(signal);
   expect(await run.ended).toEqual({ code: null, signal });
   expect(copies()).toEqual([]);
-  await cluster.cachectl('restore', '--abandon');
+  await cluster.cachectl('backups', 'restore', '--abandon');
 });
 
 test('no dump is made of a part of a restore, until that is repeated or given up', async () => {
   const other = join(folder, 'other');
   const interrupt = async () => {
     await say('FLUSHALL');
-    const run = cluster.startCachectl('restore', dump);
+    const run = cluster.startCachectl('backups', 'restore', dump);
     await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 0);
     await run.kill('SIGKILL');
     await expect(cluster.cachectl('check')).rejects.toThrow('restore-unfinished');
-    await expect(cluster.cachectl('dump', other)).rejects.toThrow(/a restore has not ended.*--abandon/);
+    await expect(cluster.cachectl('backups', 'create', other)).rejects.toThrow(/a restore has not ended.*--abandon/);
   };
   await interrupt();
   await cluster.configs[0].kill();
   await cluster.configs[0].start();
   await cluster.untilHealthy();
-  await expect(cluster.cachectl('dump', other)).rejects.toThrow('a restore has not ended');
-  await cluster.cachectl('restore', '--replace', dump);
-  await cluster.cachectl('dump', other);
+  await expect(cluster.cachectl('backups', 'create', other)).rejects.toThrow('a restore has not ended');
+  await cluster.cachectl('backups', 'restore', '--replace', dump);
+  await cluster.cachectl('backups', 'create', other);
   await interrupt();
-  await cluster.cachectl('restore', '--abandon');
-  await cluster.cachectl('dump', other);
+  await cluster.cachectl('backups', 'restore', '--abandon');
+  await cluster.cachectl('backups', 'create', other);
 });
 
 test('a dump fails if a whole restore has run while it was read', async () => {
@@ -133,7 +133,7 @@ test('a dump fails if a whole restore has run while it was read', async () => {
   const control = new ConfigClient(async (words) => plainOf(await cluster.ask(...words)));
   const context = { world: realWorld(), signal: new AbortController().signal, patienceMs: PATIENCE_MS, report() {} };
   const { snapshots } = await backUp({ ...context, control, loginAt, prefersReplicas: false });
-  await cluster.cachectl('restore', dump);
+  await cluster.cachectl('backups', 'restore', dump);
   await expect(async () => {
     for await (const { pieces } of snapshots) for await (const _ of pieces);
   }).rejects.toThrow('a restore has run');
@@ -143,7 +143,7 @@ test('it takes another proxy', async () => {
   const [{ id }] = JSON.parse(await cluster.cachectl('proxies', '--json'));
   const used = cluster.proxies.find(({ address }) => address === id)!;
   const other = cluster.proxies.find((proxy) => proxy !== used)!;
-  const run = cluster.startCachectl('restore', dump);
+  const run = cluster.startCachectl('backups', 'restore', dump);
   await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 0);
   await used.kill();
   await run.ended;
@@ -163,21 +163,29 @@ test('it takes RDB files of other slots, and deletes nothing before it has check
     [gzipSync(bytes), /gunzip/],
   ] as const) {
     writeFileSync(bad, contents);
-    await expect(cluster.cachectl('restore', '--flush', files[0], bad)).rejects.toThrow(cause);
+    await expect(cluster.cachectl('backups', 'restore', '--flush', files[0], bad)).rejects.toThrow(cause);
   }
   expect(await say('KEYS *')).toEqual(['other']);
-  expect(await cluster.cachectl('restore', '--flush', ...files)).toBe(WHOLE);
+  expect(await cluster.cachectl('backups', 'restore', '--flush', ...files)).toBe(WHOLE);
   expect(await say('DBSIZE')).toBe(KEYS);
 });
 
 test('a store or a cache that is too small is left as it is, unless that is forced', async () => {
   for (const server of cluster.servers) await askOf(server, ['CONFIG', 'SET', 'maxmemory', '4mb']);
-  await expect(cluster.cachectl('restore', dump)).rejects.toThrow(/group \d would hold .*no key was restored/);
+  await expect(cluster.cachectl('backups', 'restore', dump)).rejects.toThrow(
+    /group \d would hold .*no key was restored/,
+  );
   expect(await say('DBSIZE')).toBe(0);
-  await expect(cluster.cachectl('restore', '--force', dump)).rejects.toThrow(/OOM.*Only a part is restored/s);
+  await expect(cluster.cachectl('backups', 'restore', '--force', dump)).rejects.toThrow(
+    /OOM.*Only a part is restored/s,
+  );
   for (const server of cluster.servers) await askOf(server, ['CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru']);
-  await expect(cluster.cachectl('restore', '--replace', dump)).rejects.toThrow('accept evictions with --force');
-  const { evicted, keys } = JSON.parse(await cluster.cachectl('restore', '--replace', '--force', '--json', dump));
+  await expect(cluster.cachectl('backups', 'restore', '--replace', dump)).rejects.toThrow(
+    'accept evictions with --force',
+  );
+  const { evicted, keys } = JSON.parse(
+    await cluster.cachectl('backups', 'restore', '--replace', '--force', '--json', dump),
+  );
   expect(keys).toBe(KEYS);
   expect(evicted).toBeGreaterThan(KEYS / 4);
 });

@@ -25,7 +25,7 @@ async function serverWith(policy: 'noeviction' | 'allkeys-lru', settings: object
     fill: (prefix: string, count: number, bytes = VALUE_BYTES) =>
       client.pipeline(Array.from({ length: count }, (_, i) => ['SET', `${prefix}${i}`, randomBytes(bytes)])),
     save: () => client.command('SAVE').then(() => join(dir, 'dump.rdb')),
-    restore: (words: string) => ctlOf(address)(`restore ${words} --standalone ${address}`),
+    restore: (words: string) => ctlOf(address)(`backups restore ${words} --standalone ${address}`),
   };
 }
 

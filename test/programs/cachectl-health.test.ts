@@ -26,6 +26,11 @@ async function run(script: Script, line: string, terminal = {}) {
   return { code, stdout, stderr };
 }
 
+/** A cluster without masters and machines. */
+const withStatus =
+  (status: ReturnType<Script>): Script =>
+  ([name]) =>
+    name === 'STATUS' ? status : [];
 const widthOf = (text: string): number => Math.max(...text.split('\n').map(({ length }) => length));
 const DOWN = {
   severity: 'critical',
@@ -42,7 +47,7 @@ test.each([
   [LEVEL - 1, ['config server 3 does not answer'], ['config server 3 does not answer']],
   [LEVEL, [], []],
 ])('at level %i with the obstacles %j, status says what the level waits for', async (level, obstacles, shown) => {
-  const status = () => ({ verdict: 'healthy', leader: 2, level, 'level-waits-for': obstacles });
+  const status = withStatus({ verdict: 'healthy', leader: 2, level, 'level-waits-for': obstacles });
   expect(JSON.parse((await run(status, '--json status')).stdout)['level-waits-for']).toEqual(shown);
 });
 
@@ -52,7 +57,7 @@ test.each([
   ['failing', 6],
   [undefined, 5],
 ])('with the verdict %s, check ends with %i, and status with 0', async (verdict, code) => {
-  const status = () => ({ leader: 1, ...(verdict && { verdict }), problems: [] });
+  const status = withStatus({ leader: 1, ...(verdict && { verdict }), problems: [] });
   expect((await run(status, 'check')).code).toBe(code);
   expect(await run(status, 'status')).toMatchObject({
     code: 0,
@@ -62,8 +67,13 @@ test.each([
 
 test('status has each problem with its remedy, and no control characters', async () => {
   const problems = [DOWN, { ...DOWN, group: null, problem: `\x1b[2J${'long words '.repeat(40)}` }];
-  const { stdout } = await run(() => ({ leader: 1, verdict: 'failing', problems }), 'status', TERMINAL);
-  expect(stdout.split('\n').slice(0, 6)).toEqual([
+  const { stdout } = await run(withStatus({ leader: 1, verdict: 'failing', problems }), 'status', TERMINAL);
+  expect(
+    stdout
+      .replace(/^(memory|load|groups|backup) .*\n/gm, '')
+      .split('\n')
+      .slice(0, 6),
+  ).toEqual([
     'verdict  failing',
     '',
     'problems',
@@ -143,8 +153,12 @@ test('the alert rules and the dashboard need no admin, and none of its labels', 
   const rules = await run(() => null, 'alerts rules');
   const dashboard = await run(() => null, 'alerts dashboard');
   expect(rules.stdout).toContain('SlotcacheProblemCritical');
-  expect(rules.stderr).toContain('without an admin');
   expect(JSON.parse(dashboard.stdout).panels.length).toBeGreaterThan(10);
   for (const { stdout } of [rules, dashboard])
     expect(stdout).not.toMatch(/[({ ](business|pod|host|cluster)[,)=]|labels\.(pod|host|cluster)|haproxy_|_admin_/);
+});
+
+test.each(['rules', 'dashboard'])('a token does not change what alerts %s prints, and is refused', async (verb) => {
+  const refusal = await run(() => null, `--token t alerts ${verb}`);
+  expect(refusal).toEqual({ code: 2, stdout: '', stderr: expect.stringContaining('add --platform') });
 });

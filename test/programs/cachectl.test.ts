@@ -4,11 +4,12 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
-import { CONTROL_WORDS } from '../../src/platform/api';
-import { DUMP_VERBS } from '../../src/programs/ctl/dump/verbs';
+import { CONTROL_WORDS, type ControlVerb } from '../../src/platform/api';
 import { runProgram } from '../../src/programs/ctl/program';
+import { readPasswords } from '../../src/programs/ctl/terminal';
+import type { Usage } from '../../src/programs/ctl/verb';
 import { VERBS } from '../../src/programs/ctl/verbs';
-import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { realWorld, silentLog } from '../../src/base';
 import { ConfigNode, configSettings, ConfigState, perform } from '../../src/public/config';
 import { encodeCommand } from '../../src/resp';
@@ -63,7 +64,7 @@ test('dump --keep ends with code 5 at a sharp drop, and keeps the dump before it
   await startServer(ports[0]);
   const client = await connectTo(ports[0]);
   const dump = async (): Promise<number> => {
-    const words = ['dump', `${folder}/cache`, '--keep', '1', '--standalone', `127.0.0.1:${ports[0]}`];
+    const words = ['backups', 'create', `${folder}/cache`, '--keep', '1', '--standalone', `127.0.0.1:${ports[0]}`];
     // Two dumps of one second would have the same name.
     const second = Math.floor(Date.now() / 1000);
     await until(() => Math.floor(Date.now() / 1000) > second);
@@ -83,11 +84,11 @@ test('a dump sets aside a much larger file of its name', async () => {
   const client = await connectTo(ports[0]);
   const standalone = ['--standalone', `127.0.0.1:${ports[0]}`];
   await client.command('SET', 'key', randomBytes(10_000));
-  for (const _ of [1, 2]) await run('dump', `${folder}/cache.dump`, ...standalone);
+  for (const _ of [1, 2]) await run('backups', 'create', `${folder}/cache.dump`, ...standalone);
   await client.command('FLUSHALL');
-  const { code, stderr } = await run('dump', `${folder}/cache.dump`, ...standalone);
+  const { code, stderr } = await run('backups', 'create', `${folder}/cache.dump`, ...standalone);
   expect([code, readdirSync(folder).length]).toEqual([0, 2]);
-  await run('restore', /kept as (\S+)/.exec(stderr)![1], ...standalone);
+  await run('backups', 'restore', /kept as (\S+)/.exec(stderr)![1], ...standalone);
   expect(await client.command('STRLEN', 'key')).toBe(10_000);
   await client.close();
 });
@@ -99,7 +100,7 @@ test('restore loads the folder of a data node, and lost writes', async () => {
   await former.stop();
   await startServer(ports[0]);
   const client = await connectTo(ports[0]);
-  const restore = (...words: string[]) => run('restore', ...words, '--standalone', `127.0.0.1:${ports[0]}`);
+  const restore = (...words: string[]) => run('backups', 'restore', ...words, '--standalone', `127.0.0.1:${ports[0]}`);
   const replay = (lines: string[], ...words: string[]) => {
     writeFileSync(`${other}/lost-2.aof`, Buffer.concat(lines.map((line) => encodeCommand(line.split(' ')))));
     return restore(`${other}/lost-2.aof`, ...words);
@@ -135,8 +136,8 @@ test('restore loads the folder of a data node, and lost writes', async () => {
 
 test('mistakes on the command line get the right form, and no password is repeated', async () => {
   expect((await run('users', 'set', 'app', 'on', '-@admin')).stderr).toContain('rules come after --');
-  const { code, stderr } = await run('--servers', 'redis://app:secret@127.0.0.1', 'status');
-  expect([code, stderr.includes('secret'), stderr.includes('host:port')]).toEqual([2, false, true]);
+  const { code, stderr } = await run('--servers', 'redis://app:S3CRET@127.0.0.1', 'status');
+  expect([code, stderr.includes('S3CRET'), stderr.includes('host:port')]).toEqual([2, false, true]);
 });
 
 describe('the output', () => {
@@ -186,15 +187,8 @@ describe('the output', () => {
   });
 
   test('is the value alone for a single setting', async () => {
-    await serve(0, ([name]) =>
-      name === 'COMMON' ? [{ kind: 'setting', name: 'hz', value: '20' }] : { 'down-after-ms': 1000, 'lease-ms': 800 },
-    );
+    await serve(0, () => ({ 'down-after-ms': 1000, 'lease-ms': 800 }));
     expect((await run('settings', 'get', 'lease-ms')).stdout).toBe('800\n');
-    expect((await run('settings', 'get', 'hz')).stdout).toBe('20\n');
-    expect(await run('settings', 'get', 'lease')).toMatchObject({
-      code: 1,
-      stderr: "cachectl: there is no setting 'lease' that the cluster keeps\n",
-    });
   });
 });
 
@@ -219,7 +213,9 @@ describe('the command sent', () => {
     expect(server.asked).toEqual([['ONCE', expect.stringMatching(/^[0-9a-f-]{36}$/), ...words.split(' ')]]);
   });
 
-  const sending = VERBS.filter((verb) => !DUMP_VERBS.includes(verb) && !['console', 'tenants'].includes(verb.name));
+  const sending: Usage[] = VERBS.filter(
+    ({ name }) => name in CONTROL_WORDS && !['console', 'tenants', 'raw'].includes(name),
+  );
 
   test.each(sending)('by $name is one that config servers know', ({ syntax: takes = '', name: verb }) => {
     const address = 'host:7001';
@@ -233,7 +229,7 @@ describe('the command sent', () => {
     const args = Array.from(takes.matchAll(/[<[]([a-z-]+)/g), ([, name]) => samples[name] ?? '1');
     const options = { zone: 'a', role: 'replica', engine: 'redis', force: true, check: false, to: address };
     for (const given of [{}, options]) {
-      const reply = perform(ConfigState.empty, CONTROL_WORDS[verb](args, given));
+      const reply = perform(ConfigState.empty, CONTROL_WORDS[verb as ControlVerb](args, given));
       if (reply.kind === 'error') expect(reply.text).not.toMatch(/unknown command|syntax error/);
     }
   });
@@ -252,9 +248,9 @@ describe('the command sent', () => {
     expect(server.asked).toEqual([words.split(' ')]);
   });
 
-  test('by settings asks for them, and leaves out those that are gone', async () => {
+  test('by settings get asks for them, and leaves out those that are gone', async () => {
     const server = await serve(0, () => ({ 'lease-ms': 800, 'strict-slots': 0 }));
-    expect(JSON.parse((await run('settings', '--json')).stdout)).toEqual({ 'lease-ms': 800 });
+    expect(JSON.parse((await run('settings', 'get', '--json')).stdout)).toEqual({ 'lease-ms': 800 });
     expect(server.asked).toEqual([['SETTINGS']]);
   });
 
@@ -302,7 +298,7 @@ describe('if a config server', () => {
   test('never replies, the outcome of a change is reported as unknown', async () => {
     await serve(0, () => LATER);
     const { code, stderr } = await run('groups', 'create', '1', '--timeout', '0.2');
-    expect([code, stderr.split('\n')[0]]).toEqual([1, 'cachectl: the outcome is unknown:']);
+    expect([code, stderr.split('\n')[0]]).toEqual([1, 'slotcache: the outcome is unknown:']);
   });
 
   test('refuses, its error is shown', async () => {
@@ -310,7 +306,7 @@ describe('if a config server', () => {
     expect(await run('groups', 'create', '1')).toEqual({
       code: 1,
       stdout: '',
-      stderr: 'cachectl: EXISTS group 1 exists\n',
+      stderr: 'slotcache: EXISTS group 1 exists\n',
     });
   });
 
@@ -334,22 +330,84 @@ test.each([
   [['configs', 'add', '4', 'd', '16390']],
   [['status', '--servers', 'a b']],
   [['status', '--tls']],
+  [['dump']],
+  [['restore', 'file']],
+  [['server']],
 ])('wrong usage ends with exit code 2: %s', async (args) => {
   const { code, stdout, stderr } = await run(...args);
   expect([code, stdout]).toEqual([2, '']);
   expect(stderr).not.toBe('');
 });
 
-test('arguments may come from files of Windows', async () => {
+test('addresses and a password may come from files of Windows', async () => {
   const server = await serve(1, () => 17);
   const list = `\uFEFF127.0.0.1:${ports[0]}\r\n127.0.0.1:${ports[1]}\r\n`;
-  const { code, stderr } = await run('--servers', list, 'slots', 'spread', '\uFEFF1\r', '2\r');
+  const { code, stderr } = await run('--servers', list, '--password', '\uFEFFsecret\r', 'slots', 'spread', '1');
   expect([code, stderr]).toEqual([0, '']);
-  expect(server.asked).toEqual([['ONCE', expect.any(String), 'SLOTS', 'SPREAD', '1', '2']]);
+  expect(server.asked.at(-1)).toEqual(['ONCE', expect.any(String), 'SLOTS', 'SPREAD', '1']);
+});
+
+test.each(['>secret\r', '>\uFEFFsecret', '>\uFFFD\uFFFDsecret'])(
+  'the argument %j is refused with its cause',
+  async (rule) => {
+    const server = await serve(0, () => 17);
+    const { code, stderr } = await run('users', 'set', 'app', '--', rule);
+    expect([code, stderr, server.asked]).toEqual([
+      2,
+      expect.stringContaining('byte-order mark or a carriage return'),
+      [],
+    ]);
+  },
+);
+
+describe('a file of passwords', () => {
+  function read(bytes: Buffer): string[] {
+    const path = `${makeFolder()}/passwords`;
+    writeFileSync(path, bytes);
+    return readPasswords(path);
+  }
+
+  test.each(['utf8', 'utf16le'] as const)('has one in each line, in %s', (encoding) =>
+    expect(read(Buffer.from('\uFEFFgrün 上\r\n two \nthree', encoding))).toEqual(['grün 上', ' two ', 'three']),
+  );
+
+  test('is refused in an unknown code page', () => expect(() => read(Buffer.from('grün', 'latin1'))).toThrow('UTF-8'));
+});
+
+describe('a verb for the backups of the platform without the word clusters', () => {
+  afterEach(() => void vi.unstubAllEnvs());
+
+  test.each([
+    '',
+    'list',
+    'create orders',
+    'create orders --yes',
+    'restore 7 copy',
+    'restore 7 copy --groups 1',
+    'delete 7',
+    'status',
+    'export 7',
+  ])('is refused with the right form, and asks nobody: backups %s', async (line) => {
+    const server = await serve(0, () => 17);
+    vi.stubEnv('CACHECTL_SERVERS', servers()[1]);
+    vi.stubEnv('CACHECTL_TOKEN', 't');
+    let printed = '';
+    const print = (text: string) => void (printed += text);
+    const code = await runProgram(`backups ${line}`.trim().split(' '), { out: print, err: print });
+    expect([code, printed, server.asked]).toEqual([2, expect.stringContaining('slotcache clusters backups'), []]);
+  });
+
+  test('is that of the cluster if --servers names one, whatever the variables name', async () => {
+    const server = await serve(0, () => 17);
+    vi.stubEnv('CACHECTL_TOKEN', 't');
+    vi.stubEnv('CACHECTL_CLUSTER', 'other');
+    expect((await run('backups', 'list')).stderr).toContain('--backup-destination');
+    expect([(await run('groups', 'create', '1')).code, server.asked.length]).toEqual([0, 1]);
+  });
 });
 
 test('--follow continues after the loss of a config server, and shows each event once', async () => {
-  const event = (version: number): { version: number; text: string } => ({ version, text: `change ${version}` });
+  const event = (version: number) => ({ version, 'at-ms': 1, by: 'a', text: `change ${version}` });
   let subscriber: FakeConnection | null = null;
   const script =
     (answer: ReturnType<Script>, ...history: number[]): Script =>
@@ -408,9 +466,9 @@ test('the process writes all of its output before it ends with the exit code', a
 test('completion scripts contain the tree of commands', async () => {
   const { stdout } = await run('completion', 'bash');
   expect(stdout).toContain("'groups add') words='--zone --role --engine --force --no-check --servers");
-  expect((await run('completion', 'zsh')).stdout).toContain('#compdef cachectl');
+  expect((await run('completion', 'zsh')).stdout).toContain('#compdef slotcache');
   expect((await run('completion', 'fish')).stdout).toContain(
-    'complete -c cachectl -n \'__cachectl_at "groups"\' -a switch',
+    'complete -c slotcache -n \'__slotcache_at "groups"\' -a switch',
   );
 });
 
@@ -432,7 +490,7 @@ test('works with a real config server, from the first group to the last event', 
     const status = JSON.parse((await run('status', '--json')).stdout) as unknown;
     expect(status).toMatchObject({ leader: 1, voters: [1], groups: 1, members: 1, slots: 1024 });
     expect(await run('groups', 'delete', '1')).toMatchObject({ code: 1, stderr: expect.stringContaining('slots') });
-    expect((await run('events')).stdout).toContain('SLOTS SPREAD 1');
+    expect((await run('events', '--json')).stdout).toContain('SLOTS SPREAD 1');
   } finally {
     await node.stop();
   }

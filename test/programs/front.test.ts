@@ -7,8 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ENDLESS_MINUTES } from '../../src/base';
 import { eventSentence } from '../../src/parts/documents';
 import { effectiveSettings } from '../../src/programs/ctl/effective-settings';
-import { namesAdmin } from '../../src/programs/ctl/front';
-import { runProgram, type ProgramName } from '../../src/programs/ctl/program';
+import { runProgram } from '../../src/programs/ctl/program';
 import { build, connectTo, Daemon, endAll, ROOT } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { freePort } from '../harness/ports';
@@ -26,10 +25,10 @@ beforeAll(async () => {
 });
 afterAll(endAll);
 
-async function run(line: string, name: ProgramName = 'slotcache', port = ports.config) {
+async function run(line: string, port = ports.config) {
   const printed = { out: '', err: '' };
   const terminal = { out: (text: string) => (printed.out += text), err: (text: string) => (printed.err += text) };
-  return { code: await runProgram(['--servers', `127.0.0.1:${port}`, ...line.split(' ')], terminal, name), ...printed };
+  return { code: await runProgram(['--servers', `127.0.0.1:${port}`, ...line.split(' ')], terminal), ...printed };
 }
 
 async function outputOf(...args: string[]): Promise<string> {
@@ -43,19 +42,33 @@ test('the help fits one screen, each of its verbs has a help, and the full help 
   const lines = help.trimEnd().split('\n');
   expect([lines.length <= 30, lines.filter(({ length }) => length > 80)]).toEqual([true, []]);
   for (const [verb] of help.matchAll(/(?<=^ {2})[a-z]+/gm)) expect(await outputOf(verb, '--help')).toMatch(/^Usage: /);
-  expect(await run('statsu')).toMatchObject({ code: 1, err: expect.stringMatching(/mean status.*Usage/s) });
+  expect(await run('statsu')).toMatchObject({ code: 2, err: expect.stringMatching(/mean status.*Usage/s) });
   const all = await outputOf('help', '--all');
-  expect(all).toMatch(/^ {2}failover .*^ {2}server, /ms);
+  expect(all).toMatch(/^ {2}node .*^ {2}failover .*^ {2}clusters /ms);
   expect(all).not.toMatch(/^ {2}dumps /m);
 });
 
-test('the status begins with health, memory, load and backup, and its JSON has all that cachectl gives', async () => {
+test('cachectl is the same program', async () => {
+  for (const words of [
+    ['--help'],
+    ['help', '--all'],
+    ['backups', 'restore', '--help'],
+    ['--servers', `127.0.0.1:${ports.config}`, 'events'],
+  ]) {
+    const program = new Daemon('dist/bin/cachectl.js', words, ROOT);
+    await program.ended;
+    expect(program.stdout.replace('Usage: cachectl', 'Usage: slotcache').replace(/\s+/g, ' ')).toBe(
+      (await outputOf(...words)).replace(/\s+/g, ' '),
+    );
+  }
+});
+
+test('the status begins with health, memory, load and backup, and its JSON has all that the config servers give', async () => {
   expect(await outputOf('--servers', `127.0.0.1:${ports.config}`, 'status')).toMatch(
     /^verdict +\w+\nmemory +.* used for 3 keys.*\nload +\d+ requests.*\ngroups +2, of which 2 serve\nbackup +not known here(.|\n)*127\.0\.0\.1/,
   );
-  const [front, former] = await Promise.all([run('status --json'), run('status --json', 'cachectl')]);
-  expect(Object.keys(JSON.parse(front.out))).toEqual([...Object.keys(JSON.parse(former.out)), 'overview']);
-  expect((await run('status', 'cachectl')).out).toMatch(/^leader +1$/m);
+  const [status, raw] = await Promise.all([run('status --json'), run('raw STATUS --json')]);
+  expect(Object.keys(JSON.parse(status.out))).toEqual([...Object.keys(JSON.parse(raw.out)), 'overview']);
   expect((await run('status --wide')).out).toMatch(/^leader +1$/m);
 });
 
@@ -79,7 +92,7 @@ test('a setting has its effective value and its source, and no secret is listed'
     (await run('settings unset maxmemory-policy')).code,
   ]).toEqual([0, 1]);
   // `configs recover --settings` reads this text.
-  expect((await run('settings get')).out).toBe((await run('settings get', 'cachectl')).out);
+  expect((await run('settings get')).out).toMatch(/^down-after-ms +\d+$/m);
 });
 
 test.each([
@@ -101,19 +114,15 @@ test('the largest keys are found, and a backup is made and restored under one wo
   expect(await run(`backups restore ${file}`)).toMatchObject({ code: 1, err: expect.stringContaining('--replace') });
   expect((await run(`backups restore ${file} --flush`)).out).toBe('restored 3 keys\n');
   expect((await run('backups')).err).toContain('--backup-destination');
-  expect([namesAdmin([], { CACHECTL_TOKEN: 't' }), namesAdmin(['--servers=a'], { CACHECTL_TOKEN: 't' })]).toEqual([
-    true,
-    false,
-  ]);
 });
 
-test('each event is a sentence, and keeps its words in JSON and for cachectl', async () => {
+test('each event is a sentence, and keeps its words in JSON', async () => {
   await run('groups switch 1');
   await run('shape --groups 1');
   const events = JSON.parse((await run('events 1000 --json')).out) as { text: string }[];
   expect(events.map(({ text }) => text).filter((text) => eventSentence(text) === text)).toEqual([]);
   expect((await run('events 1000')).out).toMatch(/UTC {2}127\.0\.0\.1:\d+ is the new master of group 1\. \(/);
-  expect((await run('events 1000', 'cachectl')).out).toContain('FAILOVER END 1');
+  expect(JSON.stringify(events)).toContain('FAILOVER END 1');
 });
 
 test.each([
@@ -137,7 +146,7 @@ test('a verb that waits says for what', async () => {
   const silent = new FakeConfigServer(() => LATER);
   const port = freePort();
   await silent.start(port);
-  const { code, err } = await run('groups list --timeout 3', 'slotcache', port).finally(() => silent.stop());
+  const { code, err } = await run('groups list --timeout 3', port).finally(() => silent.stop());
   expect([code, err.split('\n')[0]]).toEqual([3, `waiting for 127.0.0.1:${port} to answer GROUP`]);
 });
 

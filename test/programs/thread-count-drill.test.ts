@@ -7,10 +7,10 @@ import { freePort } from '../harness/ports';
 beforeAll(build);
 afterEach(() => vi.unstubAllEnvs() && endAll());
 
-async function threadsOf(nodeOptions: string, program: string, ...words: string[]): Promise<number> {
+async function threadsOf(nodeOptions: string, program: string): Promise<number> {
   vi.stubEnv('NODE_OPTIONS', nodeOptions);
   const port = freePort();
-  const daemon = new Daemon(`dist/bin/${program}.js`, [...words, '--save', '', '-'], undefined, `port ${port}`);
+  const daemon = new Daemon(`dist/bin/${program}.js`, ['--save', '', '-'], undefined, `port ${port}`);
   await daemon.says(new RegExp(`port=${port}, PID: ${daemon.pid},`));
   expect(daemon.stderr).toBe('');
   expect(readFileSync(`/proc/${daemon.pid}/cmdline`, 'utf8')).not.toContain('pool');
@@ -24,7 +24,6 @@ test.skipIf(process.platform !== 'linux' || flag === undefined)(
   async () => {
     const fitting = await threadsOf(flag, 'cache-server');
     expect(await threadsOf('', 'cache-server')).toBe(fitting);
-    expect(await threadsOf('', 'slotcache', 'server')).toBe(fitting);
     expect(await threadsOf('--v8-pool-size=4', 'cache-server')).toBeGreaterThan(fitting);
   },
 );

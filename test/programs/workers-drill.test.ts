@@ -72,7 +72,7 @@ test('clients see one proxy, with the users and slot rules of the cluster', asyn
   expect(await cachectl('slots set-rules')).toContain('UNSAFE');
   await cachectl('users set app -- on >secret ~n +@all -del');
   expect(await app.ask('AUTH app secret; GET n; DEL n', 'NOPERM')).toMatch(/^\+OK 0 -NOPERM/);
-  expect((await cachectl('events')) + (await cachectl('users list'))).not.toContain('secret');
+  expect((await cachectl('events --json')) + (await cachectl('users list'))).not.toContain('secret');
   await cachectl('users delete app');
   await app.closed;
   await cachectl('users set default on >secret');

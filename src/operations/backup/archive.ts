@@ -38,7 +38,7 @@ async function* packFile(pieces: Pieces): AsyncIterable<Uint8Array> {
 export async function* unpack(input: AsyncIterable<Uint8Array>): AsyncIterable<Pieces> {
   const reader = new ArchiveReader(input[Symbol.asyncIterator]());
   if (!MAGIC.equals(await reader.read(MAGIC.length)))
-    throw badInput("is not the unchanged output of 'slotcache backups create' or 'slotcache backups export'");
+    throw badInput("is not the unchanged output of 'slotcache backups create' or 'slotcache clusters backups export'");
   for (let length = await reader.length(); length > 0; length = await reader.length()) yield reader.file(length);
   await reader.verify(createHash('sha256'));
 }

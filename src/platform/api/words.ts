@@ -82,7 +82,7 @@ export const CONTROL_WORDS = {
   'configs add': command('CONFIG ADD', 'zone'),
   'configs remove': command('CONFIG REMOVE'),
   'configs leader': command('CONFIG LEADER'),
-  recover: command('CLUSTER RECOVER', 'id', 'force'),
+  'configs recover': command('CLUSTER RECOVER', 'id', 'force'),
   view: command('VIEW GET'),
   'slots move': command('SLOTS MOVE', 'via', 'clear'),
   rebalance: command('REBALANCE PLAN', 'by', 'groups'),
@@ -98,10 +98,6 @@ export const CONTROL_WORDS = {
   'strays list': command('STRAYS LIST'),
   'strays move': command('STRAYS MOVE', 'keep'),
   import: command('DUALWRITE START FROM', 'force', ...EXTERNAL_OPTIONS),
-  // These two talk to data nodes and proxies, and their argument is a file.
-  dump: (args) => [...args],
-  restore: (args) => [...args],
-  dumps: () => [],
   raw: (words) => [...words],
 } satisfies Record<string, Words>;
 

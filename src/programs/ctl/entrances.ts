@@ -1,5 +1,5 @@
 /**
- * The two ways for applications to survive the loss of a machine, as `cachectl url` prints them.
+ * The two ways for applications to survive the loss of a machine, as `slotcache url` prints them.
  */
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';

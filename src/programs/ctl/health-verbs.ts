@@ -1,5 +1,5 @@
 /**
- * `cachectl status` and `cachectl check`: the verdict of the leader, and its findings as paragraphs.
+ * `slotcache status` and `slotcache check`: the verdict of the leader, and its findings as paragraphs.
  */
 import type { StatusReply } from '../../nodes/config';
 import { CAPABILITY_LEVELS } from '../../slots';
@@ -14,24 +14,26 @@ const NO_VERDICT = 'unknown: the config servers are too old to give one';
 const INDENT = '    ';
 const NEWEST_LEVEL = Math.max(...Object.values(CAPABILITY_LEVELS));
 
-export const STATUS_VERB: Verb = read('status', '', 'a verdict, each problem with its remedy, and the leader', {
-  async steps(context) {
-    const { control, isFront, isWide, login, show } = context;
-    const status = withOldLeader(withLostCluster(await control.read('STATUS'), machineOf(login)));
-    const { notes = [], problems = [], verdict = NO_VERDICT, ...rest } = status;
-    const isBrief = problems.length + notes.length === 0;
-    const advice =
-      notes.length === 0 ? '' : `\n\nnotes\n${notes.map((note) => wrapped(printable(note), '  ')).join('\n')}`;
-    if (isFront === true) {
+export const STATUS_VERB: Verb = read(
+  'status',
+  '',
+  "is it well, how full and how busy, its machines and its last backup; --wide adds the config servers' view",
+  {
+    daily: ['look', 'is it well, how full and how busy, its machines, its last backup'],
+    async steps(context) {
+      const { control, isWide, login, show } = context;
+      const status = withOldLeader(withLostCluster(await control.read('STATUS'), machineOf(login)));
+      const { notes = [], problems: _problems, verdict: _verdict, ...rest } = status;
+      const advice =
+        notes.length === 0 ? '' : `\n\nnotes\n${notes.map((note) => wrapped(printable(note), '  ')).join('\n')}`;
       const overview = await overviewOf(context, status['cluster-id']);
       const [head, ...ofProblems] = healthText(status).split('\n');
       const details = isWide === true ? [textOf(rest)] : [];
       const first = [head, factsText(overview, status), ...ofProblems].join('\n') + advice;
-      return show({ ...status, overview }, [first, machinesText(overview), ...details].join('\n\n'));
-    }
-    show(status, isBrief ? textOf({ verdict, ...status }) : `${healthText(status)}${advice}\n\n${textOf(rest)}`);
+      show({ ...status, overview }, [first, machinesText(overview), ...details].join('\n\n'));
+    },
   },
-});
+);
 
 export const CHECK_VERB: Verb = read('check', '', 'the verdict as an exit code: 0 healthy, 5 degraded, 6 failing', {
   async steps({ control, login, show }) {

@@ -102,7 +102,8 @@ function readLogin(directory: string): MachineLogin & ConfigLogin {
 function directoryOfProcess(pid: string): string[] {
   try {
     // A machine with a secret among its flags has a title, in which blanks separate the words.
-    if (!/slotcache(\.js)?\0node\0|^slotcache node /.test(readFileSync(`/proc/${pid}/cmdline`, 'latin1'))) return [];
+    if (!/(slotcache|cachectl)(\.js)?\0node\0|^slotcache node /.test(readFileSync(`/proc/${pid}/cmdline`, 'latin1')))
+      return [];
     // A host also sees the processes of its containers, whose addresses mean other servers here.
     if (networkOf(pid) !== networkOf('self')) return [];
     const directory = readlinkSync(`/proc/${pid}/cwd`);

@@ -1,16 +1,17 @@
 /**
- * Runs the command line of this process as `slotcache <verb>` or as cachectl, and ends the process.
+ * Runs the command line of this process, and ends the process.
  */
+import { parse } from 'node:path';
 import { realTimers } from '../../base';
 import { useNameCache } from '../../net';
-import { runProgram, type ProgramName } from './program';
+import { runProgram } from './program';
 import { processTerminal } from './terminal';
 
 /** Names of options and settings, rules of users with a password or its hash, and URLs with a login or a query. */
 const MAY_HAVE_SECRET = /pass|token|secret|auth|(?:^|\s)[<>#!]|:\/\/.*[@?]/is;
 
-export async function runCommandLine(name: ProgramName): Promise<void> {
-  const args = process.argv.slice(2);
+export async function runCommandLine(args: readonly string[]): Promise<void> {
+  const { name } = parse(process.argv[1]);
   // The title replaces the arguments in the list of processes, where a password would stand during a whole import.
   if (args.some((word) => MAY_HAVE_SECRET.test(word))) process.title = name;
   process.umask(0o077);

@@ -1,42 +1,35 @@
 /**
- * The program behind `slotcache <verb>` and `cachectl`: its options, the tree of commands built from the table of verbs, and how a
- * call runs.
+ * The program behind `slotcache <verb>`: its options, the tree of commands built from the table of verbs, and how a call runs.
  *
  * Replies go to standard output. Everything else (errors, progress, help that was not requested) goes to
  * standard error, so that a pipe receives only replies. Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no
  * config server or admin could answer, 4 not finished in time; and from `check`, 5 degraded, 6 failing.
  */
-import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { addressText } from '../../net';
 import type { EventRow } from '../../nodes/config';
 import { Caller, type CallerOptions } from '../../operations/control/caller';
 import { ConfigClient, type Plain } from '../../operations/control/client';
 import { isRefusal, Refusal } from '../../operations/control/refusal';
-import { CONTROL_WORDS } from '../../platform/api';
+import { CONTROL_WORDS, type ControlVerb } from '../../platform/api';
 import { decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../../base';
 import { joinAddresses, joinOptionAddresses } from './addresses';
-import { completionScript, SHELLS, type Shell } from './completion';
 import { EXIT, Failure, failureOf } from './failure';
 import { eventsText, followEvents, pollEvents, showProgress } from './follow';
-import { dressAsFront, frontVerbs, namesAdmin } from './front';
-import { COMPRESSION_VERB } from './import/verbs';
+import { shortHelp } from './help';
 import { callerOptions, type ConfigLogin, type TcpAddress } from './login';
 import { findMachineLogin } from './machine-login';
 import { adminClient, sendToAdmin, transfer, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';
-import type { AdminContext, PlatformVerb } from './platform/verb';
-import { PLATFORM_PARENTS, PLATFORM_VERBS } from './platform/verbs';
+import type { AdminContext } from './platform/verb';
 import { fitTables, textOf, withChoicesListed } from './present';
 import type { Terminal } from './terminal';
-import type { Wishes } from './url';
-import { sayingWhy, type NamedVerb, type VerbContext, type VerbOptions } from './verb';
-import { VERBS } from './verbs';
-
-export type ProgramName = 'slotcache' | 'cachectl';
+import { sayingWhy, type Usage, type Verb, type VerbContext, type VerbOptions } from './verb';
+import { VERBS, type Row } from './verbs';
 
 /** The options of every command. */
 interface CommonOptions extends ConfigLogin {
-  readonly isFront?: boolean;
+  readonly namesAdmin: boolean;
   readonly admin: URL;
   readonly token: string;
   /** A managed cluster, whose config servers are reached through the admin. */
@@ -54,38 +47,17 @@ const TIMEOUT_SECONDS = 5;
 /** A long change replies only when it is complete. */
 const LONG_TIMEOUT_SECONDS = 60;
 const EVENTS_SHOWN = 20;
-const PARENTS: Readonly<Record<string, string>> = {
-  groups: 'groups of servers: one master, its replicas',
-  slots: 'slots, and which group owns them',
-  databases: 'databases, and how their keys are placed',
-  moves: 'slots on their way to another group',
-  strays: 'keys in slots of other groups',
-  machines: 'the machines, and which of them may stop',
-  nodes: 'data nodes, and their health',
-  proxies: 'proxies that follow the view',
-  users: 'users of the proxies',
-  common: 'settings and function libraries of all servers',
-  dualwrite: 'moving in from another Redis, or out to one',
-  failover: 'changes of master',
-  settings: 'settings of the cluster',
-  configs: 'the config servers themselves',
-  ...PLATFORM_PARENTS,
-};
 
-/** Runs one call. Resolves with the exit code; rejects only because of a bug. */
-export async function runProgram(
-  args: readonly string[],
-  terminal: Terminal,
-  name: ProgramName = 'cachectl',
-): Promise<number> {
+/**
+ * Runs one call. Resolves with the exit code; rejects only because of a bug.
+ * @param name what the program calls itself in its help and its errors
+ */
+export async function runProgram(args: readonly string[], terminal: Terminal, name = 'slotcache'): Promise<number> {
   const program = makeProgram(terminal, args, name);
   try {
     await parse(program, args);
     return EXIT.done;
   } catch (error) {
-    // Before it had verbs, slotcache ended with this code for an unknown word.
-    const lacksVerb = name === 'slotcache' && !program.commands.some((each) => args.includes(each.name()));
-    if (lacksVerb && error instanceof CommanderError && error.code === 'commander.unknownCommand') return EXIT.refused;
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
     const { exitCode, message } = failureOf(error);
     terminal.err(`${program.name()}: ${withChoicesListed(message)}\n`);
@@ -93,15 +65,9 @@ export async function runProgram(
   }
 }
 
+/** Two notations are joined first, because commander cannot express them. */
 export async function parse(program: Command, args: readonly string[]): Promise<void> {
-  const words = joinTlsField(joinOptionAddresses(withCommonAbandon(args.map(trimFileMarks))));
-  const isFullHelp = program.name() === 'slotcache' && words.join(' ') === 'help --all';
-  await program.parseAsync(isFullHelp ? ['help'] : words, { from: 'user' });
-}
-
-/** `backups restore` is another verb on the platform. With `--abandon` it is that of the cluster in every setup, as the config servers advise. */
-function withCommonAbandon(args: readonly string[]): string[] {
-  return args.filter((word, i) => !(word === 'backups' && args[i + 1] === 'restore' && args.includes('--abandon')));
+  await program.parseAsync(joinTlsField(joinOptionAddresses(args)), { from: 'user' });
 }
 
 /**
@@ -109,16 +75,14 @@ function withCommonAbandon(args: readonly string[]): string[] {
  * same name, unless it is joined to its value.
  */
 function joinTlsField(args: readonly string[]): readonly string[] {
-  const verb = args.findIndex((word, i) => /^(clusters (create|set)|backups restore)$/.test(`${word} ${args[i + 1]}`));
+  const verb = args.findIndex((word, i) => /^clusters (create|set|backups)$/.test(`${word} ${args[i + 1]}`));
   const at = verb < 0 ? -1 : args.indexOf('--tls', verb);
   if (at < 0) return args;
   const hasValue = /^(yes|no|true|false)$/i.test(args[at + 1] ?? '');
   return [...args.slice(0, at), `--tls=${hasValue ? args[at + 1] : 'yes'}`, ...args.slice(at + (hasValue ? 2 : 1))];
 }
 
-export function makeProgram(terminal: Terminal, args: readonly string[] = [], name: ProgramName = 'cachectl'): Command {
-  const isFront = name === 'slotcache';
-  const usesAdmin = !isFront || namesAdmin(args, process.env);
+export function makeProgram(terminal: Terminal, args: readonly string[] = [], name = 'slotcache'): Command {
   const program = new Command(name)
     .description('Reads and changes the control plane of a slotcache cluster, or the platform that manages clusters.')
     .version(`${name} v=${VERSION}`, '-v, --version')
@@ -134,65 +98,10 @@ export function makeProgram(terminal: Terminal, args: readonly string[] = [], na
     })
     .showHelpAfterError(`(${name} --help says more)`);
   addCommonOptions(program);
-  const verbs = VERBS.map((verb): NamedVerb => ({ ...verb, standsFor: verb.name }));
-  for (const verb of [...verbs, ...(isFront ? frontVerbs(usesAdmin) : [])])
-    addCommand(program, verb, (args, options, given) => {
-      const common = { ...(options['standalone'] === undefined ? withMachineLogin(given) : given), isFront };
-      return perform(terminal, verb, args, options, common).catch((error: unknown) => explainOutage(error, common));
-    });
-  for (const verb of PLATFORM_VERBS.filter(({ name }) => usesAdmin || !name.startsWith('backups ')))
-    addCommand(program, verb, (args, options, common) => verb.run(adminContextOf(terminal, common), args, options));
-  addCommand(program, COMPRESSION_VERB, async ([source], options, common) =>
-    (await import('./import/estimate')).showEstimate({ ...outputOf(terminal, common), login: common }, source, options),
-  );
-  addPlainCommands(program, terminal);
-  if (isFront) dressAsFront(program, args, usesAdmin);
-  return program;
-}
-
-/** These commands are in no table, because each needs something else. */
-function addPlainCommands(program: Command, terminal: Terminal): void {
-  program
-    .command('raw')
-    .argument('<words...>', 'words of the API; HELP lists them')
-    .description('send words unchanged')
-    .action(async (words: string[], _, command: Command) => {
-      const common = withMachineLogin(command.optsWithGlobals<CommonOptions>());
-      const calling = callerOptions(common, (common.timeout ?? TIMEOUT_SECONDS) * 1000);
-      show(terminal, await routeOf(common, calling)(words, 'never'), common);
-    });
-  program
-    .command('url')
-    .description(
-      'on a machine of slotcache node: wait until the cluster serves, and print the URL for applications; with --tls, that of the TLS port',
-    )
-    .option('--only', 'end all other passwords of the user default, such as that of a former secret')
-    .option('--sentinel', 'print what a client in Sentinel mode needs, as variables for its environment')
-    .addOption(
-      new Option('--direct', 'with --sentinel: the master name that skips the proxy while one group has all slots')
-        .implies({ sentinel: true })
-        .conflicts('haproxy'),
-    )
-    .addOption(new Option('--haproxy', 'print a whole configuration for HAProxy').conflicts('sentinel'))
-    .action(async (_, command: Command) => {
-      const options = command.optsWithGlobals<CommonOptions & Wishes>();
-      const limitMs = (options.timeout ?? LONG_TIMEOUT_SECONDS) * 1000;
-      const { say, show } = outputOf(terminal, options);
-      const { text, value } = await (await import('./url')).awaitUrl(options.nodeDir, limitMs, options, say);
-      show(value, text);
-    });
-  program
-    .command('completion')
-    .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(SHELLS))
-    .description('print the completion script of a shell')
-    .action((shell: Shell) => terminal.out(completionScript(shell, program)));
-  program
-    .command('trace')
-    .argument('<file>', 'a log or an error of this version')
-    .description('print that text with the files and lines of the source in its stack traces')
-    .action(async (path: string) =>
-      terminal.out((await import('./trace')).withSourceLines(decodeText(readUserFile(path)))),
-    );
+  const commands = new Map([['', program]]);
+  for (const row of VERBS) commands.set(row.name, addCommand(commands, row, terminal));
+  program.helpInformation = () => shortHelp(name, VERBS);
+  return program.showHelpAfterError(true);
 }
 
 function addCommonOptions(program: Command): void {
@@ -206,14 +115,14 @@ function addCommonOptions(program: Command): void {
     .addOption(
       new Option('--password <text>', 'password of the config servers')
         .env('CACHECTL_PASSWORD')
-        .argParser(trimFileMarks)
+        .argParser(trimmed)
         .default(''),
     )
     .addOption(fileOption('password-file', 'a file that has this password'))
     .addOption(
       new Option('--node-dir <directory>', 'instead of these: the --dir of slotcache node, if it is not found')
         .env('CACHECTL_NODE_DIR')
-        .argParser(trimFileMarks),
+        .argParser(trimmed),
     )
     .addOption(
       new Option('--admin <url>', 'address of cache-admin')
@@ -227,7 +136,7 @@ function addCommonOptions(program: Command): void {
     .addOption(
       new Option('--cluster <name>', 'instead of --servers: a cluster of cache-admin')
         .env('CACHECTL_CLUSTER')
-        .argParser(trimFileMarks),
+        .argParser(trimmed),
     )
     .option('--json', 'print replies as JSON')
     .option('--wide', 'on a terminal, show all columns of a table in full')
@@ -244,12 +153,12 @@ function addCommonOptions(program: Command): void {
 
 function fileOption(name: string, description: string): Option {
   const variable = `CACHECTL_${name.toUpperCase().replace('-', '_')}`;
-  return new Option(`--${name} <file>`, description).env(variable).argParser(trimFileMarks);
+  return new Option(`--${name} <file>`, description).env(variable).argParser(trimmed);
 }
 
 /** Reads the file of the password, and CACHECTL_TLS, of which commander would take any value for yes. */
 function completeLogin(program: Command): void {
-  const tls = trimFileMarks(process.env['CACHECTL_TLS'] ?? '');
+  const tls = trimmed(process.env['CACHECTL_TLS'] ?? '');
   if (/^(yes|true|1)$/i.test(tls)) program.setOptionValue('tls', true);
   else if (!/^(no|false|0|)$/i.test(tls)) throw new Failure(EXIT.usage, 'CACHECTL_TLS must be yes or no');
   const { password, passwordFile } = program.opts<{ password: string; passwordFile?: string }>();
@@ -290,64 +199,93 @@ function withoutPasswords(error: string, args: readonly string[]): string {
     .replace(/(unknown (?:option|command) |argument )'(?!(?:--)?[a-z][a-z-]*')(--[a-z-]+=)?.*'/s, "$1'$2***'");
 }
 
-function addCommand(
-  program: Command,
-  verb: NamedVerb | PlatformVerb | typeof COMPRESSION_VERB,
-  run: (args: readonly string[], options: VerbOptions, common: CommonOptions) => Promise<void>,
-): void {
-  const { syntax = '' } = verb;
-  const [first, second] = verb.name.split(' ');
-  const parent = second === undefined ? program : parentOf(program, first);
-  const command = parent.command(`${second ?? first} ${syntax}`.trimEnd()).description(verb.description);
-  for (const [flags, description] of verb.options ?? []) command.option(flags, description);
+/** @param commands those of the earlier rows, by their names */
+function addCommand(commands: ReadonlyMap<string, Command>, row: Row, terminal: Terminal): Command {
+  const { choices, options = [], syntax = '' }: Usage = row;
+  const path = row.name.split(' ');
+  const word = path.pop()!;
+  const parent = commands.get(path.join(' '))!;
+  const command = parent.command(`${word} ${syntax}`.trimEnd()).description(row.description);
+  if (row.usageHint !== undefined) command.showHelpAfterError(`(${row.usageHint})`);
+  if (!('kind' in row || 'run' in row)) return command;
+  for (const option of options) command.addOption(option instanceof Option ? option : new Option(...option));
   for (const argument of command.registeredArguments) {
-    const choices = 'choices' in verb ? verb.choices?.[argument.name()] : undefined;
-    if (choices !== undefined) argument.choices(choices);
+    const words = choices?.[argument.name()];
+    if (words !== undefined) argument.choices(words);
   }
-  if (syntax.includes('<rules...>'))
-    command.showHelpAfterError(`(rules come after --, as in: ${program.name()} ${verb.name} app -- on +@all -@admin)`);
   // The port of an address may be a word of its own.
   command.allowExcessArguments(syntax.includes('address>'));
-  command.action(() =>
-    run(joinAddresses(command), command.opts<VerbOptions>(), command.optsWithGlobals<CommonOptions>()),
-  );
-  if (!['list', 'get', 'show'].includes(second) || syntax.includes('<')) return;
+  const program = commands.get('')!;
+  command.action(() => run(terminal, program, row, joinAddresses(command), command.opts<VerbOptions>()));
+  if (!['list', 'show'].includes(word) || syntax.includes('<')) return command;
   // An object without an operation is listed. Commander would drop `help` from a command that has an action.
   parent.helpCommand(true);
   parent.allowExcessArguments().action(async () => {
     if (parent.args.length > 0) parent.error(`error: unknown command '${parent.args[0]}'`);
-    await run([], {}, parent.optsWithGlobals<CommonOptions>());
+    await run(terminal, program, row, [], {});
   });
+  return command;
 }
 
-function parentOf(program: Command, name: string): Command {
-  const known = program.commands.find((command) => command.name() === name);
-  return known ?? program.command(name).description(PARENTS[name]);
+async function run(
+  terminal: Terminal,
+  program: Command,
+  verb: Extract<Row, { kind: string } | { run: unknown }>,
+  args: readonly string[],
+  options: VerbOptions,
+): Promise<void> {
+  const given = commonOptionsOf(program, options);
+  // A shell leaves these in `$(cat file)`. Of UTF-16 it drops the zero bytes, and the mark arrives as two unknown characters.
+  if ([args, Object.values({ ...given, ...options })].flat(2).some((word) => /\uFEFF|\uFFFD{2}|\r$/.test(String(word))))
+    throw new Failure(
+      EXIT.usage,
+      'a word or a variable has a byte-order mark or a carriage return. Save the file that it comes from as plain UTF-8, with LF line ends',
+    );
+  if (!('kind' in verb)) return verb.run(adminContextOf(terminal, given), args, options);
+  if (verb.kind === 'local') {
+    const timeoutMs = (given.timeout ?? LONG_TIMEOUT_SECONDS) * 1000;
+    return verb.run(
+      { ...outputOf(terminal, given), print: terminal.out, login: given, timeoutMs, program },
+      args,
+      options,
+    );
+  }
+  const common = options['standalone'] === undefined ? withMachineLogin(given) : given;
+  return perform(terminal, verb, args, options, common).catch((error: unknown) => explainOutage(error, common));
+}
+
+/** An option that names a cluster counts before the variables that name an admin, or one of its clusters. */
+function commonOptionsOf(program: Command, { standalone, survivor }: VerbOptions): CommonOptions {
+  const given = program.opts<CommonOptions>();
+  const isTyped = (name: string): boolean => program.getOptionValueSource(name) === 'cli';
+  const namesServers = ['servers', 'nodeDir'].some(isTyped) || (standalone ?? survivor) !== undefined;
+  if (namesServers && !['admin', 'token', 'cluster'].some(isTyped))
+    return { ...given, cluster: '', namesAdmin: false };
+  const hasAdmin = program.getOptionValueSource('admin') !== 'default';
+  return { ...given, namesAdmin: hasAdmin || given.token !== '' || Boolean(given.cluster) };
 }
 
 async function perform(
   terminal: Terminal,
-  verb: NamedVerb,
+  verb: Verb,
   args: readonly string[],
   options: VerbOptions,
   common: CommonOptions,
 ): Promise<void> {
   const { timeout = verb.kind === 'long' ? LONG_TIMEOUT_SECONDS : TIMEOUT_SECONDS } = common;
   const calling = callerOptions(common, timeout * 1000);
-  const output = { ...outputOf(terminal, common), isFront: common.isFront === true, isWide: common.wide === true };
+  const output = { ...outputOf(terminal, common), isWide: common.wide === true };
   const send = routeOf(common, calling);
   const peers = common.cluster ? common.admin.host : common.servers.map(addressText).join(', ');
   const control = new ConfigClient((words, retry) =>
     sayingWhy(output, `${peers} to answer ${words[0]}`, send(words, retry)),
   );
-  const showEvents = (value: Plain, events: readonly EventRow[]): void =>
-    output.isFront ? output.show(value, eventsText(events)) : show(terminal, value, common);
   if (options.follow === true) {
     const count = args[0] === undefined ? EVENTS_SHOWN : parseCount(args[0]);
-    const showEvent = (event: EventRow): void => showEvents(event, [event]);
+    const showEvent = (event: EventRow): void => output.show(event, eventsText([event]));
     await (common.cluster ? pollEvents(control, count, showEvent) : followEvents(calling, count, showEvent));
   }
-  const words = verb.standsFor === undefined ? [] : CONTROL_WORDS[verb.standsFor](args, options);
+  const words = verb.name in CONTROL_WORDS ? CONTROL_WORDS[verb.name as ControlVerb](args, options) : [];
   if (verb.steps !== undefined)
     return verb.steps(
       {
@@ -357,6 +295,7 @@ async function perform(
         pipes: terminal.pipes,
         redraw: terminal.redraw,
         timeoutMs: calling.timeoutMs,
+        namesAdmin: common.namesAdmin,
         login: common.cluster ? null : common,
         ...(common.cluster && { managed: { name: common.cluster, admin: adminContextOf(terminal, common) } }),
       },
@@ -370,7 +309,7 @@ async function perform(
       : null;
   try {
     const answer = await control.send(words, verb.kind === 'read' ? 'always' : 'with-id');
-    if (verb.name === 'events') showEvents(answer, answer as EventRow[]);
+    if (verb.name === 'events') output.show(answer, eventsText(answer as EventRow[]));
     else show(terminal, answer, common, verb);
   } finally {
     endProgress?.();
@@ -402,7 +341,7 @@ function adminContextOf(terminal: Terminal, common: CommonOptions): AdminContext
     call: adminClient(options),
     transfer: (path, upload) => transfer(options, path, upload),
     async password(prompt) {
-      const password = trimFileMarks((await terminal.password?.(prompt)) ?? '');
+      const password = (await terminal.password?.(prompt)) ?? '';
       // On Windows, `echo secret > file` leaves such a blank.
       if (password !== password.trim()) terminal.err('note: the blank before or after the password is part of it\n');
       return password;
@@ -427,9 +366,9 @@ function routeOf(common: CommonOptions, calling: CallerOptions): ConfigClient['s
   };
 }
 
-function show(terminal: Terminal, answer: Plain, { json }: CommonOptions, verb?: NamedVerb): void {
+function show(terminal: Terminal, answer: Plain, { json }: CommonOptions, verb: Verb): void {
   // A change without further results replies with the version of the view that it made.
-  const isVersion = verb !== undefined && verb.kind !== 'read' && typeof answer === 'number';
+  const isVersion = verb.kind !== 'read' && typeof answer === 'number';
   const text = json === true ? JSON.stringify(answer) : isVersion ? `done: version ${answer}` : textOf(answer);
   terminal.out(`${text}\n`);
 }
@@ -439,17 +378,14 @@ function adminOptions(common: CommonOptions, timeoutSeconds: number): AdminOptio
   return { url, token, ca: cacert && decodeText(readUserFile(cacert)), timeoutMs: timeout * 1000 };
 }
 
-/**
- * Removes a byte-order mark and the carriage return of Windows, which are left over if a script takes an argument from
- * a file. Of UTF-16, the shell drops the zero bytes, and the mark arrives as two unknown characters.
- */
-function trimFileMarks(word: string): string {
-  return word.replace(/^(?:\uFEFF|\uFFFD{2})|[\r\n]+$/g, '');
+/** A variable that was filled from a file may have a byte-order mark and a carriage return, which count as blanks here. */
+function trimmed(text: string): string {
+  return text.trim();
 }
 
 /** Addresses with ports may be separated by blanks, as for the daemons, or be on lines of their own, as in a file. */
 function parseServers(text: string): TcpAddress[] {
-  const items = trimFileMarks(text)
+  const items = text
     .split(/[,\r\n]|(?<=:\d+)\s/)
     .map((each) => each.trim())
     .filter(Boolean);
@@ -464,7 +400,7 @@ function parseServers(text: string): TcpAddress[] {
 }
 
 function parseUrl(given: string): URL {
-  const text = trimFileMarks(given).trim();
+  const text = given.trim();
   const full = text.includes('://') ? text : `http://${text}`;
   if (!/^https?:/i.test(full) || !URL.canParse(full)) throw new InvalidArgumentError('Not an http or https URL.');
   return new URL(full);
@@ -472,8 +408,12 @@ function parseUrl(given: string): URL {
 
 /** The error does not repeat the token, as commander's would. */
 function parseToken(given: string): string {
-  const token = trimFileMarks(given).trim();
-  if (!/^[!-~]*$/.test(token)) throw new Failure(EXIT.usage, 'the token has characters that no token has');
+  const token = given.trim();
+  if (!/^[!-~]*$/.test(token))
+    throw new Failure(
+      EXIT.usage,
+      'the token has characters that no token has; if it comes from a file, save that as UTF-8',
+    );
   return token;
 }
 

@@ -1,5 +1,5 @@
 /**
- * `cachectl recover`: reads the files of a backup, and sends their content with the request. People save these files
+ * `slotcache configs recover`: reads the files of a backup, and sends their content with the request. People save these files
  * with any shell and editor, so encoding, line ends and `--json` make no difference.
  */
 import { CacheError, cutMessage, decodeText, MIB } from '../../base';
@@ -13,7 +13,7 @@ import { long, valuesOf } from './verb';
 const BACKUP_BYTES_MAX = 16 * MIB;
 
 export const RECOVER_VERB = long(
-  'recover',
+  'configs recover',
   '[nodes...]',
   'give new config servers the state of lost ones; name a data node as host:port',
   {

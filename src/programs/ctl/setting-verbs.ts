@@ -17,7 +17,7 @@ import { EXIT, Failure } from './failure';
 import { problemText } from './health-verbs';
 import { planAndRun } from './platform/tasks';
 import { textOf } from './present';
-import { change, read, sayingWhy, type NamedVerb, type Verb, type VerbContext, type VerbOptions } from './verb';
+import { change, read, sayingWhy, type Verb, type VerbContext, type VerbOptions } from './verb';
 
 const UNMET: readonly string[] = ['setting-refused', 'restart-pending'] satisfies FindingKind[];
 const SYNC_DELAY_SECONDS_MAX = 3600;
@@ -37,16 +37,11 @@ export const SETTING_VERBS: readonly Verb[] = [
   read('settings get', '[name]', 'settings of the cluster; by its name also one that it keeps for its daemons', {
     options: CHOICES,
     async steps(context, _words, options) {
-      const { args, control, isFront, show } = context;
-      const all = await (await import('./effective-settings')).clusterSettingsOf(control);
+      const { args, control, show } = context;
       const name = args.at(0);
-      if (name === undefined) return show(all, textOf(all));
-      if (isFront === true) return showSetting(context, name, options);
-      if (Object.hasOwn(all, name)) return show(all[name], String(all[name]));
-      const kinds: string[] = chosen(options).map((daemon) => KINDS[daemon]);
-      const kept = (await control.read('COMMON LIST')).find((row) => row.name === name && kinds.includes(row.kind));
-      if (kept === undefined) throw new Failure(EXIT.refused, `there is no setting '${name}' that the cluster keeps`);
-      show(decodeUtf8(kept.value), decodeUtf8(kept.value));
+      if (name !== undefined) return showSetting(context, name, options);
+      const all = await (await import('./effective-settings')).clusterSettingsOf(control);
+      show(all, textOf(all));
     },
   }),
   change(
@@ -74,7 +69,7 @@ export const SETTING_VERBS: readonly Verb[] = [
   ),
 ];
 
-export const LIST_SETTINGS: NamedVerb = {
+export const LIST_SETTINGS: Verb = {
   kind: 'read',
   name: 'settings list',
   description: 'the settings of the cluster, and those of its daemons that are not defaults, each with its source',
@@ -84,7 +79,7 @@ export const LIST_SETTINGS: NamedVerb = {
   },
 };
 
-export const UNSET_SETTING: NamedVerb = {
+export const UNSET_SETTING: Verb = {
   kind: 'change',
   name: 'settings unset',
   syntax: '<name>',

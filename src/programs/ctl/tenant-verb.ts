@@ -1,5 +1,5 @@
 /**
- * `cachectl tenants`: PROXY TENANTS and PROXY REMOVE-TENANT, at proxies that it finds and logs in to as a restore does.
+ * `slotcache tenants`: PROXY TENANTS and PROXY REMOVE-TENANT, at proxies that it finds and logs in to as a restore does.
  */
 import { CacheError, decodeUtf8, groupBy, sum, within } from '../../base';
 import { bytesText, printable } from '../../parts/documents';

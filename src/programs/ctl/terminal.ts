@@ -3,6 +3,7 @@ import { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { decodeText } from '../../base';
 import { EXIT, Failure } from './failure';
+import { readUserFile } from './platform/spec-file';
 
 const PASSWORD_BYTES_MAX = 65_536;
 
@@ -24,10 +25,15 @@ export interface Terminal {
 }
 
 export function processTerminal(): Terminal {
+  let piped: string[] | undefined;
+  const nextPiped = async (): Promise<string> => {
+    piped ??= readPasswords('-');
+    return piped.shift() ?? '';
+  };
   return {
     out: (text) => void process.stdout.write(text),
     err: (text) => void process.stderr.write(text),
-    password: process.stdin.isTTY ? password : passwordReader(pipedInput),
+    password: process.stdin.isTTY ? password : nextPiped,
     ...(process.stdin.isTTY && { question }),
     ...(process.stdout.isTTY && { redraw }),
     pipes: {
@@ -64,35 +70,13 @@ async function password(prompt: string): Promise<string> {
   return value;
 }
 
-/** The input stays open for a further password, but does not keep the process alive. A file has no `unref`. */
-async function* pipedInput(): AsyncIterable<Uint8Array> {
-  process.stdin.ref?.();
-  try {
-    if (process.stdin.readable) yield* process.stdin.iterator({ destroyOnReturn: false });
-  } finally {
-    process.stdin.unref?.();
-  }
-}
-
-export function passwordFrom(input: AsyncIterable<Uint8Array>): Promise<string> {
-  return passwordReader(() => input)();
-}
-
-/** Each call reads the next line of a file or a pipe, in UTF-8 or UTF-16. It does not wait for the end of a pipe. */
-export function passwordReader(rest: () => AsyncIterable<Uint8Array>): () => Promise<string> {
-  let bytes = Buffer.alloc(0);
-  let count = 0;
-  const lines = (): string[] => decodeText(bytes).split('\n');
-  return async () => {
-    count++;
-    for await (const chunk of lines().length > count ? [] : rest()) {
-      bytes = Buffer.concat([bytes, chunk]);
-      if (lines().length > count) break;
-      if (bytes.length > PASSWORD_BYTES_MAX) throw new Failure(EXIT.usage, 'the password is too long');
-    }
-    const [line] = (lines()[count - 1] ?? '').split('\r', 1);
-    if (line.includes('\0') || line.includes('\uFFFD'))
-      throw new Failure(EXIT.usage, 'the password is neither UTF-8 nor UTF-16: save its file as UTF-8');
-    return line;
-  };
+/** Returns the lines of a file, or of standard input for `-`. Blanks are part of a password. */
+export function readPasswords(path: string): string[] {
+  const text = decodeText(readUserFile(path, PASSWORD_BYTES_MAX));
+  if (text.includes('\0') || text.includes('\uFFFD'))
+    throw new Failure(
+      EXIT.usage,
+      'the password is neither UTF-8 nor UTF-16 with a byte-order mark: save its file as UTF-8',
+    );
+  return text.split(/\r?\n|\r/);
 }

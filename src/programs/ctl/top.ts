@@ -1,5 +1,5 @@
 /**
- * `cachectl top`: a live view of each group. The config servers send counters, and two replies give the rates.
+ * `slotcache top`: a live view of each group. The config servers send counters, and two replies give the rates.
  */
 import { realTimers, SECOND_MS, shownWord, sleep } from '../../base';
 import type { StatusReply, TopRow } from '../../nodes/config';
@@ -17,6 +17,7 @@ const LISTED_MAX = 5;
 const KEY_CHARS_MAX = 70;
 
 export const TOP_VERB: Verb = read('top', '', 'a live view: requests, hits, memory, lag, hot keys, slow commands', {
+  daily: ['look', 'a live view of requests, hits, hot keys and slow commands'],
   options: [
     ['--interval <seconds>', `the time between two views (default: ${INTERVAL_SECONDS})`],
     ['--once', 'print one view and end, as it does without a terminal'],

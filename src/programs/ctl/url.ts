@@ -1,5 +1,5 @@
 /**
- * `cachectl url`: the URL for applications, on a machine of `slotcache node`.
+ * `slotcache url`: the URL for applications, on a machine of `slotcache node`.
  */
 import { createHash } from 'node:crypto';
 import { realTimers, sleep, within } from '../../base';

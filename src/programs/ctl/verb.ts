@@ -1,9 +1,11 @@
 /**
- * Verb: the declaration of one command of cachectl. verbs.ts has the table.
+ * The kinds of rows in the table of verbs, which verbs.ts has.
  */
+import type { Command, Option } from 'commander';
 import { realTimers, realWorld } from '../../base';
 import type { ConfigClient, OperationContext } from '../../operations';
 import type { ControlVerb } from '../../platform/api';
+import type { HelpSection } from './help';
 import type { ConfigLogin } from './login';
 import type { AdminContext } from './platform/verb';
 import type { Terminal } from './terminal';
@@ -11,16 +13,29 @@ import type { Terminal } from './terminal';
 /** The options of a verb by their long names. Options that were not given are absent. */
 export type VerbOptions = Readonly<Record<string, string | boolean | undefined>>;
 
-export interface Verb {
-  /** The name has one word or two, and chooses the words that are sent. */
-  readonly name: ControlVerb;
+/** A row with only these fields is an object, such as `groups`. It stands before the rows of its operations. */
+export interface Heading {
+  /** The words that are typed: first the object, then the operation. */
+  readonly name: string;
+  readonly description: string;
+  /** The section and the line that it has in the short help, if it is listed there. */
+  readonly daily?: readonly [section: HelpSection, line: string];
+  /** A line that follows each error of usage, also in the operations of an object. */
+  readonly usageHint?: string;
+}
+
+/** What all verbs declare. */
+export interface Usage extends Heading {
   /** Arguments in the form of commander: `<needed> [optional] <several...>`. */
   readonly syntax?: string;
-  readonly description: string;
   /** Flags in the form of commander, each with its description. */
-  readonly options?: readonly (readonly [flags: string, description: string])[];
+  readonly options?: readonly (readonly [flags: string, description: string] | Option)[];
   /** The words that an argument can be, by its name. */
   readonly choices?: Readonly<Record<string, readonly string[]>>;
+}
+
+/** A verb that goes to the config servers. It sends the words that CONTROL_WORDS has for its name, unless it has `steps`. */
+export interface Verb extends Usage {
   /**
    * `read`: may be repeated at any server. `change`: applied once. `long`: a change that replies when it is
    * complete, with progress shown.
@@ -30,10 +45,20 @@ export interface Verb {
   readonly steps?: (context: VerbContext, words: readonly string[], options: VerbOptions) => Promise<void>;
 }
 
-/** A verb with a name of its own. It uses the words of the verb that it stands for, if there is one. */
-export interface NamedVerb extends Omit<Verb, 'name'> {
-  readonly name: string;
-  readonly standsFor?: ControlVerb;
+/** A verb that calls neither the config servers nor the admin. */
+export interface LocalVerb extends Usage {
+  readonly kind: 'local';
+  run(context: LocalContext, args: readonly string[], options: VerbOptions): Promise<void> | void;
+}
+
+export interface LocalContext extends Pick<VerbContext, 'show' | 'say'> {
+  /** Writes to standard output, and adds nothing. */
+  print(this: void, text: string): void;
+  readonly login: ConfigLogin & { readonly nodeDir?: string };
+  /** The value of `--timeout`, or that for a long change. */
+  readonly timeoutMs: number;
+  /** The root of the tree of commands. */
+  readonly program: Command;
 }
 
 const ofKind =
@@ -42,7 +67,7 @@ const ofKind =
     name: ControlVerb,
     syntax: string,
     description: string,
-    more: Pick<Verb, 'options' | 'choices' | 'steps'> = {},
+    more: Omit<Verb, 'kind' | 'name' | 'syntax' | 'description'> = {},
   ): Verb => ({
     kind,
     name,
@@ -79,12 +104,12 @@ export interface VerbContext {
   readonly pipes?: Terminal['pipes'];
   readonly redraw?: Terminal['redraw'];
   readonly isJson: boolean;
-  /** Whether the program is `slotcache`. Scripts may read the texts of `cachectl`, so those stay as they are. */
-  readonly isFront?: boolean;
   readonly isWide?: boolean;
   /** It is null if the config servers are reached through the admin. */
   readonly login: ConfigLogin | null;
   readonly managed?: ManagedCluster;
+  /** Whether an option or a variable names an admin or its token, and no option names a cluster without one. */
+  readonly namesAdmin?: boolean;
   /** The console ends a reshaping with it. */
   readonly signal?: AbortSignal;
 }
@@ -110,11 +135,11 @@ export function progressOf(context: Pick<VerbContext, 'say'>, nowMs = () => perf
 
 /** Says what a command waits for, if that takes long. */
 export function sayingWhy<Result>(
-  { isFront, say }: Pick<VerbContext, 'isFront' | 'say'>,
+  { say }: Pick<VerbContext, 'say'>,
   awaited: string,
   work: Promise<Result>,
 ): Promise<Result> {
-  return isFront === true ? work.finally(realTimers.after(SILENT_MS_MAX, () => say(`waiting for ${awaited}`))) : work;
+  return work.finally(realTimers.after(SILENT_MS_MAX, () => say(`waiting for ${awaited}`)));
 }
 
 /** A verb is interrupted only by the end of the process. */

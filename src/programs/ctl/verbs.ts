@@ -1,30 +1,70 @@
 /**
- * The verbs of cachectl that go to the config servers. The parser, the help, the completions and the reference page are
- * made from this table. A name has the order that a shell user expects: first the object, then the operation.
+ * The table of all verbs. The parser, the help, the completions and the reference page are made from it, in this order.
+ * A name has the order that a shell user expects: first the object, then the operation.
  */
 import { CONSOLE_VERB } from './console/verb';
 import { DATABASE_VERBS } from './database-verbs';
-import { DUMP_VERBS } from './dump/verbs';
+import { DUMP_VERBS, fail } from './dump/verbs';
 import { CHECK_VERB, STATUS_VERB } from './health-verbs';
-import { IMPORT_VERB, setMode, START_VERB, stopDualWrite, VERIFY_VERB } from './import/verbs';
+import { COMPRESSION_VERB, IMPORT_VERB, setMode, START_VERB, stopDualWrite, VERIFY_VERB } from './import/verbs';
+import { LOCAL_VERBS } from './local-verbs';
 import { MACHINE_VERBS } from './machine-verbs';
 import { MOVE_VERBS } from './move-verbs';
+import type { PlatformVerb } from './platform/verb';
+import { PLATFORM_VERBS } from './platform/verbs';
+import { textOf } from './present';
 import { RECOVER_VERB } from './recover';
-import { SETTING_VERBS, unsetCommon } from './setting-verbs';
+import { LIST_SETTINGS, SETTING_VERBS, UNSET_SETTING, unsetCommon } from './setting-verbs';
 import { SHAPE_VERB } from './shape/verb';
 import { TENANTS_VERB } from './tenant-verb';
 import { TOP_VERB } from './top';
-import { change, long, read, type Verb } from './verb';
+import { change, long, read, type Heading, type LocalVerb, type Verb } from './verb';
 
 const FORCE = ['--force', 'even if data may be lost'] as const;
 const TARGET = ['--to <address>', 'the new master (default: the best replica)'] as const;
 
-export const VERBS: readonly Verb[] = [
+export type Row = Heading | Verb | LocalVerb | PlatformVerb;
+
+export const VERBS: readonly Row[] = [
+  ...LOCAL_VERBS,
   STATUS_VERB,
   CHECK_VERB,
   TOP_VERB,
   TENANTS_VERB,
+  {
+    name: 'keys',
+    description: 'the largest keys; on the platform also single keys',
+    daily: ['look', 'find the largest keys and prefixes: keys largest'],
+  },
+  {
+    kind: 'read',
+    name: 'keys largest',
+    description: 'the largest keys and prefixes of a cluster, from a snapshot of its replicas',
+    options: [
+      ['--top <count>', 'how many are listed (20; at most 1000)'],
+      ['--prefix <text>', 'only keys that begin so'],
+      [
+        '--server-password-file <file>',
+        'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
+      ],
+    ],
+    steps: async (context, _words, options) =>
+      (await import('./largest-keys')).showLargestKeys(context, options).catch(fail),
+  },
+  read('events', '[count]', 'the last changes, newest first', {
+    daily: ['look', 'what has changed lately'],
+    options: [['--follow', 'show them oldest first, then new ones until interrupted']],
+  }),
   CONSOLE_VERB,
+  {
+    name: 'settings',
+    description: 'settings of the cluster and of its daemons',
+    daily: ['change', 'show or change them: settings set maxmemory-policy allkeys-lru'],
+  },
+  LIST_SETTINGS,
+  ...SETTING_VERBS,
+  UNSET_SETTING,
+  { name: 'groups', description: 'groups of servers: one master, its replicas' },
   read('groups list', '', 'all groups with their members'),
   change('groups create', '<group>', 'make an empty group'),
   change('groups delete', '<group>', 'delete a group that owns no slots'),
@@ -44,6 +84,7 @@ export const VERBS: readonly Verb[] = [
     options: [TARGET, ['--force', 'even if the group moves slots; that copy begins anew']],
   }),
   long('groups failover', '<group>', 'replace the master of a group when it is down', { options: [TARGET, FORCE] }),
+  { name: 'slots', description: 'slots, and which group owns them' },
   read('slots list', '', 'ranges of slots with their groups'),
   change('slots assign', '<range> <group>', 'give slots (17, or 0-511) to a group; moves no data', {
     options: [FORCE],
@@ -52,8 +93,20 @@ export const VERBS: readonly Verb[] = [
     options: [FORCE],
   }),
   SHAPE_VERB,
+  {
+    name: 'machines',
+    description: 'the machines, and which of them may stop',
+    daily: ['change', 'list, drain and remove machines, and ask whether one may stop'],
+  },
   ...MACHINE_VERBS,
+  { name: 'moves', description: 'slots on their way to another group' },
+  { name: 'strays', description: 'keys in slots of other groups' },
   ...MOVE_VERBS,
+  {
+    name: 'databases',
+    description: 'databases, and how their keys are placed',
+    daily: ['change', 'keep a database in one group, as job queues need it'],
+  },
   ...DATABASE_VERBS,
   read('slots rules', '', 'prefixes whose keys stay in one slot', {
     options: [['--exact', 'with {} after each rule that covers keys with braces']],
@@ -61,9 +114,13 @@ export const VERBS: readonly Verb[] = [
   change('slots set-rules', '[rules...]', "replace the slot rules, such as 'bull:*:'; moves no data", {
     options: [FORCE, ['--exact', 'only the rules that end with {} cover keys with braces']],
   }),
+  { name: 'users', description: 'users of the proxies', daily: ['change', 'the logins of applications'] },
   read('users list', '', 'the users of the proxies'),
-  change('users set', '<name> <rules...>', 'create or change a user, with the rules of ACL SETUSER after --'),
+  change('users set', '<name> <rules...>', 'create or change a user, with the rules of ACL SETUSER after --', {
+    usageHint: 'rules come after --, as in: slotcache users set app -- on +@all -@admin',
+  }),
   change('users delete', '<name>', 'delete a user and close its clients'),
+  { name: 'common', description: 'settings and function libraries of all servers' },
   read('common list', '', 'the settings and function libraries that all servers and proxies get'),
   change(
     'common unset',
@@ -72,6 +129,7 @@ export const VERBS: readonly Verb[] = [
     { steps: unsetCommon },
   ),
   IMPORT_VERB,
+  { name: 'dualwrite', description: 'moving in from another Redis, or out to one' },
   read('dualwrite show', '', 'mode, lag, and the last verification'),
   START_VERB,
   VERIFY_VERB,
@@ -83,26 +141,34 @@ export const VERBS: readonly Verb[] = [
     options: [FORCE],
     steps: stopDualWrite,
   }),
+  { name: 'nodes', description: 'data nodes, and their health' },
   read('nodes list', '', 'all servers and their health'),
   change('nodes admit', '<address>', 'let a node that was removed join its group again by itself'),
   change('nodes accept', '<address>', 'give a wrong node the role of the member at its address', { options: [FORCE] }),
+  { name: 'proxies', description: 'proxies that follow the view' },
   read('proxies list', '', 'all proxies and their leases'),
   change('proxies remove', '<address>', 'remove a proxy that will not return'),
+  { name: 'failover', description: 'changes of master' },
   read('failover list', '', 'changes of master that are under way'),
   read('failover reports', '[count]', 'reports on the last changes of master'),
   change('failover pause', '[group]', 'stop automatic failover of one group or all'),
   change('failover resume', '[group]', 'resume automatic failover of one group or all'),
-  read('events', '[count]', 'the last changes, newest first', {
-    options: [['--follow', 'show them oldest first, then new ones until interrupted']],
-  }),
-  ...SETTING_VERBS,
+  { name: 'configs', description: 'the config servers themselves' },
   read('configs list', '', 'the config servers'),
   long('configs add', '<id> <peer-address> <address>', 'add a config server: it receives the log, then it votes', {
     options: [['--zone <zone>', 'zone of the server']],
   }),
   change('configs remove', '<id>', 'remove a config server'),
   change('configs leader', '<id>', 'make that config server the leader'),
-  ...DUMP_VERBS,
   RECOVER_VERB,
+  ...DUMP_VERBS,
   read('view', '', 'the view that proxies route by, as JSON'),
+  read('raw', '<words...>', 'send words of the API unchanged; HELP lists them', {
+    async steps({ control, show }, words) {
+      const answer = await control.send(words, 'never');
+      show(answer, textOf(answer));
+    },
+  }),
+  COMPRESSION_VERB,
+  ...PLATFORM_VERBS,
 ];

@@ -32,6 +32,12 @@ const OPTIONS = {
 
 export type Options = ReturnType<typeof parseOptions>;
 
+/** Whether there is no verb. A verb can follow only the options of verbs, which include `--help`. */
+export function startsLocalCluster([first]: readonly string[]): boolean {
+  const option = /^--([^=]+)/.exec(first ?? '')?.[1] ?? '';
+  return first === undefined || (option !== 'help' && Object.hasOwn(OPTIONS, option));
+}
+
 /** Ends the process after `--help`, `--version` or a mistake. */
 export function readOptions(): Options {
   try {

@@ -44,12 +44,12 @@ export class Recovery {
   async takeRequests(): Promise<void> {
     const { clock, log } = this.machine.world;
     await this.takeRequest(RECOVERY_REQUEST, async () => {
-      log('warning', 'This machine founds new config servers, as cachectl has requested');
+      log('warning', 'This machine founds new config servers, as an operator has requested');
       await this.machine.daemons.retireConfig();
       this.machine.store(newGeneration(this.machine.record, clock.wallMs()));
     });
     await this.takeRequest(KEEP_REQUEST, async () => {
-      log('warning', 'This side of the split stays, as cachectl has requested');
+      log('warning', 'This side of the split stays, as an operator has requested');
       const generations = this.split.rivals.map(({ generation }) => generation);
       this.machine.store({ overruled: [...new Set([...(this.machine.record.overruled ?? []), ...generations])] });
     });

@@ -131,27 +131,29 @@ describe.skipIf(!hasOpenssl)('a cluster without an admin', () => {
     expect(await cachectl('shape --groups 2')).toMatch(/^0 /);
     expect(await cachectl('databases set 3 split')).toMatch(/^0 /);
     for (const name of NAMES) await client.command('SET', name, 41, 'EX', 9000);
-    expect(await cachectl('dump')).toMatch(/^0 /);
-    expect(await cachectl('restore')).toMatch(/^1 .*keys already/);
+    expect(await cachectl('backups create')).toMatch(/^0 /);
+    expect(await cachectl('backups restore')).toMatch(/^1 .*keys already/);
     await client.pipeline([['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
     const bytes = readFileSync(join(folder, 'piped'));
     const file = join(folder, 'file');
     for (const bad of [bytes.subarray(0, -36), bytes.subarray(1), Buffer.from(bytes).fill(0, 30, 31)]) {
       writeFileSync(file, bad);
-      expect(await cachectl('restore', file)).toMatch(/^2 .*nothing was restored/);
+      expect(await cachectl('backups restore', file)).toMatch(/^2 .*nothing was restored/);
     }
     expect(await cachectl('databases set 3 spread')).toMatch(/^0 /);
-    expect(await cachectl('restore')).toMatch(/^1 .*database 3 was split/);
-    expect(await cachectl('restore --force')).toMatch(/^0 .*restored 8 keys/s);
+    expect(await cachectl('backups restore')).toMatch(/^1 .*database 3 was split/);
+    expect(await cachectl('backups restore --force')).toMatch(/^0 .*restored 8 keys/s);
     for (const name of NAMES) expect(await client.command('FCALL', 'add', 1, name)).toBe(42);
     expect(await client.command('TTL', NAMES[0])).toBeGreaterThan(0);
 
     const port = freePort();
     await startServer(port, '--requirepass', 'a secret', '--repl-diskless-sync-delay', '0');
     vi.stubEnv('CACHECTL_TLS', 'no');
-    expect(await cachectl(`restore --standalone 127.0.0.1:${port}`)).toMatch(/^0 .*restored 8 keys/s);
-    expect(await cachectl(`dump --standalone 127.0.0.1:${port}`, file)).toMatch(/^0 /);
-    expect(await cachectl(`restore --replace --standalone 127.0.0.1:${port}`, file)).toMatch(/^0 .*restored 8 keys/s);
+    expect(await cachectl(`backups restore --standalone 127.0.0.1:${port}`)).toMatch(/^0 .*restored 8 keys/s);
+    expect(await cachectl(`backups create --standalone 127.0.0.1:${port}`, file)).toMatch(/^0 /);
+    expect(await cachectl(`backups restore --replace --standalone 127.0.0.1:${port}`, file)).toMatch(
+      /^0 .*restored 8 keys/s,
+    );
     vi.stubEnv('CACHECTL_TLS', 'yes');
   });
 
@@ -161,7 +163,7 @@ describe.skipIf(!hasOpenssl)('a cluster without an admin', () => {
     ['shape --prepare', /^2 .*--groups is missing/],
     ['shape --groups 1 --maxmemory auto', /^2 .*needs --memory-limit/],
     ['status --password-file missing', /^2 .*No such file/],
-    ['restore --replace missing', /^1 .*no such file/],
+    ['backups restore --replace missing', /^1 .*no such file/],
   ])('refuses %s', async (line, error) => {
     expect(await cachectl(line)).toMatch(error);
   });

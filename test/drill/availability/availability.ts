@@ -24,7 +24,7 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
   resend: { run: resend, does: 'writes under way when a master is killed or frozen; 100 rounds' },
   'swapped-groups': { run: swappedGroups, does: 'nodes of two groups swap their directories' },
   'swapped-clusters': { run: swappedClusters, does: 'nodes of two clusters swap their ports or directories' },
-  recover: { run: recover, does: 'all config servers lose their disks, and cachectl recover follows' },
+  recover: { run: recover, does: 'all config servers lose their disks, and slotcache configs recover follows' },
   'move-then-crash': { run: moveThenCrash, does: 'kill -9 of all processes after a move' },
   'old-copies': { run: oldCopies, does: 'five orders of stops and starts in which an old copy answers first' },
   'random-orders': { run: randomOrders, does: 'SIGTERM and start of all members in a random order; 100 rounds' },

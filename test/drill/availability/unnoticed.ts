@@ -58,8 +58,8 @@ export const recover: Scenario = async (trial, { seconds = 3 }) => {
   await cluster.untilLed();
   await sleep(1000 * seconds);
   trial.expect((await cluster.view()).groups.length === 0, 'the new config servers are not empty');
-  trial.note('cachectl recover');
-  await cluster.cachectl('recover', cluster.servers[0].address);
+  trial.note('slotcache configs recover');
+  await cluster.cachectl('configs', 'recover', cluster.servers[0].address);
   await trial.settle();
   trial.time(`${LONGEST_WAIT} during the recovery`, workload.longestGapMs(emptiedMs));
   const after = await cluster.view();

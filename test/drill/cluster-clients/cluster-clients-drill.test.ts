@@ -102,9 +102,9 @@ test('a restore and an import convert between the two kinds', async () => {
     [plain, direct],
     [direct, plain],
   ].entries()) {
-    await from.cachectl('dump', file + i);
+    await from.cachectl('backups', 'create', file + i);
     await askOf(from.proxies[0], ['FLUSHALL']);
-    await to.cachectl('restore', file + i);
+    await to.cachectl('backups', 'restore', file + i);
     await expectKeys(to);
   }
   for (const [from, to] of [
@@ -168,9 +168,9 @@ test('the platform serves them under TLS, counts their requests, and converts a 
     });
     return lines[0].values.some((value) => Number(value) > 100);
   });
-  await testbed.cachectl('backups create hot');
-  const [{ id }] = JSON.parse(await testbed.cachectl('--json backups list')) as { id: string }[];
-  await testbed.cachectl(`backups restore ${id} cold --cluster-clients no --tls no --yes`);
+  await testbed.cachectl('clusters backups create hot');
+  const [{ id }] = JSON.parse(await testbed.cachectl('--json clusters backups list')) as { id: string }[];
+  await testbed.cachectl(`clusters backups restore ${id} cold --cluster-clients no --tls no --yes`);
   expect(await testbed.cachectl('--cluster cold slots rules')).toContain('bull:*:');
   const proxied = clientOf(await testbed.cachectl('clusters url cold'));
   expect(await proxied.mget(keys).finally(() => proxied.disconnect())).toEqual(keys);

@@ -105,7 +105,7 @@ describe.skipIf(oracleVersion === null)('cachectl import', () => {
     expect(await ctl(`import ${url('S3CRET')} --source-name other`)).toMatch(/^1 .*not for other.*--source-name/);
     expect(await ctl(`import ${url('S3CRET')}`)).toMatch(/^1 .*WRONGPASS/);
     expect(await ctl(`import ${url('S3CRET/1@')}`)).toMatch(/^1 .*CACHECTL_SERVER_PASSWORD/s);
-    expect(await ctl('events')).not.toContain('DUALWRITE');
+    expect(await ctl('events --json')).not.toContain('DUALWRITE');
 
     vi.stubEnv('CACHECTL_SERVER_PASSWORD', 'S3CRET-data');
     const first = new Daemon('dist/bin/cachectl.js', `--servers ${servers} import ${url('S3CRET/1@')}`.split(' '));

@@ -15,7 +15,7 @@ import { emptyProject, install, pack } from './project';
 
 const GUIDE = ['production', 'machines'].map((name) => textOf(`docs/guides/${name}.md`)).join('\n');
 const NAMES = ['a', 'b', 'c', 'd'];
-const UNTIL_HEALTHY = 'until cachectl check; do sleep 1; done';
+const UNTIL_HEALTHY = 'until slotcache check; do sleep 1; done';
 const KEY_COUNT = 2000;
 const GUIDE_MS_MAX = 1_200_000;
 
@@ -33,7 +33,7 @@ function section(title: string): string[] {
 
 /** The members of each group, as the names of their machines. */
 async function placesOf(machine: Machine): Promise<string[]> {
-  const { groups } = JSON.parse(await machine.run('cachectl view')) as { groups: { members: { host: string }[] }[] };
+  const { groups } = JSON.parse(await machine.run('slotcache view')) as { groups: { members: { host: string }[] }[] };
   return groups.map(({ members }) => String(members.map(({ host }) => host).sort()));
 }
 
@@ -88,7 +88,7 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
 
   // The machine of a master is lost, with its disk.
   await a.run(
-    'cachectl groups | grep -q "c:7001 master" || until cachectl groups switch 1 --to c:7001; do sleep 1; done',
+    'slotcache groups | grep -q "c:7001 master" || until slotcache groups switch 1 --to c:7001; do sleep 1; done',
   );
   // Until a replica follows the new master, the group would wait for that one.
   await a.run(
@@ -144,26 +144,26 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
   await follow([endFormer]);
   expect(await redis('PING 2>&1')).toContain('WRONGPASS');
   await follow(section('Stop and start'));
-  await a.run(`URL=$(cachectl url)\n${UNTIL_HEALTHY}`);
+  await a.run(`URL=$(slotcache url)\n${UNTIL_HEALTHY}`);
   await expectAllKeys();
   expect(await redis('GET counter')).toBe(String(writer.count));
 
-  await a.run('cachectl dump /tmp/dump\ncachectl restore --flush /tmp/dump');
+  await a.run('slotcache backups create /tmp/dump\nslotcache backups restore --flush /tmp/dump');
   await expectAllKeys();
 
   const [takeOut, takeBack] = section('Take a machine out');
   await follow([takeOut]);
-  await a.run(`${UNTIL_HEALTHY}\ntest $(cachectl configs | grep -cw c) = 0`);
+  await a.run(`${UNTIL_HEALTHY}\ntest $(slotcache configs | grep -cw c) = 0`);
   expect(await placesOf(a)).toEqual([1, 2].map(() => `${zones.all[3].host},a,b`));
   await Promise.all(['b', 'd'].map(boot));
-  await a.run("until cachectl status 2>&1 | grep 'machines recover'; do sleep 1; done");
+  await a.run("until slotcache status 2>&1 | grep 'machines recover'; do sleep 1; done");
   await follow(section('If most machines'));
   await expectAllKeys();
   await setUpAgain('b');
   // The recovered cluster knows the idle machine only after that one has found it.
-  await a.run("until cachectl machines | grep -q '^c '; do sleep 1; done");
+  await a.run("until slotcache machines | grep -q '^c '; do sleep 1; done");
   await follow([takeBack]);
-  await a.run(`${UNTIL_HEALTHY}\ncachectl restore --flush /root/rescue.dump`);
+  await a.run(`${UNTIL_HEALTHY}\nslotcache backups restore --flush /root/rescue.dump`);
   await expectAllKeys();
   expect([...untried]).toEqual([]);
 });
@@ -186,14 +186,14 @@ test
     start() { slotcache node $PEERS --secret-file secret --host 127.0.0.$1 --dir $1 --replace-after 3 >>/project/trial-$1.log 2>&1 & echo $! >$1.pid; }
     pids() { for folder; do sed -n 's/.*"pid": //p' $folder/node.json | tr -d ,; done; }
     start 1; start 2; start 3
-    URL=$(cachectl --node-dir 1 url)
+    URL=$(slotcache --node-dir 1 url)
     redis-cli -u $URL SET greeting hello
     ${UNTIL_HEALTHY}
     for i in 1 2 3; do until grep -q "Ready: .*127.0.0.$i:6380" /project/trial-$i.log; do sleep 0.2; done; done`);
 
     const refusal = (flags: string): Promise<string> => machine.run(`slotcache node ${flags} && exit 1\ntest ! -e 5`);
-    // In a container, cachectl does not take the login of a node outside it.
-    expect(await machine.run('! unshare -n cachectl status --timeout 1')).not.toContain('127.0.0.2');
+    // In a container, slotcache does not take the login of a node outside it.
+    expect(await machine.run('! unshare -n slotcache status --timeout 1')).not.toContain('127.0.0.2');
     const fourth = '--host 127.0.0.4 --dir 5';
     expect(await refusal(`$PEERS --secret-file other ${fourth}`)).toContain('127.0.0.1 has another secret');
     expect(await machine.run('cat /project/trial-*.log')).not.toContain(
@@ -207,21 +207,21 @@ test
     );
 
     // The daemons outlive their supervisor, and are adopted.
-    const master = /127\.0\.0\.(\d):7001 master/.exec(await machine.run('cachectl groups'))![1];
+    const master = /127\.0\.0\.(\d):7001 master/.exec(await machine.run('slotcache groups'))![1];
     const pidOfMaster = `pids ${master}/nodes/group-1`;
     const pid = await machine.run(pidOfMaster);
     await machine.run(`kill -9 $(cat ${master}.pid); wait $(cat ${master}.pid) || true; start ${master}
     until test $(grep -c Ready /project/trial-${master}.log) = 2; do sleep 0.2; done`);
     expect(await machine.run(pidOfMaster)).toBe(pid);
     await machine.run(
-      `${UNTIL_HEALTHY}\nkill -9 ${pid}\nwhile cachectl groups | grep -q ".${master}:7001 master"; do sleep 0.2; done\n${UNTIL_HEALTHY}`,
+      `${UNTIL_HEALTHY}\nkill -9 ${pid}\nwhile slotcache groups | grep -q ".${master}:7001 master"; do sleep 0.2; done\n${UNTIL_HEALTHY}`,
     );
-    expect(JSON.parse(await machine.run('cachectl failover reports 1 --json'))).toMatchObject([
+    expect(JSON.parse(await machine.run('slotcache failover reports 1 --json'))).toMatchObject([
       { attested: 'yes', outcome: 'promoted' },
     ]);
 
     await machine.run(`mkdir 4; mount -t tmpfs -o size=20m tmpfs 4; start 4; kill -9 $(cat 2.pid) $(pids 2/nodes/*)
-    until cachectl configs | grep -q 127.0.0.4; do sleep 1; done
+    until slotcache configs | grep -q 127.0.0.4; do sleep 1; done
     ${UNTIL_HEALTHY}`);
     expect(await placesOf(machine)).toEqual(['127.0.0.1,127.0.0.3,127.0.0.4']);
 
@@ -229,35 +229,35 @@ test
     const found = await machine.run(`kill -STOP $(pids 4/nodes/group-1)
     for file in 4/nodes/group-1/appendonlydir/*.rdb; do printf damaged! | dd of=$file bs=1 seek=20 conv=notrunc; done
     kill -9 $(pids 4/nodes/group-1)
-    until cachectl status | grep -B1 'rm -r' | grep -A1 '[.]rdb'; do sleep 1; done`);
+    until slotcache status | grep -B1 'rm -r' | grep -A1 '[.]rdb'; do sleep 1; done`);
     await machine.run(`${/'(rm -r .*?)'/.exec(found)![1]}\n${UNTIL_HEALTHY}`);
 
     // Adopted daemons get new flags, here for TLS alone. A new secret must still reach that proxy.
     const overTls = await machine.run(`
     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=cache -keyout key.pem -out cert.pem 2>&1
     kill -9 $(cat 4.pid); wait $(cat 4.pid) || true
-    until cachectl status | grep unsupervised; do sleep 1; done
+    until slotcache status | grep unsupervised; do sleep 1; done
     PEERS="$PEERS --proxy port 0 --proxy tls-port 6381 --proxy tls-cert-file $PWD/cert.pem --proxy tls-key-file $PWD/key.pem --proxy workers 2"
     start 4
-    until FORMER=$(cachectl --node-dir 4 url | grep ^rediss); do sleep 1; done
+    until FORMER=$(slotcache --node-dir 4 url | grep ^rediss); do sleep 1; done
     cp other secret
     until grep 'accepts only one secret' /project/trial-4.log; do sleep 1; done
     ${UNTIL_HEALTHY}
     redis-cli -h 127.0.0.4 -p 6380 PING || true
-    for url in $FORMER $(cachectl --node-dir 4 url); do redis-cli --no-auth-warning --cacert cert.pem -u $url GET greeting; done`);
+    for url in $FORMER $(slotcache --node-dir 4 url); do redis-cli --no-auth-warning --cacert cert.pem -u $url GET greeting; done`);
     expect(overTls).toMatch(/Connection refused\nhello\nhello$/);
 
-    expect(await machine.run('! cachectl settings set maxmemory 10')).toContain('would not fit');
+    expect(await machine.run('! slotcache settings set maxmemory 10')).toContain('would not fit');
     await machine.run(`rm secret
-    until cachectl machines ok-to-stop 127.0.0.1 2>&1 | grep 'could not start again'; do sleep 1; done
+    until slotcache machines ok-to-stop 127.0.0.1 2>&1 | grep 'could not start again'; do sleep 1; done
     cp other secret`);
 
     // A disk is reported before it is full, and its master stops when it is.
-    await machine.run(`until cachectl groups switch 1 --to 127.0.0.4:7001; do sleep 1; done
+    await machine.run(`until slotcache groups switch 1 --to 127.0.0.4:7001; do sleep 1; done
     head -c 19000000 /dev/zero >4/ballast
-    until cachectl status | grep disk-low; do sleep 1; done
+    until slotcache status | grep disk-low; do sleep 1; done
     head -c 9000000 /dev/zero >>4/ballast || true
-    until cachectl groups | grep '4:7001 replica'; do redis-cli -u $URL SET filler $(openssl rand -hex 9000) || true; sleep 1; done
+    until slotcache groups | grep '4:7001 replica'; do redis-cli -u $URL SET filler $(openssl rand -hex 9000) || true; sleep 1; done
     kill $(cat 4.pid); wait $(cat 4.pid)`);
   },
 );

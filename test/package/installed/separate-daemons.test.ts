@@ -17,13 +17,13 @@ const [, PASSWORD] = /^PASSWORD=(.*)/m.exec(GUIDES)!;
 const EARLIER = process.env['SLOTCACHE_UPGRADE_FROM'];
 /** A cluster of an earlier version does not form by itself. */
 const DROP_NEW_SETTINGS = "sed -i -E '/^(groups?|replicas|announce-host|zone) /d' /etc/slotcache/*.conf";
-const FORM_BY_HAND = `cachectl groups create 1
-for machine in a b c; do cachectl groups add 1 $machine:7001 --zone $machine; done
-cachectl slots spread 1`;
+const FORM_BY_HAND = `slotcache groups create 1
+for machine in a b c; do slotcache groups add 1 $machine:7001 --zone $machine; done
+slotcache slots spread 1`;
 const BACKUP = '/var/backups/slotcache/group-1.rdb';
 /** The manual of 0.2.0 restores in this way, so scripts of users may still do so. */
 const START_FROM_FILE = [
-  `cachectl failover pause 1
+  `slotcache failover pause 1
 for machine in a b c; do scp ${BACKUP} $machine:/var/lib/slotcache/restore.rdb; done`,
   `# on each machine
 systemctl stop cache-server@7001
@@ -34,7 +34,7 @@ install -m 640 -o slotcache -g slotcache restore.rdb cache-server-7001/dump.rdb`
   `# on each machine
 systemctl start cache-server@7001
 until redis-cli -p 7001 PING | grep -q PONG; do sleep 1; done`,
-  'cachectl groups failover 1 --force\ncachectl failover resume 1',
+  'slotcache groups failover 1 --force\nslotcache failover resume 1',
 ];
 
 function section(title: string): string[] {
@@ -94,7 +94,7 @@ test.skipIf(!hasMachines)(
     const [configs, servers, proxies] = section('A cluster');
     await writeDuring(zones.all[1].host, () => follow([configs, servers]));
     await follow([proxies]);
-    expect(await a.run('cachectl status')).toMatch(/^level-waits-for +-$/m);
+    expect(await a.run('slotcache status --wide')).toMatch(/^level-waits-for +-$/m);
     await follow(section('Dump and restore'));
 
     for (const way of [section('Restore the files'), START_FROM_FILE]) {

@@ -129,7 +129,7 @@ test('slotcache starts a cluster whose ports follow --port, and the single progr
   onTestFinished(() => cluster.end('SIGTERM'));
   await expect.poll(() => cluster.stdout, { timeout: 30_000 }).toContain('Ctrl-C');
   expect(await (await connectTo(port)).command('INCR', 'a')).toBe(1);
-  expect(await runLine(`npx --no -- slotcache ctl --servers 127.0.0.1:${port + 10} groups`)).toContain(
+  expect(await runLine(`npx --no -- slotcache --servers 127.0.0.1:${port + 10} groups`)).toContain(
     `:${port + 621} master`,
   );
   for (const name of ['server', 'proxy', 'config', 'mirror'])

@@ -8,8 +8,7 @@ import { makeProgram, parse } from '../../../src/programs/ctl/program';
 
 const ROOT = join(import.meta.dirname, '../../..');
 /** bin/slotcache.ts starts other programs for these. */
-const OTHER_PROGRAMS =
-  /^(node|server|proxy|config|mirror|admin|agent|ctl|--(groups|replicas|port|platform|cluster-clients))\b/;
+const OTHER_PROGRAMS = /^(node|--(groups|replicas|port|platform|cluster-clients))\b/;
 const QUOTED = /(?<=['`])(?:npx )?(slotcache|cachectl) ((?:\$\{[^}]*\}|[^'`\n])+)(?=['`])/g;
 const IN_SHELL = /(?:^|[;|&(] ?|until |-- |npx |sudo )(slotcache|cachectl) ((?:<[a-z-]+>|[^;|&<>#)\n])+)/gm;
 const WORD = /"[^"]*"|'[^']*'|\S+/g;
@@ -17,7 +16,7 @@ const WORD = /"[^"]*"|'[^']*'|\S+/g;
 const NO_COMMANDS = /^(or redis|CA |cluster$)/;
 const PARSED = new Error('parsed');
 
-function commandsOf(path: string): [name: 'slotcache', line: string][] {
+function commandsOf(path: string): [name: string, line: string][] {
   const text = readFileSync(join(ROOT, path), 'utf8').replaceAll('\\\n', ' ');
   const code = /\.tsx?$/.test(path) ? text.replace(/^\s*(\/\/|\/?\*).*/gm, '') : text;
   const blocks = path.endsWith('.md')
@@ -26,14 +25,14 @@ function commandsOf(path: string): [name: 'slotcache', line: string][] {
   const inShell = [...blocks, ...(path.endsWith('NOTES.txt') ? [text] : [])].flatMap((block) => [
     ...block.replace(/\$\((?!slotcache|cachectl)[^)]*\)|\{\{.*?\}\}/g, 'X').matchAll(IN_SHELL),
   ]);
-  return [...code.matchAll(QUOTED), ...inShell].map(([, name, line]) => [name as 'slotcache', line.trim()]);
+  return [...code.matchAll(QUOTED), ...inShell].map(([, name, line]) => [name, line.trim()]);
 }
 
 /** Null if the parser accepts it. */
-async function refusalOf(name: 'slotcache', line: string, usesAdmin: boolean): Promise<string | null> {
+async function refusalOf(line: string): Promise<string | null> {
   let refusal = '';
   const terminal = { out: () => undefined, err: (text: string) => void (refusal += text) };
-  const program = makeProgram(terminal, [usesAdmin ? '--admin' : '--servers'], name).hook('preAction', (_, command) => {
+  const program = makeProgram(terminal).hook('preAction', (_, command) => {
     // A word without a verb lists, and its action would refuse a further word.
     throw command.commands.length > 0 && command.args.length > 0 ? new Error('unknown verb') : PARSED;
   });
@@ -46,7 +45,9 @@ async function refusalOf(name: 'slotcache', line: string, usesAdmin: boolean): P
   const error = await parse(program, words).catch((cause: Error & { exitCode?: number }) => cause);
   if (error === undefined || error === PARSED || error.exitCode === 0) return null;
   const isOnlyNamed =
-    words.every((word, i) => (i < 2 && /^[a-z-]+$/.test(word)) || word.startsWith('--')) || line.includes('…');
+    words.every(
+      (word, i) => (i < (words[1] === 'backups' ? 3 : 2) && /^[a-z-]+$/.test(word)) || word.startsWith('--'),
+    ) || line.includes('…');
   if (isOnlyNamed && /missing required|argument missing|^Usage:/.test(refusal)) return null;
   return refusal.split('\n')[0] || error.message;
 }
@@ -63,13 +64,8 @@ test('no printed command is refused', async () => {
     for (const [name, line] of commandsOf(path)) {
       // A verb that is a variable cannot be checked.
       if (OTHER_PROGRAMS.test(line) || NO_COMMANDS.test(line) || /^(\$\{|<|v=)|^\w+ \$\{verb/.test(line)) continue;
-      const refusal = await refusalOf(name, line, /platform|^console|http-api/.test(path));
-      // The pages on one cluster sometimes point to a verb of the platform, and the other way round.
-      const isOfOther =
-        refusal !== null &&
-        line.startsWith('backups') &&
-        (await refusalOf(name, line, !/platform|^console|http-api/.test(path))) === null;
-      if (refusal !== null && !isOfOther) refusals.push(`${path}: ${name} ${line}: ${refusal}`);
+      const refusal = await refusalOf(line);
+      if (refusal !== null) refusals.push(`${path}: ${name} ${line}: ${refusal}`);
       count++;
     }
   expect(refusals).toEqual([]);
@@ -78,5 +74,5 @@ test('no printed command is refused', async () => {
 
 test.each(['statsu', 'settings sett a b', 'shape --shards 3', 'settings set maxmemory', 'groups switch 1 2'])(
   'the check refuses %s',
-  async (line) => expect(await refusalOf('slotcache', line, false)).not.toBeNull(),
+  async (line) => expect(await refusalOf(line)).not.toBeNull(),
 );

@@ -25,7 +25,6 @@ test.each<[string, string | Buffer]>([
   ['CRLF and a byte-order mark', `\uFEFF${TEXT.replaceAll('\n', '\r\n')}`],
   ['CR', TEXT.replaceAll('\n', '\r')],
   ['UTF-16', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
-  ['no-break spaces', TEXT.replaceAll(' ', '\u00a0')],
   ['a comment in Latin-1', Buffer.from(`# größer\n${TEXT}`, 'latin1')],
   ['capitals', TEXT.replace('groups', 'Groups').replace('1gb', '1 GiB').replace('yes', 'TRUE').replace('save', 'SAVE')],
   ['a fraction', TEXT.replace('1gb', '1.0gb')],

@@ -1,5 +1,5 @@
 /**
- * The console can do what cachectl can, and the command that a dialog shows sends the same request as the dialog.
+ * The console can do what the command line can, and the command that a dialog shows sends the same request as the dialog.
  */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,7 +7,6 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { PLATFORM_VERBS } from '../../../src/programs/ctl/platform/verbs';
 import { runProgram } from '../../../src/programs/ctl/program';
 import { VERBS } from '../../../src/programs/ctl/verbs';
 import { completed, type Action, type Field } from '../../../console/actions/action';
@@ -16,7 +15,7 @@ import { commandLine } from '../../../console/actions/command';
 
 /** Verbs that only show something, each on a screen. */
 const SHOWN =
-  /^(\w+ (list|show|reports|wait|compare|history|scores|rules|dashboard|get)|(backups )?status|events|keys find|hosts series|clusters (address|commands|clients|timeline|orphans|log|credentials|health|series|hot-keys|slow-commands|slots|info))$/;
+  /^(\w+ (list|show|reports|wait|compare|history|scores|rules|dashboard|get)|status|clusters backups (list|status)|events|keys find|hosts series|clusters (address|commands|clients|timeline|orphans|log|credentials|health|series|hot-keys|slow-commands|slots|info))$/;
 const WITHOUT_ACTION = {
   apply: 'the wizard, and Change cluster',
   setup: 'the login screen',
@@ -33,10 +32,13 @@ const WITHOUT_ACTION = {
   'groups remove': 'nothing: the admin refuses it',
   'common unset': 'Send command, with COMMON UNSET',
   'strays move': 'Send command, with STRAYS MOVE',
-  recover: 'Send command, with CLUSTER RECOVER',
-  dump: 'the backups of the admin',
+  'configs recover': 'Send command, with CLUSTER RECOVER',
+  'backups create': 'the backups of the admin',
   console: 'nothing: it opens the console',
-  dumps: 'the backups of the admin',
+  'backups delete': 'the backups of the admin',
+  'backups accept-drop': 'the backups of the admin',
+  'keys largest': 'an analysis',
+  'settings unset': 'Send command, with COMMON UNSET',
   shape: 'nothing: the admin scales its clusters by plans',
   'nodes admit': 'Send command',
   'machines add': 'nothing: the platform has hosts',
@@ -69,8 +71,8 @@ beforeAll(() => once(admin.listen(0, '127.0.0.1'), 'listening'));
 afterAll(() => void admin.close());
 afterAll(() => void vi.unstubAllEnvs());
 
-test('each verb of cachectl has an action or a screen, or is listed with what replaces it', () => {
-  const others = [...VERBS, ...PLATFORM_VERBS]
+test('each verb has an action or a screen, or is listed with what replaces it', () => {
+  const others = VERBS.filter((row) => ('kind' in row ? row.kind !== 'local' : 'run' in row))
     .map(({ name }) => name)
     .filter((name) => !SHOWN.test(name) && !ACTIONS.some(({ verb }) => verb === name));
   expect(others.sort()).toEqual(Object.keys(WITHOUT_ACTION).sort());
@@ -98,15 +100,11 @@ async function compare(action: Action, filled: readonly Field[]): Promise<void> 
   let printed = '';
   received.length = 0;
   ownAccount = 'oldPassword' in values ? values['account'] : '';
-  await runProgram(
-    ['--admin', `http://127.0.0.1:${(admin.address() as AddressInfo).port}`, '--token', 't', ...words],
-    {
-      out: () => undefined,
-      err: (each) => (printed += each),
-      password: async () => PASSWORD,
-    },
-    'slotcache',
-  );
+  await runProgram(['--admin', `http://127.0.0.1:${(admin.address() as AddressInfo).port}`, '--token', 't', ...words], {
+    out: () => undefined,
+    err: (each) => (printed += each),
+    password: async () => PASSWORD,
+  });
   const { body, method, path } = action.request(values);
   expect(received, `${line}\n${printed}`).toEqual([normalized(`${method} ${path}`, body)]);
 }

@@ -57,8 +57,8 @@ test.each([
   ['viewer', 'audit', 'needs the role auditor'],
   ['viewer', 'tokens create mine --account admin', 'needs the role admin'],
   ['auditor', 'audit verify', ''],
-  ['auditor', 'backups create shop', 'needs the role operator'],
-  ['operator', 'backups create shop', ''],
+  ['auditor', 'clusters backups create shop', 'needs the role operator'],
+  ['operator', 'clusters backups create shop', ''],
   ['operator', 'hosts cordon a1', 'needs the role admin'],
   ['operator', 'accounts set operator admin', 'needs the role admin'],
   ['pay', 'clusters show shop', "there is no cluster 'shop'"],
@@ -71,11 +71,12 @@ test.each([
 });
 
 test('an account of another business sees empty lists, and cannot use a plan or a backup', async () => {
-  for (const noun of ['clusters', 'hosts', 'tasks', 'backups']) expect((await as('pay', noun)).out).toBe('(none)\n');
+  for (const noun of ['clusters', 'hosts', 'tasks', 'clusters backups'])
+    expect((await as('pay', noun)).out).toBe('(none)\n');
   const plan = JSON.parse(await testbed.cachectl('clusters delete shop --dry-run --json')) as { id: string };
   expect((await as('pay', `tasks run ${plan.id}`)).err).toContain('there is no plan');
   const [backup] = JSON.parse(await testbed.cachectl('backups --json')) as { id: string }[];
-  expect((await as('pay', `backups restore ${backup.id} mine --business payments --yes`)).err).toContain(
+  expect((await as('pay', `clusters backups restore ${backup.id} mine --business payments --yes`)).err).toContain(
     'there is no backup',
   );
 });

@@ -48,7 +48,7 @@ function startAlertmanager(testbed: Testbed, name: string, port?: number): Promi
 }
 
 async function startPrometheus(testbed: Testbed, alertmanager: string): Promise<string> {
-  written(testbed, 'slotcache-rules.yml', await testbed.cachectl('alerts rules'));
+  written(testbed, 'slotcache-rules.yml', await testbed.cachectl('alerts rules --platform'));
   written(testbed, 'slotcache-token', testbed.token);
   const config = PROMETHEUS_CONFIG.replaceAll('127.0.0.1:6399', new URL(testbed.url).host).replaceAll('10s', '2s');
   const alerting = `alerting: { alertmanagers: [{ static_configs: [{ targets: ['${new URL(alertmanager).host}'] }] }] }`;
@@ -123,7 +123,7 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
   await testbed.cachectl(
     `clusters create shop --yes --groups 1 --drills yes --balancer ${balancer} --setting maxmemory-policy=noeviction`,
   );
-  await testbed.cachectl('backups create shop');
+  await testbed.cachectl('clusters backups create shop');
   const { nodes } = await testbed.cluster('shop');
   await expect.poll(() => instant('slotcache_node_up == 1'), POLL).toHaveLength(nodes.length);
   await until('a hot key', async () => {
@@ -183,7 +183,7 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
     .toMatch(new RegExp(`${id} .* firing +silence \\w+ +admin`));
   expect(await testbed.cachectl('silences list')).toContain(`pod=${master.id}`);
   await testbed.cachectl(`silences delete ${silence['id']}`);
-  expect(JSON.parse(await testbed.cachectl('alerts dashboard'))).toMatchObject({ uid: 'slotcache-cluster' });
+  expect(JSON.parse(await testbed.cachectl('alerts dashboard --platform'))).toMatchObject({ uid: 'slotcache-cluster' });
 
   process.kill(master.pid, 'SIGCONT');
   testbed.launch(proxy.host);

@@ -145,18 +145,18 @@ describe.skipIf(!hasMinio)('the platform (needs minio)', () => {
       await writer.mset(Array.from({ length: 100 }, (_, j) => [`${i}:${j}`, randomBytes(2000).toString('hex')]).flat());
     const keys = await writer.dbsize();
     expect(keys).toBeLessThan(10_000);
-    await lost.cachectl('backups create full');
+    await lost.cachectl('clusters backups create full');
     await lost.stop();
 
     const testbed = await startPlatform();
     const { id } = await until('the backup', async () => (await testbed.call('GET /backups')).at(0));
     const warned = { exitCode: 0, err: expect.stringContaining('keys may be evicted') };
-    await testbed.cachectl(`backups restore ${id} again --yes`);
+    await testbed.cachectl(`clusters backups restore ${id} again --yes`);
     const reader = await connect(testbed, 'again');
     expect(await reader.dbsize()).toBeGreaterThan(0.9 * keys);
     expect(await testbed.attempt('clusters set again --groups 1 --yes')).toMatchObject(warned);
     expect(await reader.dbsize()).toBeGreaterThan(0.4 * keys);
-    expect(await testbed.cachectl('--cluster again settings')).toMatch(/move-may-evict:? +0/);
+    expect(await testbed.cachectl('--cluster again settings get')).toMatch(/move-may-evict:? +0/);
     expect(readdirSync(join(testbed.directory, 'admin', 'restores'))).toEqual([]);
     expect(testbed.logOf('admin')).not.toContain(minio.settings['backup-s3-secret-key']);
   });
@@ -170,9 +170,11 @@ describe.skipIf(!hasMinio)('the platform (needs minio)', () => {
     for (const name of names) await writer.rpush(name, ...numbers);
     await testbed.cachectl('clusters delete lists --yes');
     const file = join(testbed.directory, 'lists.backup');
-    await testbed.cachectl(`backups export ${(await testbed.call('GET /backups')).at(-1)!.id} ${file}`);
-    const backup = (await testbed.cachectl(`backups import ${file}`)).trim();
-    const { id } = JSON.parse(await testbed.cachectl(`backups restore ${backup} copy --yes --no-wait --json`)) as {
+    await testbed.cachectl(`clusters backups export ${(await testbed.call('GET /backups')).at(-1)!.id} ${file}`);
+    const backup = (await testbed.cachectl(`clusters backups import ${file}`)).trim();
+    const { id } = JSON.parse(
+      await testbed.cachectl(`clusters backups restore ${backup} copy --yes --no-wait --json`),
+    ) as {
       id: string;
     };
     const task = () => testbed.call('GET /tasks/{id}', { id });
@@ -210,12 +212,12 @@ test('data that fit only compressed are not restored without compression, and ke
   const writer = await connect(testbed, 'dense');
   for (let i = 0; i < 100; i++)
     await writer.mset(Array.from({ length: 100 }, (_, j) => [`${i}:${j}`, `${j}`.padEnd(3000, 'some-text')]).flat());
-  await testbed.cachectl('backups create dense');
+  await testbed.cachectl('clusters backups create dense');
   const [{ id }] = await testbed.call('GET /backups');
-  expect(await refusalOf(`backups restore ${id} plain --setting value-compression=no --yes`)).toContain(
+  expect(await refusalOf(`clusters backups restore ${id} plain --setting value-compression=no --yes`)).toContain(
     '--setting value-compression=yes',
   );
-  await testbed.cachectl(`backups restore ${id} copy --yes`);
+  await testbed.cachectl(`clusters backups restore ${id} copy --yes`);
   expect(await (await connect(testbed, 'copy')).dbsize()).toBe(10_000);
 
   await testbed.cachectl('settings set value-compression no --cluster dense');

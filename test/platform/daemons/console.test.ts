@@ -281,7 +281,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
   });
 
   test('the other screens', async () => {
-    await testbed.cachectl('backups create orders');
+    await testbed.cachectl('clusters backups create orders');
     await testbed.cachectl(['silences', 'add', 'cluster=orders', '--reason', MARKUP]);
     const node = 'clusters/orders/topology/orders-server-1';
     const lists = ['clusters', 'hosts', 'tasks', 'drills', 'analyses', 'reports', 'backups', 'audit', 'access'];

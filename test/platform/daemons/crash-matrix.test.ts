@@ -162,7 +162,7 @@ describe.each(['admin', 'agents', 'state'])('with crashes of the %s', (victim) =
     expect((await control<unknown[]>('moves reports 1000')).length - earlier).toBe(512 / 64);
   });
 
-  test('back up', () => run('backups create shop'));
+  test('back up', () => run('clusters backups create shop'));
 
   test('remove a group and memory, with an adoption while the slots wait', async () => {
     await insist('--cluster shop moves pause');
@@ -226,7 +226,7 @@ describe.each(['admin', 'agents', 'state'])('with crashes of the %s', (victim) =
     const { written } = application!;
     application = null;
     const { id } = await run('clusters delete shop');
-    await run(`backups restore ${id} copy --groups 2 --replicas 0 --configs 1 --proxies 1 --balancers 0`);
+    await run(`clusters backups restore ${id} copy --groups 2 --replicas 0 --configs 1 --proxies 1 --balancers 0`);
     await expectKeys(await testbed.cachectl('clusters url copy'), written);
     expect(written).toBeGreaterThan(100);
     console.log(`${crashes} crashes of the ${victim}; ${written} keys`);

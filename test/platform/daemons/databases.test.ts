@@ -23,7 +23,7 @@ afterAll(() => testbed.stop());
 test('a scale-out or a restore that would divide a database is refused, until the plan makes it whole', async () => {
   await ask('shop', 'SELECT 1', 'SADD a 1', 'SADD d 1', 'SINTER a d');
   await until('the use is noted', async () => (await viewOf('shop')).databases.entryOf(1)?.uses);
-  for (const line of ['clusters set shop', `backups restore ${await backUp()} copy`])
+  for (const line of ['clusters set shop', `clusters backups restore ${await backUp()} copy`])
     await expect(testbed.cachectl(`${line} --groups 2 --dry-run`)).rejects.toThrow(/database 1.*SINTER.*--database/is);
   await apply('groups: 2\ndatabases:\n  1: whole\n');
   expect(await ask('shop', 'SELECT 1', 'SINTER a d')).toEqual(['1']);
@@ -43,7 +43,7 @@ test('a backup keeps the modes, the groups of whole databases, the exact rules a
   await testbed.cachectl('--cluster shop databases move 0 2');
   await testbed.cachectl('--cluster shop moves wait');
   await ask('shop', 'MSET a 1 d 2', `CONFIG SET ${EVENTS} xE`);
-  await testbed.cachectl(`backups restore ${await backUp()} copy --yes`);
+  await testbed.cachectl(`clusters backups restore ${await backUp()} copy --yes`);
   const { databases, rules } = await viewOf('copy');
   expect(databases.entries.map(({ mode }) => mode)).toEqual(['whole', 'whole', 'split', 'split']);
   expect(rules.texts).toEqual(['old:*:']);
@@ -74,7 +74,9 @@ test('a backup is loaded into its own cluster, which keeps its URL', async () =>
   const url = await testbed.cachectl('clusters url shop');
   const id = await backUp();
   await ask('shop', 'FLUSHALL', 'MSET a changed new 3');
-  await expect(testbed.cachectl(`backups restore ${id} shop --yes`)).rejects.toThrow(`clusters restore shop ${id}`);
+  await expect(testbed.cachectl(`clusters backups restore ${id} shop --yes`)).rejects.toThrow(
+    `clusters restore shop ${id}`,
+  );
   await testbed.cachectl(`clusters restore shop ${id} --yes`);
   expect(await ask('shop', 'MGET a d new')).toEqual(['1', '2', '3']);
 
@@ -93,7 +95,7 @@ function apply(fields: string): Promise<string> {
 }
 
 async function backUp(): Promise<string> {
-  await testbed.cachectl('backups create shop');
+  await testbed.cachectl('clusters backups create shop');
   return (await testbed.call('GET /backups')).at(-1)!.id;
 }
 

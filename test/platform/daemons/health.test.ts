@@ -37,7 +37,7 @@ test('a new idle cluster is healthy, and was never critical', async () => {
   const { exam, now, riskySinceMs } = await healthWhen('healthy', ({ band }) => band === 'healthy');
   expect([riskySinceMs, now.limitBytes]).toEqual([0, 128 * 2 ** 20]);
   expect(exam.filter(({ isPassed }) => !isPassed).map(({ detail }) => detail)).toEqual([
-    expect.stringContaining('backups create'),
+    expect.stringContaining('clusters backups create'),
   ]);
   const [{ values }] = (await series({ metrics: 'score', rangeMs: 240000 })).lines;
   expect(values.filter((score) => score !== null && score < 60)).toEqual([]);

@@ -197,7 +197,7 @@ test.for(['a directory', 'a bucket'])('new machines restore the last backup from
     await until(
       'another machine takes over',
       async () => {
-        const dumps = JSON.parse(await b.cachectl('dumps', '--json'));
+        const dumps = JSON.parse(await b.cachectl('backups', 'list', '--json'));
         return (dumps.length === 1 && dumps[0]['at-ms'] > sinceMs) || sleep(2000);
       },
       200_000,
@@ -207,7 +207,9 @@ test.for(['a directory', 'a bucket'])('new machines restore the last backup from
   const lost = await withMachines(makeFolder(), fill, [...flags, '--backup-every', '1m', '--backup-keep', '1m']);
   expect(lost.contents.jobs).toEqual(['x', 'y']);
   const restore = async ([, , c]: Machine[]) => {
-    expect(await c.cachectl('restore', '--backup', 'latest', '--with-settings')).toContain('restored 1,001 keys');
+    expect(await c.cachectl('backups', 'restore', '--backup', 'latest', '--with-settings')).toContain(
+      'restored 1,001 keys',
+    );
     expect(await contentsOf(c)).toEqual(lost.contents);
     const client = await c.connect();
     expect(await client.command('AUTH', lost.url.password)).toBe('OK');

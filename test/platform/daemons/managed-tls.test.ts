@@ -65,7 +65,7 @@ describe.skipIf(!runs)('under TLS (needs haproxy)', () => {
 
   test('the admin reads snapshots', async () => {
     expect(await testbed.cachectl('analyses run vault')).toContain('key:');
-    await testbed.cachectl('backups create vault');
+    await testbed.cachectl('clusters backups create vault');
   });
 
   test('a cluster without TLS cannot get it, but can be imported', async () => {

@@ -24,7 +24,7 @@ async function open(cluster: string) {
 }
 
 async function backUp(cluster: string): Promise<string> {
-  await testbed.cachectl(`backups create ${cluster}`);
+  await testbed.cachectl(`clusters backups create ${cluster}`);
   return (await testbed.call('GET /backups')).at(-1)!.id;
 }
 
@@ -70,7 +70,7 @@ test('backups go on after a failed load is abandoned, and each printed remedy wo
 
   const remedyOf = async (line: string) => /'slotcache (.+?)'/.exec(await refusalOf(line))![1];
   await testbed.call('POST /clusters/{cluster}/control', { cluster: 'shop', words: ['RESTORE', 'BEGIN'] });
-  await testbed.cachectl(await remedyOf('backups create shop'));
+  await testbed.cachectl(await remedyOf('clusters backups create shop'));
   await testbed.cachectl(`${await remedyOf(`clusters restore shop ${backup} --yes`)} --yes`);
   await testbed.cachectl(`clusters restore shop ${backup} --yes`);
   expect(await (await open('shop')).client.command('DBSIZE')).toBeGreaterThanOrEqual(2 * KEYS);
@@ -82,9 +82,9 @@ test('a cache evicts only if that is accepted, and its own full backup fits an e
   await fill('page', 3 * KEYS);
   const own = await backUp('pages');
   expect(await refusalOf(`clusters restore pages ${backup} --yes`)).toContain('accept evictions (--force)');
-  const smaller = `backups restore ${await backUp('shop')} small --when-full evict --maxmemory 16mb --dry-run`;
+  const smaller = `clusters backups restore ${await backUp('shop')} small --when-full evict --maxmemory 16mb --dry-run`;
   expect(await refusalOf(smaller)).toContain('use maxmemory');
-  await testbed.cachectl(`backups restore ${own} copy --yes`);
+  await testbed.cachectl(`clusters backups restore ${own} copy --yes`);
   const keys = Number(await client.command('DBSIZE'));
   expect(await (await open('copy')).client.command('DBSIZE')).toBeGreaterThanOrEqual(keys);
   await testbed.cachectl('clusters delete copy --no-backup --yes');

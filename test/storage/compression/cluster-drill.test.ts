@@ -81,7 +81,7 @@ test('an estimate, an import, a restore, a move and a failover', async () => {
     expect.objectContaining({ text: expect.stringContaining('this cluster compresses values') }),
   );
 
-  expect(await ctl(`restore ${join(dir, 'dump.rdb')}`)).toMatch(/^0 /);
+  expect(await ctl(`backups restore ${join(dir, 'dump.rdb')}`)).toMatch(/^0 /);
   await cluster.control('GROUP', 'DRAIN', 2);
   await until('the move has ended', async () => (await json('slots list')).length === 1, 60_000);
   await cluster.settled();
@@ -111,7 +111,7 @@ test('a target that does not compress refuses such data, until the remedy is fol
   await (await fill(source.url)).command('SAVE');
   const ctl = settledCtlOf(cluster);
   const client = await connect(cluster.url);
-  const restore = `restore ${join(dir, 'dump.rdb')} --flush`;
+  const restore = `backups restore ${join(dir, 'dump.rdb')} --flush`;
   const remedy = 'settings set value-compression yes';
   await client.command('SET', 'present', 1);
   for (const line of [restore, `import ${source.url}`])

@@ -17,13 +17,13 @@ for (const [remedy, ...names] of rules) {
 // A sync that was stopped after this hook has changed the cluster, but not the record.
 function hasOtherShape() {
   if (stored('groups') === null) return false;
-  const { status, stdout } = spawnSync('cachectl', ['shape', '--json'], { encoding: 'utf8' });
+  const { status, stdout } = spawnSync('slotcache', ['shape', '--json'], { encoding: 'utf8' });
   return status === 0 && ['groups', 'replicas'].some((name) => String(JSON.parse(stdout)[name]) !== record[name]);
 }
 // Neither the first sync nor one that repairs the config servers may wait for them.
 if (['groups', 'replicas', 'databases', 'clusterSettings'].some(changes) || hasOtherShape()) {
   for (const step of steps) {
-    const { status } = spawnSync('cachectl', step.split(' '), { stdio: 'inherit' });
+    const { status } = spawnSync('slotcache', step.split(' '), { stdio: 'inherit' });
     if (status !== 0) process.exit(status ?? 3);
   }
 }

@@ -17,7 +17,7 @@ socket.on('data', (chunk) => (replies += chunk));
 socket.on('end', () => {
   const works = replies.includes('\r\nworks\r\n');
   console.log(works ? `${host} has stored and returned a key` : replies);
-  const isHealthy = !isCluster || spawnSync('cachectl', ['check'], { stdio: 'inherit' }).status === 0;
+  const isHealthy = !isCluster || spawnSync('slotcache', ['check'], { stdio: 'inherit' }).status === 0;
   process.exit(works && isHealthy ? 0 : 1);
 });
 for (const words of commands)

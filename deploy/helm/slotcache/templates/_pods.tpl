@@ -128,7 +128,7 @@ env:
   {{- end }}
 {{- end }}
 
-{{/* With these, cachectl needs no options. Dumps are restored where applications connect, because the password is there. */}}
+{{/* With these, slotcache needs no options. Dumps are restored where applications connect, because the password is there. */}}
 {{- define "slotcache.cachectlEnv" -}}
 {{- $values := .root.Values -}}
 {{- if not $values.standalone }}

@@ -67,7 +67,7 @@ spec:
 {{- end }}
 {{- end }}
 
-{{/* A Job that runs its `script`, or else cachectl once for each of its `steps`, in their order, at the events of `hooks`. */}}
+{{/* A Job that runs its `script`, or else slotcache once for each of its `steps`, in their order, at the events of `hooks`. */}}
 {{- define "slotcache.job" }}
 ---
 apiVersion: batch/v1
@@ -95,7 +95,7 @@ spec:
       {{ $field }}:
         {{- range $index, $step := $steps }}
         - name: {{ splitList " " $step | first }}{{ if eq $field "initContainers" }}-{{ $index }}{{ end }}
-          command: [cachectl]
+          command: [slotcache]
           args: {{ splitList " " $step | toJson }}
           {{- include "slotcache.container" $ | nindent 10 }}
         {{- end }}

@@ -1,7 +1,7 @@
 {{- with and (.Values.backup).schedule .Values.backup }}
 {{- $name := include "slotcache.fullname" $ }}
 {{- $flags := $.Values.standalone | ternary (list "--standalone" (printf "%s:%d" $name (int $.Values.service.port))) list }}
-{{- $input := concat (list "dump" (print "/backups/" $name) "--keep" (.keep | default 7 | int | toString)) $flags }}
+{{- $input := concat (list "backups" "create" (print "/backups/" $name) "--keep" (.keep | default 7 | int | toString)) $flags }}
 {{- $mount := dict "name" "backups" "persistentVolumeClaim" (dict "claimName" .existingClaim) }}
 {{- $workload := dict "root" $ "component" "job" "name" (print $name "-backup") "isClient" $.Values.standalone "script" "back-up" "input" $input "mount" $mount }}
 apiVersion: batch/v1

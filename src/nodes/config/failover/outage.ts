@@ -1,5 +1,5 @@
 /**
- * Explains why a group has no master, for `cachectl status`, the log, and the reply to a request that cannot end.
+ * Explains why a group has no master, for `slotcache status`, the log, and the reply to a request that cannot end.
  */
 import { timeText } from '../../../parts/documents';
 import { knownLossBytes, successionOf, type Copy, type GroupEvidence } from '../../../failover';
@@ -10,7 +10,7 @@ export interface Outage {
   readonly awaited: readonly string[];
   /** Whole sentences: the cause, what the command would lose, and the command. */
   readonly problem: string;
-  /** The command that ends the outage. If no node is left, it has a placeholder for a new one. Programs read it, so it keeps the name cachectl. */
+  /** The command that ends the outage. If no node is left, it has a placeholder for a new one. */
   readonly command: string;
 }
 
@@ -43,7 +43,7 @@ export function outageOf(
   const caution = canBeFenced ? '' : `make sure that ${master.id} has stopped and `;
   const remedy = `Start the missing members, or ${caution}accept the loss with 'slotcache ${words}'`;
   const sentences = [...(causes.length > 0 ? causes : [whyNotPromoted(evidence, best, successor)]), choice, remedy];
-  return { awaited, command: `cachectl ${words}`, problem: `${sentences.join('. ')}.` };
+  return { awaited, command: `slotcache ${words}`, problem: `${sentences.join('. ')}.` };
 }
 
 function whyNotPromoted({ master }: GroupEvidence, best: Copy | undefined, successor: Copy | null): string {

@@ -483,7 +483,7 @@ const PLATFORM = {
   SlotcacheBackupShrunk: warning(
     '0s',
     'max by (cluster) (slotcache_admin_backup_shrunk) == 1',
-    'The backups of {cluster} have dropped to less than half; `backups status` names the one before, which is kept.',
+    'The backups of {cluster} have dropped to less than half; `clusters backups status` names the one before, which is kept.',
   ),
   SlotcacheBackupDestinationDown: warning(
     '5m',

@@ -36,7 +36,9 @@ export interface BackupStatus {
 export function backupOf(store: Store, call: Requester, id: string): Backup {
   const backup = visibleBackup(store, call, id);
   if (backup.fault !== 'missing') return backup;
-  throw new Problem('refused', `a file of backup ${id} is missing`, { hints: ['put it back, and use `backups scan`'] });
+  throw new Problem('refused', `a file of backup ${id} is missing`, {
+    hints: ['put it back, and use `clusters backups scan`'],
+  });
 }
 
 function visibleBackup(store: Store, call: Requester, id: string): Backup {

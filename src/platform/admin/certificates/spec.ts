@@ -48,7 +48,7 @@ export function switchingHints(tls: boolean): string[] {
   const option = `--tls ${tls ? 'yes' : 'no'}`;
   return [
     `use \`clusters create\` with ${option}, and \`import\` from the URL of this cluster while it serves`,
-    `or use \`backups restore\` with ${option}, which lacks the writes since the backup`,
+    `or use \`clusters backups restore\` with ${option}, which lacks the writes since the backup`,
   ];
 }
 

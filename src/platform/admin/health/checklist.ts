@@ -53,7 +53,7 @@ export class Checklist {
     const { store, world } = this.platform;
     const lastMs = lastBackupOf(store, cluster, world.clock.wallMs())?.createdAtMs;
     const dueAtMs = backupDueAtMs(store, cluster, world.clock.wallMs());
-    const advice = 'make one with `backups create`';
+    const advice = 'make one with `clusters backups create`';
     // A backup that is due takes some time.
     const item =
       dueAtMs === null

@@ -1,11 +1,12 @@
 /**
- * `cachectl console`. Its steps are loaded when it runs, because they need the admin.
+ * `slotcache console`. Its steps are loaded when it runs, because they need the admin.
  */
 import { long } from '../verb';
 
 export const CONSOLE_PORT = 6398;
 
 export const CONSOLE_VERB = long('console', '', 'serve the web console of this cluster, and print its link', {
+  daily: ['look', 'all this in a browser'],
   options: [
     ['--port <number>', `0 for any free one (default: ${CONSOLE_PORT})`],
     ['--bind <address>', 'the console has no TLS, so prefer a tunnel to another address (default: 127.0.0.1)'],

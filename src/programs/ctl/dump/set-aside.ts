@@ -1,5 +1,5 @@
 /**
- * What `cachectl restore` does with the folder of a data node.
+ * What `slotcache backups restore` does with the folder of a data node.
  */
 import { cpSync, statSync } from 'node:fs';
 import { freemem } from 'node:os';

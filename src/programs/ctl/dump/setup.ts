@@ -1,5 +1,5 @@
 /**
- * `cachectl restore --with-settings`. Settings come before the keys, because they decide where those go and whether they fit.
+ * `slotcache backups restore --with-settings`. Settings come before the keys, because they decide where those go and whether they fit.
  * Users come last, because they may replace the login of the restore.
  */
 import { decodeUtf8 } from '../../../base';

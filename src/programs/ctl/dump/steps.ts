@@ -1,5 +1,5 @@
 /**
- * `cachectl dump` and `cachectl restore`: their files and logins. A restore checks all its input before it sends a key.
+ * `slotcache backups create` and `slotcache backups restore`: their files and logins. A restore checks all its input before it sends a key.
  */
 import { createReadStream, mkdtempSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -104,7 +104,7 @@ export async function dump(context: VerbContext, path: string | undefined, optio
     keep === undefined
       ? open().then(async ({ keys, pieces }) => {
           await save(pieces);
-          if (context.isFront === true && keys !== undefined) context.say(`${countText(keys())} keys are saved`);
+          if (keys !== undefined) context.say(`${countText(keys())} keys are saved`);
         })
       : addToSeries(context, resolve(path!), Number(keep), open);
   await saving.catch(askForPassword(options, 'the data nodes', '--server-password-file'));
@@ -398,6 +398,6 @@ export function askForPassword(options: VerbOptions, node: string, option: strin
 }
 
 function loginOf({ login }: VerbContext): ConfigLogin {
-  if (login === null) throw new Failure(EXIT.usage, "for a cluster of cache-admin, use 'slotcache backups'");
+  if (login === null) throw new Failure(EXIT.usage, "for a cluster of cache-admin, use 'slotcache clusters backups'");
   return login;
 }

@@ -2,15 +2,34 @@
  * The verbs that back up and restore a cluster without an admin. Their steps are loaded when they run, because they need
  * the storage engine.
  */
+import { existsSync } from 'node:fs';
 import { CacheError } from '../../../base';
 import { Refusal } from '../../../operations/control/refusal';
 import { EXIT, Failure } from '../failure';
-import { change, read, type Verb } from '../verb';
+import type { Heading, Verb, VerbContext, VerbOptions } from '../verb';
 
 const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password-file'] as const;
 
-export const DUMP_VERBS: readonly Verb[] = [
-  read('dump', '[file]', 'back up the keys, functions, users and settings, to a file or standard output', {
+const OF_PLATFORM = "the backups of the platform are under 'slotcache clusters backups'";
+
+export const DUMP_VERBS: readonly (Heading | Verb)[] = [
+  {
+    name: 'backups',
+    description: 'backups of a cluster without an admin',
+    daily: ['change', 'list, create and restore backups'],
+    usageHint: OF_PLATFORM,
+  },
+  {
+    kind: 'read',
+    name: 'backups list',
+    description: 'on a machine of slotcache node: list the scheduled backups, newest first',
+    steps: async (context) => (await stepsFor(context)).listDumps(context).catch(fail),
+  },
+  {
+    kind: 'read',
+    name: 'backups create',
+    syntax: '[file]',
+    description: 'back up the keys, functions, users and settings, to a file or standard output',
     options: [
       [
         '--server-password-file <file>',
@@ -23,49 +42,74 @@ export const DUMP_VERBS: readonly Verb[] = [
       ['--keep <count>', 'for cron: write FILE-TIME.dump, and keep so many; code 5 if it is far smaller than the last'],
       STANDALONE,
     ],
-    steps: async (context, [path], options) => (await import('./steps')).dump(context, path, options).catch(fail),
-  }),
-  read('dumps', '', 'on a machine of slotcache node: list the scheduled backups, newest first', {
+    steps: async (context, _words, options) =>
+      (await stepsFor(context)).dump(context, context.args.at(0), options).catch(fail),
+  },
+  {
+    kind: 'change',
+    name: 'backups restore',
+    syntax: '[backups...]',
+    description:
+      "load a scheduled backup by its name or 'latest'; or files, standard input, or data that were set aside",
     options: [
-      ['--delete <name>', 'instead: delete that backup'],
-      ['--accept-drop', 'instead: accept that the backups have become much smaller, so that the larger ones expire'],
-    ],
-    async steps(context, _words, options) {
-      const { acceptDrops, deleteDump, listDumps } = await import('./steps');
-      if (typeof options.delete === 'string') return deleteDump(context, options.delete).catch(fail);
-      return (options.acceptDrop === true ? acceptDrops : listDumps)(context).catch(fail);
-    },
-  }),
-  change(
-    'restore',
-    '[files...]',
-    'load a dump, RDB files, standard input, or data that were set aside, into a cluster',
-    {
-      options: [
-        ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
-        ['--with-settings', 'also restore users, settings, slot rules and database modes'],
-        ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
-        ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
-        ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
-        ['--flush', 'delete all keys of the cluster first'],
-        ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
-        [
-          '--force',
-          'even if keys of one group may be divided, the data may not fit, --flush leaves little, or lost writes were not acknowledged',
-        ],
-        ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
-        STANDALONE,
+      ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
+      ['--with-settings', 'also restore users, settings, slot rules and database modes'],
+      ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
+      ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
+      ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
+      ['--flush', 'delete all keys of the cluster first'],
+      ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
+      [
+        '--force',
+        'even if keys of one group may be divided, the data may not fit, --flush leaves little, or lost writes were not acknowledged',
       ],
-      async steps(context, paths, options) {
-        if (options.abandon !== true)
-          return (await import('./steps')).restoreFiles(context, paths, options).catch(fail);
-        if (paths.length > 0 || (options.backup ?? options.standalone) !== undefined)
-          throw new Failure(EXIT.usage, '--abandon takes no backup, and is only for a cluster');
-        context.show(await context.control.change('RESTORE END'), 'the keys stay as they are, and backups go on');
-      },
-    },
-  ),
+      ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
+      STANDALONE,
+    ],
+    steps: (context, _words, options) => (options.abandon === true ? abandon : restore)(context, options),
+  },
+  {
+    kind: 'read',
+    name: 'backups delete',
+    syntax: '<name>',
+    description: 'delete a scheduled backup',
+    steps: async (context) => (await stepsFor(context)).deleteDump(context, context.args[0]).catch(fail),
+  },
+  {
+    kind: 'read',
+    name: 'backups accept-drop',
+    description: 'accept that the backups have become much smaller, so that the larger ones expire',
+    steps: async (context) => (await stepsFor(context)).acceptDrops(context).catch(fail),
+  },
 ];
+
+/** Who names an admin means its backups. These verbs would take the name of a cluster for a file, and use another cluster. */
+function stepsFor({ namesAdmin }: VerbContext) {
+  if (namesAdmin !== true) return import('./steps');
+  throw new Failure(
+    EXIT.usage,
+    `an admin, a token or --cluster is given, and ${OF_PLATFORM}. For a cluster without an admin, add --servers or --node-dir`,
+  );
+}
+
+async function restore(context: VerbContext, options: VerbOptions): Promise<void> {
+  const { args, login } = context;
+  const { restoreFiles } = await stepsFor(context);
+  const mayBeName =
+    args.length === 1 && options.backup === undefined && login?.backups !== undefined && !args[0].includes('/');
+  if (mayBeName && !existsSync(args[0])) return restoreFiles(context, [], { ...options, backup: args[0] }).catch(fail);
+  // An old download with that name must not take the place of the latest backup.
+  if (mayBeName && args[0] === 'latest')
+    throw new Failure(EXIT.usage, "there is a file 'latest' here. Write ./latest for it, or go to another folder");
+  return restoreFiles(context, args, options).catch(fail);
+}
+
+/** The config servers advise this in every setup, so it also works through an admin. */
+async function abandon({ args, control, show }: VerbContext, options: VerbOptions): Promise<void> {
+  if (args.length > 0 || (options.backup ?? options.standalone) !== undefined)
+    throw new Failure(EXIT.usage, '--abandon takes no backup, and is only for a cluster');
+  show(await control.change('RESTORE END'), 'the keys stay as they are, and backups go on');
+}
 
 /** Errors of nodes and of files are neither bugs nor wrong usage. */
 export function fail(error: Error): never {

@@ -1,4 +1,4 @@
-/** `cachectl compression`: what `value-compression` would save on the data of a server or of an RDB file. */
+/** `slotcache compression`: what `value-compression` would save on the data of a server or of an RDB file. */
 import { existsSync } from 'node:fs';
 import { CacheError, realWorld } from '../../../base';
 import { estimateFile, findingText, surveyCompression, type CompressionEstimate } from '../../../nodes/mirror';
@@ -26,7 +26,7 @@ export async function showEstimate(context: Context, source: string, options: Ve
 }
 
 async function ofServer(context: Context, url: string, options: VerbOptions): Promise<CompressionEstimate> {
-  const given = givenServer(url, 'source', await readAdditions(url, 'source', options), valuesOf(options));
+  const given = givenServer(url, 'source', readAdditions(url, 'source', options), valuesOf(options));
   const estimate = await surveyCompression(realWorld(), endpointOf(context, given)).catch((error: unknown) => {
     throw error instanceof CacheError ? new Failure(EXIT.refused, findingText(accessFinding(given, error))) : error;
   });

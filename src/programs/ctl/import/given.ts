@@ -1,25 +1,20 @@
 /**
  * Reads what files and the environment add to the URL of an external server.
  */
-import { Readable } from 'node:stream';
 import { decodeText, realWorld } from '../../../base';
 import { Endpoint, parseExternalUrl } from '../../../parts/external';
 import { passwordVariableOf, type Additions, type GivenServer } from '../../../operations';
 import type { DualWrite } from '../../../slots';
 import { EXIT, Failure } from '../failure';
 import { readUserFile } from '../platform/spec-file';
-import { passwordFrom } from '../terminal';
+import { readPasswords } from '../terminal';
 import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
 
-export async function readAdditions(
-  url: string,
-  external: DualWrite['external'],
-  options: VerbOptions,
-): Promise<Additions> {
+export function readAdditions(url: string, external: DualWrite['external'], options: VerbOptions): Additions {
   const { sentinelPasswordFile, sourceCa, sourceName, sourcePasswordFile } = valuesOf(options);
   const isInUrl = sourcePasswordFile === undefined && url.includes('@') && parseExternalUrl(url).access?.password;
-  const password = isInUrl ? '' : await readPassword(sourcePasswordFile, passwordVariableOf(external));
-  const sentinelPassword = await readPassword(sentinelPasswordFile, 'CACHECTL_SENTINEL_PASSWORD');
+  const password = isInUrl ? '' : readPassword(sourcePasswordFile, passwordVariableOf(external));
+  const sentinelPassword = readPassword(sentinelPasswordFile, 'CACHECTL_SENTINEL_PASSWORD');
   if ((sourceCa ?? sourceName) !== undefined && !parseExternalUrl(url).access?.usesTls)
     throw new Failure(EXIT.usage, '--source-ca and --source-name need a URL that begins with rediss://');
   return {
@@ -36,10 +31,10 @@ export function endpointOf({ login }: Pick<VerbContext, 'login'>, { access, targ
 }
 
 /** Returns '' if there is none. An error does not name the file, because that may be a misplaced password. */
-export async function readPassword(file: string | undefined, variable: string): Promise<string> {
+export function readPassword(file: string | undefined, variable: string): string {
   if (file === undefined) return (process.env[variable] ?? '').replace(/[\r\n]+$/, '');
   try {
-    return await passwordFrom(Readable.from([readUserFile(file)]));
+    return readPasswords(file)[0];
   } catch (error) {
     throw new Failure(EXIT.usage, (error as Error).message.replace(`'${file}'`, 'the file of a password'));
   }

@@ -54,7 +54,7 @@ async function accessSettings(
       `${NO_MIRROR}, and cache-admin does not give out the password that one needs; start one, or use --servers and --password in place of --cluster`,
     );
   const { cacert, cert, key, password, servers, tls } = context.login;
-  const given = await readPassword(valuesOf(options).serverPasswordFile, 'CACHECTL_SERVER_PASSWORD');
+  const given = readPassword(valuesOf(options).serverPasswordFile, 'CACHECTL_SERVER_PASSWORD');
   if (facts['server-password'] === 'other' && given === '')
     throw new Failure(
       EXIT.refused,

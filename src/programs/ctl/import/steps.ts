@@ -1,7 +1,7 @@
 /**
- * `cachectl import` moves a whole Redis into the cluster by the steps of a dual write: check, start, copy, verify, and on
+ * `slotcache import` moves a whole Redis into the cluster by the steps of a dual write: check, start, copy, verify, and on
  * request the switch. The old server keeps its data. Each step is read from the cluster, so the command can be interrupted
- * and repeated. `cachectl dualwrite start` is the start alone, in either direction. For a managed cluster, see managed.ts.
+ * and repeated. `slotcache dualwrite start` is the start alone, in either direction. For a managed cluster, see managed.ts.
  */
 import { dualWriteUpdate } from '../../../platform/api';
 import { CacheError, realTimers, realWorld } from '../../../base';
@@ -45,7 +45,7 @@ const TOO_OLD = 'the config servers are too old for a URL or these options; upgr
 
 export async function importAll(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
   const url = words[3];
-  const additions = await readAdditions(url, 'source', options);
+  const additions = readAdditions(url, 'source', options);
   const found = await beginManaged(context, { from: url, ...additions }, options);
   if (found !== null)
     return options.check === true ? showSurvey(context, found) : followManaged(context, found, options);
@@ -84,7 +84,7 @@ export async function startDualWrite(
   const { from, to } = valuesOf(options);
   const url = from ?? to ?? '';
   const external = from === undefined ? 'target' : 'source';
-  const additions = await readAdditions(url, external, options);
+  const additions = readAdditions(url, external, options);
   const showVersion = (version: Plain): void => context.show(version, `done: version ${Number(version)}`);
   const found = await beginManaged(context, { from, to, ...additions }, options);
   if (found !== null)

@@ -4,7 +4,7 @@
  */
 import { refuseOtherWriters } from '../../../operations/import/other-writers';
 import { retrySwitch } from '../../../operations/import/retry-switch';
-import { change, long, operationOf, type Verb } from '../verb';
+import { change, long, operationOf, type LocalVerb, type Verb } from '../verb';
 
 const ACCESS_OPTIONS: NonNullable<Verb['options']> = [
   ['--master-name <name>', 'the master, if the address is a Sentinel that has several'],
@@ -17,12 +17,13 @@ const ACCESS_OPTIONS: NonNullable<Verb['options']> = [
   ['--source-name <name>', 'the name in its certificate (default: the host of the URL)'],
 ];
 
-/** This verb needs no cluster. */
-export const COMPRESSION_VERB = {
+export const COMPRESSION_VERB: LocalVerb = {
+  kind: 'local',
   name: 'compression',
   syntax: '<source>',
   description: 'estimate what value-compression saves on an RDB file, or on the Redis at host:port or at a URL',
   options: ACCESS_OPTIONS,
+  run: async (context, [source], options) => (await import('./estimate')).showEstimate(context, source, options),
 };
 
 const OPTIONS: NonNullable<Verb['options']> = [
@@ -41,6 +42,7 @@ export const IMPORT_VERB = long(
   '<address>',
   'check the Redis at redis[s]://user:password@host:port, copy it into this cluster, keep the copy current, and verify it',
   {
+    daily: ['start', 'copy the data of a Redis into the cluster, while it serves'],
     options: [
       ['--switch', 'then let this cluster answer, and end the import; all clients must use the proxies by then'],
       [

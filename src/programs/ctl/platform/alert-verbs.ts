@@ -3,14 +3,21 @@ import type { AlertView } from '../../../platform/admin';
 import { DAY_MS, HOUR_MS } from '../../../base';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
+import type { VerbOptions } from '../verb';
 import type { AdminContext, PlatformVerb } from './verb';
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_MS, d: DAY_MS };
 
 /** The module is loaded late, because the other verbs start faster without it. */
-function withoutAdmin(context: AdminContext) {
-  context.say('No token is given, so this is for a cluster without an admin.');
-  return import('../../../platform/admin');
+const withoutAdmin = () => import('../../../platform/admin');
+
+const OF_PLATFORM = ['--platform', 'instead: that of the admin, for all its clusters'] as const;
+
+/** The other file would be loaded without an error, and then match none of the admin's metrics. */
+function isOfPlatform({ hasToken }: AdminContext, { platform }: VerbOptions): boolean {
+  if (hasToken && platform !== true)
+    throw new Failure(EXIT.usage, "a token is given: add --platform for the admin's file, or leave the token out");
+  return platform === true;
 }
 
 export const ALERT_VERBS: readonly PlatformVerb[] = [
@@ -44,21 +51,23 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
   },
   {
     name: 'alerts rules',
-    description: 'print a rule file for Prometheus; without a token, that for a cluster without an admin',
-    async run(context) {
-      const text = context.hasToken
+    description: 'print a rule file for Prometheus, for a cluster without an admin',
+    options: [OF_PLATFORM],
+    async run(context, _args, options) {
+      const text = isOfPlatform(context, options)
         ? await context.call('GET /alert-rules')
-        : (await withoutAdmin(context)).plainRuleFile();
+        : (await withoutAdmin()).plainRuleFile();
       context.show(text, text.trimEnd());
     },
   },
   {
     name: 'alerts dashboard',
-    description: 'print a dashboard for Grafana; without a token, that for a cluster without an admin',
-    async run(context) {
-      const dashboard = context.hasToken
+    description: 'print a dashboard for Grafana, for a cluster without an admin',
+    options: [OF_PLATFORM],
+    async run(context, _args, options) {
+      const dashboard = isOfPlatform(context, options)
         ? await context.call('GET /dashboard')
-        : (await withoutAdmin(context)).plainDashboard();
+        : (await withoutAdmin()).plainDashboard();
       context.show(dashboard, JSON.stringify(dashboard, null, 2));
     },
   },

@@ -17,7 +17,7 @@ const timeOrNull = (atMs: number | null): string | null => (atMs ? timeText(atMs
 
 export const BACKUP_VERBS: readonly PlatformVerb[] = [
   {
-    name: 'backups list',
+    name: 'clusters backups list',
     description: 'all backups',
     run: (context) =>
       listing(context, api('GET /backups'), ({ createdAtMs, expiresAtMs, fault, files, id, keys, origin, spec }) => ({
@@ -33,7 +33,7 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
       })),
   },
   {
-    name: 'backups status',
+    name: 'clusters backups status',
     description: 'the destination, and the schedule of each cluster',
     async run(context) {
       const status = await context.call('GET /backups/status');
@@ -47,7 +47,7 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
     },
   },
   {
-    name: 'backups export',
+    name: 'clusters backups export',
     syntax: '<backup> [file]',
     description: 'save a backup as one file (<backup>.backup)',
     async run(context, [id, file = `${id}.backup`]) {
@@ -63,9 +63,9 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
     },
   },
   {
-    name: 'backups import',
+    name: 'clusters backups import',
     syntax: '<file>',
-    description: "add the output of 'backups export' or of 'dump' as a backup, and print its id",
+    description: "add the output of 'clusters backups export' or of 'backups create' as a backup, and print its id",
     options: [['--business <label>', 'the business that gets it (that of its cluster)']],
     async run(context, [path], options) {
       const ticket = await context.call('POST /backups/import', { business: valuesOf(options).business });
@@ -82,7 +82,7 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
     },
   },
   {
-    name: 'backups scan',
+    name: 'clusters backups scan',
     description: 'check that the files of all backups are there, and find others in the destination',
     async run(context) {
       const scan = await context.call('POST /backups/scan');
@@ -93,7 +93,7 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
     },
   },
   {
-    name: 'backups delete',
+    name: 'clusters backups delete',
     syntax: '<backup>',
     description: 'delete a backup with its files',
     run: async (context, [id]) => context.show(await context.call('DELETE /backups/{id}', { id }), 'done'),

@@ -159,7 +159,7 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
       planAndRun(context, api('POST /plans/delete', { name, backup: options.backup !== false }), options),
   },
   {
-    name: 'backups create',
+    name: 'clusters backups create',
     syntax: '<cluster>',
     description: 'save an RDB file of each group; the backup has the id of the task',
     options: PLANNING,
@@ -167,7 +167,7 @@ export const CLUSTER_VERBS: readonly PlatformVerb[] = [
       planAndRun(context, api('POST /plans/backup', { name }), { ...options, yes: true }),
   },
   {
-    name: 'backups restore',
+    name: 'clusters backups restore',
     syntax: '<backup> <cluster>',
     description: 'create a new cluster with the data, users and settings of a backup, and by default with its spec',
     options: [...CHANGEABLE, ...FIXED, ...PLANNING],

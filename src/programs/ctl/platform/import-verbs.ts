@@ -1,5 +1,5 @@
 /**
- * The verbs that show and end the import of a managed cluster. `cachectl --cluster <name> import` begins it.
+ * The verbs that show and end the import of a managed cluster. `slotcache --cluster <name> import` begins it.
  */
 import { api } from '../../../platform/api';
 import { aligned } from '../present';

@@ -28,10 +28,7 @@ export function readUserFile(path: string, bytesMax?: number): Uint8Array {
 /** Every value stays text, so that a name such as `007` or a release such as `1.10` is not taken for a number. */
 export async function readSpecFile(path: string): Promise<InputOf<'POST /plans/apply'>> {
   const yaml = await import('yaml');
-  const text = decodeText(readUserFile(path, SPEC_BYTES_MAX))
-    // Text that was copied from a page may have no-break spaces, and DOS ends a file with Ctrl-Z.
-    .replaceAll('\u00a0', ' ')
-    .replaceAll('\x1a', '');
+  const text = decodeText(readUserFile(path, SPEC_BYTES_MAX));
   let specs: unknown[];
   try {
     checkLimits(yaml, text);

@@ -1,11 +1,11 @@
 /**
- * PlatformVerb: the declaration of a command of cachectl that goes to cache-admin.
+ * PlatformVerb: the declaration of a verb that goes to cache-admin.
  */
 import type { Readable } from 'node:stream';
 import type { Plain } from '../../../operations';
 import type { AdminClient, ApiRequest } from '../../../platform/api';
 import { textOf } from '../present';
-import type { VerbContext, Verb, VerbOptions } from '../verb';
+import type { Usage, VerbContext, VerbOptions } from '../verb';
 
 export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confirm'> {
   /** Whether `--json` was given. */
@@ -25,8 +25,7 @@ export interface AdminContext extends Pick<VerbContext, 'show' | 'say' | 'confir
   password(prompt: string): Promise<string>;
 }
 
-export interface PlatformVerb extends Pick<Verb, 'syntax' | 'description' | 'options'> {
-  readonly name: string;
+export interface PlatformVerb extends Usage {
   run(context: AdminContext, args: readonly string[], options: VerbOptions): Promise<void>;
 }
 

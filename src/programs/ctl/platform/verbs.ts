@@ -1,3 +1,4 @@
+import type { Heading } from '../verb';
 import { ACCESS_VERBS } from './access-verbs';
 import { ADDRESS_VERBS } from './address-verbs';
 import { ALERT_VERBS } from './alert-verbs';
@@ -18,43 +19,40 @@ import { TASK_VERBS } from './task-verbs';
 import { TRAFFIC_VERBS } from './traffic-verbs';
 import type { PlatformVerb } from './verb';
 
-export const PLATFORM_VERBS: readonly PlatformVerb[] = [
+/** The part of the table that goes to cache-admin. */
+export const PLATFORM_VERBS: readonly (Heading | PlatformVerb)[] = [
+  { name: 'clusters', description: 'platform: the clusters that cache-admin manages' },
+  { name: 'clusters backups', description: 'backups of clusters' },
   ...CLUSTER_VERBS,
   ...BACKUP_VERBS,
   ...ADDRESS_VERBS,
+  { name: 'imports', description: "platform: moves that 'slotcache import' with --cluster has begun" },
   ...IMPORT_VERBS,
   ...CREDENTIAL_VERBS,
   ...TRAFFIC_VERBS,
+  { name: 'hosts', description: 'platform: machines that run cache-agent' },
+  ...HOST_VERBS,
   ...HEALTH_VERBS,
+  { name: 'certificates', description: 'platform: the certificates of clusters with TLS' },
   ...CERTIFICATE_VERBS,
+  { name: 'state', description: "platform: backups of the admin's own state" },
   ...RECOVERY_VERBS,
   ...KEY_VERBS,
-  ...HOST_VERBS,
+  { name: 'tasks', description: 'platform: changes of clusters, step by step' },
   ...TASK_VERBS,
+  { name: 'drills', description: 'platform: rehearsals of failures' },
   ...DRILL_VERBS,
+  { name: 'alerts', description: 'platform: alerts and their rules' },
+  { name: 'silences', description: 'platform: times in which alerts are not sent' },
   ...ALERT_VERBS,
+  { name: 'receivers', description: 'platform: where alerts are sent' },
   ...RECEIVER_VERBS,
+  { name: 'reports', description: 'platform: capacity, usage, waste and cost' },
   ...REPORT_VERBS,
+  { name: 'analyses', description: 'platform: what the keys of a cluster or an RDB file use' },
   ...ANALYSIS_VERBS,
+  { name: 'accounts', description: 'platform: users of cache-admin' },
+  { name: 'tokens', description: 'platform: tokens of accounts' },
+  { name: 'audit', description: 'platform: the log of what accounts have requested' },
   ...ACCESS_VERBS,
 ];
-
-export const PLATFORM_PARENTS: Readonly<Record<string, string>> = {
-  clusters: 'platform: the clusters that cache-admin manages',
-  backups: 'platform: backups of clusters',
-  certificates: 'platform: the certificates of clusters with TLS',
-  imports: "platform: moves that 'slotcache import' with --cluster has begun",
-  state: "platform: backups of the admin's own state",
-  keys: 'platform: single keys of a cluster',
-  hosts: 'platform: machines that run cache-agent',
-  tasks: 'platform: changes of clusters, step by step',
-  alerts: 'platform: alerts and their rules',
-  receivers: 'platform: where alerts are sent',
-  silences: 'platform: times in which alerts are not sent',
-  drills: 'platform: rehearsals of failures',
-  reports: 'platform: capacity, usage, waste and cost',
-  analyses: 'platform: what the keys of a cluster or an RDB file use',
-  accounts: 'platform: users of cache-admin',
-  tokens: 'platform: tokens of accounts',
-  audit: 'platform: the log of what accounts have requested',
-};

@@ -1,5 +1,5 @@
 /**
- * `cachectl shape`: its options. reshaping.ts does the work.
+ * `slotcache shape`: its options. reshaping.ts does the work.
  */
 import { realTimers, SECOND_MS, shownWord, silentLog, sleep } from '../../../base';
 import { Caller } from '../../../operations/control/caller';
@@ -20,6 +20,7 @@ export const SHAPE_VERB = change(
   '',
   'scale out or in, with the data; without options, show the wanted shape',
   {
+    daily: ['change', 'add or remove groups, which are the shards: shape --groups 3'],
     options: [
       ['--groups <count>', 'groups 1 to this number stay or are awaited; the others are emptied and deleted'],
       ['--replicas <count>', 'replicas of each group; the members with the highest names go (default: as before)'],

@@ -16,7 +16,7 @@ import { PATIENCE_MS, Release } from './release';
 import { reshape } from './scaling';
 import { underWrites } from './writer';
 
-const IN_PROXY = 'deploy/cache-slotcache-proxy -- cachectl';
+const IN_PROXY = 'deploy/cache-slotcache-proxy -- slotcache';
 
 export const tls: Scenario = async (kubernetes) => {
   const release = new Release(kubernetes);
@@ -47,7 +47,9 @@ export const tls: Scenario = async (kubernetes) => {
     await assert.rejects(release.call(['PING'], { tls: undefined, maxRetriesPerRequest: 0 }));
     await assert.rejects(release.call(['PING'], { tls: { ca }, maxRetriesPerRequest: 0 }));
     await writer.step('1 group to 2', () => reshape(release, 2, 1));
-    await writer.step('dump and restore', () => copy(release, `${IN_PROXY} dump`, `${IN_PROXY} restore --replace`));
+    await writer.step('dump and restore', () =>
+      copy(release, `${IN_PROXY} backups create`, `${IN_PROXY} backups restore --replace`),
+    );
     await writer.step('the console', () => checkConsole(release));
     await writer.step('renewed certificate', renew);
     await writer.step('rollout restart', () => release.restart());
@@ -82,7 +84,9 @@ export const databases: Scenario = async (kubernetes) => {
     for (const db of [1, 2, 3]) await release.call(['RPUSH', 'waiting', 'job'], { db });
     const refused = () => assert.rejects(release.upgrade({ databases: { 0: 'whole' } }), /pre-upgrade/);
     await writer.step('a mode that the keys do not allow', refused);
-    await writer.step('dump and restore', () => copy(release, `${IN_PROXY} dump`, `${IN_PROXY} restore --replace`));
+    await writer.step('dump and restore', () =>
+      copy(release, `${IN_PROXY} backups create`, `${IN_PROXY} backups restore --replace`),
+    );
     await writer.step('2 groups to 1', () => reshape(release, 1, 0));
     for (const db of [1, 2, 3]) assert.equal(await takeJob(db), 'job');
   });
@@ -135,12 +139,12 @@ export const backup: Scenario = async (kubernetes) => {
   const single = new Release(kubernetes, 'single');
   await cluster.install({ replicas: 0 });
   await single.install({ standalone: true });
-  const inSingle = (verb: string) => `${single.fullname}-server-0 -- cachectl ${verb} --standalone localhost:6379`;
+  const inSingle = (verb: string) => `${single.fullname}-server-0 -- slotcache ${verb} --standalone localhost:6379`;
   const keys = upTo(1000).map((number) => `key:${number}`);
   await cluster.call(['MSET', ...keys.flatMap((key) => [key, key])]);
-  await copy(cluster, `${IN_PROXY} dump`, inSingle('restore'));
+  await copy(cluster, `${IN_PROXY} backups create`, inSingle('backups restore'));
   await cluster.call(['DEL', ...keys]);
-  await copy(cluster, inSingle('dump'), `${IN_PROXY} restore`);
+  await copy(cluster, inSingle('backups create'), `${IN_PROXY} backups restore`);
   assert.deepEqual(await cluster.call(['MGET', ...keys]), keys);
   return { figures: `${keys.length} keys went from a cluster to a single node and back`, failures: [] };
 };

@@ -82,9 +82,9 @@ test.each([true, false])('a restore never renames the keys of tenants (transpare
   await using guarded = await startGateway({ ...options, settings: { 'admin-user': true, requirepass: 'admin' } });
   const plain = await connect(cluster.url);
   await plain.command('SET', '{ada}:kept', 1);
-  expect(await ctl(`dump ${dump}`)).toMatch(/^0 /);
+  expect(await ctl(`backups create ${dump}`)).toMatch(/^0 /);
   await plain.command('RENAME', '{ada}:kept', '{ada}:later');
-  const restoreAt = ({ port }: { port: number }) => `restore ${dump} --flush --proxy 127.0.0.1:${port}`;
+  const restoreAt = ({ port }: { port: number }) => `backups restore ${dump} --flush --proxy 127.0.0.1:${port}`;
 
   expect(await ctl(restoreAt(open))).toMatch(/^1 .*keyPrefix would rename/);
   expect(await plain.command('KEYS', '*')).toEqual(['{ada}:later']);

@@ -64,7 +64,7 @@ export function backupsChapter(stage: Stage): void {
     await expectKeys(url, written);
     const client = clientOf(url.replace(/\/\/.*@/, '//archivist:old-password@'), { enableReadyCheck: false });
     expect(await client.get('key:0').finally(() => client.disconnect())).toBe('0');
-    expect(await testbed.cachectl('--cluster copy settings')).toMatch(/move-batch-mb:? +123/);
+    expect(await testbed.cachectl('--cluster copy settings get')).toMatch(/move-batch-mb:? +123/);
     await testbed.cachectl('clusters delete copy --no-backup --yes');
     await testbed.cachectl('--cluster shop users delete archivist');
   });

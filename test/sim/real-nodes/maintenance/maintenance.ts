@@ -195,7 +195,7 @@ class Maintenance {
     const status = await this.request(['STATUS']);
     const problems = status?.kind === 'value' ? (status.value as StatusReply).problems! : [];
     const [, group, address] =
-      /^cachectl groups failover (\d+) --to (\S+) --force$/.exec(problems.at(0)?.command ?? '') ?? [];
+      /^slotcache groups failover (\d+) --to (\S+) --force$/.exec(problems.at(0)?.command ?? '') ?? [];
     const target = this.cluster.servers.find((server) => server.address === address);
     if (target === undefined) return;
     beforehand(target);
