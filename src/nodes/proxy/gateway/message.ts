@@ -52,8 +52,8 @@ export interface Limits {
 /** A data node must know whose scripts these load. */
 export const LOADS_SCRIPTS: ReadonlySet<string> = new Set(['SCRIPT LOAD', 'SCRIPT EXISTS']);
 const NO_RULES: Limits = { rules: '', tenant: null, owner: null, isOfGateway: false };
-/** If a change of these were ignored like that of any other field, the command would reach other data than its author means. */
-const FIXED = ['database', 'user'] as const;
+/** `next` refuses a change of any other field of a command, because that would have no effect. */
+const CHANGEABLE = ['name', 'args', 'keys', 'scriptRules'];
 
 const parser = new CommandParser(NO_LIMITS);
 /** It only tells which settings are secret. */
@@ -155,8 +155,8 @@ export class Message {
   changed(command: Command, change: CommandChange | readonly CommandArgument[]): Message {
     if (Array.isArray(change)) return this.successor(change as CommandArgument[]);
     if (typeof change !== 'object') throw new TypeError('next() takes a command, or an array of words');
-    for (const field of FIXED)
-      if (((change as Partial<Command>)[field] ?? command[field]) !== command[field])
+    for (const [field, value] of Object.entries(change))
+      if (!CHANGEABLE.includes(field) && value !== command[field as keyof Command])
         throw new TypeError(
           `next() cannot change \`${field}\`${field === 'user' ? '; the option `login` decides that' : ''}`,
         );

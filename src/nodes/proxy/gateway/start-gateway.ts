@@ -8,7 +8,6 @@ import {
   demand,
   disposable,
   realWorld,
-  warnAuthor,
   type SettingsInput,
   type World,
 } from '../../../base';
@@ -44,7 +43,7 @@ export interface GatewayOptions<Server extends ServerAddress = ServerAddress> {
   readonly deny?: readonly string[];
   /** Called after a reply was written, with the time since its command arrived. */
   readonly onReply?: (command: GatewayCommand, durationMs: number) => void;
-  /** The settings of cache-proxy. Those of its process have no effect, and cause a warning. By default the gateway listens on 127.0.0.1 and a free port. */
+  /** The settings of cache-proxy. Those of its process are refused. By default the gateway listens on 127.0.0.1 and a free port. */
   readonly settings?: SettingsInput<typeof PROXY_SETTINGS>;
 }
 
@@ -101,7 +100,7 @@ export async function startGateway<Server extends ServerAddress>(
   );
   settings.assign({ bind: ['127.0.0.1'], port: 0, ...login, ...options.settings });
   const { values } = settings;
-  warnOfDaemonSettings(settings, world);
+  refuseDaemonSettings(settings);
   demand(
     values['config-servers'].length + values.group.length === 0,
     'a gateway has `servers` or `configServers` instead of the settings group and config-servers',
@@ -141,14 +140,17 @@ export async function startGateway<Server extends ServerAddress>(
 }
 
 /** These settings are about a process, and this one belongs to the program. */
-function warnOfDaemonSettings(settings: ProxyNode['settings'], { log }: World): void {
+function refuseDaemonSettings(settings: ProxyNode['settings']): void {
   const usual = proxySettings();
   for (const name of [...Object.keys(daemonSettings()), 'memory-limit', 'workers']) {
     const text = settings.getText(name);
     // A gateway logs nothing by itself, and uses node:net.
     if (text === usual.getText(name) || ['loglevel nothing', 'transport node'].includes(`${name} ${text}`)) continue;
     const other = name.includes('log') ? ', or pass realWorld({ log }) as the second argument' : '';
-    warnAuthor(log, `The setting '${name}' has no effect in startGateway(): run 'cache-proxy --middleware'${other}`);
+    throw new CacheError(
+      'BAD_SETTING',
+      `startGateway() has no setting '${name}': run 'cache-proxy --middleware'${other}`,
+    );
   }
 }
 

@@ -13,7 +13,6 @@ import {
   realClock,
   realTimers,
   realWorld,
-  warnAuthor,
 } from '../../../base';
 import { commands, FLAG_DENYOOM, FLAG_RUNS_SCRIPT, type CommandSpec } from '../../../commands';
 import { NO_CONNECTION } from '../../../net';
@@ -37,7 +36,7 @@ import { WordsCommand } from './words-command';
 export interface CacheOptions {
   /** The most bytes of keys and values, as a number or such as `'64mb'`. Without it nothing is evicted. */
   readonly maxmemory?: number | string;
-  /** Which keys are evicted. The default is `allkeys-s3fifo`, or `allkeys-lru` without `maxmemory`. */
+  /** Which keys are evicted. The default is `allkeys-s3fifo`. */
   readonly policy?: EvictionPolicy;
   /** The expiry of values that `set` stores without one. By default they stay until they are evicted. */
   readonly ttlMs?: number;
@@ -100,15 +99,13 @@ const SCAN_COUNT = 1000;
  */
 export function createCache(options: CacheOptions = {}): Cache {
   checkOptions('createCache()', options, ['maxmemory', 'policy', 'ttlMs', 'compression']);
-  const { compression = false, maxmemory = 0, policy, ttlMs } = options;
+  const { compression = false, maxmemory = 0, policy = 'allkeys-s3fifo', ttlMs } = options;
   demand(
     ttlMs === undefined || (Number.isFinite(ttlMs) && ttlMs > 0),
     'ttlMs must be a number of milliseconds above 0',
   );
   const settings = serverSettings();
-  settings.assign({ port: 0, save: [], maxmemory, 'value-compression': compression });
-  if (policy !== undefined) settings.assign({ 'maxmemory-policy': policy });
-  else settings.set('maxmemory-policy', [settings.values.maxmemory > 0 ? 'allkeys-s3fifo' : 'allkeys-lru'], 'default');
+  settings.assign({ port: 0, save: [], maxmemory, 'maxmemory-policy': policy, 'value-compression': compression });
   const node = new DataNode(realWorld(), settings);
   node.hitEstimator.postpone(settings.values.maxmemory / 4);
   tend(new WeakRef(node));
@@ -133,7 +130,6 @@ class EmbeddedCache implements Cache {
   private readonly files: CacheFiles;
   private readonly words = new WordsCommand();
   private closed: Promise<void> | null = null;
-  private hasWarned = false;
 
   constructor(
     private readonly node: DataNode,
@@ -261,19 +257,8 @@ class EmbeddedCache implements Cache {
     out.position = 0;
     const reply = isWanted ? decodeReply(bytes, 0, length, options ?? TEXT) : null;
     out.clear();
-    if (!(reply instanceof ReplyError)) return reply;
-    if (spec === null || !this.isUntracked(spec)) throw reply;
-    if (!this.hasWarned)
-      warnAuthor(node.world.log, `${spec.name} is always 0 in this cache. Give it a \`policy\` that tracks it`);
-    this.hasWarned = true;
-    return 0;
-  }
-
-  /** A key has either an idle time or a frequency. The default policy has changed, so programs ask for both without choosing one. */
-  private isUntracked({ name }: CommandSpec): boolean {
-    const { keyspace, settings } = this.node;
-    const untracked = keyspace.eviction.countsUses ? 'OBJECT IDLETIME' : 'OBJECT FREQ';
-    return name === untracked && settings.sourceOf('maxmemory-policy') === 'default';
+    if (reply instanceof ReplyError) throw reply;
+    return reply;
   }
 
   private execute(spec: CommandSpec, args: ReceivedCommand): void {

@@ -205,11 +205,8 @@ function blockProcess(durationMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
 }
 
-/** The default of `redis-version`, and that of earlier releases, which a configuration file may still name. */
-const DEFAULT_VERSIONS = [REDIS_VERSION, '7.2.5'];
-
 /** Operators compare digests across an upgrade. So they follow a newer Redis only if `redis-version` asks for one. */
 function digestsOf({ keyspace, node }: NodeCall): Digests {
   const version = node.settings.values['redis-version'];
-  return new Digests(keyspace, DEFAULT_VERSIONS.includes(version) ? undefined : version);
+  return new Digests(keyspace, version === REDIS_VERSION ? undefined : version);
 }

@@ -86,18 +86,20 @@ test('a list in a setting is several lines', async () => {
   ]);
 });
 
-test('a gateway serves with the settings of a process, and warns once of each, and of trusted scripts', async () => {
+test('a gateway refuses each setting of a process by its name', async () => {
+  const { server } = await gatewayWith([]);
+  const refused = { loglevel: 'debug', 'metrics-port': 9121, logfile: 'a.log', 'memory-limit': '1gb', workers: 2 };
+  for (const [name, value] of Object.entries(refused))
+    await expect(startGateway({ servers: [server.url], settings: { [name]: value } })).rejects.toThrow(
+      `has no setting '${name}'`,
+    );
+});
+
+test('a gateway warns once of trusted scripts', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   onTestFinished(() => warn.mockRestore());
-  const idle = {
-    loglevel: 'debug',
-    'metrics-port': 9121,
-    logfile: 'a.log',
-    'memory-limit': '1gb',
-    workers: 2,
-  } as const;
-  const { client } = await gatewayWith([(_, next) => next()], { ...idle, 'trust-scripts': true });
+  const { client } = await gatewayWith([(_, next) => next()], { 'trust-scripts': true });
   expect(await client.command('SET', 'a', 1)).toBe('OK');
   const named = warn.mock.calls.map(([message]) => /'([\w-]+)/.exec(String(message))![1]);
-  expect(named.sort()).toEqual([...Object.keys(idle), 'trust-scripts'].sort());
+  expect(named).toEqual(['trust-scripts']);
 });

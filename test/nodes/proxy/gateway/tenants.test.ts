@@ -177,7 +177,11 @@ test('each command begins in a clean async context, and next() refuses what it c
     inherited.add(storage.getStore());
     storage.enterWith(command.name);
     const changed = { ...command, user: 'ada' };
-    const marked = { ...command, startedAt: 1, ...(command.name === 'GET' && { database: 1 }) };
+    const marked = {
+      ...command,
+      ...(command.name === 'GET' && { database: 1 }),
+      ...(command.name === 'TTL' && { isWrite: true }),
+    };
     return storage.run(command.user, () => next(command.name === 'DEL' ? changed : marked));
   };
   const { client } = await gatewayWith([tracing, async (_, next) => Promise.resolve().then(() => next())]);
@@ -185,6 +189,7 @@ test('each command begins in a clean async context, and next() refuses what it c
   expect(inherited).toEqual(new Set([undefined]));
   await expect(client.command('DEL', 'a')).rejects.toThrow('next() cannot change `user`');
   await expect(client.command('GET', 'a')).rejects.toThrow('next() cannot change `database`');
+  await expect(client.command('TTL', 'a')).rejects.toThrow('next() cannot change `isWrite`');
   expect(await client.command('INCR', 'a')).toBe(1);
 });
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { createCache, type CacheOptions } from 'slotcache';
 import { MIB } from '../../../../src/base';
 import { build } from '../../../harness/daemon';
@@ -147,15 +147,13 @@ test('caches that nothing refers to are collected', () => {
   );
 });
 
-test('OBJECT IDLETIME and OBJECT FREQ both answer, unless the program has chosen a policy', () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => warn.mockRestore());
-  const [unlimited, limited, chosen] = [open(), open({ maxmemory: '64mb' }), open({ policy: 'allkeys-lfu' })];
-  for (const cache of [unlimited, limited, chosen]) cache.set('a', 1);
-  unlimited.command('RESTORE', 'old', 0, unlimited.commandBuffer('DUMP', 'a') as Buffer, 'IDLETIME', 1000);
-  expect(unlimited.command('OBJECT', 'IDLETIME', 'old')).toBeGreaterThanOrEqual(1000);
-  expect(warn).not.toHaveBeenCalled();
-  expect([unlimited.command('OBJECT', 'FREQ', 'a'), limited.command('OBJECT', 'IDLETIME', 'a')]).toEqual([0, 0]);
-  expect(warn).toHaveBeenCalledTimes(2);
-  expect(() => chosen.command('OBJECT', 'IDLETIME', 'a')).toThrow('idle time not tracked');
+test('OBJECT IDLETIME needs a policy that tracks it, with or without a limit of memory', () => {
+  const [unlimited, limited, chosen] = [open(), open({ maxmemory: '64mb' }), open({ policy: 'allkeys-lru' })];
+  for (const cache of [unlimited, limited]) {
+    cache.set('a', 1);
+    expect(cache.command('OBJECT', 'FREQ', 'a')).toBeTypeOf('number');
+    expect(() => cache.command('OBJECT', 'IDLETIME', 'a')).toThrow('idle time not tracked');
+  }
+  chosen.command('RESTORE', 'old', 0, limited.commandBuffer('DUMP', 'a') as Buffer, 'IDLETIME', 1000);
+  expect(chosen.command('OBJECT', 'IDLETIME', 'old')).toBeGreaterThanOrEqual(1000);
 });

@@ -34,7 +34,7 @@ test('the default version spells the scores of a digest as Redis 7.0 does', asyn
   const peer = stopLater(await OwnPeer.start());
   await peer.say('ZADD', 'z', '0.1', 'a');
   const usual = await peer.say('DEBUG', 'DIGEST');
-  for (const [version, isSame] of Object.entries({ '7.0.15': true, '7.2.5': true, '8.8.0': false })) {
+  for (const [version, isSame] of Object.entries({ '7.0.15': true, '7.2.5': false, '8.8.0': false })) {
     await peer.say('CONFIG', 'SET', 'redis-version', version);
     expect((await peer.say('DEBUG', 'DIGEST')) === usual, version).toBe(isSame);
   }
