@@ -153,7 +153,14 @@ export class Fleet {
       working.delete(id);
     };
     for (let auditHead = ''; !this.isStopped;) {
-      const request: PollRequest = { report: reportOf(host, nodes, moment()), working: [...working], auditHead };
+      // An agent that has seen a later admin gets no copies of the records, which the bench does not measure.
+      const request: PollRequest = {
+        report: reportOf(host, nodes, moment()),
+        working: [...working],
+        auditHead,
+        epoch: Number.MAX_SAFE_INTEGER,
+        copies: [],
+      };
       try {
         const answer = JSON.parse(await client.post(AGENT_PATHS.poll, host.name, request)) as PollAnswer;
         auditHead = answer.auditHead;
@@ -187,6 +194,7 @@ function reportOf({ address, port }: HostRecord, nodes: readonly Node[], { fill 
     port,
     version: VERSION,
     releases: [],
+    former: [],
     hasHaproxy: false,
     isSimulated: true,
     memoryBytes: HOST_BYTES,
@@ -197,8 +205,8 @@ function reportOf({ address, port }: HostRecord, nodes: readonly Node[], { fill 
     networkBusy: 0,
     nodes: nodes.map(({ id }, i) =>
       DOWN.has(id)
-        ? { id, state: 'crashloop', pid: 0, restarts: 5, residentBytes: 0 }
-        : { id, state: 'running', pid: 1000 + i, restarts: 0, residentBytes: 1e8 },
+        ? { id, state: 'crashloop', pid: 0, restarts: 5, ends: [], residentBytes: 0 }
+        : { id, state: 'running', pid: 1000 + i, restarts: 0, ends: [], residentBytes: 1e8 },
     ),
   };
 }

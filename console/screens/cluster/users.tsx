@@ -32,11 +32,6 @@ export function Users({ cluster: { task }, name: cluster }: TabProps) {
   );
   return (
     <>
-      {data?.hasAdminUser === false && task === null && (
-        <Notice tone="warning" title="The URL has all rights">
-          Whoever has it can administer the proxies. Rotating the password takes that away.
-        </Notice>
-      )}
       {data?.isUrlOff && (
         <Notice tone="warning" title="The URL does not log in">
           The user default is off, or has another password.

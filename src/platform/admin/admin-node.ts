@@ -33,6 +33,7 @@ import { clusterHandlers } from './clusters/handlers';
 import { Events } from './console/events';
 import { ConsoleFiles } from './console/files';
 import { credentialHandlers } from './credentials/handlers';
+import { startConversions } from './credentials/rotation';
 import { startPasswordExpiry } from './credentials/users';
 import { Drills } from './drills/drills';
 import { Health } from './health/health';
@@ -179,6 +180,7 @@ export class AdminNode extends EventEmitter<{ failed: [error: Error] }> {
     renewal.start();
     engine.start();
     startPasswordExpiry(platform, deployer.copies);
+    startConversions(platform, planner, engine, (cluster) => isBusy(cluster) || drillOf(cluster) !== null);
     for (const part of [adoption, stateBackups, drills, backups, upkeep]) part.start();
     this.opened.push(history.start());
     monitor.start();

@@ -133,7 +133,7 @@ export class AdminLink {
     this.answeredMs = clock.monotonicMs();
     const isStale = answer.epoch < this.record.epoch;
     if (!isStale) this.update({ epoch: answer.epoch, identity: identityOf(answer.host), auditHead: answer.auditHead });
-    const newCopies = isStale ? [] : (answer.copies ?? []);
+    const newCopies = isStale ? [] : answer.copies;
     for (const copy of newCopies) this.host.copies.keep(copy);
     const { size } = this.working;
     for (const { id, command } of answer.commands) {
@@ -206,7 +206,7 @@ function identityOf({ name, zone, business }: HostIdentity): HostIdentity {
 
 function answerOf(text: string): PollAnswer {
   const answer = JSON.parse(text) as PollAnswer;
-  const { epoch, auditHead, commands, copies = [] } = answer;
+  const { epoch, auditHead, commands, copies } = answer;
   const hasNames = copies.every(({ cluster }) => NAME_PATTERN.test(cluster));
   const hasIds = Array.isArray(commands) && commands.every(({ id }) => typeof id === 'string');
   if (Number.isSafeInteger(epoch) && typeof auditHead === 'string' && hasIds && hasNames) return answer;

@@ -176,12 +176,13 @@ export class AgentNode extends EventEmitter {
   private report(): HostReport {
     const { address, haproxy } = this.installation;
     const nodes = [...this.nodes.byId.values()].map(({ status }) => withResidentBytes(status));
+    const releases = this.installation.releases();
     return {
       address,
       port: this.addresses[0].port,
       version: VERSION,
-      releases: this.installation.releases(),
-      tlsReleases: this.installation.tlsReleases(),
+      releases,
+      tlsReleases: ['', ...releases],
       hasHaproxy: haproxy !== null,
       runsMirrors: true,
       isSimulated: this.settings.values['capacity-memory'] > 0,

@@ -14,7 +14,9 @@ export { AgentNode } from './agent-node';
 export {
   AGENT_PATHS,
   clusterOfNode,
+  isSupported,
   NAME_PATTERN,
+  OLDEST_VERSION,
   NODE_KINDS,
   NODE_STATES,
   POLL_MS,

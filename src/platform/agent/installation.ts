@@ -7,7 +7,7 @@ import { balancerCommand, syncBackends } from './balancers/balancers';
 import type { BalancerNode } from './balancers/engine';
 import { configurationText } from './node-settings';
 import { writeTlsFiles } from './node-tls';
-import type { NodeSpec } from './protocol';
+import { isSupported, OLDEST_VERSION, type NodeSpec } from './protocol';
 import { readEnd } from './state-files';
 
 export interface Programs {
@@ -34,33 +34,29 @@ export class Installation {
     return join(this.directory, 'nodes', node);
   }
 
+  /** The installed releases that a node may be given. A node that has an older one already keeps it. */
   releases(): string[] {
     return this.world.files.list(join(this.directory, 'releases')).filter((name) => {
+      const { files } = this.world;
+      const programs = this.programsOf(name);
       try {
-        return this.world.files.size(join(this.programsOf(name), 'cache-server.js')) !== null;
+        const { version } = JSON.parse(String(readEnd(files, join(programs, '../../package.json')))) as {
+          version: string;
+        };
+        return isSupported(version) && files.size(join(programs, 'cache-server.js')) !== null;
       } catch {
         return false;
       }
     });
   }
 
-  /** A release says in its package.json whether its nodes load renewed certificates. */
-  tlsReleases(): string[] {
-    const reloads = (name: string): boolean => {
-      try {
-        const text = readEnd(this.world.files, join(this.programsOf(name), '../../package.json')).toString();
-        return (JSON.parse(text) as { slotcache?: { managedTls?: boolean } }).slotcache?.managedTls === true;
-      } catch {
-        return false;
-      }
-    };
-    return ['', ...this.releases().filter(reloads)];
-  }
-
   /** @throws CacheError BAD_SETTING if a program of the node is missing */
   check({ release, balancer }: NodeSpec): void {
     if (release !== '' && !this.releases().includes(release)) {
-      throw new CacheError('BAD_SETTING', `the release ${JSON.stringify(release)} is not installed`);
+      throw new CacheError(
+        'BAD_SETTING',
+        `the release ${JSON.stringify(release)} is not installed, or is older than ${OLDEST_VERSION}`,
+      );
     }
     if (balancer?.engine === 'haproxy' && this.haproxy === null) {
       throw new CacheError('BAD_SETTING', 'HAProxy is not installed');

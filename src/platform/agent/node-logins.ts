@@ -10,14 +10,13 @@ export interface ClusterSecrets {
   readonly password: string;
   /** The password of the config servers and data nodes, and the secret of Raft. */
   readonly secret: string;
-  /** Whether the proxies have `admin-user`. */
+  /** Whether the proxies have `admin-user`. They get it while the cluster is created. */
   readonly hasAdminUser?: boolean;
   /** The secret that nodes accept too while it is rotated. At most one of the two is set; '' takes it away from them. */
   readonly nextSecret?: string | undefined;
   readonly formerSecret?: string | undefined;
 }
 
-/** Older releases do not know the directives for an admin user or a second secret, so those are there only if needed. */
 export function loginDirectivesOf(
   cluster: ClusterSecrets,
   kind: Exclude<NodeKind, 'balancer'>,

@@ -19,6 +19,13 @@ export const TLS_RELOAD_SECONDS = 1;
 /** Names of hosts, zones, businesses, clusters and nodes. They become parts of paths and of configuration files. */
 export const NAME_PATTERN = /^[a-z0-9][a-z0-9-]{0,62}$/;
 
+/** The oldest version that an agent or an installed release may have. */
+export const OLDEST_VERSION = '0.5.0';
+
+export function isSupported(version: string): boolean {
+  return version.localeCompare(OLDEST_VERSION, 'en', { numeric: true }) >= 0;
+}
+
 export const NODE_KINDS = ['config', 'server', 'proxy', 'balancer', 'mirror'] as const;
 export type NodeKind = (typeof NODE_KINDS)[number];
 
@@ -147,8 +154,8 @@ export interface NodeStatus {
   readonly pid: number;
   /** How often the node was started after an end that no command caused. */
   readonly restarts: number;
-  /** How its last processes have ended, oldest first. An older agent does not tell. */
-  readonly ends?: readonly ProcessEnd[];
+  /** How its last processes have ended, oldest first. */
+  readonly ends: readonly ProcessEnd[];
   readonly residentBytes: number;
 }
 
@@ -157,13 +164,12 @@ export interface HostReport {
   readonly address: string;
   readonly port: number;
   readonly version: string;
-  /** Other installed versions of slotcache. */
+  /** Other installed versions of slotcache, without those that are older than `OLDEST_VERSION`. */
   readonly releases: readonly string[];
-  /** The releases that can run with `NodeSpec.tls`, with '' for the agent's own. An older agent reports none. */
+  /** Only an admin of 0.5.0 reads these two. For the first, an agent of 0.5.0 needs `managedTls` in our package.json. */
   readonly tlsReleases?: readonly string[];
+  readonly runsMirrors?: true;
   readonly hasHaproxy: boolean;
-  /** It is missing in the report of an agent that is too old for the kind `mirror`. */
-  readonly runsMirrors?: boolean;
   /** Whether the capacity is declared, and only the agent's nodes count as load. */
   readonly isSimulated: boolean;
   readonly memoryBytes: number;
@@ -175,8 +181,8 @@ export interface HostReport {
   /** The lowest port that the system gives to outgoing connections. */
   readonly firstEphemeralPort: number;
   readonly nodes: readonly NodeStatus[];
-  /** The folders of removed nodes that have data. An older agent keeps none. */
-  readonly former?: readonly FormerFolder[];
+  /** The folders of removed nodes that have data. */
+  readonly former: readonly FormerFolder[];
 }
 
 /** The agent makes the key, and stores it before it sends it. So a join can be repeated. */
@@ -199,9 +205,9 @@ export interface PollRequest {
   readonly working: readonly string[];
   /** The last `auditHead` that the agent has stored; '' at first. */
   readonly auditHead: string;
-  /** The highest epoch that it has seen. Older agents lack this field and the next. */
-  readonly epoch?: number;
-  readonly copies?: readonly CopyStatus[];
+  /** The highest epoch that it has seen. */
+  readonly epoch: number;
+  readonly copies: readonly CopyStatus[];
 }
 
 export interface PollAnswer {
@@ -212,7 +218,7 @@ export interface PollAnswer {
   /** The end of the audit log. Agents keep it, so that a log that was cut or rewritten is noticed. */
   readonly auditHead: string;
   /** The agent stores these before it runs the commands. */
-  readonly copies?: readonly ClusterCopy[];
+  readonly copies: readonly ClusterCopy[];
 }
 
 export type CommandOutcome =

@@ -25,6 +25,13 @@ export function firstKeysOf({ key, record }: Site): Keys {
 export function admit(site: Site, cards: readonly Card[], missing: readonly NoCard[]): MachineRecord | string {
   const twin = whyClone(site, cards);
   if (twin !== null) refuse(twin);
+  // Cards have the time since 0.5.0.
+  const older = cards.filter(({ wallMs }) => wallMs === undefined);
+  if (2 * older.length > cards.length)
+    refuse(
+      `the machine ${older[0].host} runs a version older than 0.5.0. Upgrade all machines to 0.5.0 first, ` +
+        'or stop them all, and start them with this version',
+    );
   return site.record === null ? admitNew(site, cards, missing) : admitKnown(site, site.record, cards);
 }
 
@@ -62,15 +69,14 @@ function admitNew(site: Site, cards: readonly Card[], missing: readonly NoCard[]
   if (objections.length > agreeing.length) refuse(`the machine ${objections[0]}`);
   const own = { host, peers, port, keys: { used: key, other: null } };
   if (member !== undefined) {
-    const { cluster, configs, crossCertificates, fitsWorkers, generation, uses } = member;
+    const { cluster, configs, crossCertificates, generation, uses } = member;
     // While the secret changes, the daemons of the others may not accept this one, or not be trusted by it.
     if (uses.some((each) => each !== fingerprintOf(key))) return `${member.host} is changing its secret`;
-    return { ...own, peers: member.peers, cluster, configs, crossCertificates, fitsWorkers, generation };
+    return { ...own, peers: member.peers, cluster, configs, crossCertificates, generation };
   }
   if (peers.includes(host) && agreeing.filter((card) => peers.includes(card.host)).length === peers.length - 1)
     return {
       ...own,
-      fitsWorkers: true,
       cluster: '',
       configs: peers.map((peer, place) => ({ host: peer, id: place + 1 })),
     };

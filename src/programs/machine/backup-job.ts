@@ -14,9 +14,8 @@ export interface BackupJob {
   /** If not, the job only tries the destination. */
   readonly takes: boolean;
   readonly keepMs: number | null;
-  /** A supervisor of 0.4.0 gives neither. */
-  readonly everyMs?: number | null;
-  readonly countMin?: number;
+  readonly everyMs: number | null;
+  readonly countMin: number;
 }
 
 /** The newest backup of the cluster; '' and 0 if there is none. */

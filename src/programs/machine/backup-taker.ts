@@ -17,7 +17,7 @@ const PATIENCE_MS = 30_000;
 
 const tell = (message: BackupMessage): void => void process.send!(message, () => undefined);
 
-async function work({ cluster, countMin, dir, everyMs = null, keepMs, takes }: BackupJob): Promise<BackupMessage> {
+async function work({ cluster, countMin, dir, everyMs, keepMs, takes }: BackupJob): Promise<BackupMessage> {
   const login = findMachineLogin(dir)!;
   const world = realWorld();
   const report = progressOf({ say: (progress) => tell({ progress }) });

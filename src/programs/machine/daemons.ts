@@ -233,7 +233,7 @@ export class Daemons {
     };
   }
 
-  private defaultsOf(kind: DaemonKind, { configs, fitsWorkers, peers, shape, trusted }: Common): Directives {
+  private defaultsOf(kind: DaemonKind, { configs, peers, shape, trusted }: Common): Directives {
     const { cores, host, options, plainPort, ports, proxyBytes, proxySocket, tlsPort } = this.site;
     const workers = Math.floor(Math.min(cores / CORES_PER_WORKER, proxyBytes / WORKER_BYTES_MIN));
     const known = this.isJoiner ? configs.map((seat) => `${seat.id}@${seat.host}`) : peers;
@@ -263,7 +263,7 @@ export class Daemons {
           ...follower,
           ...PROXY_DEFAULTS,
           ...this.site.rolePorts,
-          ...(fitsWorkers === true && workers > 1 && { workers }),
+          ...(workers > 1 && { workers }),
           ...(proxySocket !== null && { port: 0, unixsocket: proxySocket }),
           announce: `${host}:${plainPort || tlsPort}`,
           'memory-limit': proxyBytes,

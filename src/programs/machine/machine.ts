@@ -18,7 +18,6 @@ import { planOf, type Plan } from '../../operations/machines/placement';
 import { commandRulesOf } from '../../parts/acl';
 import { NOTHING_TO_REPORT, REPORT_EVERY_MS, type SelfReport } from '../../parts/views';
 import type { NodeTls } from '../../platform/agent';
-import { clusterCan } from '../../slots';
 import { writeMachineLogin, type MachineLogin } from '../ctl/machine-login';
 import { applicationUserOf, passwordRule, urlOf } from '../ctl/url';
 import { admit, foundingOf } from './admission';
@@ -190,7 +189,8 @@ export class Machine {
       generation: record?.generation ?? 0,
       overruled: record?.overruled ?? [],
       holdsOut: record !== null && this.recovery.split.holdsOut(record),
-      fitsWorkers: record?.fitsWorkers === true,
+      // A machine of 0.5.0 that joins gives its proxy workers only if it reads this.
+      fitsWorkers: true,
       crossCertificates: record?.crossCertificates ?? [],
       founding: foundingOf(site),
       cluster,
@@ -231,7 +231,7 @@ export class Machine {
     }
   }
 
-  /** An older leader refuses reports, and one that misses them says so. */
+  /** A failed report is dropped, because a leader that misses reports says so. */
   private async sendReports(): Promise<void> {
     const { dataBytes, host, plainPort, tlsPort, zone } = this.site;
     const portNotes = this.site.portNotes.map((note) => `${host}: ${note}`);
@@ -289,7 +289,7 @@ export class Machine {
     if (!facts.gone.includes(site.host)) await this.secrets.follow(facts, all);
     this.applyRecord();
     this.review.ofMemory(layout, daemons.promisedBytes, this.surroundings.readMemory());
-    this.review.ofCluster(facts, layout, plan, this.record, missing);
+    this.review.ofCluster(facts, layout, plan, missing);
     this.review.ofBackups(all, facts.view.settings['backup-every'] ?? 0);
     this.review.ofClocks(all);
     await this.changeCluster(facts, layout, plan);
@@ -397,12 +397,11 @@ export class Machine {
   }
 
   /** Keeps the entry of this machine in the cluster's list. Less memory is recorded only if that takes no room away, or all have less. */
-  private async enlist({ machines, view }: Facts, layout: Layout): Promise<void> {
+  private async enlist({ machines }: Facts, layout: Layout): Promise<void> {
     const { dataBytes, host } = this.site;
     const { state = '', 'planned-bytes': plannedBytes = null } = on(machines, host).at(0) ?? {};
     const isRemoved = state === 'removed' && this.record.isListed === true;
     await this.daemons.wantProxy(!isRemoved);
-    if (!clusterCan(view, 'machines')) return;
     if (isRemoved) {
       const remedy = `Stop its service, or let it return with 'slotcache machines add ${host}'.`;
       return this.troubles.note({

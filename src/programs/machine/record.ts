@@ -25,8 +25,6 @@ export interface MachineRecord {
   readonly startLines?: StartLines;
   /** Whether the cluster has listed the machine with this directory. */
   readonly isListed?: boolean;
-  /** Whether the proxy gets workers for its cores, as in all clusters that were founded after 0.3.0. */
-  readonly fitsWorkers?: boolean;
   /** See credentials.ts. */
   readonly crossCertificates?: readonly string[];
   /** See recovery.ts. */

@@ -9,7 +9,6 @@ import { firstHostOf, on, type Layout } from '../../operations/machines/layout';
 import type { Plan } from '../../operations/machines/placement';
 import { bytesText } from '../../parts/documents';
 import type { Card, NoCard } from './cards';
-import type { MachineRecord } from './record';
 import { clockTrouble, memoryTroubles, placementNotes, placementTroubles, replicaTroubles } from './self-check';
 import type { Site } from './site';
 import type { Troubles } from './troubles';
@@ -38,7 +37,7 @@ export class Review {
     troubles.note({ kind: 'machine-memory-low', id: site.host, problem, remedy }, true);
   }
 
-  ofCluster(facts: Facts, layout: Layout, plan: Plan, record: MachineRecord, missing: readonly NoCard[]): void {
+  ofCluster(facts: Facts, layout: Layout, plan: Plan, missing: readonly NoCard[]): void {
     const { site, troubles } = this;
     for (const { host: id, reason } of missing.filter(({ host }) => on(facts.machines, host).at(0)?.release)) {
       const remedy = `Open port ${site.ports.card} between all machines.`;
@@ -47,7 +46,7 @@ export class Review {
     this.notes = [];
     if (firstHostOf(layout) !== site.host) return;
     for (const trouble of placementTroubles(layout, plan)) troubles.note(trouble);
-    for (const trouble of replicaTroubles(site, record, layout)) troubles.note(trouble);
+    for (const trouble of replicaTroubles(site, layout)) troubles.note(trouble);
     const isCalm = !facts.isMoving && plan.seats.length === facts.members.length && missing.length === 0;
     const wanted = isCalm ? wantedLayoutOf(facts) : null;
     const replaced = facts.machines.filter(({ state }) => state === 'replaced').map(({ host }) => host);

@@ -12,10 +12,9 @@ import { bytesText, durationText, shellWord } from '../../parts/documents';
 import { CLOCK_REMEDY, type Trouble } from '../../parts/views';
 import type { Card } from './cards';
 import type { DaemonFault } from './daemons';
-import type { MachineRecord } from './record';
 import type { Site } from './site';
 
-type Dial = Pick<Card, 'host' | 'wallMs'>;
+type MachineTime = Pick<Card, 'host' | 'wallMs'>;
 
 /** Cards are some seconds old when they are compared. */
 const CLOCKS_APART_MS_MAX = 5 * MINUTE_MS;
@@ -42,14 +41,8 @@ export function* placementTroubles(layout: Layout, plan: Plan): Iterable<Trouble
 }
 
 /** A cluster that has grown from one machine has no replicas, although nobody has chosen that. */
-export function* replicaTroubles(
-  { options }: Site,
-  record: MachineRecord,
-  { draining, groups, hosts, replicas }: Layout,
-): Iterable<Trouble> {
-  // In a cluster of version 0.3.0, `cachectl shape` has been enough to choose it.
-  const isChosen = options.wantsNoReplicas || (record.fitsWorkers !== true && record.peers.length > 1);
-  if (replicas > 0 || hosts.length - draining.length < 3 || isChosen) return;
+export function* replicaTroubles({ options }: Site, { draining, groups, hosts, replicas }: Layout): Iterable<Trouble> {
+  if (replicas > 0 || hosts.length - draining.length < 3 || options.wantsNoReplicas) return;
   const remedy = `Run 'slotcache shape --groups ${groups} --replicas 2'. Add a machine if that does not fit. If you want no copies, give all machines --replicas 0.`;
   yield {
     kind: 'no-failover',
@@ -114,13 +107,13 @@ export function* memoryTroubles(
 }
 
 /** Whether most machines have another time than this one. @param cards with its own */
-export function hasWrongClock(host: string, cards: readonly Dial[]): boolean {
+export function hasWrongClock(host: string, cards: readonly MachineTime[]): boolean {
   const { apart, count } = compareClocks(host, cards);
   return 2 * apart.length > count;
 }
 
 /** If there is no majority, all machines report it. */
-export function clockTrouble(id: string, cards: readonly Dial[]): Trouble | null {
+export function clockTrouble(id: string, cards: readonly MachineTime[]): Trouble | null {
   const { apart, count } = compareClocks(id, cards);
   if (2 * apart.length < count) return null;
   const [{ aheadMs, host }] = apart;
@@ -129,7 +122,7 @@ export function clockTrouble(id: string, cards: readonly Dial[]): Trouble | null
   return { kind: 'clock-differs', id, problem, remedy: CLOCK_REMEDY };
 }
 
-function compareClocks(own: string, cards: readonly Dial[]) {
+function compareClocks(own: string, cards: readonly MachineTime[]) {
   const ownMs = on(cards, own)[0].wallMs!;
   const all = cards.flatMap(({ host, wallMs }) => (wallMs === undefined ? [] : { host, aheadMs: ownMs - wallMs }));
   return { count: all.length, apart: all.filter(({ aheadMs }) => Math.abs(aheadMs) > CLOCKS_APART_MS_MAX) };

@@ -25,8 +25,6 @@ import { certificateOf, type Certificate } from '../../../src/net/x509';
 import { accessOf, applicationAccessOf, connectWith } from '../../../src/platform/admin/clusters/access';
 import { CLUSTERS, type ClusterRecord, type ClusterSpec } from '../../../src/platform/admin/clusters/records';
 import { DEFAULT_SPEC, differencesOf, SPEC, specOf } from '../../../src/platform/admin/clusters/spec';
-import type { Host } from '../../../src/platform/admin/hosts/inventory';
-import { whyUnfit } from '../../../src/platform/admin/plans/checks';
 import type { Platform } from '../../../src/platform/admin/platform';
 import { Store } from '../../../src/platform/admin/store';
 import type { AgentCommand } from '../../../src/platform/agent';
@@ -232,17 +230,5 @@ describe('a spec', () => {
     expect(certifying(TLS_SPEC, TLS_SPEC, [{ kind: 'balancer' }])).toHaveLength(1);
     expect(certifying(TLS_SPEC, TLS_SPEC, [{ kind: 'server' }])).toEqual([]);
     expect(droppedNames(TLS_SPEC, renamed)).toEqual([expect.stringContaining('connect to shop.test')]);
-  });
-
-  test('does not fit an older agent or release', () => {
-    const why = (report: object, release: string) =>
-      whyUnfit(
-        { name: 'a1', report: { releases: ['old'], ...report } } as unknown as Host,
-        { ...TLS_SPEC, release },
-        'server',
-      );
-    expect(why({}, '')).toContain('the agent of a1 is too old');
-    expect(why({ tlsReleases: [''] }, 'old')).toContain('release old is too old');
-    expect(why({ tlsReleases: [''] }, '')).toBeNull();
   });
 });

@@ -3,10 +3,12 @@
  * older admin has left it, and the tests build on each other.
  */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { Control } from '../../../src/platform/admin/clusters/control';
 import { CLUSTERS, type ClusterRecord } from '../../../src/platform/admin/clusters/records';
 import { loginDirectivesOf } from '../../../src/platform/agent';
 import { adminLoginOf } from '../../../src/platform/admin/credentials/logins';
 import { ACCESS_LEVELS, describeUser, rulesOf } from '../../../src/parts/acl';
+import { startConversions } from '../../../src/platform/admin/credentials/rotation';
 import {
   requireDeletable,
   restoreUsers,
@@ -27,6 +29,7 @@ import { ProxyNode, proxySettings } from '../../../src/nodes/proxy';
 import { makeFolder } from '../../harness/folder';
 import { TextClient } from '../../net/text-client';
 import { startPeers, startProxy } from '../../nodes/proxy/over-tcp';
+import { VirtualTime } from '../../sim/virtual-time';
 
 const OLD = { password: 'old-password', secret: 'old-secret' };
 const ANY_PORT = { host: '127.0.0.1', port: 0 };
@@ -109,6 +112,34 @@ test('an old URL keeps its rights, but cannot lock the admin out', async () => {
   expect(await ask(OLD.password, 'CONFIG SET timeout 0')).toBe('OK');
   for (const rules of ['resetpass >new', 'off', '-config'])
     await expect(set('default', rules)).rejects.toThrow('lock it out');
+});
+
+test('the admin begins to convert the cluster once, when its nodes run and no task does', async () => {
+  const time = new VirtualTime(0);
+  const facts = { state: 'stopped', isBusy: false };
+  const stopping = new AbortController().signal;
+  const rounds = { ...world, timers: { ...world.timers, every: time.timers.every } };
+  const admin = { world: rounds, store, stopping, agents: { stateOf: () => facts.state } };
+  const rotate = vi.fn(async (_: ClusterRecord, rotation: object) => rotation);
+  const accept = vi.fn<(plan: { steps: Step[] }) => void>();
+  startConversions(admin as never, { rotate } as never, { accept } as never, () => facts.isBusy);
+  const playRound = async (): Promise<void> => {
+    time.run(2000);
+    await new Promise(setImmediate);
+  };
+  await playRound();
+  Object.assign(facts, { state: 'running', isBusy: true });
+  await playRound();
+  facts.isBusy = false;
+  expect(rotate).not.toHaveBeenCalled();
+  await playRound();
+  await expect.poll(() => accept.mock.calls).toHaveLength(1);
+  const steps = accept.mock.calls[0][0].steps.map(({ does }) => does);
+  expect(steps).toEqual(['restrict', 'offer-secret', 'use-secret', 'drop-secret', 'check']);
+  const view = vi.spyOn(Control.prototype, 'view');
+  await playRound();
+  expect(view).not.toHaveBeenCalled();
+  view.mockRestore();
 });
 
 test('at the config servers, the first change of default keeps its rights and drops no password silently', async () => {

@@ -14,7 +14,16 @@ import { viewOf } from '../../nodes/proxy/cluster';
 const VIEW = viewOf([1, 2]).with({ databases: [{ database: 0, mode: 'whole', home: 7 }] });
 
 test('hot keys and analyses name the home', () => {
-  const rows = ['a', 'k'.repeat(512)].map((key) => ({ key, database: 0, requests: 1, bytes: 1, writes: 0 }));
+  const rows = ['a', 'k'.repeat(512)].map((key) => ({
+    key,
+    database: 0,
+    requests: 1,
+    bytes: 1,
+    writes: 0,
+    samples: 3,
+    cached: 0,
+    'all-requests': 2,
+  }));
   expect(mergeHotKeys([[rows]], VIEW).map(({ slot }) => slot)).toEqual([7, 7]);
   const analyzer = new Analyzer({ nowMs: 0, databases: VIEW.databases.entries });
   analyzer.feed(fileOfKeys(['a', 'd']));

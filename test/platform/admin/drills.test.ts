@@ -49,12 +49,10 @@ function situationOf(
 ): ClusterState {
   const nodes = NODES.filter(({ id }) => changes[id] !== null).map((node) => ({ ...node, ...changes[node.id] }));
   return {
-    nowMs: NOW_MS,
     nodes,
     view: VIEW,
     isMoving: false,
     paused: [],
-    failoverIntervalMs: 60_000,
     failovers: [],
     ...rest,
   };
@@ -97,12 +95,11 @@ describe('the plan', () => {
   });
 
   test('avoids a group that would not fail over, or warns of it', () => {
-    const state = situationOf({}, { failovers: [FAILOVER] });
-    const warningsOf = (request: DrillRequest, each = state): string => planDrill(each, request).warnings.join();
+    const state = situationOf({}, { paused: [1] });
+    const warningsOf = (request: DrillRequest): string => planDrill(state, request).warnings.join();
     expect(idsOf(planDrill(state, { kind: 'server-hang' }).targets)).toEqual(['s3']);
-    expect(warningsOf({ kind: 'server-hang', group: 1 })).toContain('will not again for 40 s');
-    expect(warningsOf({ kind: 'server-kill', group: 1 })).toBe('');
-    expect(warningsOf({ kind: 'server-kill' }, situationOf({}, { paused: [1, 2] }))).toContain('is paused');
+    expect(warningsOf({ kind: 'server-hang', group: 1 })).toContain('is paused');
+    expect(warningsOf({ kind: 'server-hang', group: 2 })).toBe('');
   });
 
   test('of a partition gives each side the addresses of the other', () => {

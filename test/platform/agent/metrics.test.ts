@@ -39,7 +39,7 @@ describe.skipIf(process.platform !== 'linux')('HostGauge', () => {
 });
 
 describe('probeNode', () => {
-  const status: NodeStatus = { id: 'a', state: 'running', pid: 1, restarts: 2, residentBytes: 3 };
+  const status: NodeStatus = { id: 'a', state: 'running', pid: 1, ends: [], restarts: 2, residentBytes: 3 };
 
   /** @param isLate whether the time limit passes once the request has been handled */
   async function probe(listener: RequestListener, { pid = 1, isLate = false } = {}): Promise<string[]> {

@@ -238,6 +238,15 @@ describeOnLinux('commands', () => {
     expect(admin.poll?.report.releases).toEqual(['9.1.0']);
   });
 
+  test('a release that is older than 0.5.0 is refused', async () => {
+    const folder = join(host.directory, 'releases/old/node_modules/slotcache');
+    mkdirSync(join(folder, 'dist/bin'), { recursive: true });
+    appendFileSync(join(folder, 'dist/bin/cache-server.js'), '');
+    appendFileSync(join(folder, 'package.json'), JSON.stringify({ version: '0.4.0' }));
+    const spec = { ...host.spec('a', 'config'), release: 'old' };
+    await expect(admin.send({ does: 'ensure', spec })).rejects.toThrow('older than 0.5.0');
+  });
+
   test('the log of a node is bounded', async () => {
     await host.ensure(host.spec('a', 'config'));
     appendFileSync(host.pathOf('a', 'node.log'), 'a line\n'.repeat(2_000_000));

@@ -99,6 +99,7 @@ test.each(['configure', 'start', 'join', 'await', 'bind'])(
 test('an upgrade to a release that does not start is rolled back', async () => {
   const broken = join(testbed.directory, 'broken');
   mkdirSync(join(broken, 'dist', 'bin'), { recursive: true });
+  writeFileSync(join(broken, 'package.json'), JSON.stringify({ version: '9.0.0' }));
   for (const kind of ['config', 'server'])
     writeFileSync(join(broken, 'dist', 'bin', `cache-${kind}.js`), 'console.error("Error: broken"); process.exit(1);');
   expect(await refusalOf('clusters set shop --release broken --yes')).toContain('lacks release broken');

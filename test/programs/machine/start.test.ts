@@ -70,13 +70,22 @@ function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
     generation: 0,
     overruled: [],
     holdsOut: false,
-    fitsWorkers: false,
+    fitsWorkers: true,
+    wallMs: 0,
     crossCertificates: [],
     dataBytes: 1,
     groups: [],
   };
   return { ...card, uses: fingerprints, accepts: fingerprints, ...more };
 }
+
+test('a machine does not start while most others are older than 0.5.0', async () => {
+  const site = await siteOf('');
+  const [second, third] = PEERS.slice(1).map((host) => cardOf(site, host));
+  const older = ({ wallMs: _, ...card }: Card): Card => card;
+  expect(() => admit(site, [older(second), older(third)], [])).toThrow('Upgrade all machines to 0.5.0 first');
+  expect(() => admit(site, [older(second), third], [])).not.toThrow();
+});
 
 test('all versions derive the same credentials from a secret', () => {
   const { authorities, certificate } = tlsOf({ used: KEY, other: null }, ['a']);

@@ -53,7 +53,7 @@ const finding = (kinds: readonly FindingKind[], more = ''): string =>
 /** The samples of those nodes about which there is such a finding. */
 const withFinding = (samples: string, kinds: readonly FindingKind[], more = ''): string =>
   `(${samples} ${ON_NODE} ${byInstance(finding(kinds, more))})`;
-/** The second expression stands in where there are no findings: before version 0.3.0, and without a leader. */
+/** The second expression stands in while the config servers have no leader, and so no findings. */
 const orUnjudged = (found: string, standIn: string): string =>
   `${found} or (${standIn}) unless on (cluster) slotcache_config_problems`;
 /** Only the platform knows of a node that should run and has never joined, or has left. `up` is 0 if its agent is silent. */

@@ -6,7 +6,7 @@ import { Caller, ConfigClient, plainOf, type ConnectOptions } from '../../../ope
 import { infoField } from '../../../parts/metrics';
 import type { Client } from '../../../net';
 import type { CommandArgument } from '../../../resp';
-import { clusterCan, type ClusterView, SLOT_COUNT, slotsText } from '../../../slots';
+import { type ClusterView, SLOT_COUNT, slotsText } from '../../../slots';
 import { accessOf, connectWith, sourceOf } from './access';
 import { endpointOf, nodesOf, type ClusterRecord, type NodeRecord } from './records';
 
@@ -76,9 +76,8 @@ export class Control extends ConfigClient {
     return measures;
   }
 
-  /** The settings that clients have set for all data nodes. Older config servers keep none. */
+  /** The settings that clients have set for all data nodes. */
   async commonSettings(): Promise<Record<string, string>> {
-    if (!clusterCan(await this.view(), 'common')) return {};
     const rows = await this.read('COMMON LIST');
     return Object.fromEntries(rows.filter(({ kind }) => kind === 'setting').map(({ name, value }) => [name, value]));
   }

@@ -31,15 +31,12 @@ export function credentialHandlers(platform: Platform, planner: Planner) {
       const isNew = name !== APPLICATION_USER && (await findUser(new Control(timers, cluster), name)) === null;
       if (isNew && (change.access === undefined || change.password === undefined))
         throw new Problem('invalid', 'a new user needs a level of access and a password');
-      await setUser(platform, cluster, name, [
-        ...(isNew ? ['~*', '&*'] : []),
-        ...rulesOf(change, cluster.hasAdminUser),
-      ]);
+      await setUser(platform, cluster, name, [...(isNew ? ['~*', '&*'] : []), ...rulesOf(change, true)]);
       return { name };
     },
     async 'POST /plans/rotate-password'({ input: { graceMs, name }, ...call }) {
       const cluster = call.cluster(name);
-      return preview(platform, await planner.rotate(cluster, await passwordRotation(platform, cluster, graceMs)));
+      return preview(platform, await planner.rotate(cluster, passwordRotation(cluster, graceMs)));
     },
     async 'POST /plans/rotate-secret'(call) {
       const cluster = call.cluster(call.input.name);

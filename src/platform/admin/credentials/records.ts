@@ -4,8 +4,8 @@
  * Applications log in as `default`, a user in the view whose rights are in acl/levels.ts. The admin and the agents log in at
  * the proxies as a user that is not in the view, so no change of users can lock them out. Nodes give each other the secret.
  *
- * A cluster of an older release has no such user: `password` is then the proxies' `requirepass`, and gives all rights.
- * A new cluster starts in that way too, and the same step converts both (steps.ts).
+ * A new cluster has no such user yet: `password` is then the proxies' `requirepass`, and gives all rights. The step `restrict`
+ * ends that (steps.ts). Version 0.1.0 left its clusters in that state, so the admin runs the step for them (rotation.ts).
  */
 import type { ClusterSecrets } from '../../agent';
 

@@ -7,10 +7,8 @@
  */
 import { pause } from '../../../base';
 import type { ProxyListRow } from '../../../nodes/config';
-import { Problem } from '../../../operations';
 import { hashOf, newSecret } from '../access/secrets';
-import type { Control } from '../clusters/control';
-import { nodesOf, type NodeRecord } from '../clusters/records';
+import { nodesOf } from '../clusters/records';
 import type { StepContext, StepHandlers } from '../tasks/steps/context';
 import { loginDirectivesOf } from '../../agent';
 import { APPLICATION_USER } from './logins';
@@ -50,27 +48,14 @@ export const CREDENTIAL_STEPS: StepHandlers<
   'drop-secret': { reversibility: 'final', run: (_, context) => withdraw('formerSecret', context) },
 };
 
-/** The first of these data nodes and proxies whose release has neither a second secret nor an admin user. */
-export async function findOutdated(control: Control, nodes: readonly NodeRecord[]): Promise<NodeRecord | undefined> {
-  // A proxy would hide the secret itself if it is set.
-  const words = ['CONFIG', 'GET', 'requirepass-alternate-file'];
-  const replies = await Promise.all(nodes.map((node) => control.ask<object>(node, words)));
-  return nodes.find((_, i) => Object.keys(replies[i]).length === 0);
-}
-
 /** Moves the password of the URL from `requirepass` into the view. It works at every moment in between. */
 async function restrict(context: StepContext): Promise<void> {
-  const { cluster, control, deployer, plan, platform, signal } = context;
+  const { cluster, control, deployer, signal } = context;
   if (cluster.hasAdminUser) return;
   const proxies = nodesOf(cluster, 'proxy');
-  const outdated = await findOutdated(control, proxies);
-  if (outdated !== undefined) {
-    const reason = `${outdated.id} is of an older release, so the URL of ${plan.spec.name} keeps all rights`;
-    if (plan.kind !== 'create') throw new Problem('refused', reason);
-    return platform.world.log('warning', reason);
-  }
   const user = await findUser(control, APPLICATION_USER);
-  if (user === null) await changeDefault(firstRulesOf(cluster), context);
+  // The agents change the proxies as this user, so it keeps all rights until then.
+  if (user === null) await changeDefault([...firstRulesOf(cluster), '+@all'], context);
   await untilProxiesHaveUsers(context);
   await context.forAll(proxies, (node) => deployer.ensure({ ...context.cluster, hasAdminUser: true }, node, signal));
   // What an operator has taken from the user stays away.

@@ -24,8 +24,17 @@ export async function findUser(control: Control, name: string): Promise<User | n
 }
 
 /** The rules that `default` begins with if the config servers do not have it. */
-export function firstRulesOf({ hasAdminUser, password }: Credentials): string[] {
-  return ['on', `#${hashOf(password)}`, '~*', '&*', ...(hasAdminUser ? commandRulesOf('full', true) : ['+@all'])];
+export function firstRulesOf({ password }: Credentials): string[] {
+  return ['on', `#${hashOf(password)}`, '~*', '&*', ...commandRulesOf('full', true)];
+}
+
+/** Until a cluster has its admin user, the admin logs in as `default`, which must therefore not change. @throws Problem refused */
+export function requireAdminUser({ hasAdminUser, spec: { name } }: ClusterRecord): void {
+  if (hasAdminUser) return;
+  const hints = [`slotcache clusters rotate-secret ${name}`];
+  throw new Problem('refused', `the admin has no user of its own in ${name} yet, and this could lock it out`, {
+    hints,
+  });
 }
 
 /** ACL SETUSER for all proxies. Resolves with the reply of the config servers. @throws Problem */
@@ -39,6 +48,7 @@ export async function setUser(
   const control = new Control(platform.world.timers, cluster);
   const present = await findUser(control, name);
   const isOfUrl = name === APPLICATION_USER;
+  if (isOfUrl) requireAdminUser(cluster);
   const rules = isOfUrl && present === null ? [...firstRulesOf(cluster), ...given] : given;
   const user = present ?? new User(name);
   const error = user.change(rules.map(encodeUtf8));
@@ -46,10 +56,6 @@ export async function setUser(
     // The audit log gets this text, and the rule may be a mistyped password.
     const number = 1 + given.findIndex((word) => `${error.rule} `.startsWith(`${encodeUtf8(word)} `));
     throw new Problem('refused', `rule number ${number}: ${error.reason ?? 'Unmatched parenthesis'}`);
-  }
-  if (isOfUrl && !cluster.hasAdminUser && !(user.isUnrestricted && user.accepts(cluster.password))) {
-    const hints = [`give it a user of its own first: slotcache clusters rotate-password ${cluster.spec.name}`];
-    throw new Problem('refused', 'the admin still logs in as default, and this would lock it out', { hints });
   }
   const reply = await control.change('USER SET', name, ...rules);
   if (isOfUrl) updateRecord(platform, cluster, (current) => urlAfter(current, user, given));
@@ -108,7 +114,6 @@ export async function usersOf(control: Control, cluster: Credentials): Promise<s
   const head = `user ${APPLICATION_USER} `;
   const user = User.parse(lines.find((line) => line.startsWith(head)) ?? head + firstRulesOf(cluster).join(' '));
   for (const { hash } of cluster.formerPasswords ?? []) user.change([`!${hash}`]);
-  if (!cluster.hasAdminUser && user.isUnrestricted) user.change(commandRulesOf('full', true));
   return [String(user), ...lines.filter((line) => !line.startsWith(head))];
 }
 
@@ -120,7 +125,7 @@ export async function restoreUsers(
   for (const [, name = '', ...rules] of lines.map((line) => line.split(' '))) {
     const { cluster, platform } = context;
     const isOfUrl = name === APPLICATION_USER;
-    if (name === ADMIN_USER || (isOfUrl && !cluster.hasAdminUser)) continue;
+    if (name === ADMIN_USER) continue;
     await setUser(platform, cluster, name, ['reset', ...(isOfUrl ? [`#${hashOf(cluster.password)}`] : []), ...rules]);
   }
 }

@@ -21,13 +21,11 @@ export interface NodeState extends NodeRecord {
 }
 
 export interface ClusterState {
-  readonly nowMs: number;
   readonly nodes: readonly NodeState[];
   readonly view: ClusterView;
   readonly isMoving: boolean;
   /** The groups whose automatic failover is paused. */
   readonly paused: readonly number[];
-  readonly failoverIntervalMs: number;
   /** The last changes of master, newest first. */
   readonly failovers: readonly FailoverSummary[];
 }
@@ -45,13 +43,12 @@ const CHECK_MS_MAX = 1500;
 export async function readClusterState(platform: Platform, cluster: ClusterRecord): Promise<ClusterState> {
   const control = new Control(platform.world.timers, cluster);
   const nodes = activeNodesOf(cluster).flatMap(({ kind, ...node }) => (kind === 'mirror' ? [] : { ...node, kind }));
-  const [view, members, configs, groups, moves, settings, reports, checked] = await Promise.all([
+  const [view, members, configs, groups, moves, reports, checked] = await Promise.all([
     control.view(),
     control.read('NODE LIST'),
     control.read('CONFIG LIST'),
     control.read('GROUP LIST'),
     control.read('MOVE LIST'),
-    control.read('SETTINGS'),
     control.read('FAILOVER REPORTS', 100),
     Promise.all(nodes.map((node) => check(platform, control, node))),
   ]);
@@ -60,12 +57,10 @@ export async function readClusterState(platform: Platform, cluster: ClusterRecor
     return configRowOf(configs, node)?.role === 'leader' ? 'leader' : '';
   };
   return {
-    nowMs: platform.world.clock.wallMs(),
     nodes: checked.map((node) => ({ ...node, role: roleOf(node) })),
     view,
     isMoving: view.moves.length > 0 || (moves?.left ?? 0) > 0,
     paused: groups.filter((group) => group['automatic-failover'] === 'off').map(({ id }) => id),
-    failoverIntervalMs: settings['failover-interval-ms'],
     failovers: reports.map(summaryOf),
   };
 }

@@ -5,7 +5,6 @@
  */
 import { Problem } from '../../../operations';
 import type { Fault, NodeKind } from '../../agent';
-import { clusterCan } from '../../../slots';
 import { whyNotWhole, type NodeState, type ClusterState } from './cluster-state';
 
 interface Kind {
@@ -115,20 +114,12 @@ function dangerOf({ nodes, view }: ClusterState, fault: Fault['kind'], targets: 
     : null;
 }
 
-function warningsOf(state: ClusterState, fault: Fault['kind'], targets: readonly NodeState[]): string[] {
-  const { failovers, failoverIntervalMs, paused, nowMs } = state;
+function warningsOf({ paused }: ClusterState, fault: Fault['kind'], targets: readonly NodeState[]): string[] {
   return targets.flatMap(({ role, group }) => {
     if (role !== 'master') return [];
     if (fault === 'disk-full')
       return [`Group ${group} refuses writes during the fault if it has appendonly or save points.`];
-    if (paused.includes(group)) return [`Group ${group} will not fail over: automatic failover is paused.`];
-    const last = failovers.find((one) => one.group === group && one.kind === 'automatic' && one.outcome === 'promoted');
-    const leftMs = (last?.endedAtMs ?? -Infinity) + failoverIntervalMs - nowMs;
-    // The interval does not apply if the process of the master is gone, or from level 1 on if it is silent.
-    if (fault === 'kill' || clusterCan(state.view, 'group-lease') || leftMs <= 0) return [];
-    return [
-      `Group ${group} has just failed over, and will not again for ${Math.ceil(leftMs / 1000)} s (failover-interval-ms).`,
-    ];
+    return paused.includes(group) ? [`Group ${group} will not fail over: automatic failover is paused.`] : [];
   });
 }
 

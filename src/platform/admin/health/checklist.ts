@@ -29,15 +29,12 @@ export class Checklist {
       'Automatic failover is on',
       pause === null ? [] : [pause, 'end that with `failover resume`'],
     );
-    const rights =
-      cluster.hasAdminUser === true ? [] : ['it has all rights; replace it with `clusters rotate-password`'];
     return [
       ...this.placementItems(cluster),
       this.backupItem(cluster),
       versionItem(versions),
       ...(cluster.spec.drills ? [this.drillItem(cluster)] : []),
       { ...failover, ...(pause !== null && { weakness: pause }) },
-      listItem('The URL for applications cannot administer the cluster', rights),
       ...(cluster.isUrlOff === true ? [listItem('The URL for applications works', [URL_OFF])] : []),
     ];
   }
@@ -116,7 +113,7 @@ function listItem(title: string, faults: readonly string[]): ExamItem {
 
 function versionItem(versions: ReadonlyMap<string, string>): ExamItem {
   const title = 'All nodes run the same version';
-  const byVersion = groupBy(versions, ([, version]) => version.slice(0, 40) || 'an older release');
+  const byVersion = groupBy(versions, ([, version]) => version.slice(0, 40) || 'an unknown version');
   if (byVersion.size === 1) return { title, isPassed: true, detail: [...byVersion.keys()][0] };
   if (byVersion.size === 0) return listItem(title, ['unknown until a node answers']);
   const counts = Array.from(byVersion, ([version, nodes]) => `${nodes.length} with ${version}`);

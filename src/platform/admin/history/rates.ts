@@ -19,7 +19,7 @@ export class Rates {
   advance(scraped: Scraped, startMs: number): this {
     const betweenRounds = (startMs - this.scrapedAtMs) / 1000;
     const uptime = scraped.sum('slotcache_uptime_seconds');
-    // Agents, HAProxy and older releases report no uptime.
+    // Agents and HAProxy report no uptime.
     const seconds = uptime === undefined ? betweenRounds : uptime - (this.uptimeSeconds ?? Infinity);
     const isSameProcess = Number.isFinite(seconds) && seconds > 0 && (uptime ?? Infinity) >= betweenRounds;
     this.seconds = isSameProcess ? seconds : undefined;

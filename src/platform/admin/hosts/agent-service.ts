@@ -7,7 +7,9 @@ import { notFound, Problem } from '../../../operations';
 import {
   AGENT_PATHS,
   clusterOfNode,
+  isSupported,
   NODE_STATES,
+  OLDEST_VERSION,
   type HostIdentity,
   type PollAnswer,
   type PollRequest,
@@ -56,9 +58,7 @@ const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
     port: PORT,
     version: TEXT,
     releases: v.array(TEXT),
-    tlsReleases: v.exactOptional(v.array(TEXT)),
     hasHaproxy: v.boolean(),
-    runsMirrors: v.exactOptional(v.boolean()),
     isSimulated: v.boolean(),
     memoryBytes: AMOUNT,
     usedBytes: AMOUNT,
@@ -66,22 +66,22 @@ const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
     cpuBusy: AMOUNT,
     networkBusy: AMOUNT,
     firstEphemeralPort: PORT,
-    former: v.exactOptional(v.array(v.object({ node: v.string(), path: v.string(), bytes: AMOUNT, ageMs: AMOUNT }))),
+    former: v.array(v.object({ node: v.string(), path: v.string(), bytes: AMOUNT, ageMs: AMOUNT })),
     nodes: v.array(
       v.object({
         id: TEXT,
         state: v.picklist(NODE_STATES),
         pid: AMOUNT,
         restarts: AMOUNT,
-        ends: v.exactOptional(v.pipe(v.array(END), v.maxLength(100))),
+        ends: v.pipe(v.array(END), v.maxLength(100)),
         residentBytes: AMOUNT,
       }),
     ),
   }),
   working: v.array(TEXT),
   auditHead: TEXT,
-  epoch: v.exactOptional(COUNTER),
-  copies: v.exactOptional(v.array(COPY)),
+  epoch: COUNTER,
+  copies: v.array(COPY),
 });
 
 export class AgentService {
@@ -106,7 +106,7 @@ export class AgentService {
     const host = this.hostOf(token);
     if (host === undefined)
       throw new Problem('unauthenticated', 'no host has this key; `hosts add` makes a new join-token');
-    if (path === AGENT_PATHS.poll) return this.poll(host, checked(POLL, input));
+    if (path === AGENT_PATHS.poll) return this.poll(host, pollOf(input));
     if (path !== AGENT_PATHS.outcome) notFound('operation', path.slice(0, 300));
     this.platform.agents.settle(host.name, checked(OUTCOME, input));
     return {};
@@ -154,7 +154,7 @@ export class AgentService {
     const isKnown = this.audit.contains(request.auditHead);
     if (!isKnown && agents.auditHeadOf(host.name) !== request.auditHead)
       world.log('warning', `The audit log was changed: it lacks an entry that host ${host.name} has seen`);
-    this.copies.check(host.name, request.copies ?? []);
+    this.copies.check(host.name, request.copies);
     const waiting = agents.poll(host.name, request);
     if (this.copies.dueAt(host.name).some(({ contents }) => contents !== null)) agents.wake(host.name);
     const commands = this.withoutOutdated(host.name, request, await waiting);
@@ -169,7 +169,7 @@ export class AgentService {
     request: PollRequest,
     commands: PollAnswer['commands'],
   ): PollAnswer['commands'] {
-    const unknown = this.copies.check(host, request.copies ?? []);
+    const unknown = this.copies.check(host, request.copies);
     const outdated = commands.filter(({ command }) => {
       const node = 'spec' in command ? command.spec.id : 'node' in command ? command.node : '';
       return unknown.includes(clusterOfNode(node) ?? '');
@@ -178,6 +178,16 @@ export class AgentService {
       this.platform.agents.settle(host, { id, error: 'it has a newer record of the cluster' });
     return commands.filter((each) => !outdated.includes(each));
   }
+}
+
+/** The version is checked first, because the poll of an older agent lacks fields. @throws Problem refused, invalid */
+function pollOf(input: unknown): PollRequest {
+  const { version } = checked(v.object({ report: v.object({ version: TEXT }) }), input).report;
+  if (isSupported(version)) return checked(POLL, input);
+  throw new Problem(
+    'refused',
+    `this cache-agent has version ${version}. Upgrade the whole platform to ${OLDEST_VERSION} first, or stop it with all its nodes and start it with the new version`,
+  );
 }
 
 function identityOf({ business, name, zone }: HostRecord): HostIdentity {

@@ -27,7 +27,7 @@ export function startPurging(platform: Platform): void {
     for (const { cluster, id, state } of store.all(TASKS)) {
       if (state !== 'succeeded' || store.get(PLANS, id)?.kind !== 'delete' || store.get(CLUSTERS, cluster)) continue;
       const hasFolder = (host: string) =>
-        agents.reportOf(host)?.former?.some(({ node }) => node.replace(/-server-\d+$/, '') === cluster);
+        agents.reportOf(host)?.former.some(({ node }) => node.replace(/-server-\d+$/, '') === cluster);
       await purge(platform, cluster, namesOf(platform).filter(hasFolder));
     }
   });

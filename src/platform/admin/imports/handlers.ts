@@ -4,14 +4,12 @@
  * The login for the other server is in no plan. It stays in memory until the plan runs, and then sealed in the record of
  * the cluster until that task ends. From then on only the view has it, from which each proxy and mirror gets it at its start.
  */
-import type { DualWriteFactsReply, DualWriteReply } from '../../../nodes/config';
+import type { DualWriteReply } from '../../../nodes/config';
 import { Endpoint, openAccess, sealAccess, type ExternalAccess } from '../../../parts/external';
 import {
   accessFinding,
   asRunning,
-  CANNOT_DEPLOY,
   isObstacle,
-  isRefusal,
   leftToMirror,
   Problem,
   replacesAccess,
@@ -24,7 +22,6 @@ import { findingText, type Finding } from '../../../nodes/mirror';
 import type { Handlers } from '../api/routes';
 import { Control } from '../clusters/control';
 import { nodesOf, type ClusterRecord } from '../clusters/records';
-import { inventoryOf } from '../hosts/inventory';
 import { preview, type PreviewedPlan } from '../plans/handlers';
 import { unchanged, type Planner } from '../plans/planner';
 import { removing, starting } from '../plans/sequence';
@@ -90,9 +87,9 @@ async function planImport(
   const { world } = platform;
   const given = serverOf(input);
   const control = new Control(world.timers, cluster);
-  const facts = await factsOf(control, cluster.spec.name);
+  const facts = await control.read('DUALWRITE FACTS');
   const shown = await dualWriteOf(platform, cluster);
-  const wanted = input.check || nodesOf(cluster, 'mirror').length > 0 ? [] : [newMirror(platform, cluster)];
+  const wanted = input.check || nodesOf(cluster, 'mirror').length > 0 ? [] : [newMirror(cluster)];
   const steps = starting(wanted);
   let findings: Finding[] = [];
   let { access } = given;
@@ -161,19 +158,7 @@ function refuseObstacles(findings: readonly Finding[]): void {
   throw new Problem('refused', obstacles.map(({ text }) => text).join('; '), { hints, findings });
 }
 
-function factsOf(control: Control, name: string): Promise<DualWriteFactsReply> {
-  return control.read('DUALWRITE FACTS').catch((error: unknown) => {
-    if (!isRefusal(error, 'unknown-command')) throw error;
-    const hints = [`upgrade it first: slotcache clusters set ${name} --release <name>`];
-    throw new Problem('refused', `${CANNOT_DEPLOY}: the release of ${name} is too old`, { hints });
-  });
-}
-
-function newMirror(platform: Platform, { lastNumbers, spec }: ClusterRecord): NewNode {
-  if (!inventoryOf(platform).some(({ business, report }) => business === spec.business && report?.runsMirrors)) {
-    const hints = [`upgrade cache-agent on a host of the business ${spec.business}`];
-    throw new Problem('refused', `${CANNOT_DEPLOY}: the agents are too old`, { hints });
-  }
+function newMirror({ lastNumbers, spec }: ClusterRecord): NewNode {
   const number = (lastNumbers.mirror ?? 0) + 1;
   return { id: `${spec.name}-mirror-${number}`, kind: 'mirror', number, group: 0, isMaster: false, replaces: '' };
 }

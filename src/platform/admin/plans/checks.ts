@@ -3,7 +3,7 @@
  */
 import { shortageOf } from '../../../nodes/config';
 import { FULL_CACHE_FACTOR, Problem } from '../../../operations';
-import { SERVER_DEFAULTS } from '../../agent';
+import { OLDEST_VERSION, SERVER_DEFAULTS } from '../../agent';
 import { chargeOf } from '../clusters/node-spec';
 import { databaseCountOf, evicts, type ClusterSpec, type NodeRecord } from '../clusters/records';
 import type { Host } from '../hosts/inventory';
@@ -47,11 +47,8 @@ export function mayEvictFor(specs: readonly ClusterSpec[], isForced: boolean): b
 /** Returns why a host cannot run a kind of node of this spec, or null. */
 export function whyUnfit({ name, report }: Host, spec: ClusterSpec, kind: NodeRecord['kind']): string | null {
   if (report === null) return null;
-  if (spec.release !== '' && !report.releases.includes(spec.release)) return `${name} lacks release ${spec.release}`;
-  if (spec.tls && !report.tlsReleases?.includes(spec.release))
-    return report.tlsReleases
-      ? `release ${spec.release} is too old for TLS: choose a newer one`
-      : `the agent of ${name} is too old for TLS: upgrade it`;
+  if (spec.release !== '' && !report.releases.includes(spec.release))
+    return `${name} lacks release ${spec.release}, or that is older than ${OLDEST_VERSION}`;
   return kind === 'balancer' && spec.balancer === 'haproxy' && !report.hasHaproxy ? `${name} lacks HAProxy` : null;
 }
 

@@ -51,10 +51,7 @@ export function chooseHosts(platform: Platform, request: HostRequest): Located[]
     const result = place(stage);
     if ('placements' in result) return result.placements;
     const { evaluated, filtered, hints, node } = result.refusal;
-    const unfit = known.flatMap(
-      (host) =>
-        whyUnfit(host, spec, 'balancer') ?? whyPortIsTaken(host, request) ?? whyTooOld(platform, host, spec) ?? [],
-    );
+    const unfit = known.flatMap((host) => whyUnfit(host, spec, 'balancer') ?? whyPortIsTaken(host, request) ?? []);
     const reasons = Object.entries(filtered).map(([rule, count]) => `${count} by ${rule}`);
     const message = `no host can take ${node}: of ${evaluated} hosts, ${reasons.join(', ') || 'none'} were ruled out`;
     throw new Problem('unplaceable', message, { ...result.refusal, hints: [...unfit.slice(0, 3), ...hints] });
@@ -82,8 +79,6 @@ function placementRequestOf(platform: Platform, request: HostRequest): Placement
       ...host.freePorts,
       ...(whyUnfit(host, spec, 'balancer') !== null && { balancer: 0 }),
       ...(whyPortIsTaken(host, request) !== null && { [entranceKindOf(spec)]: 0 }),
-      ...(whyTooOld(platform, host, spec) !== null && { proxy: 0 }),
-      ...(host.report?.runsMirrors !== true && { mirror: 0 }),
     },
   }));
   return {
@@ -97,12 +92,6 @@ function placementRequestOf(platform: Platform, request: HostRequest): Placement
     wanted: wanted.map((node) => ({ ...node, chargeBytes: chargeOf(spec, node.kind) })),
     avoid,
   };
-}
-
-/** The proxies of an agent that is too old for mirrors also lack `admin-user`. */
-function whyTooOld({ store }: Platform, { name, report }: Host, spec: ClusterSpec): string | null {
-  const needsAdminUser = spec.release === '' && store.get(CLUSTERS, spec.name)?.hasAdminUser === true;
-  return needsAdminUser && report !== null && !report.runsMirrors ? `upgrade the agent of ${name}` : null;
 }
 
 function entranceKindOf({ balancers }: ClusterSpec): 'balancer' | 'proxy' {

@@ -11,7 +11,6 @@ import { MINUTE_MS, sum } from '../../../base';
 import { Problem, refuseStrays, refuseUnfinishedRestore, whyNotRestorable } from '../../../operations';
 import {
   batchesOf,
-  clusterCan,
   ClusterView,
   groupId,
   planAroundHomes,
@@ -148,10 +147,6 @@ export class Planner {
     const measures = shape.newGroups.length + shape.goneGroups.length > 0 ? await control.measureSlots(view) : null;
     const transfers = await transfersOf(control, view, shape, measures);
     const modes = modeChangesOf(view, options.databases);
-    if (modes.length > 0 && !clusterCan(view, 'homes') && (spec.release === before.release || transfers.length > 0)) {
-      const hints = [`upgrade it first: slotcache clusters set ${spec.name} --release <name>`];
-      throw new Problem('refused', `the release of ${spec.name} has no modes of databases`, { hints });
-    }
     if (modes.length + transfers.length > 0) requireNoImport(spec.name, view);
     requireUndivided(spec, view, transfers, modes);
     const isShrinking = spec.maxmemory < before.maxmemory;

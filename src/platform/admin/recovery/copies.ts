@@ -170,11 +170,11 @@ export class Copies extends EventEmitter<{ abandoned: [task: string] }> {
     return statuses !== null && (held === undefined || compareRevisions(held.revision, revision) < 0);
   }
 
-  /** Returns null if the agent takes no copies, because it is too old or has seen a later admin. */
+  /** Returns null if the agent takes no copies, because it has not polled yet or has seen a later admin. */
   private statusesAt(host: string): readonly CopyStatus[] | null {
     const { agents, store } = this.platform;
-    const { copies = null, epoch = 0 } = agents.pollOf(host) ?? {};
-    return epoch > store.get(EPOCH, '')! ? null : copies;
+    const poll = agents.pollOf(host);
+    return poll === null || poll.epoch > store.get(EPOCH, '')! ? null : poll.copies;
   }
 
   private keepersOf(name: string): string[] {

@@ -50,7 +50,7 @@ export function orphansOf(platform: Platform): Orphan[] {
   const { agents, store } = platform;
   const orphans = new Map<string, Orphan>();
   for (const { business, name: host } of store.all(HOSTS)) {
-    const copies = agents.pollOf(host)?.copies?.filter((each) => each.hasContents && !isKnown(store, each)) ?? [];
+    const copies = agents.pollOf(host)?.copies.filter((each) => each.hasContents && !isKnown(store, each)) ?? [];
     const strangers = strangersOn(platform, host);
     for (const name of new Set([...strangers.keys(), ...copies.map(({ cluster }) => cluster)])) {
       const isManaged = store.get(CLUSTERS, name) !== undefined;

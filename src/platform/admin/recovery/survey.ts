@@ -36,7 +36,7 @@ export async function survey(platform: Platform, orphan: Orphan, by: string): Pr
   const isAhead = (host: string): boolean | undefined =>
     agents
       .pollOf(host)
-      ?.copies?.some((each) => each.cluster === name && compareRevisions(each.revision, copy.revision) > 0);
+      ?.copies.some((each) => each.cluster === name && compareRevisions(each.revision, copy.revision) > 0);
   const witness = store.all(HOSTS).find((host) => host.business === business && isAhead(host.name));
   // The hosts learn the end of a deletion one by one, and no copy has that last change.
   const isDeleted = contents.open?.plan.kind === 'delete' && orphan.nodes.length === 0;
@@ -50,11 +50,6 @@ export async function survey(platform: Platform, orphan: Orphan, by: string): Pr
 /** Returns the newest copy, and the nodes that no record has. */
 async function askAgents({ agents, stopping, store }: Platform, { hosts, name, nodes }: Orphan) {
   const ready = hosts.filter((host) => agents.livenessOf(host) === 'ready');
-  const outdated = ready.filter((host) => agents.pollOf(host)!.copies === undefined);
-  if (outdated.length > 0) {
-    const hints = ['upgrade and restart cache-agent there; its nodes go on running'];
-    throw new Problem('refused', `the agents of ${outdated.join(', ')} are too old for an adoption`, { hints });
-  }
   const records = ready.map((host) => store.get(HOSTS, host)!);
   const answers = await Promise.all(
     ready.map((host) => agents.send(host, { does: 'describe', cluster: name }, { signal: stopping })),

@@ -4,7 +4,7 @@
  */
 import { addressOf } from '../../../net';
 import type { ConfigClient } from '../../../operations';
-import { clusterCan, type ClusterView } from '../../../slots';
+import type { ClusterView } from '../../../slots';
 import type { NodeKind } from '../../agent';
 import { healthOf, type ClusterDescription } from '../clusters/handlers';
 
@@ -26,7 +26,7 @@ export async function readSurvey(control: ConfigClient): Promise<Survey> {
     control.read('NODE LIST'),
     control.read('CONFIG LIST'),
     control.read('PROXY LIST'),
-    clusterCan(view, 'machines') ? control.read('MACHINE LIST') : Promise.resolve([]),
+    control.read('MACHINE LIST'),
   ]);
   const { notes = [], problems: findings = [], verdict = null } = status;
   const all = [

@@ -25,10 +25,9 @@ const ROWS = v.pipe(
       requests: v.number(),
       bytes: v.number(),
       writes: v.number(),
-      // Older releases lack these three.
-      samples: v.optional(v.number()),
-      cached: v.optional(v.number()),
-      'all-requests': v.optional(v.number()),
+      samples: v.number(),
+      cached: v.number(),
+      'all-requests': v.number(),
     }),
   ),
   v.maxLength(KEYS_MAX),
@@ -55,26 +54,26 @@ export class HotKeyWatch {
 
 /** Adds up the proxies, and averages the rounds. @param rounds oldest first; each has the replies of all proxies */
 export function mergeHotKeys(rounds: readonly (readonly HotRows[])[], view: ClusterView | null): HotKey[] {
-  const sums = new Map<string, HotRows[number]>();
+  const sums = new Map<string, Omit<HotRows[number], 'all-requests'>>();
   let allRequests = 0;
   for (const [i, replies] of rounds.entries()) {
     for (const rows of replies) {
       const listed = sum(rows, ({ requests }) => requests);
       allRequests += Math.max(listed, rows.at(0)?.['all-requests'] ?? 0);
-      for (const { bytes, cached, database, key, requests, samples = SAMPLES_MIN, writes } of rows) {
+      for (const { bytes, cached, database, key, requests, samples, writes } of rows) {
         const name = `${database} ${key}`;
-        const total = sums.get(name) ?? { key, database, requests: 0, bytes: 0, writes: 0 };
+        const total = sums.get(name) ?? { key, database, requests: 0, bytes: 0, writes: 0, samples: 0, cached: 0 };
         sums.set(name, total);
         total.requests += requests;
         total.bytes += bytes;
-        total.samples = (total.samples ?? 0) + samples;
+        total.samples += samples;
         total.writes += writes;
         if (cached === 1 && i === rounds.length - 1) total.cached = 1;
       }
     }
   }
   const top = [...sums.values()]
-    .filter(({ samples = 0 }) => samples >= SAMPLES_MIN)
+    .filter(({ samples }) => samples >= SAMPLES_MIN)
     .sort((a, b) => b.requests - a.requests)
     .slice(0, KEYS_MAX);
   const mean = (total: number): number => Math.round(total / rounds.length);

@@ -291,7 +291,7 @@ test('the exam notices an old backup and different versions', async () => {
   await fleet.rounds();
   expect(results()).toEqual([
     [false, expect.stringContaining('30 h ago')],
-    [false, expect.stringContaining('8 with 1.0.0, 1 with an older release')],
+    [false, expect.stringContaining('8 with 1.0.0, 1 with an unknown version')],
     [false, expect.stringContaining('drills run')],
   ]);
 });

@@ -25,14 +25,22 @@ import { Store } from '../../../../src/platform/admin/store';
 import { AGENT_PATHS, type HostIdentity, type NodeSpec, type PollAnswer } from '../../../../src/platform/agent';
 import { ClusterCopies } from '../../../../src/platform/agent/cluster-copies';
 import { readState } from '../../../../src/platform/agent/state-files';
-import { CacheError, realFiles, realWorld } from '../../../../src/base';
+import { CacheError, realFiles, realWorld, VERSION } from '../../../../src/base';
 import { makeFolder } from '../../../harness/folder';
 import { VirtualTime } from '../../../sim/virtual-time';
 
 const PACKED = readFileSync(join(import.meta.dirname, 'format-1.json.gz'));
 const FILES = JSON.parse(String(gunzipSync(PACKED))) as Record<string, string>;
 const CAPACITY = { memoryBytes: 1, usedBytes: 0, cores: 1, cpuBusy: 0, networkBusy: 0, firstEphemeralPort: 32_768 };
-const REPORT = { ...CAPACITY, port: 6398, version: '', releases: [], hasHaproxy: false, isSimulated: true };
+const REPORT = {
+  ...CAPACITY,
+  port: 6398,
+  version: VERSION,
+  releases: [],
+  former: [],
+  hasHaproxy: false,
+  isSimulated: true,
+};
 
 export class Site {
   readonly directory = makeFolder();
@@ -164,13 +172,13 @@ class Host {
 
   async poll(): Promise<void> {
     const { address, copies, link, site, specs } = this;
-    const nodes = specs.map(({ id }) => ({ id, state: 'running', pid: 1, restarts: 0, residentBytes: 0 }));
+    const nodes = specs.map(({ id }) => ({ id, state: 'running', pid: 1, restarts: 0, ends: [], residentBytes: 0 }));
     const request = { ...link, report: { ...REPORT, address, nodes }, working: [], copies: copies.statuses() };
     const waiting = site.admin.post(AGENT_PATHS.poll, link.key, request);
     site.admin.platform.agents.wake(this.name);
     const answer = (await waiting) as PollAnswer;
     Object.assign(link, { auditHead: answer.auditHead, epoch: Math.max(link.epoch, answer.epoch) });
-    for (const copy of answer.copies!) copies.keep(copy);
+    for (const copy of answer.copies) copies.keep(copy);
     for (const { command, id } of answer.commands) {
       if (command.does !== 'describe') this.received.push(command.does);
       await site.admin.post(AGENT_PATHS.outcome, link.key, { id, result: { copy: copies.get('orders'), specs } });

@@ -12,6 +12,7 @@ import { orphansOf, requireNoOrphan } from '../../../../src/platform/admin/recov
 import { EPOCH } from '../../../../src/platform/admin/recovery/records';
 import { expiredOf } from '../../../../src/platform/admin/recovery/state-backups';
 import { PLANS, TASKS } from '../../../../src/platform/admin/tasks/engine';
+import { AGENT_PATHS } from '../../../../src/platform/agent';
 import { DAY_MS, HOUR_MS } from '../../../../src/base';
 import { Site } from './fixture';
 
@@ -21,6 +22,13 @@ async function emptyAdmin(site: Site, hosts = site.hosts) {
   await site.poll(hosts);
   return admin;
 }
+
+test('an agent that is older than 0.5.0 is refused with the way to upgrade', async () => {
+  const { admin, hosts } = new Site();
+  const poll = { report: { version: '0.4.0' }, working: [], auditHead: '' };
+  await expect(admin.post(AGENT_PATHS.poll, hosts[0].link.key, poll)).rejects.toThrow('platform to 0.5.0 first');
+  expect(admin.platform.agents.reportOf(hosts[0].name)).toBeNull();
+});
 
 function beginTask({ admin: { store } }: Site, kind: Plan['kind']): void {
   store.commit(

@@ -21,10 +21,13 @@ describe('hot keys', () => {
     requests,
     bytes: 10 * requests,
     writes: 0,
+    samples: 3,
+    cached: 0,
+    'all-requests': 0,
     ...more,
   });
 
-  test('are added up over the proxies, also with one of an older release', () => {
+  test('are added up over the proxies', () => {
     const newer = [row('a', 300, { 'all-requests': 700, cached: 1 }), row('a', 50, { database: 1 })];
     const keys = mergeHotKeys([[newer, [row('b', 200), row('a', 100, { writes: 5 })]]], view);
     const [slot, group] = [slotOf('a'), view.ownerOf(slotOf('a'))!.id];

@@ -13,11 +13,8 @@ export const SLOT_STEPS: StepHandlers<'spread' | 'set-mode' | 'allow-eviction' |
       const view = await context.control.view();
       if (view.ranges().length > 0) return;
       const hasRules = !view.rules.hasClusterClients && !rules.includes(CLUSTER_CLIENTS_RULE);
-      if (hasRules && context.plan.steps.some(({ does }) => does === 'restore')) {
-        // Older config servers have no level, and take all rules exactly.
-        const exact = 'level' in (await context.control.read('STATUS')) ? ['EXACT'] : [];
-        await context.change('SLOTS SET-RULES', ...rules, ...exact);
-      }
+      if (hasRules && context.plan.steps.some(({ does }) => does === 'restore'))
+        await context.change('SLOTS SET-RULES', ...rules, 'EXACT');
       await context.change('SLOTS SPREAD', ...groups);
     },
   },
