@@ -81,6 +81,7 @@ export {
   UNSIGNED_LONG_MAX,
   words,
   yesNo,
+  type Scope,
   type Setting,
   type Traits,
 } from './settings/kinds';
@@ -99,6 +100,20 @@ export { LocalHealth } from './system/local-health';
 export { everyUnlessCalm, nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
+export { isTuning, ofCluster, ofNode, ofSetup, ofSupervisor, whyNotShared, type ScopedTable } from './settings/scopes';
+export {
+  BLOOM_CAPACITY_MAX,
+  BLOOM_EXPANSION_MAX,
+  DEFAULT_LIMITS,
+  ERROR_RATE_MAX,
+  ERROR_RATE_RANGE,
+  EVICTION_POLICIES,
+  IDMP_DURATION_SECONDS,
+  IDMP_MAXSIZE,
+  isErrorRate,
+  type EvictionPolicy,
+  type PackingLimits,
+} from './settings/data-limits';
 export { similarName } from './settings/advice';
 export { formatExponential, formatFixed, formatGeneral } from './float-format';
 export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/data-room';

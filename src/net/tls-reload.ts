@@ -7,15 +7,17 @@
  */
 import { X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
-import { asBuffer, CacheError, integer, readSettingsBytes, type World } from '../base';
+import { asBuffer, CacheError, integer, ofSetup, readSettingsBytes, type World } from '../base';
 import type { TlsGate } from './tls';
 import { clientTls, NODE_CLIENT_OPTIONS, serverTls, type ServerTls, type TlsContext } from './tls-context';
 import { tlsSettings, type TlsSettings } from './tls-settings';
 
 export const TLS_RELOAD_SETTINGS = {
-  'tls-auto-reload-interval': integer(0, {
-    does: 'Seconds between checks whether the files of certificates and keys have changed; 0 for never.',
-  }),
+  'tls-auto-reload-interval': ofSetup(
+    integer(0, {
+      does: 'Seconds between checks whether the files of certificates and keys have changed; 0 for never.',
+    }),
+  ),
 };
 
 type Interval = { readonly 'tls-auto-reload-interval'?: number };

@@ -8,7 +8,8 @@ export { Collection } from '../storage/collection';
 export { Database } from '../storage/database';
 export { Digests } from '../storage/digest';
 export { Draft } from '../storage/draft';
-export { Eviction, EVICTION_POLICIES, type EvictionPolicy } from '../storage/eviction';
+export { EVICTION_POLICIES, type EvictionPolicy } from '../base/settings/data-limits';
+export { Eviction } from '../storage/eviction';
 export { ExpiryCycle } from '../storage/expiry-cycle';
 export {
   fixedWord,
@@ -19,7 +20,7 @@ export {
   type UnitPosition,
 } from '../storage/journal';
 export type { ExpiredKeys, KeyspaceObserver, KeyspaceOptions, RemovalListener } from '../storage/keyspace';
-export { DEFAULT_LIMITS, type PackingLimits } from '../storage/limits';
+export { DEFAULT_LIMITS, type PackingLimits } from '../base/settings/data-limits';
 export { memoryUsage, TABLE_ENTRY_BYTES } from '../storage/memory-usage';
 export { blockBytes, type Address } from '../storage/memory/arena';
 export {

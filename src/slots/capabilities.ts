@@ -39,6 +39,8 @@ export const CAPABILITY_LEVELS = {
   'direct-ports': 4,
   /** The state says which replicas confirm the writes of a master. */
   confirmers: 5,
+  /** The leader alone judges the name of a setting, before it proposes it. */
+  scopes: 5,
 } as const;
 
 /** Those of every cache-server that has a node id, as since version 0.2.0. */

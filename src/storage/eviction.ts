@@ -8,7 +8,7 @@
  * change. Under an LFU policy it has Redis' format: 16 bits for the minute of the last counter update, and a counter of
  * 8 bits that grows logarithmically and decays with time (Redis documentation, "The new LFU mode").
  */
-import { MINUTE_MS, type Random } from '../base';
+import { type EvictionPolicy, MINUTE_MS, type Random } from '../base';
 import type { Account } from './accounts/account';
 import { OwnVictims } from './accounts/own-victims';
 import type { Keyspace } from './keyspace';
@@ -47,10 +47,7 @@ const POLICIES = {
   'allkeys-s3fifo': { keys: 'all', stamp: 'credit', score: leastUsed },
   'volatile-lrm': { keys: 'expiring', stamp: 'time of change', score: longestIdle },
   'allkeys-lrm': { keys: 'all', stamp: 'time of change', score: longestIdle },
-} satisfies Record<string, Policy>;
-
-export type EvictionPolicy = keyof typeof POLICIES;
-export const EVICTION_POLICIES = Object.keys(POLICIES) as unknown as readonly [EvictionPolicy, ...EvictionPolicy[]];
+} satisfies Record<EvictionPolicy, Policy>;
 
 /** Initial counter of a new key, so that it is not evicted first. */
 const LFU_INITIAL = 5;

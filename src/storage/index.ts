@@ -9,12 +9,11 @@ export { COMPRESSED_FIELD } from './compression/compression';
 export { Database } from './database';
 export { Digests } from './digest';
 export { Draft } from './draft';
-export { EVICTION_POLICIES, type EvictionPolicy } from './eviction';
+export { DEFAULT_LIMITS, EVICTION_POLICIES, type EvictionPolicy } from '../base';
 export { ExpiryCycle } from './expiry-cycle';
 export { fixedWord, Journal, type JournalSink, type StreamPosition, type UnitPart, type UnitPosition } from './journal';
 export type { KeyProbe } from './key-probe';
 export { Keyspace, type KeyspaceObserver, type RemovalListener } from './keyspace';
-export { DEFAULT_LIMITS, type PackingLimits } from './limits';
 export { memoryUsage, plainMemoryUsage, TABLE_ENTRY_BYTES, ValueSizes } from './memory-usage';
 export { blockBytes, SEGMENT_BYTES, type Address } from './memory/arena';
 export {
@@ -104,7 +103,6 @@ export {
 } from './victims/s3fifo';
 export { forEachKey, scan } from './walk';
 export { CHANGES_MARK, CONSUMER_ACTIVE, CONSUMER_SEEN, noteOf, STREAM_NOTE, SWEEP_MARK, VIEW_NOTE } from './notes';
-export { IDMP_DURATION_SECONDS, IDMP_MAXSIZE } from './stream-totals';
 export { NumberList, type Numbers } from './number-list';
 export { BlockQueue } from './jobs/block-queue';
 export { JobStatus, type Job, type JobData, type JobThread, type JobThreads } from './jobs/job';

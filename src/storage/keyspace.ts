@@ -5,14 +5,13 @@
  * a replayed journal and a simulation see theirs. A keyspace never waits and starts nothing by itself: `ExpiryCycle`
  * and `reclaim` do a limited part of the background work, and the user calls them when a turn has time left.
  */
-import { storeAsDoubles, type Bytes, type Random } from '../base';
+import { DEFAULT_LIMITS, type PackingLimits, storeAsDoubles, type Bytes, type Random } from '../base';
 import { SLOT_COUNT } from '../slots';
 import type { Ledger } from './accounts/ledger';
 import { Compression } from './compression/compression';
 import { Database, INTERNAL_DATABASE } from './database';
 import { Eviction } from './eviction';
 import type { KeyProbe } from './key-probe';
-import { DEFAULT_LIMITS, type PackingLimits } from './limits';
 import { Arena, type Address } from './memory/arena';
 import { Compactor } from './memory/compactor';
 import { Reclaimer, type ReclaimJob } from './memory/reclaimer';

@@ -4,12 +4,9 @@
  * The header of an RDB file is written before its keys, so it must be known without a walk whether some stream needs a
  * newer version. A deleted stream counts until its memory is freed.
  */
+import { IDMP_DURATION_SECONDS, IDMP_MAXSIZE } from '../base';
 import type { Address } from './memory/arena';
 import { RDB_VERSION_PRODUCERS, RDB_VERSION_RELEASED } from './rdb/format';
-
-/** The limits of idempotent producers, with Redis' defaults and bounds. The least value of both is 1. */
-export const IDMP_DURATION_SECONDS = { usual: 100, max: 86_400 };
-export const IDMP_MAXSIZE = { usual: 100, max: 10_000 };
 
 export class StreamTotals {
   /** The limits that new streams get. */

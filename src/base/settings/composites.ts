@@ -7,6 +7,7 @@
  * changes only the classes that it names.
  */
 import { decimal, formatMemory, isEmptyList, notOneOf, parseMemory, Refusal, type Setting, type Traits } from './kinds';
+import type { Scoped } from './scopes';
 
 /** Saves the data after `seconds` if at least `changes` keys have changed. */
 export interface SavePoint {
@@ -157,7 +158,8 @@ function parseSigned(word: string): number {
 }
 
 /** Stands for a setting that is gone. Files, clusters and values of the chart may still name it, so any value is taken and dropped. */
-export const REMOVED_SETTING: Setting<null> = {
+export const REMOVED_SETTING: Scoped<Setting<null>> = {
+  scope: 'cluster',
   initial: null,
   traits: { does: 'It has been removed.', hidden: true, inert: true },
   takesWords: true,

@@ -17,7 +17,7 @@ import { CacheError, systemReason } from '../errors';
 import { isGlob } from '../glob';
 import { cutMessage, FILE_BYTES_MAX, LINES_MAX, linesOf, ListWords } from './limits';
 import { splitArguments } from '../quoting';
-import { BAD_DIRECTIVE, Settings, type SettingSource, type SettingsTable } from './settings';
+import { BAD_DIRECTIVE, type Settings, type SettingSource, type SettingsTable } from './settings';
 import { UNKNOWN_CHARACTER } from '../text-encoding';
 import { withoutCredentials } from './typed';
 import { MIB } from '../units';
@@ -74,7 +74,7 @@ export function loadSettings<Table extends SettingsTable>(
   loader.load(lines, 1, 'file', 0);
   const given = commandLine.assignments.map(([name, words]) => assignmentLine(name, words));
   loader.load(given, lines.length + 1, 'line', 0);
-  Settings.readSecrets(settings);
+  settings.readSecrets();
 }
 
 /** Applies a text in the format of redis.conf. @throws CacheError BAD_SETTING */
@@ -86,7 +86,7 @@ export function loadSettingsText<Table extends SettingsTable>(
 ): void {
   const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? REDIS_VERSION, options.warn);
   loader.load(loader.split('-', text), 1, 'file', 0);
-  Settings.readSecrets(settings);
+  settings.readSecrets();
 }
 
 class Loader<Table extends SettingsTable> {
@@ -166,10 +166,7 @@ class Loader<Table extends SettingsTable> {
     const { listWords, settings } = this;
     const setting = settings.canonicalName(name);
     if (setting !== null)
-      return (
-        listWords.add(setting, settings.table[setting], words.join(' ')) ??
-        Settings.setLine(settings, name, words, source)
-      );
+      return listWords.add(setting, settings.table[setting], words.join(' ')) ?? settings.setLine(name, words, source);
     if (name === 'include' && words.length === 1) {
       if (depth === INCLUDE_DEPTH_MAX) return `include is nested deeper than ${INCLUDE_DEPTH_MAX} files`;
       this.include(words[0], source, depth + 1);

@@ -52,10 +52,17 @@ export interface Traits {
   readonly inert?: boolean;
 }
 
+/** To whom a setting belongs. scopes.ts explains each. */
+export type Scope = 'cluster' | 'node' | 'setup' | 'secret';
+
 /** A declared setting. `Value` is the type of `settings.values[name]`. */
 export interface Setting<Value> {
   readonly initial: Value;
   readonly traits: Traits;
+  /** Only the settings of data nodes and proxies need one. */
+  readonly scope?: Scope;
+  /** `slotcache node` sets it, and refuses a flag for it. */
+  readonly isOfSupervisor?: boolean;
   /** Whether it accepts any number of words instead of exactly one. */
   readonly takesWords: boolean;
   /**

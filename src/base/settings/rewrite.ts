@@ -33,7 +33,7 @@ import { splitArguments } from '../quoting';
 import { FILE_BYTES_MAX, linesOf, ListWords } from './limits';
 import { readSettingsBytes } from './reader';
 import { readSecretFile, secretFilesOf } from './secrets';
-import { Settings, type SettingsTable } from './settings';
+import type { Settings, SettingsTable } from './settings';
 import { systemReason } from '../errors';
 import { Refusal, type Setting } from './kinds';
 import { decodeText, UNKNOWN_CHARACTER } from '../text-encoding';
@@ -94,7 +94,7 @@ export function rewriteSettingsText<Table extends SettingsTable>(settings: Setti
   const secretFiles = secretFilesOf(settings.table, settings.values);
   for (const name of Object.keys(settings.table)) {
     const setting: Setting<unknown> = settings.table[name];
-    const value: unknown = secretFiles.has(name) ? '' : Settings.given(settings, name);
+    const value: unknown = secretFiles.has(name) ? '' : settings.given(name);
     const wanted = setting.lines(value, settings.initialOf(name));
     const free = lineNumbers.get(name) ?? [];
     for (const [i, { words, forced }] of wanted.entries()) {

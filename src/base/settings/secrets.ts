@@ -10,10 +10,11 @@ import { CacheError, systemReason } from '../errors';
 import { decodeText, UNKNOWN_CHARACTER } from '../text-encoding';
 import { text, type Setting } from './kinds';
 import { readSettingsBytes } from './reader';
+import { ofSetup, ofSupervisor, type Scoped } from './scopes';
 
 const FILE_BYTES_MAX = 16 * 1024;
 
-export interface Secret extends Setting<string> {
+export interface Secret extends Scoped<Setting<string>> {
   readonly isSecret: true;
   /** For the description of `X-file`, if its user reads that file again. */
   readonly timeOfReading?: string;
@@ -22,12 +23,14 @@ export interface Secret extends Setting<string> {
 type Table = Readonly<Record<string, Setting<unknown>>>;
 
 export type SecretFiles<Given> = {
-  readonly [Name in keyof Given & string as Given[Name] extends Secret ? `${Name}-file` : never]: Setting<string>;
+  readonly [Name in keyof Given & string as Given[Name] extends Secret ? `${Name}-file` : never]: Scoped<
+    Setting<string>
+  >;
 };
 
 /** A password, a token, or a URL that includes one. It is empty by default, and neither logs nor CONFIG GET show it. */
 export function secret(traits: Parameters<typeof text>[1]): Secret {
-  return { ...text('', { ...traits, sensitive: true }), isSecret: true };
+  return { ...ofSetup(text('', { ...traits, sensitive: true })), isSecret: true };
 }
 
 /** Adds `X-file` after each secret `X`. */
@@ -36,11 +39,12 @@ export function withSecretFiles<Given extends Table>(table: Given): Given & Secr
   for (const [name, setting] of Object.entries(table)) {
     all[name] = setting;
     if (!('isSecret' in setting)) continue;
-    all[`${name}-file`] = text('', {
+    const file = text('', {
       immutable: true,
       newerNames: (setting.traits.newerNames ?? []).map((newer) => `${newer}-file`),
       does: `File, relative to \`dir\`, from which \`${name}\` is read ${(setting as Secret).timeOfReading ?? 'at the start'}.`,
     });
+    all[`${name}-file`] = setting.isOfSupervisor === true ? ofSupervisor(file) : ofSetup(file);
   }
   return all as Given & SecretFiles<Given>;
 }

@@ -11,7 +11,7 @@
  */
 import { CacheError } from '../errors';
 import { globMatch, isGlob } from '../glob';
-import { Refusal, type Setting } from './kinds';
+import { Refusal, type Scope, type Setting } from './kinds';
 import { readSecretFile, secretFilesOf } from './secrets';
 import { inRedisUnits } from './typed';
 
@@ -106,6 +106,11 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     return entry === undefined ? null : entry.setting.format(this.store[entry.name]);
   }
 
+  /** To whom a setting belongs; null if there is no such setting, or if it does not say. */
+  scopeOf(name: string): Scope | null {
+    return this.find(name)?.setting.scope ?? null;
+  }
+
   /** The origin of the current value. */
   sourceOf(name: keyof Table & string): SettingSource {
     return this.entry(name).source;
@@ -138,10 +143,10 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
    * reason in Redis' words, without "ERR".
    */
   set(name: string, words: readonly string[], source: SettingSource): string | null {
-    const reason = Settings.setLine(this, name, words, source);
+    const reason = this.setLine(name, words, source);
     if (reason !== null) return reason;
     try {
-      Settings.readSecrets(this);
+      this.readSecrets();
       return null;
     } catch (error) {
       return (error as CacheError).message;
@@ -149,36 +154,31 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
   }
 
   /** Like `set`, but reads no file of a secret, because a later line may still change `dir`. @internal */
-  static setLine<Table extends SettingsTable>(
-    settings: Settings<Table>,
-    name: string,
-    words: readonly string[],
-    source: SettingSource,
-  ): string | null {
-    const entry = settings.find(name);
+  setLine(name: string, words: readonly string[], source: SettingSource): string | null {
+    const entry = this.find(name);
     if (entry === undefined) return BAD_DIRECTIVE;
     if (!entry.setting.takesWords && words.length !== 1) return 'wrong number of arguments';
     const repeated = entry.source === 'file' || entry.source === 'line';
     // One quoted word may contain several: `save "900 1"`.
     const given = entry.setting.takesWords && words.length === 1 && words[0] !== '' ? words[0].split(' ') : words;
-    const value = parseTyped(entry.setting, given, settings.store[entry.name], repeated);
+    const value = parseTyped(entry.setting, given, this.store[entry.name], repeated);
     if (value instanceof Refusal) return value.reason;
     if (source === 'default') entry.initial = value;
-    settings.place(entry, value, source);
+    this.place(entry, value, source);
     return null;
   }
 
   /** Reads the files of secrets that were named since the last call. @throws CacheError BAD_SETTING @internal */
-  static readSecrets<Table extends SettingsTable>(settings: Settings<Table>): void {
-    for (const [name, path] of secretFilesOf(settings.table, settings.store)) {
+  readSecrets(): void {
+    for (const [name, path] of secretFilesOf(this.table, this.store)) {
       const option = `${name}-file`;
-      if (settings.readFiles.get(name) === settings.store[option]) continue;
-      const { given, setting } = settings.entry(name);
+      if (this.readFiles.get(name) === this.store[option]) continue;
+      const { given, setting } = this.entry(name);
       if (given !== '') throw new CacheError('BAD_SETTING', `${name} and ${option} are both set: use only one of them`);
       const value = setting.parse([readSecretFile(path, option)], '', false);
       if (value instanceof Refusal) throw new CacheError('BAD_SETTING', `${option} '${path}': ${value.reason}`);
-      Settings.derive(settings, name, value as SettingsValues<Table>[string]);
-      settings.readFiles.set(name, settings.store[option]);
+      this.derive(name, value as SettingsValues<Table>[string]);
+      this.readFiles.set(name, this.store[option]);
     }
   }
 
@@ -204,7 +204,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
       if (parsed instanceof Refusal) throw new CacheError('BAD_SETTING', `setting '${name}': ${parsed.reason}`);
       this.place(entry, parsed, 'line');
     }
-    Settings.readSecrets(this);
+    this.readSecrets();
   }
 
   /**
@@ -320,32 +320,21 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     for (const name of names) this.entry(name).plan = plan as Plan;
   }
 
-  /** Sets a value that the program has made itself, without a check. */
-  static replace<Table extends SettingsTable, Name extends keyof Table & string>(
-    settings: Settings<Table>,
-    name: Name,
-    value: SettingsValues<Table>[Name],
-  ): void {
-    settings.place(settings.entry(name), value, 'client');
+  /** Sets a value that the program has made itself, without a check. @internal */
+  replace<Name extends keyof Table & string>(name: Name, value: SettingsValues<Table>[Name]): void {
+    this.place(this.entry(name), value, 'client');
   }
 
   /** Uses a value that follows from the given one. CONFIG REWRITE still writes the given one. @internal */
-  static derive<Table extends SettingsTable, Name extends keyof Table & string>(
-    settings: Settings<Table>,
-    name: Name,
-    value: SettingsValues<Table>[Name],
-  ): void {
-    const before = settings.store[name];
-    settings.store[name] = value;
-    announce(settings.entry(name), value, before);
+  derive<Name extends keyof Table & string>(name: Name, value: SettingsValues<Table>[Name]): void {
+    const before = this.store[name];
+    this.store[name] = value;
+    announce(this.entry(name), value, before);
   }
 
   /** The value as it was set, before any `derive`. @internal */
-  static given<Table extends SettingsTable, Name extends keyof Table & string>(
-    settings: Settings<Table>,
-    name: Name,
-  ): SettingsValues<Table>[Name] {
-    return settings.entry(name).given as SettingsValues<Table>[Name];
+  given<Name extends keyof Table & string>(name: Name): SettingsValues<Table>[Name] {
+    return this.entry(name).given as SettingsValues<Table>[Name];
   }
 
   private find(name: string): Entry | undefined {

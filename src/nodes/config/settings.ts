@@ -5,6 +5,7 @@ import {
   commaList,
   daemonSettings,
   integer,
+  ofSupervisor,
   secret,
   Settings,
   shownWord,
@@ -23,40 +24,54 @@ const PEER = /^([1-9][0-9]{0,9}@)?(\[[0-9A-Fa-f:.%]+\]|[A-Za-z0-9._%-]+):[0-9]{1
 
 const table = withSecretFiles({
   ...listenerSettings(6390),
-  id: integer(1, {
-    min: 1,
-    max: UINT32_MAX,
-    immutable: true,
-    does: 'Number of this config server in its cluster, until it loses its disk. If peers has no numbers: its place there.',
-  }),
-  peers: commaList([], {
-    immutable: true,
-    check(peers) {
-      const wrong = peers.find((peer) => !PEER.test(peer));
-      return wrong === undefined
-        ? null
-        : `argument must be id@host:peer-port … or host:peer-port …, not ${shownWord(wrong)}`;
-    },
-    does: 'The founders of the cluster, including this one, as host:peer-port or id@host:peer-port; the same on all. Empty: a cluster of one.',
-  }),
-  join: yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (`slotcache configs add`).' }),
+  id: ofSupervisor(
+    integer(1, {
+      min: 1,
+      max: UINT32_MAX,
+      immutable: true,
+      does: 'Number of this config server in its cluster, until it loses its disk. If peers has no numbers: its place there.',
+    }),
+  ),
+  peers: ofSupervisor(
+    commaList([], {
+      immutable: true,
+      check(peers) {
+        const wrong = peers.find((peer) => !PEER.test(peer));
+        return wrong === undefined
+          ? null
+          : `argument must be id@host:peer-port … or host:peer-port …, not ${shownWord(wrong)}`;
+      },
+      does: 'The founders of the cluster, including this one, as host:peer-port or id@host:peer-port; the same on all. Empty: a cluster of one.',
+    }),
+  ),
+  join: ofSupervisor(
+    yesNo(false, { immutable: true, does: 'Waits to be added to an existing cluster (`slotcache configs add`).' }),
+  ),
   ...FORMING_SETTINGS,
-  'peer-port': integer(0, {
-    max: 65535,
-    immutable: true,
-    does: 'TCP port for other config servers. 0: the one in peers, or port + 10000 with join; none in a cluster of one.',
-  }),
-  'announce-host': text('', {
-    immutable: true,
-    does: 'Host where clients and peers reach this config server. Empty: the one in peers, or the first of bind.',
-  }),
-  zone: text('', { immutable: true, does: 'Zone (data center or rack) of this config server.' }),
-  'cluster-secret': secret({
-    does: 'Secret shared by all config servers. Empty: peers must run on this machine or have a TLS certificate.',
-  }),
-  'cluster-secret-alternate': secret({
-    does: 'A second secret that is accepted while `cluster-secret` is being changed.',
-  }),
+  'peer-port': ofSupervisor(
+    integer(0, {
+      max: 65535,
+      immutable: true,
+      does: 'TCP port for other config servers. 0: the one in peers, or port + 10000 with join; none in a cluster of one.',
+    }),
+  ),
+  'announce-host': ofSupervisor(
+    text('', {
+      immutable: true,
+      does: 'Host where clients and peers reach this config server. Empty: the one in peers, or the first of bind.',
+    }),
+  ),
+  zone: ofSupervisor(text('', { immutable: true, does: 'Zone (data center or rack) of this config server.' })),
+  'cluster-secret': ofSupervisor(
+    secret({
+      does: 'Secret shared by all config servers. Empty: peers must run on this machine or have a TLS certificate.',
+    }),
+  ),
+  'cluster-secret-alternate': ofSupervisor(
+    secret({
+      does: 'A second secret that is accepted while `cluster-secret` is being changed.',
+    }),
+  ),
   'cluster-name': text('slotcache', { immutable: true, does: 'Keeps config servers of different clusters apart.' }),
   'election-timeout-ms': integer(150, {
     min: 10,
@@ -74,11 +89,11 @@ const table = withSecretFiles({
     max: 60,
     does: 'Seconds for which a leader tries to hand the leadership over at SIGTERM; 0: it stops at once.',
   }),
-  'tls-peers': yesNo(false, { immutable: true, does: 'Speaks TLS with other config servers.' }),
-  'server-username': text('', { does: 'User name for the data nodes; empty for the default user.' }),
-  'server-password': secret({ does: 'Password for the data nodes; empty for none.' }),
-  'tls-servers': yesNo(false, { immutable: true, does: 'Speaks TLS with the data nodes.' }),
-  dir: text('.', { immutable: true, does: 'Directory for the state; the log is in its folder raft/.' }),
+  'tls-peers': ofSupervisor(yesNo(false, { immutable: true, does: 'Speaks TLS with other config servers.' })),
+  'server-username': ofSupervisor(text('', { does: 'User name for the data nodes; empty for the default user.' })),
+  'server-password': ofSupervisor(secret({ does: 'Password for the data nodes; empty for none.' })),
+  'tls-servers': ofSupervisor(yesNo(false, { immutable: true, does: 'Speaks TLS with the data nodes.' })),
+  dir: ofSupervisor(text('.', { immutable: true, does: 'Directory for the state; the log is in its folder raft/.' })),
   ...daemonSettings(),
 } as const);
 

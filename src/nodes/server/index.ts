@@ -5,6 +5,6 @@ export { serverSettings, SERVER_DIRECTIVES, type ServerSettings } from './settin
 export { serverMetrics } from './metrics';
 export type { Interceptor } from './dispatch';
 export { LocalClient } from './local-client';
-export { IGNORED_SETTINGS } from './settings/ignored';
+export { IGNORED_SETTINGS } from '../../parts/settings';
 export { bindAutoMemory, warnOfMemoryLimit } from './settings/memory-limit';
 export { UNACKNOWLEDGED } from './control/lost-writes';

@@ -2,7 +2,7 @@
  * The settings for users. `user` may occur many times in a configuration file; it is a setting so that CONFIG REWRITE
  * keeps those lines up to date.
  */
-import { encodeUtf8, integer, LONG_MAX, NameSet, oneOf, quote, Refusal, text, type Setting } from '../../base';
+import { encodeUtf8, integer, LONG_MAX, NameSet, ofSetup, oneOf, quote, Refusal, text, type Setting } from '../../base';
 import { placeOf } from './acl-file';
 import { FileRoom } from './room';
 import { User } from './user';
@@ -52,10 +52,12 @@ function lineOf(words: readonly string[]): string {
 }
 
 export const ACCESS_SETTINGS = {
-  user: userLines as Setting<UserLines>,
-  aclfile: text('', { immutable: true, does: 'File of users, relative to `dir`; instead of `user` lines.' }),
-  'acllog-max-len': integer(128, { max: LONG_MAX, does: 'How many entries ACL LOG keeps.' }),
-  'acl-pubsub-default': oneOf('resetchannels', ['allchannels', 'resetchannels'], {
-    does: 'Channels that a new user may use.',
-  }),
+  user: ofSetup(userLines as Setting<UserLines>),
+  aclfile: ofSetup(text('', { immutable: true, does: 'File of users, relative to `dir`; instead of `user` lines.' })),
+  'acllog-max-len': ofSetup(integer(128, { max: LONG_MAX, does: 'How many entries ACL LOG keeps.' })),
+  'acl-pubsub-default': ofSetup(
+    oneOf('resetchannels', ['allchannels', 'resetchannels'], {
+      does: 'Channels that a new user may use.',
+    }),
+  ),
 };

@@ -17,7 +17,7 @@ import {
   NameMap,
   NameSet,
   readSettingsBytes,
-  Settings,
+  type Settings,
   sum,
   systemReason,
   writeSettingsBytes,
@@ -220,8 +220,7 @@ export class Users {
   updateSettings(): void {
     const implied = String(this.userOfRequirepass());
     const lines = this.hasFile ? [] : this.all.map(String).filter((line) => line !== implied);
-    Settings.replace(
-      this.node.settings,
+    this.node.settings.replace(
       'user',
       lines.map((line) => line.split(' ').slice(1)),
     );

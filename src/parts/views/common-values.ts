@@ -19,12 +19,8 @@ export interface CommonValue extends CommonName {
 /** A library must fit into one request to a config server, and each view carries the settings. */
 export const COMMON_BYTES_MAX = { setting: 1024, library: 512 * 1024 } satisfies Record<CommonKind, number>;
 
-/** These settings are secret, give access, or describe one node. A view is stored and shown, so it has none of them. */
-const PRIVATE_SETTING =
-  /pass|auth|user|secret|file|socket|announce|^(?:acl|bind|config-|enable-|protected-|tls-)|(?:dir|dirname|port|priority|replicaof|slaveof)$/;
-
-export function mayBeCommon({ kind, name }: CommonName): boolean {
-  return kind === 'library' ? /^\w{1,200}$/.test(name) : /^[a-z\d_-]{1,100}$/.test(name) && !PRIVATE_SETTING.test(name);
+export function isLibraryName(name: string): boolean {
+  return /^\w{1,200}$/.test(name);
 }
 
 export function commonKeyOf({ kind, name }: CommonName): string {

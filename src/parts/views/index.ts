@@ -9,7 +9,7 @@ export {
   commonKeyOf,
   entryValueOf,
   Inventory,
-  mayBeCommon,
+  isLibraryName,
   needsRestart,
   pairsOf,
   type CommonName,

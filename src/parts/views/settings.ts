@@ -1,19 +1,31 @@
 /**
  * The settings by which a node connects to the config servers, and to the servers of a view.
  */
-import { commaList, secret, shownWord, text, yesNo, type Settings, type SettingsValues } from '../../base';
+import {
+  commaList,
+  ofSetup,
+  ofSupervisor,
+  secret,
+  shownWord,
+  text,
+  yesNo,
+  type Settings,
+  type SettingsValues,
+} from '../../base';
 import { addressOf, latestClientTls, systemNetwork, type Network, type TlsSettings } from '../../net';
 import type { Connect } from './config-connection';
 
 /** Returns the settings: addresses of the config servers, password, TLS. */
 export function followerSettings() {
   return {
-    'config-servers': commaList([], {
-      check: checkAddresses,
-      does: 'Addresses of the config servers, as host:port; empty to work without them.',
-    }),
-    'config-password': secret({ does: 'Password for the config servers; empty for none.' }),
-    'tls-config': yesNo(false, { does: 'Speaks TLS to the config servers.' }),
+    'config-servers': ofSupervisor(
+      commaList([], {
+        check: checkAddresses,
+        does: 'Addresses of the config servers, as host:port; empty to work without them.',
+      }),
+    ),
+    'config-password': ofSupervisor(secret({ does: 'Password for the config servers; empty for none.' })),
+    'tls-config': ofSupervisor(yesNo(false, { does: 'Speaks TLS to the config servers.' })),
   };
 }
 
@@ -60,21 +72,29 @@ export function connectAsSet(
 /** Returns the settings by which a proxy or a mirror logs in at servers. */
 export function serverAccessSettings() {
   return {
-    'server-username': text('', { does: 'User to authenticate as at the servers; empty for the default user.' }),
-    'server-password': secret({ does: 'Password for the servers; empty for none.' }),
-    'tls-servers': yesNo(false, { does: 'Speaks TLS with the servers.' }),
+    'server-username': ofSupervisor(
+      text('', { does: 'User to authenticate as at the servers; empty for the default user.' }),
+    ),
+    'server-password': ofSupervisor(secret({ does: 'Password for the servers; empty for none.' })),
+    'tls-servers': ofSupervisor(yesNo(false, { does: 'Speaks TLS with the servers.' })),
 
-    'dualwrite-username': text('', {
-      does: 'User at the external server of a dual write; empty for the default user.',
-    }),
+    'dualwrite-username': ofSetup(
+      text('', {
+        does: 'User at the external server of a dual write; empty for the default user.',
+      }),
+    ),
     'dualwrite-password': secret({ does: 'Password for the external server of a dual write.' }),
-    'tls-dualwrite': yesNo(false, { does: 'Speaks TLS with the external server of a dual write.' }),
-    'tls-dualwrite-ca-cert-file': text('', {
-      does: "File of the authorities that are trusted for the external server alone, PEM; empty for Node's and this daemon's.",
-    }),
-    'tls-dualwrite-name': text('', {
-      does: 'Name that the certificate of the external server must have; empty for its host.',
-    }),
+    'tls-dualwrite': ofSetup(yesNo(false, { does: 'Speaks TLS with the external server of a dual write.' })),
+    'tls-dualwrite-ca-cert-file': ofSetup(
+      text('', {
+        does: "File of the authorities that are trusted for the external server alone, PEM; empty for Node's and this daemon's.",
+      }),
+    ),
+    'tls-dualwrite-name': ofSetup(
+      text('', {
+        does: 'Name that the certificate of the external server must have; empty for its host.',
+      }),
+    ),
   };
 }
 

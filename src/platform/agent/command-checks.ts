@@ -2,7 +2,7 @@
  * Checks the fields of a command before they become paths, lines of configuration files, or stored state.
  */
 import { CacheError, DAY_MS } from '../../base';
-import { RESERVED_DIRECTIVES } from './node-settings';
+import { isAgentsOwn } from './node-settings';
 import {
   NAME_PATTERN,
   NODE_KINDS,
@@ -66,7 +66,7 @@ function checkSpec(spec: NodeSpec): void {
   need(spec.tls === undefined || isTls(spec.tls), 'tls');
   need(isObject(spec.settings), 'settings');
   for (const [name, words] of Object.entries(spec.settings)) {
-    const isAllowed = isName(name) && !RESERVED_DIRECTIVES.includes(name);
+    const isAllowed = isName(name) && !isAgentsOwn(spec, name);
     need(isAllowed && isListOf(words, isText), `directive ${JSON.stringify(name)}`);
   }
   if (spec.kind !== 'balancer') return;

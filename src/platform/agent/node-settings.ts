@@ -5,9 +5,6 @@ import { quote } from '../../base';
 import { tlsDirectivesOf } from './node-tls';
 import type { NodeSpec } from './protocol';
 
-/** The agent sets these, or relies on their defaults. */
-export const RESERVED_DIRECTIVES = 'bind port dir metrics-bind metrics-port daemonize logfile include'.split(' ');
-
 /** Where managed nodes differ from the defaults of their programs. */
 export const SERVER_DEFAULTS: Readonly<Record<string, string>> = {
   appendonly: 'yes',
@@ -17,14 +14,31 @@ export const SERVER_DEFAULTS: Readonly<Record<string, string>> = {
 };
 export const PROXY_DEFAULTS: Readonly<Record<string, string>> = { 'drain-timeout': '5000' };
 
+/** What the agent itself writes into each file. It finds, reaches and reads its nodes by these values. */
+function ownDirectivesOf({ metricsPort, port }: NodeSpec, address: string, directory: string) {
+  return {
+    bind: [address],
+    port: [String(port)],
+    dir: [directory],
+    'metrics-bind': [address],
+    'metrics-port': [String(metricsPort)],
+    daemonize: ['no'],
+    logfile: [''],
+  };
+}
+
+/** Whether a spec must not have this directive. An included file could have any of the others. */
+export function isAgentsOwn(spec: NodeSpec, name: string): boolean {
+  return name === 'include' || Object.hasOwn(ownDirectivesOf(spec, '', ''), name);
+}
+
 export function configurationText(spec: NodeSpec, address: string, directory: string): string {
+  const { bind, port, ...own } = ownDirectivesOf(spec, address, directory);
   const directives = {
     ...spec.settings,
     // A mirror listens only at its metrics port.
-    ...(spec.kind !== 'mirror' && { bind: [address], port: [String(spec.port)] }),
-    dir: [directory],
-    'metrics-bind': [address],
-    'metrics-port': [String(spec.metricsPort)],
+    ...(spec.kind !== 'mirror' && { bind, port }),
+    ...own,
     ...tlsDirectivesOf(spec, directory),
   };
   const lines = Object.entries(directives).map(

@@ -7,7 +7,7 @@
 import { decodeUtf8, ENDLESS_MINUTES, groupBy, realTimers, within } from '../../base';
 import { DEFAULT_CLUSTER_SETTINGS, isRemovedSetting } from '../../nodes/config';
 import { logIn, type ConfigClient, type NodeLogin } from '../../operations';
-import { isKeepable, KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
+import { KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
 import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from './login';
 import type { VerbOptions } from './verb';
 
@@ -83,7 +83,7 @@ async function settingsOf(
   const { settings } = await TABLES[daemon]();
   const names = (wanted === undefined ? Object.keys(settings.table) : [settings.canonicalName(wanted)])
     .flatMap((name) => name ?? [])
-    .filter((name) => isKeepable(name) && settings.table[name].traits.inert !== true);
+    .filter((name) => settings.scopeOf(name) === 'cluster' && settings.table[name].traits.inert !== true);
   if (names.length === 0) return [];
   const kept = (await control.read('COMMON LIST')).filter(({ kind }) => kind === KINDS[daemon]);
   const logins = login === null ? [] : await loginsOf(daemon, control, login);

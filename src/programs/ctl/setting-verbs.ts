@@ -4,14 +4,14 @@
  * A value for daemons is checked here, with their own tables. The config servers keep it, and each daemon gets it at once
  * and after each start. The platform has such values in the spec of a cluster, so there this verb changes the spec.
  */
-import { decodeUtf8, encodeUtf8, realTimers, shownWord, sleep } from '../../base';
+import { decodeUtf8, encodeUtf8, realTimers, shownWord, sleep, whyNotShared } from '../../base';
 import type { DaemonRow } from '../../nodes/config';
 import { awaitDaemons, whyNoRoom, type ConfigClient, type SettingChanges } from '../../operations';
 import { printable } from '../../parts/documents';
 import { needsRestart, REPORT_EVERY_MS, riskOf, type FindingKind } from '../../parts/views';
 import { api, CONTROL_WORDS } from '../../platform/api';
 import type { ClusterView } from '../../slots';
-import { isKeepable, KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
+import { KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
 import type { EffectiveSetting } from './effective-settings';
 import { EXIT, Failure } from './failure';
 import { problemText } from './health-verbs';
@@ -168,11 +168,8 @@ export async function daemonSettingOf(
   if (found === undefined) return null;
   const { daemon, settings } = found;
   const name = settings.canonicalName(given)!;
-  if (!isKeepable(name))
-    throw new Failure(
-      EXIT.refused,
-      `${name} is a secret, or belongs to one machine or its files; give it by flags or files`,
-    );
+  const refusal = whyNotShared(name, settings.scopeOf(name));
+  if (refusal !== null) throw new Failure(EXIT.refused, refusal);
   if (other !== undefined) throw ofBoth(name);
   if (settings.table[name].traits.inert === true) throw new Failure(EXIT.refused, `${name} has no effect in slotcache`);
   const reason = settings.set(name, [text], 'line');

@@ -6,7 +6,7 @@ import { isAbsolute } from 'node:path';
 import { decodeUtf8, loadSettings, parseCommandLine, settingsFromDisk, systemReason, type Settings } from '../../base';
 import { serverTls } from '../../net';
 import type { ClusterView, KeptSetting } from '../../slots';
-import { isKeepable, MACHINE_SETTINGS, TABLES } from '../ctl/daemon-settings';
+import { TABLES } from '../ctl/daemon-settings';
 import { DAEMON_KINDS, refuse, type DaemonKind, type Line, type MachineOptions, type Ports } from './settings';
 
 /** Only the proxy may have a TLS port and a certificate of the user. */
@@ -34,7 +34,7 @@ export async function checkLines(
     loadSettings(settings, { ...parseCommandLine([]), assignments }, settingsFromDisk, { directives });
     for (const name of Object.keys(settings.table).filter((each) => settings.sourceOf(each) !== 'default')) {
       const text = settings.getText(name)!;
-      const isOwn = MACHINE_SETTINGS.test(name) || (kind !== 'proxy' && OWN_TLS_SETTINGS.test(name));
+      const isOwn = settings.table[name].isOfSupervisor === true || (kind !== 'proxy' && OWN_TLS_SETTINGS.test(name));
       if (isOwn && `${kind} ${name} ${text}` !== 'proxy port 0')
         refuse(`--${kind} ${name}: 'slotcache node' sets that itself. See its --help, or run the daemons separately`);
       if (READ_FILES.test(name) && text !== '') files.push(checkedFile(`--${kind} ${name}`, text));
@@ -90,7 +90,7 @@ export async function startLinesOf({ common, proxySettings }: ClusterView): Prom
     const { settings } = await TABLES[kind]();
     return entries
       .map(({ name, value }) => [name, decodeUtf8(value)] as const)
-      .filter(([name, text]) => isKeepable(name) && settings.set(name, [text], 'line') === null)
+      .filter(([name, text]) => settings.scopeOf(name) === 'cluster' && settings.set(name, [text], 'line') === null)
       .filter(([name]) => name === 'workers' || settings.table[name]?.traits.immutable === true);
   };
   const ofServers = common.filter(({ kind }) => kind === 'setting');

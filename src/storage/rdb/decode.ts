@@ -17,12 +17,11 @@
  *
  * Packed collections are stored byte for byte if they have no more elements than the limits allow.
  */
-import { Bytes, copyBytes, EMPTY_BUFFER } from '../../base';
+import { type PackingLimits, Bytes, copyBytes, EMPTY_BUFFER } from '../../base';
 import type { Collection } from '../collection';
 import { Database, INTERNAL_DATABASE } from '../database';
 import { Int64 } from '../int64';
 import type { Keyspace } from '../keyspace';
-import type { PackingLimits } from '../limits';
 import type { Address } from '../memory/arena';
 import { ENCODING_LISTPACK, ENCODING_LISTPACK_EX, NO_EXPIRY, TYPE_STRING } from '../memory/records';
 import { Strings } from '../strings';

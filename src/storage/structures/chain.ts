@@ -14,11 +14,11 @@
  * Invariants: no node is empty. A chain may be empty while its list is being filled or removed. Snapshot walks are
  * notified before a node is changed or freed (`changing`).
  */
+import { type PackingLimits } from '../../base';
 import type { Bytes, Output } from '../../base';
 import { ChainNodes } from './chain-nodes';
 import { ChainDeque } from './chain-deque';
 import type { Address, Arena } from '../memory/arena';
-import type { PackingLimits } from '../limits';
 import { writeBulks } from './listpack-bulks';
 import { elementSize, Listpack, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES, NO_POSITION } from './listpack';
 import type { Walks } from '../snapshot/walks';

@@ -7,9 +7,8 @@
  *
  * Invariant: every stored filter passes `isSound` and `isWithinLimit`. So whatever is saved can be loaded.
  */
-import { sum } from '../../base';
+import { isErrorRate, sum } from '../../base';
 import { logarithm } from './logarithm';
-import { isErrorRate } from './settings';
 
 /** Filters of early versions of RedisBloom lack this option. The size of their layers is a power of two. */
 const OPTION_ANY_SIZE = 1;

@@ -1,8 +1,7 @@
 /** The type of hashes. As commands, a hash is HMSET, and HPEXPIREAT for each field that has an expiry. */
-import { ascii, Bytes, type Output } from '../../base';
+import { DEFAULT_LIMITS, ascii, Bytes, type Output } from '../../base';
 import { Digest } from '../../storage/digest';
 import { fixedWord } from '../../storage/journal';
-import { DEFAULT_LIMITS } from '../../storage/limits';
 import { memberBytes, TABLE_ENTRY_BYTES } from '../../storage/memory-usage';
 import { blockBytes } from '../../storage/memory/arena';
 import { ENCODING_HASHTABLE, NO_EXPIRY, TYPE_HASH } from '../../storage/memory/records';

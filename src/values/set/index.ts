@@ -2,9 +2,8 @@
  * The type of sets. Sets in a listpack were added in RDB version 11. In version 10, which payloads use, they are written
  * member by member.
  */
-import { Bytes } from '../../base';
+import { DEFAULT_LIMITS, Bytes } from '../../base';
 import { fixedWord } from '../../storage/journal';
-import { DEFAULT_LIMITS } from '../../storage/limits';
 import { memberBytes, TABLE_ENTRY_BYTES } from '../../storage/memory-usage';
 import { blockBytes } from '../../storage/memory/arena';
 import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../storage/memory/records';

@@ -1,11 +1,10 @@
 /**
  * The type of sorted sets. RDB version 9 has no listpacks, so there small ones too are written member by member.
  */
-import { ascii, Bytes, readDouble, type Output } from '../../base';
+import { DEFAULT_LIMITS, ascii, Bytes, readDouble, type Output } from '../../base';
 import { doubleText, shortestText, writeBulk } from '../../resp';
 import { Digest } from '../../storage/digest';
 import { fixedWord } from '../../storage/journal';
-import { DEFAULT_LIMITS } from '../../storage/limits';
 import { memberBytes, TABLE_ENTRY_BYTES, TREE_ENTRY_BYTES } from '../../storage/memory-usage';
 import { blockBytes } from '../../storage/memory/arena';
 import { ENCODING_LISTPACK, ENCODING_SKIPLIST, ENCODING_ZIPLIST, TYPE_SORTED_SET } from '../../storage/memory/records';

@@ -5,7 +5,7 @@
  * nodes (see stream-check.ts), counts that do not match, and entries that are pending for two consumers or
  * for none, unless they are released.
  */
-import { Bytes } from '../../base';
+import { IDMP_DURATION_SECONDS, IDMP_MAXSIZE, Bytes } from '../../base';
 import type { Address } from '../../storage/memory/arena';
 import { Int64 } from '../../storage/int64';
 import type { Stream } from './stream';
@@ -14,7 +14,6 @@ import { STREAM_ID_BYTES, StreamId } from './stream-id';
 import type { ValueDecoder } from '../../storage/rdb/decode';
 import * as rdb from '../../storage/rdb/format';
 import type { RdbReader } from '../../storage/rdb/reader';
-import { IDMP_DURATION_SECONDS, IDMP_MAXSIZE } from '../../storage/stream-totals';
 import type { Steps } from '../../storage/value-type';
 import { narrowDeliveries, PLAIN_DELIVERIES_MAX } from './deliveries';
 import { ADDED, DUPLICATES } from './stream-producers';

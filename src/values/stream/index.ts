@@ -1,7 +1,6 @@
 /** The type of streams. The parts of a large stream are its nodes, each with the id of its first entry as its name. */
-import { ascii, Bytes, type Output } from '../../base';
+import { DEFAULT_LIMITS, ascii, Bytes, type Output } from '../../base';
 import type { Keyspace } from '../../storage/keyspace';
-import { DEFAULT_LIMITS } from '../../storage/limits';
 import { TREE_ENTRY_BYTES, type ValueSizes } from '../../storage/memory-usage';
 import { blockBytes, type Address } from '../../storage/memory/arena';
 import { ENCODING_STREAM, TYPE_STREAM } from '../../storage/memory/records';

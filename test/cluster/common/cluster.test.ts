@@ -246,6 +246,33 @@ slowTest('a recovery finds the code of the libraries at the masters', () =>
   }),
 );
 
+test('the config servers keep only what belongs to the cluster, and nothing else enters their log', () =>
+  play({}, async (stage) => {
+    const { version } = stage.view;
+    for (const [kind, name, reason] of [
+      ['setting', 'primaryauth', 'is a secret'],
+      ['setting', 'dbfilename', 'concerns the files'],
+      ['setting', 'memory-limit', 'depends on the machine'],
+      ['setting', 'rename-command', 'is not a setting that'],
+      ['proxy-setting', 'server-password', 'is a secret'],
+      ['proxy-setting', 'middleware', 'concerns the files'],
+    ])
+      await expect(stage.ask('COMMON', 'SET', kind, name, 'x')).rejects.toThrow(`REFUSED ${name} ${reason}`);
+    expect(stage.view.version).toBe(version);
+    await stage.ask('COMMON', 'SET', 'setting', 'hide-user-data-from-log', 'yes');
+    await stage.ask('COMMON', 'AWAIT');
+    expect(stage.servers.filter(({ node }) => !node.settings.values['hide-user-data-from-log'])).toEqual([]);
+  }));
+
+test('below level 5, a log is applied by the rule of its time', () =>
+  play({}, async (stage) => {
+    const command = { does: 'set-proxy-setting', name: 'hide-user-data-from-log', content: 'yes' } as const;
+    const isAcceptedAt = (level: number): boolean =>
+      ConfigState.parse(JSON.stringify({ ...stage.state.toJSON(), level })).apply(command, { atMs: 0, by: '' })
+        .accepted;
+    expect([4, 5].map(isAcceptedAt)).toEqual([false, true]);
+  }));
+
 slowTest('secrets are not kept, and libraries have limits', () =>
   play({}, async (stage) => {
     stage.proxies[0].node.settings.assign({ 'server-settings': '*' });

@@ -48,14 +48,14 @@ function sectionOf(daemon: Program): string {
     code(name),
     setting.traits.takes ?? (setting.takesWords ? 'words' : 'text'),
     code(defaultText(setting)),
-    ...(hasConfigSet ? [configSetOf([name, setting])] : []),
+    ...(hasConfigSet ? [setting.scope!, configSetOf([name, setting])] : []),
     meaningOf(setting),
   ]);
   return `## ${daemon.name}
 
 ${daemon.description}${hasConfigSet ? '' : `\n${daemon === configDaemon ? 'Its `CONFIG SET` changes only passwords: any other' : 'It has no `CONFIG SET`: a'} change of a setting needs a restart.`}
 
-${markdownTable(['setting', 'values', 'default', ...(hasConfigSet ? ['CONFIG SET'] : []), 'meaning'], rows)}
+${markdownTable(['setting', 'values', 'default', ...(hasConfigSet ? ['scope', 'CONFIG SET'] : []), 'meaning'], rows)}
 ${daemon === serverDaemon ? redisSections() : ignoredSentence(daemon)}`;
 }
 
@@ -121,6 +121,14 @@ Give a setting in the configuration file as \`maxmemory 4gb\`, or on the command
 - **Words** are separated by blanks, and addresses also by commas. \`""\` is the empty value.
 - The column **CONFIG SET** says whether that command changes the setting while the daemon runs. For a protected setting,
   \`enable-protected-configs\` must allow it.
+- The column **scope** says to whom a setting of a data node or proxy belongs:
+
+| scope | meaning | how to give it |
+| --- | --- | --- |
+| cluster | One value suits all daemons. | [\`slotcache settings set\`](../guides/cluster.md#settings-of-the-cluster), a flag, a file, or the spec on the platform |
+| node | It depends on the machine or the data of one daemon. | a flag, a file, or the spec on the platform |
+| setup | It concerns the files, addresses, access or membership of one daemon. | a flag or a file |
+| secret | It is a password, or tells who may log in. | a flag or a file |
 
 ${[...DAEMONS, MACHINE].map(sectionOf).join('\n')}
 ## The whole cluster

@@ -17,7 +17,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['storage', 'net', 'commands', 'loading'],
   ['values'],
   ['replication', 'acl', 'sessions', 'views', 'peers', 'tenants', 'places', 'analysis'],
-  ['call', 'external'],
+  ['call', 'external', 'settings'],
   ['handlers of values', 'cache'],
   ['server', 'proxy', 'config', 'mirror', 'raft-service', 'agent'],
   ['operations'],

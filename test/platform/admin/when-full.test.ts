@@ -37,6 +37,6 @@ test('a form gets the mistakes of all its fields at once', () => {
     name: 'is the name of another cluster',
     business: 'bob has no rights in business bank',
     groups: 'must be a whole number from 1 to 128',
-    settings: 'dir: is unknown, or set by the platform',
+    settings: 'dir: is set by the platform',
   });
 });

@@ -3,7 +3,7 @@
  */
 import type { Settings } from '../../../src/base';
 import { CLUSTER_SETTINGS } from '../../../src/nodes/config';
-import { isKeepable, TABLES } from '../../../src/programs/ctl/daemon-settings';
+import { TABLES } from '../../../src/programs/ctl/daemon-settings';
 
 export interface Trial {
   readonly owner: 'cluster' | 'server' | 'proxy';
@@ -52,7 +52,7 @@ export async function allTrials(): Promise<Trial[]> {
     const { settings } = await TABLES[owner]();
     if (owner === 'server') settings.assign(SERVER_FLAGS);
     for (const [name, { traits }] of Object.entries(settings.table)) {
-      if (traits.immutable === true || traits.inert === true || !isKeepable(name)) continue;
+      if (traits.immutable === true || traits.inert === true || settings.scopeOf(name) !== 'cluster') continue;
       const values = new Set([...declaredValues(settings, name), ...(MORE[name] ?? [])]);
       if (values.size === 0) throw new Error(`the sweep needs values for ${name}`);
       for (const value of values) trials.push({ owner, name, value });

@@ -1,8 +1,8 @@
 /**
  * How the common settings and libraries (slots/common.ts) change in the state.
  */
-import { COMMON_ENTRIES_MAX, type CommonEntry } from '../../../slots';
-import { COMMON_BYTES_MAX, commonEntryOf, entryValueOf, mayBeCommon, type CommonValue } from '../../../parts/views';
+import { clusterCan, COMMON_ENTRIES_MAX, type CommonEntry } from '../../../slots';
+import { COMMON_BYTES_MAX, commonEntryOf, entryValueOf, isLibraryName, type CommonValue } from '../../../parts/views';
 import type { ConfigCommand } from '../state/records';
 import { refuse, type StateParts } from '../state/state-parts';
 
@@ -13,6 +13,14 @@ export const PROXY_SETTING = 'proxy-setting';
 
 /** The libraries are in each snapshot of the state, and count as their JSON there. */
 const LIBRARIES_BYTES_MAX = 2 * 1024 * 1024;
+
+/**
+ * Up to level 4, a command with such a name could enter the log, and was refused when it was applied. This pattern exists only
+ * so that such a log gives the same state in each version. Never change it. Today the leader judges a name before it
+ * proposes it (commands.ts), so the scope of a setting can change without a new level.
+ */
+const REFUSED_IN_OLD_LOGS =
+  /pass|auth|user|secret|file|socket|announce|^(?:acl|bind|config-|enable-|protected-|tls-)|(?:dir|dirname|port|priority|replicaof|slaveof)$/;
 
 /** Returns null for a library whose code was lost with former config servers. */
 export function contentOf({ libraries = [] }: StateParts, { kind, name, value }: CommonEntry): string | null {
@@ -35,7 +43,7 @@ export function setCommon(state: StateParts, command: SetCommon): Partial<StateP
   const common = view.common.filter((entry) => entry !== former);
   const libraries = (state.libraries ?? []).filter((library) => kind !== 'library' || library.name !== name);
   if (content !== null) {
-    requireKeepable({ kind, name, content }, 'servers');
+    requireKeepable(state, { kind, name, content });
     common.push({ kind, name, value: entryValueOf({ kind, name, content }), version: view.version + 1 });
     if (kind === 'library' && content !== '') libraries.push({ name, code: content });
   }
@@ -49,18 +57,22 @@ export function setCommon(state: StateParts, command: SetCommon): Partial<StateP
   return { view: view.with({ common }), libraries };
 }
 
-export function setProxySetting({ view }: StateParts, { content, name }: SetProxySetting): Partial<StateParts> {
+export function setProxySetting(state: StateParts, { content, name }: SetProxySetting): Partial<StateParts> {
+  const { view } = state;
   const proxySettings = view.proxySettings.filter((entry) => entry.name !== name);
   if (content !== null) {
-    requireKeepable({ kind: 'setting', name, content }, 'proxies');
+    requireKeepable(state, { kind: 'setting', name, content });
     if (proxySettings.length >= COMMON_ENTRIES_MAX) refuse(`a cluster keeps at most ${COMMON_ENTRIES_MAX} settings`);
     proxySettings.push({ name, value: content, version: view.version + 1 });
   }
   return { view: view.with({ proxySettings }) };
 }
 
-function requireKeepable({ content, kind, name }: CommonValue, daemons: string): void {
-  if (!mayBeCommon({ kind, name })) refuse(`a ${kind} with this name cannot be kept for all ${daemons}`);
+function requireKeepable(state: StateParts, { content, kind, name }: CommonValue): void {
+  const isName = kind === 'library' ? isLibraryName(name) : /^[a-z\d_-]{1,100}$/.test(name);
+  if (!isName) refuse(`a ${kind} with this name cannot be kept`);
+  if (kind === 'setting' && !clusterCan(state, 'scopes') && REFUSED_IN_OLD_LOGS.test(name))
+    refuse(`${name} can be kept only when all config servers are newer than version 0.5.0`);
   if (content.length > COMMON_BYTES_MAX[kind]) refuse(`a ${kind} has at most ${COMMON_BYTES_MAX[kind]} bytes`);
 }
 

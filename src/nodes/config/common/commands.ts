@@ -2,8 +2,9 @@
  * The commands for common settings and libraries. api/commands.ts adds them to its table.
  */
 import { COMMON_KINDS } from '../../../slots';
+import { whyNotKept } from '../../../parts/settings';
 import type { Declaration } from '../api/commands';
-import { error, operate, propose, refusalText, value, type ConfigReply } from '../api/config-reply';
+import { error, operate, printable, propose, refusalText, value, type ConfigReply } from '../api/config-reply';
 import type { ConfigState } from '../state/state';
 import { changesNothing, PROXY_SETTING, type SetCommon } from './changes';
 import { describeDaemons } from './daemons';
@@ -24,7 +25,7 @@ export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
   },
   'COMMON SET': {
     usage: 'setting|library|proxy-setting name content [NEW] [CLUSTER id]',
-    does: 'Keeps a value for all servers or proxies, without checking it. NEW: only if that name is not kept yet. CLUSTER: only in this cluster.',
+    does: 'Keeps a value for all servers or proxies, if the name belongs to the cluster. The value is not checked. NEW: only if that name is not kept yet. CLUSTER: only in this cluster.',
     run: ({ args: [kind, name, content], options, state }) =>
       (options.get('CLUSTER') ?? state.clusterId) === state.clusterId
         ? request(state, kind, { name, content, ...(options.has('NEW') && { unchangedSince: 0 }) })
@@ -44,8 +45,13 @@ export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
 };
 
 function request(state: ConfigState, word: string, fields: Omit<SetCommon, 'does' | 'kind'>): ConfigReply {
-  if (word.toLowerCase() === PROXY_SETTING)
-    return propose({ does: 'set-proxy-setting', name: fields.name, content: fields.content });
+  const { content, name } = fields;
+  const isOfProxies = word.toLowerCase() === PROXY_SETTING;
+  const isNewValue = content !== null && (isOfProxies || word.toLowerCase() === 'setting');
+  // A secret must not enter the log, not even in a command that is then refused.
+  const reason = isNewValue ? whyNotKept(isOfProxies ? 'proxy' : 'server', name) : null;
+  if (reason !== null) return error(`REFUSED ${printable(reason)}`);
+  if (isOfProxies) return propose({ does: 'set-proxy-setting', name, content });
   const kind = COMMON_KINDS.find((each) => each === word.toLowerCase());
   if (kind === undefined) return error(`ERR the kind is ${COMMON_KINDS.join(', ')} or ${PROXY_SETTING}`);
   return proposeIfNeeded(state, { does: 'set-common', kind, ...fields });

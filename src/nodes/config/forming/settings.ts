@@ -1,33 +1,39 @@
 /**
  * The settings of a config server that describe a new cluster. They have no effect on a cluster that has a shape and slots.
  */
-import { CacheError, commaList, integer, shownWord, yesNo, type Settings } from '../../../base';
+import { CacheError, commaList, integer, ofSupervisor, shownWord, yesNo, type Settings } from '../../../base';
 import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX, GROUPS_MAX } from '../../../slots';
 import { DEFAULT_CLUSTER_SETTINGS, withSettings } from '../state/cluster-settings';
 import { refuse } from '../state/state-parts';
 import type { InitialCluster } from './records';
 
 export const FORMING_SETTINGS = {
-  groups: integer(0, {
-    max: GROUPS_MAX,
-    immutable: true,
-    does: 'A new cluster spreads its slots when the groups 1 to this have their nodes; 0 leaves that to the operator.',
-  }),
-  replicas: integer(-1, {
-    min: -1,
-    max: GROUP_MEMBERS_MAX - 1,
-    immutable: true,
-    does: 'Replicas of each group that a new cluster waits for, and the most that may join; -1 for any number.',
-  }),
+  groups: ofSupervisor(
+    integer(0, {
+      max: GROUPS_MAX,
+      immutable: true,
+      does: 'A new cluster spreads its slots when the groups 1 to this have their nodes; 0 leaves that to the operator.',
+    }),
+  ),
+  replicas: ofSupervisor(
+    integer(-1, {
+      min: -1,
+      max: GROUP_MEMBERS_MAX - 1,
+      immutable: true,
+      does: 'Replicas of each group that a new cluster waits for, and the most that may join; -1 for any number.',
+    }),
+  ),
   'database-modes': commaList([], {
     immutable: true,
     check: (items) => faultOf(() => parseModes(items)),
     does: 'Modes that the databases have when a cluster forms by itself, such as `0=whole,1=split`.',
   }),
-  'cluster-clients': yesNo(false, {
-    immutable: true,
-    does: 'A new cluster hashes keys as Redis Cluster does, so that clients of that can go straight to the data nodes. The same on all founders.',
-  }),
+  'cluster-clients': ofSupervisor(
+    yesNo(false, {
+      immutable: true,
+      does: 'A new cluster hashes keys as Redis Cluster does, so that clients of that can go straight to the data nodes. The same on all founders.',
+    }),
+  ),
   'cluster-settings': commaList([], {
     immutable: true,
     check: (items) => faultOf(() => parseClusterSettings(items)),

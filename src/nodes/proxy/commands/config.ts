@@ -8,7 +8,8 @@ import { ascii, encodeUtf8, globMatch, isGlob } from '../../../base';
 import { replyBulk } from '../../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../../net';
 import type { Member } from '../../../slots';
-import { mayBeCommon, outgoingPasswordsOf, pairsOf, type CommonValue } from '../../../parts/views';
+import { scopeAt } from '../../../parts/settings';
+import { outgoingPasswordsOf, pairsOf, type CommonValue } from '../../../parts/views';
 import { reencode } from '../clients/well-formed';
 import { tell } from '../common/server-requests';
 import type { ProxyNode } from '../proxy-node';
@@ -83,7 +84,7 @@ export function orSetAtServers(own: LocalCommand): LocalCommand {
         name: name.toLowerCase(),
         content: encodeUtf8(pairs[2 * i + 1] ?? ''),
       }))
-      .filter(mayBeCommon);
+      .filter(({ name }) => scopeAt('server', name) === 'cluster');
     const refusal = node.common.refusalOf(values);
     if (refusal !== null) return session.refuse(refusal);
     session.beginTask();
@@ -139,7 +140,7 @@ function isAway(reply: Buffer): boolean {
 /** A name with wildcards could match more at the server, so it is never passed on as it is. */
 function isOfServers({ hasAdminUser, settings }: ProxyNode, name: string, more: readonly string[]): boolean {
   if (!/^[\w-]{1,100}$/.test(name) || settings.canonicalName(name) !== null) return false;
-  if (hasAdminUser && !mayBeCommon({ kind: 'setting', name: name.toLowerCase() })) return false;
+  if (hasAdminUser && scopeAt('server', name) !== 'cluster') return false;
   return [...settings.values['server-settings'], ...more].some((pattern) =>
     globMatch(ascii(pattern), 0, pattern.length, ascii(name), 0, name.length, true),
   );

@@ -5,7 +5,7 @@
 import { asBuffer } from '../../../base';
 import { replyTypes, type ReplyWriter } from '../../../resp';
 import type { Member } from '../../../slots';
-import { mayBeCommon, type CommonValue } from '../../../parts/views';
+import { isLibraryName, type CommonValue } from '../../../parts/views';
 import type { Ticket } from '../clients/ticket';
 import { reencode } from '../clients/well-formed';
 import { inventoryOf } from '../common/server-requests';
@@ -107,7 +107,10 @@ class LibraryChange extends Split {
       holders[0],
     );
     if (values === null) return `ERR ${holders[0].id} does not list its libraries, so the change may not last`;
-    return node.common.keep(values.filter(mayBeCommon), holders);
+    return node.common.keep(
+      values.filter(({ name }) => isLibraryName(name)),
+      holders,
+    );
   }
 
   override writeReply(reply: ReplyWriter): void {

@@ -12,7 +12,7 @@
  *
  * Only the members of a group wait for its master. At another node, the commands for healthy slots would wait too.
  */
-import { ascii, AwakeClock, Settings } from '../../../base';
+import { ascii, AwakeClock } from '../../../base';
 import {
   commands,
   FLAG_MAY_REPLICATE,
@@ -86,7 +86,7 @@ export class ClusterClients {
     this.messages = new MessageRelay(node, this);
     this.waits = new ForwardedWaits(node);
     if (node.settings.sourceOf('write-quorum-timeout') === 'default')
-      Settings.derive(node.settings, 'write-quorum-timeout', QUORUM_TIMEOUT_MS);
+      node.settings.derive('write-quorum-timeout', QUORUM_TIMEOUT_MS);
   }
 
   stop(): void {

@@ -4,6 +4,7 @@
  * Its rules were written for proxies, where even `+@all` cannot stop a data node, change its master, copy its data or read
  * its secrets. So here the commands that administer a node need one of the node's own users, and another port than a direct one.
  */
+import { isTuning } from '../../../base';
 import {
   argumentString,
   commands,
@@ -13,7 +14,7 @@ import {
   type CommandSpec,
 } from '../../../commands';
 import type { Users } from '../../../parts/acl';
-import { mayBeCommon } from '../../../parts/views';
+import { scopeAt } from '../../../parts/settings';
 import { ClusterView } from '../../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
@@ -44,7 +45,10 @@ export function refusalForClusterUser(
 function namesNoSecret(args: CommandArguments): boolean {
   for (let at = 2; at < args.argc; at++) {
     if (args.ends[at] - args.starts[at] > NAME_BYTES_MAX) return false;
-    if (!mayBeCommon({ kind: 'setting', name: argumentString(args, at).toLowerCase() })) return false;
+    const name = argumentString(args, at);
+    const scope = scopeAt('server', name);
+    // An unknown name finds nothing, unless it is a pattern.
+    if (scope === null ? !/^[\w-]+$/.test(name) : !isTuning(scope)) return false;
   }
   return true;
 }

@@ -13,46 +13,17 @@ import {
   dataBytesIn,
   formatMemory,
   limitFor,
-  memory,
   memoryLimitBytes,
   MIB,
-  Settings,
-  UNSIGNED_LONG_MAX,
-  yesNo,
   type Log,
-  type Setting,
 } from '../../../base';
+import { AUTO_MEMORY } from '../../../parts/settings';
 import type { ServerSettings } from '.';
 
-/** The value of `maxmemory` between the parsing of `auto` and its replacement. A program may pass -1, which is an error. */
-const AUTO = Number.MIN_SAFE_INTEGER;
 /** The share of the limit for the changes that wait for a replica. */
 export const REPLICAS_SHARE = 1 / 8;
 const REPLICAS_BYTES_MAX = 256 * MIB;
 const DATA_BYTES_MIN = 12 * MIB;
-
-const size = memory(0, {
-  max: UNSIGNED_LONG_MAX,
-  takes: 'size from 0, or auto',
-  does: 'Bytes of data after which `maxmemory-policy` decides; 0 for no limit. `auto`: as many as fit into `memory-limit`.',
-});
-
-const maxmemory: Setting<number> = {
-  ...size,
-  parse: (words, ...rest) => (words[0].toLowerCase() === 'auto' ? AUTO : size.parse(words, ...rest)),
-  format: (bytes) => (bytes === AUTO ? 'auto' : size.format(bytes)),
-  lines: (bytes, initial) => (bytes === AUTO ? [{ words: 'auto', forced: true }] : size.lines(bytes, initial)),
-};
-
-export const MEMORY_SETTINGS = {
-  maxmemory,
-  'memory-limit': memory(0, {
-    does: 'Resident memory and socket buffers that the daemon stays within, and from which `maxmemory auto` is computed; 0 for the limit of its container (cgroup).',
-  }),
-  'value-compression': yesNo(false, {
-    does: 'Compresses strings and small hashes in memory, with dictionaries that the node learns from its own values.',
-  }),
-};
 
 type Values = ServerSettings['values'];
 
@@ -65,9 +36,9 @@ export function bindAutoMemory(settings: ServerSettings, log: Log): void {
     const isUnchanged = values.maxmemory === settings.values.maxmemory;
     const followsLimit =
       isUnchanged &&
-      Settings.given(settings, 'maxmemory') === AUTO &&
+      settings.given('maxmemory') === AUTO_MEMORY &&
       values['memory-limit'] !== settings.values['memory-limit'];
-    if (values.maxmemory !== AUTO && !followsLimit) return () => undefined;
+    if (values.maxmemory !== AUTO_MEMORY && !followsLimit) return () => undefined;
     const known = limitOf(values);
     const limitBytes = known ?? totalmem() / 2;
     const bytes = Math.min(AUTO_BYTES_MAX, dataBytesIn(limitBytes, values));
@@ -76,8 +47,8 @@ export function bindAutoMemory(settings: ServerSettings, log: Log): void {
     }
     return () => {
       // The same command may have fixed `maxmemory` at the number that it had.
-      if (Settings.given(settings, 'maxmemory') !== AUTO) return;
-      Settings.derive(settings, 'maxmemory', bytes);
+      if (settings.given('maxmemory') !== AUTO_MEMORY) return;
+      settings.derive('maxmemory', bytes);
       limitReplicas(settings, limitBytes);
       if (known === null)
         log('warning', 'This process has no memory limit, so maxmemory auto uses half of the machine');
@@ -127,14 +98,14 @@ function replicaBytesIn(limitBytes: number): number {
 /** Whether the user has chosen the hard output limit of replicas. Such a limit is never changed or exceeded. */
 export function hasOwnReplicaLimit(settings: ServerSettings): boolean {
   const name = 'client-output-buffer-limit';
-  return Settings.given(settings, name).replica.hardBytes !== settings.table[name].initial.replica.hardBytes;
+  return settings.given(name).replica.hardBytes !== settings.table[name].initial.replica.hardBytes;
 }
 
 function limitReplicas(settings: ServerSettings, limitBytes: number): void {
   if (hasOwnReplicaLimit(settings)) return;
   const name = 'client-output-buffer-limit';
-  const given = Settings.given(settings, name);
-  Settings.derive(settings, name, { ...given, replica: { ...given.replica, hardBytes: replicaBytesIn(limitBytes) } });
+  const given = settings.given(name);
+  settings.derive(name, { ...given, replica: { ...given.replica, hardBytes: replicaBytesIn(limitBytes) } });
 }
 
 function shown(bytes: number): string {

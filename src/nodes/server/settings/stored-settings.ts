@@ -9,9 +9,19 @@
  * then does a setting that the cluster has forgotten return to the value of the flags.
  */
 import { totalmem } from 'node:os';
-import { CacheError, decodeUtf8, JsonFields, readWhole, replaceFile, replaceFileLater, Settings } from '../../../base';
+import * as v from 'valibot';
+import {
+  CacheError,
+  decodeUtf8,
+  isTuning,
+  readJson,
+  readWhole,
+  replaceFile,
+  replaceFileLater,
+  type Settings,
+} from '../../../base';
 import type { Fields } from '../../../parts/metrics';
-import { mayBeCommon, roomText, StoredView } from '../../../parts/views';
+import { roomText, StoredView } from '../../../parts/views';
 import type { ClusterView, CommonEntry } from '../../../slots';
 import { VIEW_FILE } from '../control/identity';
 import type { DataNode } from '../data-node';
@@ -20,10 +30,13 @@ import { oneLine } from '../replication/info';
 
 const FILE = 'slotcache-settings.json';
 const FORMAT = 1;
+const STORED = v.object({
+  v: v.literal(FORMAT),
+  version: v.number(),
+  settings: v.array(v.object({ name: v.string(), value: v.string() })),
+});
 const RETRY_MS = 5000;
 const MACHINE_BYTES = totalmem();
-/** The commands have their names before the node starts. */
-const TOO_LATE = ['rename-command'];
 
 export class StoredSettings {
   /** Why the file lacks the present values; else ''. */
@@ -42,7 +55,8 @@ export class StoredSettings {
   private room: string | null = null;
 
   constructor(private readonly node: Pick<DataNode, 'persistence' | 'settings' | 'world'>) {
-    for (const name of Object.keys(node.settings.table)) if (isStorable(name)) this.own.set(name, this.textOf(name));
+    for (const name of Object.keys(node.settings.table))
+      if (isTuning(node.settings.scopeOf(name))) this.own.set(name, this.textOf(name));
   }
 
   get infoFields(): Fields {
@@ -157,10 +171,8 @@ export class StoredSettings {
     const { files, log } = this.node.world;
     try {
       if (files.size(this.path) === null) return null;
-      const fields = JsonFields.parse(readWhole(files, this.path).toString(), this.path);
-      if (fields.number('v') !== FORMAT) throw new CacheError('FILE_FAILED', 'it is from a newer version');
-      const values = fields.items('settings').map((each) => [each.text('name'), each.text('value')] as const);
-      return { version: fields.number('version'), values };
+      const { settings, version } = readJson(STORED, readWhole(files, this.path).toString(), 'it', 'FILE_FAILED');
+      return { version, values: settings.map(({ name, value }) => [name, value]) };
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
       log('warning', `${this.path} is ignored, and the settings are taken from the stored view: ${error.message}`);
@@ -176,7 +188,7 @@ export class StoredSettings {
   /** Returns false for a name that must not be stored, or that this version does not know. */
   private keep(given: string, text: string): boolean {
     const name = this.node.settings.canonicalName(given);
-    if (name === null || !isStorable(name)) return false;
+    if (name === null || !this.own.has(name)) return false;
     this.kept.set(name, this.table[name].traits.immutable === true ? text : null);
     return true;
   }
@@ -191,16 +203,12 @@ export class StoredSettings {
   /** The value as it was given, so that `maxmemory auto` follows the machine. */
   private textOf(name: string): string {
     const settings = this.node.settings as unknown as Settings;
-    return this.table[name].format(Settings.given(settings, name));
+    return this.table[name].format(settings.given(name));
   }
 
   private get table(): Settings['table'] {
     return this.node.settings.table;
   }
-}
-
-function isStorable(name: string): boolean {
-  return mayBeCommon({ kind: 'setting', name }) && !TOO_LATE.includes(name);
 }
 
 function settingsIn(view: ClusterView | null): CommonEntry[] {

@@ -8,7 +8,6 @@ import * as v from 'valibot';
 import type { Pieces } from '../../../base';
 import { serverSettings } from '../../../nodes/server';
 import { badInput, MANIFEST_FORMAT, readManifest, type Layout } from '../../../operations';
-import { mayBeCommon } from '../../../parts/views';
 import { CLUSTER_CLIENTS_RULE } from '../../../slots';
 import { checked, wholeNumber } from '../api/inputs';
 import { DEFAULT_SPEC, SPEC, specOf } from '../clusters/spec';
@@ -67,9 +66,7 @@ function ofBackup({
   ...rest
 }: v.InferOutput<typeof MANIFEST>): Omit<Manifest, keyof Layout> {
   const known = serverSettings();
-  const allowed = Object.entries(commonSettings).filter(
-    ([name]) => mayBeCommon({ kind: 'setting', name }) && known.canonicalName(name) !== null,
-  );
+  const allowed = Object.entries(commonSettings).filter(([name]) => known.scopeOf(name) === 'cluster');
   return { ...rest, spec: specOf(DEFAULT_SPEC, spec), commonSettings: Object.fromEntries(allowed) };
 }
 

@@ -1,10 +1,10 @@
 /**
- * The directives that a spec may give to data nodes and proxies. None names a file, an address, a user or a password,
- * because those belong to the platform.
+ * The directives that a spec may give to data nodes and proxies. Those are the settings that only tune a daemon:
+ * files, addresses, users and passwords belong to the platform.
  *
  * A directive that was removed stays in the spec with its default value, so that running nodes get that value.
  */
-import type { Settings } from '../../../base';
+import { isTuning, type Settings } from '../../../base';
 import { proxySettings } from '../../../nodes/proxy';
 import { serverSettings } from '../../../nodes/server';
 import { Problem } from '../../../operations';
@@ -15,26 +15,14 @@ type Directives = ClusterSpec['settings'];
 export type DirectiveField = 'settings' | 'proxy-settings';
 type Holder = Partial<Pick<ClusterSpec, DirectiveField>>;
 
-const OF_BOTH = `maxclients timeout tcp-(keepalive|backlog) loglevel log-(timestamp-)?format hide-user-data-from-log slowlog-.+
-  proto-max-bulk-len client-query-buffer-limit tracking-table-max-keys redis-version transport memory-limit`;
-const OF_SERVERS = `maxmemory-.+ lfu-.+ lazyfree-.+ min-replicas-.+ write-quorum.* auto-aof-.+ active-?defrag.* active-expire-effort
-  (hash|list|set|zset|stream|hll)-.*max.+ appendonly appendfsync save no-appendfsync-on-rewrite stop-writes-on-bgsave-error
-  aof-(load-truncated|timestamp-enabled|use-rdb-preamble) rdbcompression bf-.+ stream-idmp-.+ notify-keyspace-events hz latency-.+
-  busy-reply-threshold lua-memory-limit value-compression client-output-buffer-limit repl-(backlog-.+|timeout|diskless-sync-delay)`;
-const OF_PROXIES = `read-(from|nearest-keys|lag-max|your-writes) local-cache(-bytes)? hot-key-rate metrics-show-keys pubsub-(gap|copied-max)
-  cluster-protocol sentinel-master-name trust-scripts unknown-outcome (drain|shutdown|server|breaker|hold)-timeout
-  hold-(bytes|when-broken) (accept-rate|in-flight|pinned)-max (client|subscriber)-output-limit`;
-
 interface Program {
-  readonly settings: () => Pick<Settings, 'canonicalName' | 'change' | 'getText' | 'table'>;
+  readonly settings: () => Pick<Settings, 'canonicalName' | 'change' | 'getText' | 'scopeOf' | 'table'>;
   readonly defaults: Directives;
-  readonly open: RegExp;
 }
 
-const anyOf = (patterns: string): RegExp => new RegExp(`^(${`${OF_BOTH} ${patterns}`.replace(/\s+/g, '|')})$`);
 const PROGRAMS: Readonly<Record<DirectiveField, Program>> = {
-  settings: { settings: serverSettings, defaults: SERVER_DEFAULTS, open: anyOf(OF_SERVERS) },
-  'proxy-settings': { settings: proxySettings, defaults: PROXY_DEFAULTS, open: anyOf(OF_PROXIES) },
+  settings: { settings: serverSettings, defaults: SERVER_DEFAULTS },
+  'proxy-settings': { settings: proxySettings, defaults: PROXY_DEFAULTS },
 };
 
 /** The default value of each directive that the spec names. */
@@ -48,9 +36,12 @@ export function defaultsOf(field: DirectiveField, spec: Holder): Directives {
 
 /** Those of a node's directives that its spec must have named. */
 export function chosenDirectivesOf(field: DirectiveField, ofNode: Directives): Directives {
-  const { defaults, open } = PROGRAMS[field];
+  const { defaults, settings } = PROGRAMS[field];
+  const known = settings();
+  // These three come from other fields of the spec.
+  const { databases: _count, maxmemory: _bytes, workers: _workers, ...others } = ofNode;
   return Object.fromEntries(
-    Object.entries(ofNode).filter(([name, value]) => open.test(name) && value !== defaults[name]),
+    Object.entries(others).filter(([name, value]) => isTuning(known.scopeOf(name)) && value !== defaults[name]),
   );
 }
 
@@ -59,10 +50,16 @@ export function requireOpen(field: DirectiveField, directives: Directives): void
   const known = PROGRAMS[field].settings();
   const other = field === 'settings' ? 'proxy-settings' : 'settings';
   const reasonAgainst = (name: string, value: string): string | undefined => {
-    if (PROGRAMS[field].open.test(name) && known.canonicalName(name) !== null)
-      return known.change([name, value], false, [name])?.split(' - ').at(-1);
-    const isOfOther = PROGRAMS[other].open.test(name) && PROGRAMS[other].settings().canonicalName(name) !== null;
-    return isOfOther ? `belongs in ${other} (--${other.slice(0, -1)})` : 'is unknown, or set by the platform';
+    const scope = known.scopeOf(name);
+    if (isTuning(scope) && name === name.toLowerCase())
+      return known
+        .change([name, value], false, [known.canonicalName(name)!])
+        ?.split(' - ')
+        .at(-1);
+    if (scope !== null) return isTuning(scope) ? 'must be in lower case' : 'is set by the platform';
+    return isTuning(PROGRAMS[other].settings().scopeOf(name))
+      ? `belongs in ${other} (--${other.slice(0, -1)})`
+      : 'is unknown';
   };
   for (const [name, value] of Object.entries(directives)) {
     const reason = reasonAgainst(name, value);

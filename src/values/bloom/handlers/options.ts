@@ -2,10 +2,17 @@
  * Parses the options of BF.RESERVE and BF.INSERT. Redis is lax about both, and sends them to its replicas as they came.
  * So they must mean the same here, however they are spelled. Each function returns the text of the error if there is one.
  */
-import { parseDouble, parseInt64 } from '../../../base';
+import {
+  BLOOM_CAPACITY_MAX,
+  BLOOM_EXPANSION_MAX,
+  ERROR_RATE_MAX,
+  ERROR_RATE_RANGE,
+  isErrorRate,
+  parseDouble,
+  parseInt64,
+} from '../../../base';
 import type { Call } from '../../../parts/call';
 import { wrongArity } from '../../../commands/errors';
-import { CAPACITY_MAX, ERROR_RATE_MAX, ERROR_RATE_RANGE, EXPANSION_MAX, isErrorRate } from '../settings';
 import type { FilterParameters } from '../shape';
 
 const RESERVE_ARGC_MAX = 7;
@@ -35,7 +42,7 @@ export function parseReserve(call: Call): FilterParameters | string {
   if (!isErrorRate(errorRate)) return `ERR error rate must be in the range ${ERROR_RATE_RANGE}`;
   const capacity = integerAt(call, 3);
   if (Number.isNaN(capacity)) return 'ERR bad capacity';
-  if (!isCapacity(capacity)) return `ERR capacity must be in the range [1, ${CAPACITY_MAX}]`;
+  if (!isCapacity(capacity)) return `ERR capacity must be in the range [1, ${BLOOM_CAPACITY_MAX}]`;
   const parameters = { ...defaultParameters(call), errorRate: Math.min(errorRate, ERROR_RATE_MAX), capacity };
   const isNonScaling = positionOf(call, 'nonscaling') !== null;
   if (isNonScaling) parameters.isScaling = false;
@@ -47,7 +54,7 @@ export function parseReserve(call: Call): FilterParameters | string {
   // A master that has accepted an expansion has a default that allows one, whatever ours is.
   const mayExpand = call.isReplay ? !isNonScaling : parameters.isScaling;
   if (expansion !== 0 && !mayExpand) return 'Nonscaling filters cannot expand';
-  if (!isExpansion(expansion)) return `ERR expansion must be in the range [0, ${EXPANSION_MAX}]`;
+  if (!isExpansion(expansion)) return `ERR expansion must be in the range [0, ${BLOOM_EXPANSION_MAX}]`;
   return { ...parameters, expansion, isScaling: expansion > 0 };
 }
 
@@ -111,9 +118,9 @@ function integerAt(call: Call, i: number): number {
 }
 
 function isCapacity(value: number): boolean {
-  return value >= 1 && value <= CAPACITY_MAX;
+  return value >= 1 && value <= BLOOM_CAPACITY_MAX;
 }
 
 function isExpansion(value: number): boolean {
-  return value >= 0 && value <= EXPANSION_MAX;
+  return value >= 0 && value <= BLOOM_EXPANSION_MAX;
 }

@@ -5,10 +5,10 @@
  * settings, it still remembers an earlier message of that name. A duplicate is propagated as a note, so that WAIT and the
  * write quorum after it also cover the first attempt. Redis propagates a duplicate as it came, with the id "*".
  */
-import { Bytes } from '../../../base';
+import { IDMP_DURATION_SECONDS, IDMP_MAXSIZE, Bytes } from '../../../base';
 import { NO_SUCH_KEY, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
-import { fixedWord, IDMP_DURATION_SECONDS, IDMP_MAXSIZE, STREAM_NOTE } from '../../../storage';
+import { fixedWord, STREAM_NOTE } from '../../../storage';
 import type { stream } from '../commands';
 import { contentName } from '../content-name';
 import type { Stream } from '../stream';

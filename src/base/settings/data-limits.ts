@@ -1,4 +1,9 @@
 /**
+ * The defaults and bounds that the storage engine shares with the settings. They lie below both, because programs without
+ * data read the settings too.
+ */
+
+/**
  * Limits up to which small collections are packed, with the names of Redis' directives. A write that makes a
  * collection exceed a limit also changes its encoding. Changing a limit does not affect existing values.
  */
@@ -38,3 +43,34 @@ export const DEFAULT_LIMITS: Readonly<PackingLimits> = {
   'stream-node-max-bytes': 4096,
   'stream-node-max-entries': 100,
 };
+
+/** The limits of idempotent producers, with Redis' defaults and bounds. The least value of both is 1. */
+export const IDMP_DURATION_SECONDS = { usual: 100, max: 86_400 };
+export const IDMP_MAXSIZE = { usual: 100, max: 10_000 };
+
+export const BLOOM_CAPACITY_MAX = 2 ** 30;
+export const BLOOM_EXPANSION_MAX = 32_768;
+/** A higher error rate of a Bloom filter is accepted, and lowered to this one. */
+export const ERROR_RATE_MAX = 0.25;
+export const ERROR_RATE_RANGE = '(0.000000, 1.000000)';
+
+export function isErrorRate(rate: number): boolean {
+  return rate > 0 && rate < 1;
+}
+
+/** In the order in which the refusal of another name lists them. */
+export const EVICTION_POLICIES = [
+  'volatile-lru',
+  'volatile-lfu',
+  'volatile-random',
+  'volatile-ttl',
+  'allkeys-lru',
+  'allkeys-lfu',
+  'allkeys-random',
+  'noeviction',
+  'volatile-s3fifo',
+  'allkeys-s3fifo',
+  'volatile-lrm',
+  'allkeys-lrm',
+] as const;
+export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
