@@ -40,7 +40,7 @@ export class HandleWriter {
   ) {}
 
   /**
-   * A writer for a connected socket; null if direct writes are not possible (yet). `drained` is called
+   * A writer for a connected socket; null if writes to its handle are not possible (yet). `drained` is called
    * when all bytes are sent.
    */
   static of(socket: net.Socket, drained: () => void): HandleWriter | null {

@@ -47,11 +47,11 @@ export interface MemberParts {
    */
   readonly node?: string | undefined;
   /**
-   * Why direct clients are not sent to this replica, in the words of CLUSTER SHARDS. This and the next field exist only
+   * Why clients without a proxy are not sent to this replica, in the words of CLUSTER SHARDS. This and the next field exist only
    * with `cluster-clients` or direct ports. @internal
    */
   readonly health?: 'loading' | 'fail' | undefined;
-  /** The addresses that it wants direct clients to be told, in the form of a URL's query. @internal */
+  /** The addresses that it announces to clients without a proxy, in the form of a URL's query. @internal */
   readonly announcement?: string | undefined;
 }
 

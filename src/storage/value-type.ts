@@ -3,7 +3,7 @@
  * themselves are in src/values. Commands do not use this table: their handlers call the cursor of their type directly.
  *
  * Every member is required, so the compiler names what a new type lacks. No code outside of a type's folder asks which
- * type a value has, except for the direct path of strings and for commands that Redis defines for certain types.
+ * type a value has, except for the fast path of strings and for commands that Redis defines for certain types.
  */
 import { assert, Bytes, type Output } from '../base';
 import type { Collection } from './collection';

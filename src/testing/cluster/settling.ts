@@ -57,7 +57,7 @@ export class Settling {
       if (plane.state.members.get(addressText(replica))?.runId !== replica.node.runId)
         return `${replica.name} is not accepted yet`;
       if (members.some((member) => member.id === addressText(replica) && member.health !== undefined))
-        return `${replica.name} is not shown to direct clients yet`;
+        return `${replica.name} is not shown to clients yet`;
       if (this.awaitsDirectPort(replica)) return `${replica.name} has not announced its direct port yet`;
     }
     return this.hasConfirmers(id, plane.state)

@@ -84,7 +84,7 @@ export class TestCluster extends TestBed {
   /**
    * Returns the node that has this name or role now.
    * @example
-   * const direct = new Redis(cluster.node('1 replica').url);
+   * const replica = new Redis(cluster.node('1 replica').url);
    */
   node(name: NodeName): ClusterNode {
     return nodesNamed(this.formation, name)[0];

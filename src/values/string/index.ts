@@ -1,5 +1,5 @@
 /**
- * The type of strings. Commands, saves and loads take a direct path (storage/strings.ts), so this cursor only reads.
+ * The type of strings. Commands, saves and loads take a fast path (storage/strings.ts), so this cursor only reads.
  */
 import type { Bytes } from '../../base';
 import { Collection } from '../../storage/collection';

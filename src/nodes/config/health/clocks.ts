@@ -1,167 +1,144 @@
 /**
- * Clocks: compares the times of day of the members, config servers and machines, and finds the time of the cluster.
+ * Clocks: collects the times of day of the members, config servers and machines, and knows the time of the cluster.
  *
- * Each machine has one vote, and so has each further clock on it. The cluster has a time only if most votes and most config servers
- * agree on it, so no single wrong clock becomes the time of the others. Without one, nobody is corrected (server/control/cluster-clock.ts),
- * but keys still do not pass to a clock that is ahead.
+ * That time is found by a vote (clock-vote.ts), and members that are off correct theirs by it (server/control/cluster-clock.ts).
+ * Without a majority nobody is corrected. Even then, no switch and no move passes keys to a member whose clock is ahead.
  *
- * A clock is kept as its distance from the monotonic clock of this process, so the time of day of this machine is only one of the votes.
+ * Each clock is kept as its *offset* from the monotonic clock of this process. So readings of different moments can be compared,
+ * and the time of day of this machine is only one of the votes.
  */
-import { groupBy, type World } from '../../../base';
+import type { World } from '../../../base';
 import { durationText } from '../../../parts/documents';
 import type { NodeId } from '../../../raft';
 import type { NodeInfo } from '../failover/info-reader';
 import { hostOf, isGone } from '../machines/records';
 import type { ConfigState } from '../state/state';
+import { APART_MS_MAX, voteOn, type ProcessClock, type Vote } from './clock-vote';
 
-/** Together with the error of two readings, this stays below a second. */
-const APART_MS_MAX = 750;
-/** A reading is off by at most half of its round trip. */
+/** A reading of a member is off by up to half of its round trip, so a slower one is dropped. */
 const ROUND_TRIP_MS_MAX = 200;
-/** A report can only be late, so the best of the last few counts. */
+/** A delay makes the offset of a report too small. So the largest offset among this number of reports counts. */
 const REPORTS_KEPT = 10;
-const NOTICED_CHANGE_MS = 50;
-const READING_MS_MAX = 30_000;
-const VERDICT_MS_MAX = 1000;
-
-/** The clock of a process. A member has its id, a config server its address, and a machine its name. */
-export interface Dial {
-  readonly id: string;
-  readonly host: string;
-  readonly isConfig: boolean;
-  readonly baseMs: number;
-}
+const READING_AGE_MS_MAX = 30_000;
+/** A vote is repeated after this time, when the state changes, and when a clock jumps by more than JUMP_MS. */
+const VOTE_AGE_MS_MAX = 1000;
+const JUMP_MS = 50;
 
 interface Reading {
-  readonly baseMs: number;
+  readonly offsetMs: number;
+  /** When it was taken, on the monotonic clock. */
   readonly atMs: number;
 }
 
-interface Verdict extends Reading {
-  readonly state: ConfigState;
-  readonly hasMajority: boolean;
-  readonly wrong: readonly Dial[];
-}
-
 export class Clocks {
+  /** The offset is that of the member's machine. The member adds `correctionMs` to it. */
   private readonly members = new Map<string, Reading & { readonly correctionMs: number }>();
-  /** Those of config servers by their numbers, and those of machines by their names. */
-  private readonly reported = new Map<NodeId | string, readonly Reading[]>();
-  private known: Verdict | null = null;
+  /** The last reports of each config server by its number, and of each machine by its name. */
+  private readonly reports = new Map<NodeId | string, readonly Reading[]>();
+  private lastVote: (Vote & { readonly state: ConfigState; readonly atMs: number }) | null = null;
 
   constructor(private readonly host: { readonly id: NodeId; readonly state: ConfigState; readonly world: World }) {}
 
   /** The time of the cluster now, if it has one. */
   get clusterMs(): number | undefined {
-    const { baseMs, hasMajority } = this.verdict;
-    return hasMajority ? Math.floor(baseMs + this.nowMs) : undefined;
+    const { hasMajority, offsetMs } = this.vote;
+    return hasMajority ? Math.floor(offsetMs + this.nowMs) : undefined;
   }
 
   /** The time with which decisions are dated: that of this machine, unless most others have another. */
   get datingMs(): number {
+    const { offsetMs, wrong } = this.vote;
     const ownMs = this.host.world.clock.wallMs();
-    const usualMs = this.verdict.baseMs + this.nowMs;
-    return this.verdict.wrong.length > 0 && Math.abs(ownMs - usualMs) > APART_MS_MAX ? Math.floor(usualMs) : ownMs;
+    const votedMs = offsetMs + this.nowMs;
+    const isOutvoted = wrong.length > 0 && Math.abs(ownMs - votedMs) > APART_MS_MAX;
+    return isOutvoted ? Math.floor(votedMs) : ownMs;
   }
 
-  /** The clocks that differ from most others, each with its lead. */
-  get wrong(): (Dial & { readonly aheadMs: number })[] {
-    const { baseMs, wrong } = this.verdict;
-    return wrong.map((dial) => ({ ...dial, aheadMs: dial.baseMs - baseMs }));
+  /** The clocks that differ from most others. `aheadMs` is negative for one that is behind. */
+  get wrong(): (ProcessClock & { readonly aheadMs: number })[] {
+    const { offsetMs, wrong } = this.vote;
+    return wrong.map((clock) => ({ ...clock, aheadMs: clock.offsetMs - offsetMs }));
   }
 
   isWrong(memberId: string): boolean {
-    return this.verdict.wrong.some(({ id }) => id === memberId);
+    return this.vote.wrong.some(({ id }) => id === memberId);
   }
 
-  /** Why keys would expire sooner at one member than at another; else null. */
+  /** Returns why keys would expire sooner at one member than at another, or null if they would not. */
   whyEarlier(memberId: string, thanId: string): string | null {
-    const [own, other] = [memberId, thanId].map((id) => this.members.get(id));
-    const aheadMs = own && other ? own.baseMs + own.correctionMs - other.baseMs - other.correctionMs : 0;
+    const member = this.members.get(memberId);
+    const other = this.members.get(thanId);
+    if (member === undefined || other === undefined) return null;
+    const aheadMs = member.offsetMs + member.correctionMs - other.offsetMs - other.correctionMs;
     if (aheadMs <= APART_MS_MAX) return null;
     return `the clock of ${memberId} is ${durationText(aheadMs)} ahead of that of ${thanId}, so keys would expire early; set the wrong clock`;
   }
 
+  /** @param askedMs when the member was asked for this INFO, on the monotonic clock */
   noteMember(id: string, { clock }: NodeInfo, askedMs: number): void {
     const { members, nowMs } = this;
     if (clock === undefined || nowMs - askedMs > ROUND_TRIP_MS_MAX) return;
-    const baseMs = clock.wallMs - clock.correctionMs - (askedMs + nowMs) / 2;
-    this.noteChange(members.get(id), baseMs);
-    members.set(id, { baseMs, correctionMs: clock.correctionMs, atMs: nowMs });
+    const answeredMs = (askedMs + nowMs) / 2;
+    const offsetMs = clock.wallMs - clock.correctionMs - answeredMs;
+    this.dropVoteAfterJump(members.get(id), offsetMs);
+    members.set(id, { offsetMs, correctionMs: clock.correctionMs, atMs: nowMs });
   }
 
   noteReport(id: NodeId | string, wallMs: number): void {
-    const { nowMs, reported } = this;
-    const earlier = reported.get(id) ?? [];
-    this.noteChange(earlier.at(-1), wallMs - nowMs);
-    reported.set(id, [...earlier, { baseMs: wallMs - nowMs, atMs: nowMs }].slice(-REPORTS_KEPT));
+    const { nowMs, reports } = this;
+    const offsetMs = wallMs - nowMs;
+    const earlier = reports.get(id) ?? [];
+    this.dropVoteAfterJump(earlier.at(-1), offsetMs);
+    reports.set(id, [...earlier, { offsetMs, atMs: nowMs }].slice(-REPORTS_KEPT));
   }
 
-  private noteChange(before: Reading | undefined, baseMs: number): void {
-    if (before === undefined || Math.abs(baseMs - before.baseMs) > NOTICED_CHANGE_MS) this.known = null;
+  private dropVoteAfterJump(before: Reading | undefined, offsetMs: number): void {
+    if (before === undefined || Math.abs(offsetMs - before.offsetMs) > JUMP_MS) this.lastVote = null;
   }
 
-  private get verdict(): Verdict {
-    const { host, known, nowMs } = this;
-    if (known?.state === host.state && nowMs - known.atMs < VERDICT_MS_MAX) return known;
-    return (this.known = { ...judge(this.dials(), host.state), state: host.state, atMs: nowMs });
+  private get vote(): Vote {
+    const { lastVote, nowMs } = this;
+    const { state } = this.host;
+    if (lastVote?.state === state && nowMs - lastVote.atMs < VOTE_AGE_MS_MAX) return lastVote;
+    this.dropOldReadings(nowMs);
+    this.lastVote = { ...voteOn(this.knownClocks(), state), state, atMs: nowMs };
+    return this.lastVote;
   }
 
-  private dials(): Dial[] {
-    const { members, nowMs, reported } = this;
+  private dropOldReadings(nowMs: number): void {
+    const { host, members, reports } = this;
+    const isFresh = ({ atMs }: Reading): boolean => nowMs - atMs <= READING_AGE_MS_MAX;
+    for (const [id, reading] of members) if (!isFresh(reading) || !host.state.members.has(id)) members.delete(id);
+    for (const [id, readings] of reports) {
+      const fresh = readings.filter(isFresh);
+      if (fresh.length > 0) reports.set(id, fresh);
+      else reports.delete(id);
+    }
+  }
+
+  private knownClocks(): ProcessClock[] {
     const { id: ownId, state, world } = this.host;
-    const isFresh = ({ atMs }: Reading): boolean => nowMs - atMs <= READING_MS_MAX;
-    for (const [id, reading] of members) if (!isFresh(reading) || !state.members.has(id)) members.delete(id);
-    for (const [id, readings] of reported) if (!readings.some(isFresh)) reported.delete(id);
-    const bestOf = (id: NodeId | string): number =>
-      Math.max(...(reported.get(id) ?? []).filter(isFresh).map(({ baseMs }) => baseMs));
-    const ofConfigs = state.configs.flatMap(({ address, id, peerAddress }): Dial | [] => {
-      const baseMs = id === ownId ? world.clock.wallMs() - nowMs : bestOf(id);
-      const name = address || peerAddress;
-      return baseMs === -Infinity ? [] : { id: name, host: hostOf(name), isConfig: true, baseMs };
-    });
-    const ofMembers = Array.from(members, ([id, { baseMs }]) => ({ id, host: hostOf(id), isConfig: false, baseMs }));
-    const ofMachines = (state.machines ?? [])
-      .filter((each) => !isGone(each) && reported.has(each.host))
-      .map(({ host }) => ({ id: host, host, isConfig: false, baseMs: bestOf(host) }));
-    return [...ofMembers, ...ofConfigs, ...ofMachines];
+    const clocks: ProcessClock[] = [];
+    for (const [id, { offsetMs }] of this.members) clocks.push({ id, host: hostOf(id), isConfig: false, offsetMs });
+    for (const config of state.configs) {
+      const id = config.address || config.peerAddress;
+      const offsetMs = config.id === ownId ? world.clock.wallMs() - this.nowMs : this.reportedOffsetOf(config.id);
+      if (offsetMs !== null) clocks.push({ id, host: hostOf(id), isConfig: true, offsetMs });
+    }
+    for (const machine of state.machines ?? []) {
+      const { host } = machine;
+      const offsetMs = this.reportedOffsetOf(host);
+      if (offsetMs !== null && !isGone(machine)) clocks.push({ id: host, host, isConfig: false, offsetMs });
+    }
+    return clocks;
+  }
+
+  private reportedOffsetOf(id: NodeId | string): number | null {
+    const readings = this.reports.get(id);
+    return readings === undefined ? null : Math.max(...readings.map(({ offsetMs }) => offsetMs));
   }
 
   private get nowMs(): number {
     return this.host.world.clock.monotonicMs();
   }
-}
-
-/** A machine without a reading counts against each majority. */
-function judge(dials: readonly Dial[], { configs, members }: ConfigState): Omit<Verdict, 'atMs' | 'state'> {
-  const byHost = groupBy(dials, ({ host }) => host);
-  const votes = [...byHost.values()].flatMap((all) => all.filter((dial) => near(all, dial.baseMs)[0] === dial));
-  const hosts = new Set([...members.keys(), ...configs.map((each) => each.address || each.peerAddress)].map(hostOf));
-  const count = votes.length + [...hosts].filter((host) => !byHost.has(host)).length;
-  const usualMs = medianOf(dials);
-  const rivals = votes.filter(({ baseMs }) => Math.abs(baseMs - usualMs) > APART_MS_MAX);
-  const [party] = [usualMs, ...rivals.map(({ baseMs }) => baseMs)]
-    .map((baseMs) => near(dials, baseMs))
-    .sort((a, b) => countAmong(votes, b) - countAmong(votes, a));
-  const configCount = party.filter(({ isConfig }) => isConfig).length;
-  const baseMs = medianOf(party);
-  return {
-    baseMs,
-    hasMajority: 2 * countAmong(votes, party) > count && 2 * configCount > configs.length,
-    wrong: dials.filter((dial) => Math.abs(dial.baseMs - baseMs) > APART_MS_MAX),
-  };
-}
-
-function near(dials: readonly Dial[], baseMs: number): Dial[] {
-  return dials.filter((dial) => Math.abs(dial.baseMs - baseMs) <= APART_MS_MAX);
-}
-
-function countAmong(votes: readonly Dial[], party: readonly Dial[]): number {
-  const all = new Set(party);
-  return votes.filter((vote) => all.has(vote)).length;
-}
-
-/** Of two middle ones, the earlier is taken. */
-function medianOf(dials: readonly Dial[]): number {
-  return dials.map(({ baseMs }) => baseMs).sort((a, b) => a - b)[(dials.length - 1) >> 1] ?? 0;
 }

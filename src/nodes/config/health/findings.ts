@@ -217,7 +217,7 @@ function* configFindings(state: ConfigState, status: ClusterStatus): Iterable<Fi
 
 /** One for each machine, however many daemons it has. */
 function* clockFindings({ machines, view }: ConfigState, { reports }: ClusterStatus): Iterable<Finding> {
-  for (const [host, [{ aheadMs, id, isConfig }]] of groupBy(reports?.clocks?.wrong ?? [], (dial) => dial.host)) {
+  for (const [host, [{ aheadMs, id, isConfig }]] of groupBy(reports?.clocks?.wrong ?? [], (clock) => clock.host)) {
     const group = view.groups.find(({ members }) => members.some((member) => member.id === id));
     const role = isConfig ? 'config' : group?.master?.id === id ? 'master' : 'replica';
     const subject = machines ? { group: null, id: host, role: 'machine' } : { group: group?.id ?? null, id, role };

@@ -114,7 +114,7 @@ export class ClusterClients {
     }
   }
 
-  /** Lets the blocked command of a direct client pass all checks again. Returns false if there is none. */
+  /** Lets the blocked command of a cluster client pass all checks again. Returns false if there is none. */
   sendsOn(session: Session): boolean {
     if (!session.isApplication || session.parked === null || REACHES[session.parked.spec.id] === 'nothing')
       return false;
@@ -122,7 +122,7 @@ export class ClusterClients {
     return true;
   }
 
-  /** Whether the command of a direct client must wait. */
+  /** Whether the command of a cluster client must wait. */
   holds(session: Session, spec: CommandSpec, args: CommandArguments): boolean {
     if (this.backOff.holds(session)) return true;
     if (!this.isUnsettled || !session.authenticated) return false;
@@ -133,7 +133,7 @@ export class ClusterClients {
     return this.isPatient;
   }
 
-  /** The error reply for a command of a direct client that does not wait; null if it may go on to the other checks. */
+  /** The error reply for a command of a cluster client that does not wait; null if it may go on to the other checks. */
   reasonAgainst(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
     const { node } = this;
     // The slot gate has just looked at the key, so the usual command is not hashed again.

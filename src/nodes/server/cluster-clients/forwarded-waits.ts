@@ -1,5 +1,5 @@
 /**
- * ForwardedWaits: WAIT and WAITAOF at a former master, for the direct clients that it had as a master.
+ * ForwardedWaits: WAIT and WAITAOF at a former master, for the cluster clients that it had as a master.
  *
  * These commands have no key, so MOVED cannot send them on, and only this node knows what the client has written. The node
  * therefore asks its new master what the replicas have acknowledged. It waits for all that this master has at the first answer,
@@ -47,7 +47,7 @@ export class ForwardedWaits {
 
   constructor(private readonly node: DataNode) {}
 
-  /** Must be called for each direct client when this master becomes a replica. */
+  /** Must be called for each cluster client when this master becomes a replica. */
   adopt(session: Session): void {
     this.formerClients.add(session);
     if (session.parked?.spec.name.startsWith('WAIT') === true) session.restartBlocked();

@@ -1,5 +1,5 @@
 /**
- * MessageRelay: brings a published message to the direct subscribers of other nodes.
+ * MessageRelay: brings a published message to the cluster clients that have subscribed at other nodes.
  *
  * The node at which it is published sends it to each member that its replication stream does not reach; a shard message
  * only to the group of its channel. Receivers do not pass it on.

@@ -4,7 +4,7 @@
  *
  *   open       The slot belongs to this group.
  *   unowned    It belongs to no group. Proxies are refused, and with `cluster-clients` all clients.
- *   foreign    It belongs to another group. Direct clients are refused too.
+ *   foreign    It belongs to another group. Clients without a proxy are refused too.
  *   away       Its keys are arriving, or are leftovers. Even a proxy with a newer view than this node's is not served.
  *   closed     Its owner is about to change, or its keys are not valid yet. Commands wait.
  *
@@ -39,7 +39,7 @@ export interface Patience {
 export class SlotGate implements SlotTest {
   /** `holds` has found an obstacle for its last command, so Dispatch must ask `reasonAgainst`. */
   hasObstacle = false;
-  /** `holds` need not be called for a client whose `routedVersion` is at least this. A direct client counts as −1. */
+  /** `holds` need not be called for a client whose `routedVersion` is at least this. A client without a proxy counts as −1. */
   trustedVersion = Infinity;
   /** The version of the view since which this group has the same slots under the same rules and homes. */
   ownersVersion = 0;
@@ -50,7 +50,7 @@ export class SlotGate implements SlotTest {
   private readonly states = new Uint8Array(SLOT_COUNT);
   private view = ClusterView.empty;
   private highestState = OPEN;
-  /** The lowest state that stops a direct client. */
+  /** The lowest state that stops a client without a proxy. */
   private applicationLimit = FOREIGN;
   /** The tables of the keyspace follow the rules of the view, so its lookahead knows the right slots. */
   private sharesRules = false;

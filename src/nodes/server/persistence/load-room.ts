@@ -1,42 +1,52 @@
 /**
- * LoadRoom: keeps the load at a start within `memory-limit`, if the final data fit.
+ * LoadRoom: keeps the load of the files at a start within `memory-limit`, if the final data fit.
  *
- * No periodic work runs before the data are loaded. So the load pauses while deleted values are freed, and while memory is
- * compacted. If memory is tight all the same, it reads ahead, and deletes what the files are going to delete (early-deletions.ts).
- * Each such search reads the rest of the files, so those that gain little become rarer.
+ * The periodic work does not run before the data are loaded. So the load pauses for each of these, in this order:
+ *
+ *   1. The memory of deleted values is freed.
+ *   2. If memory is tight, a *search* reads the rest of the files, and deletes now what they delete later (early-deletions.ts).
+ *   3. The memory is compacted.
+ *
+ * A search is slow. So after one that has freed little, the data must grow before the next begins, and twice as much each time.
  */
 import type { DataNode } from '../data-node';
 import type { Loading } from './loading';
 
-/** A search cannot begin within a transaction, and is tried again after a little growth. */
-const RETRIES_PER_MARGIN = 256;
+// These two are shares of the margin that the process keeps free below `memory-limit`.
+/** A search cannot begin within a transaction. It is tried again when the data have grown by this. */
+const RETRY_SHARE = 1 / 256;
+/** A search must free more than this to be worth its time. */
+const WORTHWHILE_SHARE = 1 / 4;
 
 export class LoadRoom {
+  /** The steps of the search that runs. */
   private search: Iterator<void, void> | null = null;
-  /** The size of the data when the search began, and that from which the next one may begin. */
-  private bytesBefore = 0;
-  private nextSearchBytes = 0;
-  private pauseBytes = 0;
+  private usedBytesBeforeSearch = 0;
+  /** The next search begins only when the data have this size. */
+  private nextSearchAtBytes = 0;
+  /** The growth that was demanded after the last search. */
+  private backOffBytes = 0;
 
   constructor(
     private readonly node: DataNode,
     private readonly loading: Loading,
   ) {}
 
-  /** Works until the time is up, if that is needed. Returns whether the load may go on. @throws what `Loading.step` throws */
+  /** Makes room until the time is up. Returns true if the load may go on. @throws what `Loading.step` throws */
   make(isTimeUp: () => boolean): boolean {
     const { keyspace, memory, persistence, world } = this.node;
     persistence.loadPeak.note();
     keyspace.reclaim(isTimeUp);
     if (keyspace.needsReclaim) return false;
-    if (this.search !== null) return this.goOn(this.search);
-    memory.account.check(world.clock.monotonicMs());
-    if (this.isSearchDue) {
-      this.bytesBefore = memory.usedBytes();
-      this.search = this.loading.deleteEarly(isTimeUp);
-      if (this.search !== null) return false;
-      this.nextSearchBytes = this.bytesBefore + memory.account.marginBytes / RETRIES_PER_MARGIN;
+    if (this.search !== null) {
+      const { done } = this.search.next();
+      // The gain of a search is known only when the values that it has deleted are freed.
+      if (done === true && !keyspace.needsReclaim) this.endSearch();
+      return false;
     }
+    memory.account.check(world.clock.monotonicMs());
+    if (this.isSearchDue) this.beginSearch(isTimeUp);
+    if (this.search !== null) return false;
     if (!keyspace.compactor.isRunning) return true;
     keyspace.compactor.run(isTimeUp);
     return false;
@@ -44,26 +54,33 @@ export class LoadRoom {
 
   get isSearchDue(): boolean {
     const { memory } = this.node;
-    return memory.account.isTight && memory.usedBytes() >= this.nextSearchBytes;
+    return memory.account.isTight && memory.usedBytes() >= this.nextSearchAtBytes;
   }
 
+  /** Closes the file that a search has open. */
   close(): void {
     this.search?.return?.();
   }
 
-  private goOn(search: Iterator<void, void>): false {
-    const { keyspace, memory, world } = this.node;
-    if (search.next().done !== true || keyspace.needsReclaim) return false;
+  private beginSearch(isTimeUp: () => boolean): void {
+    const { memory } = this.node;
+    this.usedBytesBeforeSearch = memory.usedBytes();
+    this.search = this.loading.deleteEarly(isTimeUp);
+    if (this.search === null)
+      this.nextSearchAtBytes = this.usedBytesBeforeSearch + RETRY_SHARE * memory.account.marginBytes;
+  }
+
+  private endSearch(): void {
+    const { memory, world } = this.node;
     this.search = null;
-    const freedBytes = this.bytesBefore - memory.usedBytes();
-    const pauseBytesMin = memory.account.marginBytes / 4;
-    this.pauseBytes = freedBytes > pauseBytesMin ? 0 : Math.max(pauseBytesMin, 2 * this.pauseBytes);
-    this.nextSearchBytes = this.bytesBefore + this.pauseBytes;
-    if (freedBytes > 0)
-      world.log(
-        'notice',
-        `To stay within 'memory-limit', ${freedBytes} bytes that the files delete later are deleted now`,
-      );
-    return false;
+    const freedBytes = this.usedBytesBeforeSearch - memory.usedBytes();
+    const worthwhileBytes = WORTHWHILE_SHARE * memory.account.marginBytes;
+    this.backOffBytes = freedBytes > worthwhileBytes ? 0 : Math.max(worthwhileBytes, 2 * this.backOffBytes);
+    this.nextSearchAtBytes = this.usedBytesBeforeSearch + this.backOffBytes;
+    if (freedBytes <= 0) return;
+    world.log(
+      'notice',
+      `To stay within 'memory-limit', ${freedBytes} bytes that the files delete later are deleted now`,
+    );
   }
 }

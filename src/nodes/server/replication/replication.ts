@@ -303,7 +303,7 @@ export class Replication {
 
   /**
    * The new master may lack the writes of our clients, and its offsets may not be ours. So WAIT must not count them as
-   * acknowledged. Only direct clients keep their connection in a change of master, and their writes count up to `keptOffset`.
+   * acknowledged. Only cluster clients keep their connection in a change of master, and their writes count up to `keptOffset`.
    */
   private doubtWrites(keptOffset: number): void {
     const { clusterClients, sessions } = this.node;

@@ -62,12 +62,17 @@ export class Quota extends Account {
     return this.limit - this.bytes;
   }
 
+  /** The room up to the hard bound. */
+  get hardRoomBytes(): number {
+    return this.roomBytes + this.slackBytes;
+  }
+
   /** The part of the excess of all groups that this node has yet to free. It is negative or 0 if there is none. */
   get excessBytes(): number {
     return this.bytes - this.addedBytes - this.claim.ceiling;
   }
 
-  /** How many bytes must go before so many can be added. It is negative or 0 if none must. */
+  /** How many bytes must go before `bytes` can be added. It is negative or 0 if none must. */
   shortageFor(bytes: number): number {
     return Math.max(bytes - this.roomBytes, this.excessBytes);
   }

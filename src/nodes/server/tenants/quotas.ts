@@ -1,9 +1,12 @@
 /**
  * Quotas: keeps the keys of each tenant within the bytes that gateways allow it on this node.
  *
- * Gateways name their tenants with SLOTCACHE TENANTS, and ask for the usage in the same call. quota.ts says when a tenant lacks
- * room. Then its own keys are evicted, or else its writes are refused. No key goes for memory that is about to come back, or
- * for a command that may only replace what is there.
+ * Gateways name their tenants with SLOTCACHE TENANTS, and get the usage in the reply. The ledger counts the bytes under each
+ * prefix, and quota.ts says when a tenant lacks room. Then its own keys are evicted (quota-eviction.ts), or its writes refused.
+ *
+ * The size of a result is not known in advance, and a script or a transaction should not end halfway. So there are two checks.
+ * A write may *begin* only while its tenant is near or below the limit. What has begun may *go on* up to the hard bound, which
+ * is above the limit by the slack.
  */
 import { Bytes, HOUR_MS, LimitReached, MIB, MINUTE_MS, SECOND_MS } from '../../../base';
 import { findKeys, FLAG_DENYOOM, FLAG_RUNS_SCRIPT, KeyPositions, replyBulk, type CommandSpec } from '../../../commands';
@@ -13,49 +16,49 @@ import { Accounts, Ledger, type Database } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 import { Quota, TIGHT_BYTES } from './quota';
+import { ONE_STEP, QuotaEviction } from './quota-eviction';
 import { storeTenants } from './tenant-file';
 
-/** How long one write may evict keys. The periodic work continues. */
-const EVICTION_MS_MAX = 0.5;
 /** A reply may be longer than the stored values, which are packed or compressed. */
 const REPLY_FACTOR = 4;
 const REPLY_BYTES_MIN = 16 * MIB;
 const TENANTS_MAX = 100_000;
 const PREFIX_BYTES_MAX = 1024;
-/** A tenant without keys is forgotten when no gateway has named it for so long. */
-const KEPT_MS = MINUTE_MS;
+/** A tenant without keys is forgotten when no gateway has named it for this time. */
+const FORGET_AFTER_MS = MINUTE_MS;
 /** The bytes of large collections can drift, so tenants that write and are half full are counted again from time to time. */
 const RECOUNT_EVERY_MS = HOUR_MS;
-/** After a census, the next one waits so many times as long, in case new tenants keep coming. */
+/** The pause after a census is this multiple of its duration, so that a stream of new tenants cannot keep the node busy. */
 const CENSUS_PAUSE_FACTOR = 2;
-/** A gateway asks once a second. One that is silent for so long may be frozen, and does not keep an excess from counting. */
-const SILENT_MS = 5 * SECOND_MS;
-/** The size of a large collection that a command may replace is estimated from so many elements. */
+/** A gateway asks once a second. After this silence it may be frozen, so the others decide alone whether there is an excess. */
+const GATEWAY_SILENT_MS = 5 * SECOND_MS;
+/** The number of elements from which the size of a large collection is estimated, if a command may replace it. */
 const REPLACED_SAMPLES = 64;
-const ONE_STEP = (): boolean => true;
 
 export class Quotas {
   readonly ledger: Ledger;
-  /** By prefix, with one character per byte. */
+  /** The prefixes have one character per byte. */
   private readonly byPrefix = new Map<string, Quota>();
+  /** The tenants with less than TIGHT_BYTES of room. While there is none, a small write needs no look-up. */
   private readonly tight: Accounts;
   private readonly gateways = new Set<Session>();
-  /** The tenants that may lack room. */
-  private readonly over = new Set<Quota>();
+  private readonly eviction: QuotaEviction;
+  /** Whether the prefixes differ from those in the file of tenants. */
   private isFileDue = false;
   private censusStartMs = 0;
   private nextCensusMs = 0;
-  private recount: { readonly atMs: number; readonly round: number };
+  private nextRecountMs: number;
+  private lastRecountRound = 0;
   private readonly positions = new KeyPositions();
   private readonly key = new Bytes();
-  private evictionEndMs = 0;
-  private readonly isEvictionOver = (): boolean => this.nowMs >= this.evictionEndMs;
 
   constructor(private readonly node: DataNode) {
-    this.ledger = node.keyspace.ledger = new Ledger(node.keyspace, (bytes) => this.refusalOfGrowth(bytes));
+    this.ledger = new Ledger(node.keyspace, (bytes) => this.refusalOfGrowth(bytes));
+    node.keyspace.ledger = this.ledger;
     node.dispatch.surroundHandlers(() => this.ledger.settle());
     this.tight = new Accounts(node.world.random.uint32() | 0);
-    this.recount = { atMs: this.nowMs + RECOUNT_EVERY_MS, round: 0 };
+    this.eviction = new QuotaEviction(node);
+    this.nextRecountMs = this.nowMs + RECOUNT_EVERY_MS;
   }
 
   private get nowMs(): number {
@@ -64,7 +67,7 @@ export class Quotas {
 
   // ── what gateways say and ask ────────────────────────────────────────────────────────────────────────────────
 
-  /** Begins to count the keys with this prefix. Returns null if it is too long, or one too many. */
+  /** Begins to count the keys with this prefix. Returns null if it is empty or too long, or if there are too many tenants. */
   count(prefix: string): Quota | null {
     const known = this.byPrefix.get(prefix);
     if (known !== undefined) return known;
@@ -79,36 +82,48 @@ export class Quotas {
     return quota;
   }
 
-  /** Takes one tenant of SLOTCACHE TENANTS. Returns false if its keys cannot be counted. */
+  /**
+   * Takes one tenant of SLOTCACHE TENANTS. Returns false if its keys cannot be counted.
+   * @param limit in bytes, or ONLY_COUNTED. With IDLE or REMOVED, the gateway withdraws its claim.
+   */
   claim(gateway: Session, prefix: string, limit: number, ceiling: number): boolean {
-    const quota = limit === IDLE ? this.byPrefix.get(prefix) : this.count(prefix);
-    if (quota == null) return limit === IDLE;
+    if (limit === IDLE && !this.byPrefix.has(prefix)) return true;
+    const quota = this.count(prefix);
+    if (quota === null) return false;
     this.gateways.add(gateway);
     if (limit === REMOVED) quota.removals++;
-    if (limit === REMOVED || (limit === ONLY_COUNTED && !quota.claims.has(gateway)))
-      quota.changedIn = this.ledger.round;
+    // The next report must have this tenant, although its keys have not changed.
+    const isNewObserver = limit === ONLY_COUNTED && !quota.claims.has(gateway);
+    if (limit === REMOVED || isNewObserver) quota.changedIn = this.ledger.round;
     quota.setClaim(gateway, limit < 0 ? null : { limit, ceiling });
     quota.namedMs = this.nowMs;
     if (quota.shortageFor(0) > 0) {
-      this.over.add(quota);
+      this.eviction.queue.add(quota);
       this.node.periodicWork.hurry();
     }
     return true;
   }
 
-  /** Writes the next round, whether a move makes the counts doubtful, and six words for each tenant that has changed since a round. */
-  report(since: number, reply: ReplyWriter): void {
+  /**
+   * Writes the reply to SLOTCACHE TENANTS, which begins a new *round*. It has the number of that round, whether a move makes the
+   * counts doubtful, and six words for each tenant that has changed in `sinceRound` or later.
+   */
+  report(sinceRound: number, reply: ReplyWriter): void {
     const { ledger, node } = this;
     const changed: Quota[] = [];
     for (const quota of this.byPrefix.values()) {
-      // Nobody knows how much is about to come back. Bytes that count as just added are not certain to a gateway.
-      if (quota.pendingFrees > 0) quota.addedBytes += Math.max(0, quota.bytes);
-      if (quota.pendingFrees > 0 || quota.changedIn >= since) changed.push(quota);
+      // The size of the values that are being freed is unknown. So all bytes are reported as just added, which a gateway
+      // does not count towards an excess.
+      const isUncertain = quota.pendingFrees > 0;
+      if (isUncertain) quota.addedBytes += Math.max(0, quota.bytes);
+      if (isUncertain || quota.changedIn >= sinceRound) changed.push(quota);
     }
-    reply.array(2 + 6 * changed.length);
-    reply.integer(++ledger.round);
+    ledger.round++;
     // The keys of a closed slot may already count in another group.
-    reply.integer(Number(!ledger.isExact || node.slotGate?.hasClosedSlots === true));
+    const isDoubtful = !ledger.isExact || node.slotGate?.hasClosedSlots === true;
+    reply.array(2 + 6 * changed.length);
+    reply.integer(ledger.round);
+    reply.integer(Number(isDoubtful));
     for (const { addedBytes, bytes, evictedKeys, keys, prefix, removals } of changed) {
       replyBulk(reply, prefix);
       for (const number of [Math.max(0, keys), Math.max(0, bytes), addedBytes, evictedKeys, removals])
@@ -120,163 +135,171 @@ export class Quotas {
 
   /** Evicts keys if necessary. Returns the error reply to a write that needs memory, or null if it may run. */
   refusal(database: Database, spec: CommandSpec, args: ReceivedCommand): string | null {
-    const bytes = args.commandEnd - args.commandStart;
     // Each command of a transaction comes here, but a full tenant may read and delete.
-    const quota = (spec.flags & (FLAG_DENYOOM | FLAG_RUNS_SCRIPT)) === 0 ? null : this.quotaOf(spec, args, bytes);
-    if (quota === null || quota.shortageFor(bytes) <= 0) return null;
+    if ((spec.flags & (FLAG_DENYOOM | FLAG_RUNS_SCRIPT)) === 0) return null;
+    const bytes = args.commandEnd - args.commandStart;
+    const quota = this.quotaLackingRoom(spec, args, bytes);
+    if (quota === null) return null;
     if (bytes > quota.limit) return quota.refusal;
     const growthBytes = this.growthOf(quota, database, spec, args);
-    // The command may store less than it has. So keys go in advance only if it could pass the hard bound.
-    const neededBytes = Math.max(0, growthBytes - quota.slackBytes / 2);
-    if (quota.shortageFor(neededBytes) > 0) this.evictNow(quota, neededBytes);
-    const refusal = this.reasonAgainst(quota, growthBytes, true);
-    if (refusal === null) quota.admittedBytes = bytes;
-    return refusal;
+    // A command may store less than its own size. So no key goes in advance for what fits into half of the slack.
+    this.eviction.beforeWrite(quota, Math.max(0, growthBytes - quota.slackBytes / 2));
+    if (!this.mayGoOn(quota, growthBytes) || !this.mayBegin(quota)) return quota.refusal;
+    quota.admittedBytes = bytes;
+    return null;
   }
 
-  /** Must be called before a script or a transaction of a tenant, because no key is evicted during one. */
+  /** No key is evicted during a script or a transaction, so this runs before one. @param owner the tenant's prefix, in hex */
   makeRoomFor(owner: string): void {
-    const quota = this.over.size === 0 ? undefined : this.byPrefix.get(Buffer.from(owner, 'hex').toString('latin1'));
-    if (quota !== undefined && quota.shortageFor(0) > 0) this.evictNow(quota, 0);
+    if (this.eviction.queue.size === 0) return;
+    const quota = this.byPrefix.get(Buffer.from(owner, 'hex').toString('latin1'));
+    if (quota !== undefined) this.eviction.beforeWrite(quota, 0);
   }
 
-  /** The same as `refusal` within a script or a transaction. @param isFirst nothing is written so far */
+  /** Like `refusal`, for a command in a script or a transaction. @param isFirst whether that has written nothing so far */
   refusalWithin(spec: CommandSpec, args: ReceivedCommand, isFirst: boolean): string | null {
-    const bytes = args.commandEnd - args.commandStart;
-    const quota = (spec.flags & FLAG_DENYOOM) === 0 ? null : this.quotaOf(spec, args, bytes);
-    if (quota === null || quota.shortageFor(bytes) <= 0) return null;
+    if ((spec.flags & FLAG_DENYOOM) === 0) return null;
+    const quota = this.quotaLackingRoom(spec, args, args.commandEnd - args.commandStart);
+    if (quota === null) return null;
     const { dispatch, keyspace } = this.node;
     const growthBytes = this.growthOf(quota, dispatch.lastSession!.database, spec, args);
     // An earlier command may have deleted a large value to make room for this one.
-    while (quota.pendingFrees > 0 && keyspace.lazyFrees.pending > 0 && growthBytes > quota.roomBytes + quota.slackBytes)
+    while (quota.pendingFrees > 0 && keyspace.lazyFrees.pending > 0 && growthBytes > quota.hardRoomBytes)
       keyspace.reclaim(ONE_STEP);
-    return this.reasonAgainst(quota, growthBytes, isFirst);
+    if (!this.mayGoOn(quota, growthBytes)) return quota.refusal;
+    return isFirst && !this.mayBegin(quota) ? quota.refusal : null;
   }
 
   /** Stops a command whose result is larger than all that its tenant may store. @throws LimitReached */
   checkResult(bytes: number): void {
     const call = this.node.dispatch.runningCall;
-    const quota = call && this.quotaOf(call.spec, call.args);
+    if (call === null) return;
+    const quota = this.quotaAmong(this.ledger.accounts, call.spec, call.args);
     if (quota !== null && bytes > Math.max(REPLY_BYTES_MIN, REPLY_FACTOR * quota.limit))
       throw new LimitReached(quota.refusal);
   }
 
+  /** The ledger asks this before a running command allocates `bytes`. */
   private refusalOfGrowth(bytes: number): string | null {
     const call = this.node.dispatch.runningCall;
     if (call === null || (call.spec.flags & FLAG_DENYOOM) === 0) return null;
     // These bytes were admitted with the command, and MSET must not end halfway.
     if (bytes <= call.args.commandEnd - call.args.commandStart) return null;
-    const quota = this.quotaOf(call.spec, call.args);
-    return quota && this.reasonAgainst(quota, bytes, false);
+    const quota = this.quotaAmong(this.ledger.accounts, call.spec, call.args);
+    return quota === null || this.mayGoOn(quota, bytes) ? null : quota.refusal;
   }
 
-  /** What a write adds at least: its own size, less that of the keys that it may replace. That matters only for a large one. */
+  /** Whether this growth stays within the hard bound. It may still pass the limit, so the tenant is queued for eviction. */
+  private mayGoOn(quota: Quota, growthBytes: number): boolean {
+    this.eviction.queue.add(quota);
+    return growthBytes <= quota.hardRoomBytes;
+  }
+
+  private mayBegin(quota: Quota): boolean {
+    const evicts = this.node.settings.values['maxmemory-policy'] !== 'noeviction';
+    // Eviction may lag by half of the slack. The other half is for the later writes of a script.
+    const toleratedBytes = evicts ? quota.slackBytes / 2 : 0;
+    if (quota.roomBytes < -toleratedBytes) return false;
+    // An excess over all groups refuses writes only if eviction cannot remove it.
+    if (quota.excessBytes <= 0 || (evicts && !quota.lacksVictims)) return true;
+    return !quota.isExcessAgreed(this.nowMs - GATEWAY_SILENT_MS);
+  }
+
+  /** Estimates what a write adds: its own size, less that of the keys that it may replace. */
   private growthOf(quota: Quota, database: Database, spec: CommandSpec, args: ReceivedCommand): number {
     const { key, ledger, positions } = this;
     let bytes = args.commandEnd - args.commandStart;
-    const count = bytes > quota.slackBytes / 2 ? findKeys(spec, args, positions) : 0;
-    for (let i = 0; i < count && bytes > 0; i++) {
+    // No key is evicted in advance for a write of this size, so the look-ups are saved.
+    if (bytes <= quota.slackBytes / 2) return bytes;
+    const keyCount = findKeys(spec, args, positions);
+    for (let i = 0; i < keyCount && bytes > 0; i++) {
       const at = positions.positions[i];
-      const old = database.peek(key.set(args.buffer, args.starts[at], args.ends[at]));
-      if (old !== 0) bytes -= ledger.usageOf(database, old, REPLACED_SAMPLES);
+      key.set(args.buffer, args.starts[at], args.ends[at]);
+      const record = database.peek(key);
+      if (record !== 0) bytes -= ledger.usageOf(database, record, REPLACED_SAMPLES);
     }
     return Math.max(0, bytes);
   }
 
-  /** @param isFirst the command does not continue a script or a transaction, which should not end halfway */
-  private reasonAgainst(quota: Quota, bytes: number, isFirst: boolean): string | null {
-    const { roomBytes, slackBytes } = quota;
-    // The command may take the tenant beyond its limit.
-    this.over.add(quota);
-    if (bytes > roomBytes + slackBytes) return quota.refusal;
-    if (!isFirst) return null;
-    const evicts = this.node.settings.values['maxmemory-policy'] !== 'noeviction';
-    // A script must find room for its later writes.
-    if (roomBytes < (evicts ? -slackBytes / 2 : 0)) return quota.refusal;
-    const isStuck = quota.excessBytes > 0 && (!evicts || quota.lacksVictims);
-    return isStuck && quota.isExcessAgreed(this.nowMs - SILENT_MS) ? quota.refusal : null;
+  /** Returns the quota of the command's tenant if `bytes` do not fit into it, and otherwise null. */
+  private quotaLackingRoom(spec: CommandSpec, args: ReceivedCommand, bytes: number): Quota | null {
+    const candidates = bytes > TIGHT_BYTES ? this.ledger.accounts : this.tight;
+    const quota = this.quotaAmong(candidates, spec, args);
+    return quota !== null && quota.shortageFor(bytes) > 0 ? quota : null;
   }
 
-  /** Returns null unless the first key belongs to a tenant with a limit, which may lack room for so many bytes. */
-  private quotaOf(spec: CommandSpec, args: ReceivedCommand, bytes = Infinity): Quota | null {
+  /** The first key of a command tells its tenant. Returns null if that is not among the candidates, or has no limit. */
+  private quotaAmong(candidates: Accounts, spec: CommandSpec, args: ReceivedCommand): Quota | null {
     const { key, positions } = this;
-    const accounts = bytes > TIGHT_BYTES ? this.ledger.accounts : this.tight;
-    if (accounts.all.size === 0) return null;
-    const at = spec.movableKeys ? (findKeys(spec, args, positions) > 0 ? positions.positions[0] : 0) : spec.firstKey;
+    if (candidates.all.size === 0) return null;
+    let at = spec.firstKey;
+    if (spec.movableKeys) at = findKeys(spec, args, positions) > 0 ? positions.positions[0] : 0;
     if (at === 0) return null;
-    const quota = accounts.of(key.set(args.buffer, args.starts[at], args.ends[at])) as Quota | null;
+    key.set(args.buffer, args.starts[at], args.ends[at]);
+    const quota = candidates.of(key) as Quota | null;
     return quota === null || quota.limit === Infinity ? null : quota;
   }
 
-  // ── eviction, and other work between commands ────────────────────────────────────────────────────────────────
+  // ── work between commands ────────────────────────────────────────────────────────────────────────────────────
 
-  private evictNow(quota: Quota, bytes: number): void {
-    this.evictionEndMs = this.nowMs + EVICTION_MS_MAX;
-    this.evict(quota, bytes, this.isEvictionOver);
-  }
-
-  /** Evicts until so many bytes fit. Returns false if the time was too short. */
-  private evict(quota: Quota, bytes: number, isTimeUp: () => boolean): boolean {
-    const { isKeyspaceFrozen, isReplica, keyspace } = this.node;
-    const { admittedBytes, slackBytes } = quota;
-    while (quota.shortageFor(bytes) > 0 && !isKeyspaceFrozen && !isReplica) {
-      // No key must go for memory that is about to come back.
-      if (keyspace.lazyFrees.pending > 0) keyspace.reclaim(ONE_STEP);
-      else if (!this.evictOne(quota, quota.shortageFor(bytes) > slackBytes / 4)) break;
-      // A write that would be refused may take longer, unless its tenant is far beyond a limit that was just lowered.
-      const mayGoOn = bytes > quota.roomBytes + slackBytes / 2 && quota.roomBytes > -slackBytes - admittedBytes;
-      if (!mayGoOn && isTimeUp()) return false;
-    }
-    return true;
-  }
-
-  private evictOne(quota: Quota, isUrgent: boolean): boolean {
-    const isFound = this.node.keyspace.eviction.evictFrom(quota, isUrgent);
-    quota.lacksVictims = isUrgent && !isFound;
-    return isFound;
-  }
-
-  /** A slice of the periodic work. */
+  /** A slice of the periodic work: it evicts, and goes on with the census, which counts the existing keys of tenants. */
   run(isTimeUp: () => boolean, mayEvict: boolean): void {
     const { census } = this.ledger;
     this.ledger.settle();
-    for (const quota of mayEvict ? this.over : []) {
-      this.over.delete(quota);
-      if (this.evict(quota, 0, isTimeUp) && !isTimeUp()) continue;
-      // It goes to the end of the line.
-      if (quota.shortageFor(0) > 0) this.over.add(quota);
-      break;
-    }
+    if (mayEvict) this.eviction.run(isTimeUp);
     if (!census.isRunning) {
       this.censusStartMs = this.nowMs;
       if (this.censusStartMs >= this.nextCensusMs) census.begin();
     }
     if (!census.isRunning) return;
     census.run(isTimeUp);
-    this.nextCensusMs = this.nowMs + CENSUS_PAUSE_FACTOR * (this.nowMs - this.censusStartMs);
+    const durationMs = this.nowMs - this.censusStartMs;
+    this.nextCensusMs = this.nowMs + CENSUS_PAUSE_FACTOR * durationMs;
   }
 
-  /** Must be called about once a second. */
+  /** The housekeeping, which runs about once a second. */
   review(): void {
-    const { ledger, node, nowMs, recount } = this;
-    const lost = [...this.gateways].filter(({ id }) => !node.sessions.has(id));
-    const isRecountDue = nowMs >= recount.atMs;
+    const { ledger, node, nowMs } = this;
     // The hidden slots may have lost their last keys.
     if (!ledger.isExact) ledger.hiddenChanged(node.keyspace.hidden);
-    for (const [prefix, quota] of this.byPrefix) {
-      for (const gateway of lost) quota.setClaim(gateway, null);
-      if (quota.shortageFor(0) > 0) this.over.add(quota);
-      if (isRecountDue && quota.changedIn > recount.round && quota.roomBytes < quota.bytes)
-        ledger.census.request(quota);
+    this.dropClosedGateways();
+    if (nowMs >= this.nextRecountMs) this.requestRecounts(nowMs);
+    for (const quota of this.byPrefix.values()) {
+      if (quota.shortageFor(0) > 0) this.eviction.queue.add(quota);
       if (quota.claims.size > 0) quota.namedMs = nowMs;
-      if (quota.hasKeys || !quota.isComplete || nowMs - quota.namedMs < KEPT_MS) continue;
-      this.byPrefix.delete(prefix);
-      ledger.accounts.delete(quota);
-      this.isFileDue = true;
+      const isEmpty = quota.isComplete && !quota.hasKeys;
+      if (isEmpty && nowMs - quota.namedMs >= FORGET_AFTER_MS) this.forget(quota);
     }
+    // Those that have room again leave the set.
     for (const quota of this.tight.all) quota.nearsLimit();
-    for (const gateway of lost) this.gateways.delete(gateway);
-    if (isRecountDue) this.recount = { atMs: nowMs + RECOUNT_EVERY_MS, round: ledger.round++ };
-    if (this.isFileDue) this.isFileDue = !storeTenants(node, this.byPrefix.keys());
+    if (!this.isFileDue) return;
+    const isStored = storeTenants(node, this.byPrefix.keys());
+    this.isFileDue = !isStored;
+  }
+
+  /** A claim lasts as long as the connection of its gateway. */
+  private dropClosedGateways(): void {
+    for (const gateway of this.gateways) {
+      if (this.node.sessions.has(gateway.id)) continue;
+      this.gateways.delete(gateway);
+      for (const quota of this.byPrefix.values()) quota.setClaim(gateway, null);
+    }
+  }
+
+  private requestRecounts(nowMs: number): void {
+    const { ledger } = this;
+    for (const quota of this.byPrefix.values()) {
+      const isHalfFull = quota.bytes > quota.roomBytes;
+      if (isHalfFull && quota.changedIn > this.lastRecountRound) ledger.census.request(quota);
+    }
+    this.nextRecountMs = nowMs + RECOUNT_EVERY_MS;
+    this.lastRecountRound = ledger.round;
+    ledger.round++;
+  }
+
+  private forget(quota: Quota): void {
+    this.byPrefix.delete(quota.prefix);
+    this.ledger.accounts.delete(quota);
+    this.isFileDue = true;
   }
 }

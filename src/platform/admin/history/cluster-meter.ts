@@ -57,7 +57,7 @@ function groupOf(id: number, own: readonly NodeMeasurement[], proxies: readonly 
   });
   const sent = proxies.flatMap(({ groupRequests = [] }) => groupRequests.map((rates) => rates.get(id)));
   // A proxy has no counter for a group before its first command to it.
-  const requests = withDirect(sumOf(sent) ?? (total(proxies, 'requests') === undefined ? undefined : 0), members);
+  const requests = withUnproxied(sumOf(sent) ?? (total(proxies, 'requests') === undefined ? undefined : 0), members);
   const draft: Draft = {
     ...(master ?? answering.at(0))?.figures,
     ...worstOf(members),
@@ -75,7 +75,7 @@ function clusterFiguresOf(
   proxies: readonly NodeMeasurement[],
 ): Figures {
   return figuresOf({
-    requests: withDirect(total(proxies, 'requests'), servers),
+    requests: withUnproxied(total(proxies, 'requests'), servers),
     errors: total(proxies, 'errors'),
     connections: total(proxies, 'connections'),
     receivedBytes: total(proxies, 'receivedBytes'),
@@ -94,8 +94,8 @@ function clusterFiguresOf(
   });
 }
 
-function withDirect(proxied: Measured, servers: readonly NodeMeasurement[]): Measured {
-  return sumOf([proxied, ...servers.map(({ directRequests }) => directRequests || undefined)]);
+function withUnproxied(proxied: Measured, servers: readonly NodeMeasurement[]): Measured {
+  return sumOf([proxied, ...servers.map(({ unproxiedRequests }) => unproxiedRequests || undefined)]);
 }
 
 function total(parts: readonly WithFigures[], metric: Metric): Measured {

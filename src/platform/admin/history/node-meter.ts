@@ -21,8 +21,8 @@ export interface NodeMeasurement {
   readonly hits?: Measured;
   readonly lookups?: Measured;
   readonly streamBytes?: Measured;
-  /** The commands per second that cluster clients send to a data node. */
-  readonly directRequests?: Measured;
+  /** The commands per second that clients send to a data node without a proxy. */
+  readonly unproxiedRequests?: Measured;
   /** A proxy has these for each process: its latencies, and the commands per second that it sent to each group. */
   readonly histograms?: readonly Buckets[];
   readonly groupRequests?: readonly ReadonlyMap<number, number>[];
@@ -93,8 +93,8 @@ function ofServer(server: Process): Details {
     const seconds = scraped.sum('slotcache_server_command_latency_seconds', { quantile: String(quantile) });
     draft[metric] = times(seconds || undefined, 1000);
   }
-  const directRequests = rateOf(server, 'slotcache_server_direct_commands_total');
-  return { draft, directRequests, hits, lookups, streamBytes: rateOf(server, 'redis_master_repl_offset') };
+  const unproxiedRequests = rateOf(server, 'slotcache_server_direct_commands_total');
+  return { draft, unproxiedRequests, hits, lookups, streamBytes: rateOf(server, 'redis_master_repl_offset') };
 }
 
 /** The ids of the slow log go on after SLOWLOG RESET, but an empty log shows none. */

@@ -26,7 +26,7 @@ export interface Gathered<Answer> {
 /** How the nodes of a cluster are reached. */
 export interface Reach {
   loginAt(node: NodeRecord): NodeLogin;
-  /** Asks a proxy to which there is no direct way. */
+  /** Asks a proxy that cannot be reached at its own address. */
   readonly relay?: (proxy: NodeRecord, words: readonly CommandArgument[], limitMs: number) => Promise<unknown>;
   /** No answer may show these. */
   readonly secrets: readonly string[];
