@@ -82,7 +82,7 @@ function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
 test('a machine does not start while most others are older than 0.5.0', async () => {
   const site = await siteOf('');
   const [second, third] = PEERS.slice(1).map((host) => cardOf(site, host));
-  const older = ({ wallMs: _, ...card }: Card): Card => card;
+  const older = (card: Card): Card => ({ ...card, wallMs: undefined }) as never;
   expect(() => admit(site, [older(second), older(third)], [])).toThrow('Upgrade all machines to 0.5.0 first');
   expect(() => admit(site, [older(second), third], [])).not.toThrow();
 });
