@@ -248,7 +248,7 @@ export class Dispatch {
 
   private endsAtDirectPort(session: Session, spec: CommandSpec, args: ReceivedCommand): boolean {
     const port = this.node.directPort!;
-    if (session.isDismissed) return port.answersWatcher(session, spec);
+    if (session.isDismissed) return port.dismissals.answersWatcher(session, spec);
     const reason = port.reasonAgainst(session, spec, args);
     if (reason !== null) this.reject(session, spec, reason);
     return reason !== null;

@@ -77,7 +77,7 @@ export {
 } from './self-report';
 export {
   announcedFieldsOf,
-  DIRECT_NOTICE_MS,
+  DIRECT_DELAYS,
   directGroupOf,
   directNameOf,
   directPortsOf,

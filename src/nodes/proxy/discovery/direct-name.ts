@@ -1,11 +1,11 @@
 /**
- * DirectName: the master names that lead clients of Sentinel past the proxies, to the direct ports of the data nodes
- * (server/direct/direct-port.ts). Whenever those cannot serve a client, the names lead where the usual ones do.
+ * DirectName: the master names that lead clients of Sentinel past the proxies, to the direct ports of the data nodes. Whenever
+ * those cannot serve a client, the names lead where the usual ones do. parts/views/direct-ports.ts has the sequence of each change.
  *
  * The answer follows from the view, so the proxies need no agreement. A change is published only if a client has asked
  * for such a name, because ioredis reconnects at a loss under any name.
  */
-import { DIRECT_NOTICE_MS, directGroupOf, directNameOf, directPortsOf, hasDirectPorts } from '../../../parts/views';
+import { DIRECT_DELAYS, directGroupOf, directNameOf, directPortsOf, hasDirectPorts } from '../../../parts/views';
 import { mayHaveFailedOver, type ClusterView, type Group, type Member } from '../../../slots';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
@@ -17,8 +17,7 @@ export class DirectName {
   private group: Group | null = null;
   /** The id of the last master, if it was lost and has not stopped as planned. */
   private lostId: string | null = null;
-  /** How many views are not published yet. */
-  private notices = 0;
+  private unpublishedViews = 0;
   private isOffered = false;
 
   constructor(private readonly node: ProxyNode) {}
@@ -40,15 +39,15 @@ export class DirectName {
     if (isSwitch && before !== null) {
       const isLost = mayHaveFailedOver(before, view.group(before.id)) || before.state === 'failing-over';
       this.lostId = isLost ? before.master!.id : null;
-      // At the messages, some clients drop their unanswered commands and their WATCH. So a living master must have stopped.
-      if (!isLost) delayMs = (this.group === null ? 2 : 1) * DIRECT_NOTICE_MS;
+      const plannedMs = this.group === null ? DIRECT_DELAYS.publishLeaveMs : DIRECT_DELAYS.publishSwitchMs;
+      delayMs = isLost ? 0 : plannedMs;
     }
     if (!this.isOffered) return;
     if (isSwitch && this.names.some((name) => node.sentinel.namesInUse.includes(name)))
       node.sentinel.events.noteSwitch();
-    this.notices++;
+    this.unpublishedViews++;
     node.world.timers.after(delayMs, () => {
-      this.notices--;
+      this.unpublishedViews--;
       node.sentinel.events.review();
     });
   }
@@ -66,7 +65,7 @@ export class DirectName {
 
   /** Whether the present answers may be published. Jedis listens at all Sentinels, and would follow one that is cut off. */
   get isSettled(): boolean {
-    return this.notices === 0 && (this.group === null || !this.isCutOff);
+    return this.unpublishedViews === 0 && (this.group === null || !this.isCutOff);
   }
 
   /** A proxy that is cut off may have missed a change of master. */

@@ -1,63 +1,55 @@
 /**
- * DirectPort: serves clients of Sentinel like one Redis, at `direct-port` and `direct-tls-port`, while this node has all
- * keys of the cluster. The proxies name these ports only while they are open (proxy/discovery/direct-name.ts).
+ * DirectPort: serves clients of Sentinel like one Redis, at `direct-port` and `direct-tls-port`, while this node has all keys
+ * of the cluster. Read parts/views/direct-ports.ts first: it has the sequence of each change, here and in the proxies.
  *
- * Such a client understands no redirection. The only way to send it elsewhere is to close it, and to refuse its next
- * connection. So the node has one of three verdicts:
+ * Each review gives one of three verdicts:
  *
- *   serve    Its group has all slots, and none is about to leave. It is the master with a lease, or a replica with a copy.
- *   wait     It cannot tell yet, as in a change of master. Commands wait, and after a while the verdict is `leave`.
- *   leave    The clients are *dismissed*, and the ports close.
- *
- * No further write of a dismissed client runs. It gets the replies to the earlier ones, and is closed a moment later. So
- * it may send all unanswered commands again. A node whose role changes dismisses its clients too, as Sentinel would.
- *
- * A master dismisses before it confirms the view of an import, and before it exports a slot, so neither needs a further
- * fence. A replica may be cut off from the config servers. Therefore the master also puts a note into its stream, ahead of
- * any change of keys, after which a replica serves only if the config servers confirm its view.
+ *   serve    The group has all slots, and none is about to leave. This node is its master with a lease, or a replica with a copy.
+ *   wait     The node cannot tell yet, as in a change of master. Commands wait, and after WAIT_MS_MAX the node leaves.
+ *   leave    The clients are dismissed, and the ports close.
  */
-import { FLAG_READONLY, type CommandArguments, type CommandSpec } from '../../../commands';
+import type { CommandArguments, CommandSpec } from '../../../commands';
 import { Listeners, type Connection, type ConnectionHandler } from '../../../net';
 import { User } from '../../../parts/acl';
-import { DIRECT_NOTICE_MS, directGroupOf, type DirectPorts } from '../../../parts/views';
+import { DIRECT_DELAYS, directGroupOf, type DirectPorts } from '../../../parts/views';
 import { ClusterView, type Group } from '../../../slots';
 import { VIEW_NOTE } from '../../../storage';
 import type { DataNode } from '../data-node';
-import { REACHES } from '../moves/command-slots';
 import { writeNote } from '../moves/notes';
 import type { Session } from '../session';
 import { USES_DATA } from '../cluster-clients/cluster-clients';
+import { Dismissals } from './dismissals';
 import { EventsSetting } from './events-setting';
 import { JointUses } from './joint-uses';
 import { refusalForClusterUser, shareUsers } from '../control/rights';
 
 const WAIT_MS_MAX = 3000;
-/** A dismissed client has so long to take its last replies, and to read the keys that it watches. */
-const LINGER_MS = 5000;
-/** The ports stay closed for so long after a move or an import, because the next attempt may follow. */
+/** The ports stay closed for this time after a move or an import, because the next attempt may follow. */
 const QUIET_MS = 3000;
 const LISTEN_AGAIN_MS = 5000;
-const WATCH_LOST = 'TRYAGAIN this server no longer has this role; send UNWATCH, and begin again';
 const NO_PORTS = { port: 0, 'tls-port': 0, unixsocket: '' };
 
+type Verdict = 'serve' | 'wait' | 'leave';
+
 export class DirectPort {
-  /** The commands with data that were not refused here. */
+  /** The number of commands with data that were not refused here. */
   commandCount = 0;
   isServing = false;
+  readonly dismissals: Dismissals;
   private view = ClusterView.empty;
-  private listening: 'no' | 'soon' | 'yes' = 'no';
-  /** When the first move began; null while there is none. */
+  /** The ports are `changing` while they open or close. */
+  private portState: 'closed' | 'changing' | 'open' = 'closed';
+  /** When this node, while it served, learned that slots move. It is null while none do. */
   private movesSinceMs: number | null = null;
   private waitsSinceMs: number | null = null;
-  private opensFromMs = -Infinity;
-  /** How many questions to the config servers about the view are unanswered. */
-  private doubts = 0;
-  private hasWarnedReplicas = false;
+  private mayOpenAtMs = -Infinity;
+  /** The number of unanswered requests that the config servers confirm the view. */
+  private pendingConfirmations = 0;
+  /** Whether this master has written its note since its group last had all slots. */
+  private hasWrittenNote = false;
   /** Whether the user `default` of the cluster has no password. */
   private isOpenToAll = false;
-  private lastFailure = '';
-  /** The dismissed clients that have kept their WATCH for longer than LINGER_MS. */
-  private readonly overdue = new WeakSet<Session>();
+  private lastOpenError = '';
   private readonly sockets: Listeners;
   private readonly uses: JointUses;
   private readonly events: EventsSetting;
@@ -67,6 +59,7 @@ export class DirectPort {
     private readonly node: DataNode,
     admit: (connection: Connection) => ConnectionHandler,
   ) {
+    this.dismissals = new Dismissals(node);
     this.uses = new JointUses(node);
     this.events = new EventsSetting(node);
     this.sockets = new Listeners(node.world, admit);
@@ -76,7 +69,7 @@ export class DirectPort {
 
   get ports(): DirectPorts {
     const { values } = this.node.settings;
-    return { plain: values['direct-port'], tls: values['direct-tls-port'], isOpen: this.listening === 'yes' };
+    return { plain: values['direct-port'], tls: values['direct-tls-port'], isOpen: this.portState === 'open' };
   }
 
   get clients(): Session[] {
@@ -84,49 +77,53 @@ export class DirectPort {
   }
 
   stop(): void {
-    this.listening = 'no';
+    this.portState = 'closed';
     void this.sockets.close();
   }
 
-  /** Must be called when the view, the role or the duty has changed, and several times a second. Not while a script runs. */
+  /** Runs when the view, the role or the duty has changed, and several times a second, but never during a script. */
   review(view: ClusterView, groupId: number): void {
-    const { node } = this;
-    const nowMs = node.world.clock.monotonicMs();
+    const nowMs = this.node.world.clock.monotonicMs();
     if (view !== this.view) this.follow(view);
     if (view.moves.length === 0) this.movesSinceMs = null;
-    if (view.moves.length > 0 || view.dualWrite !== null) this.opensFromMs = nowMs + QUIET_MS;
-    const hadNotice = this.isServing && this.movesSinceMs !== null;
-    const group = directGroupOf(view) ?? (this.givesNotice(nowMs) ? view.soleOwner : null);
+    if (view.moves.length > 0 || view.dualWrite !== null) this.mayOpenAtMs = nowMs + QUIET_MS;
+    const hasServedOn = this.isServing && this.movesSinceMs !== null;
+    if (this.mayServeOn && this.movesSinceMs === null) this.beginServingOn(nowMs);
+    const servesOn = this.mayServeOn && nowMs - this.movesSinceMs! < DIRECT_DELAYS.serveOnMs;
+
+    const group = servesOn ? view.soleOwner : directGroupOf(view);
     const hasAllSlots = group !== null && group.id === groupId;
-    this.warnReplicas(hasAllSlots);
-    // A proxy lets clients in without a password then, but this node would not.
-    const asksForMore = this.isOpenToAll && node.requiresPassword();
-    const verdict = hasAllSlots && !asksForMore ? this.verdictIn(group) : 'leave';
-    const wasServing = this.isServing;
-    this.isServing = verdict === 'serve';
-    this.waitsSinceMs = verdict === 'wait' ? (this.waitsSinceMs ?? nowMs) : null;
-    if (this.isServing && !wasServing) node.pauses.resumeAll();
-    if (this.isServing && this.listening === 'no' && nowMs >= this.opensFromMs) void this.open();
-    if (verdict === 'leave' || nowMs - (this.waitsSinceMs ?? nowMs) >= WAIT_MS_MAX) this.close(hadNotice);
+    if (hasAllSlots || this.node.isReplica) this.hasWrittenNote = false;
+    else this.writeNoteOnce();
+
+    const verdict = hasAllSlots ? this.verdictIn(group) : 'leave';
+    if (verdict === 'wait') this.waitsSinceMs ??= nowMs;
+    else this.waitsSinceMs = null;
+    if (verdict === 'serve') this.serve(nowMs);
+    else this.isServing = false;
+    const hasWaitedTooLong = this.waitsSinceMs !== null && nowMs - this.waitsSinceMs >= WAIT_MS_MAX;
+    if (verdict === 'leave' || hasWaitedTooLong) this.leave(hasServedOn ? 0 : DIRECT_DELAYS.closeMs);
     this.events.repeat();
   }
 
-  /** Must be called when a replica may have missed the note of its master, and when it gets that note. */
+  /** A replica stops serving until its view is confirmed. This runs when it gets the note of its master, or may have missed it. */
   doubtView(): void {
     const moves = this.node.moves!;
-    this.doubts++;
+    this.pendingConfirmations++;
     if (this.node.isReplica) this.isServing = false;
     moves.confirmView(() => {
-      this.doubts--;
+      this.pendingConfirmations--;
       moves.review();
     });
   }
 
-  /** Whether the next command of this client must wait. */
+  /** Whether the next command of this client must wait. That of a dismissed client waits until the client is closed. */
   holds({ isDismissed, watcher }: Session): boolean {
     const { controlPlane, isReplica } = this.node;
     if (isDismissed) return watcher === null;
-    return !this.isServing || !(isReplica || controlPlane!.guard.wasHeld);
+    // The lease may have ended since the last review.
+    const lacksLease = !isReplica && !controlPlane!.guard.wasHeld;
+    return !this.isServing || lacksLease;
   }
 
   /** The error reply for a command that does not wait; null if it may go on to the other checks. */
@@ -138,142 +135,97 @@ export class DirectPort {
     return null;
   }
 
-  /**
-   * Some clients read the role of a server only when they connect. One that has run no command yet has come for the new
-   * master, so it stays there.
-   */
+  /** Runs just before the role changes. Some clients read the role only when they connect, so Sentinel closes them too. */
   roleChanging(): void {
-    const { clients, node } = this;
-    this.dismiss(node.isReplica ? clients.filter(({ lastSpec }) => lastSpec !== null) : clients, DIRECT_NOTICE_MS);
-  }
-
-  /**
-   * Answers the command of a dismissed client that has sent WATCH, unless it reads one key. Its EXEC fails, so that it
-   * begins again with WATCH. If it were closed before, ioredis would send the rest on a connection that watches nothing.
-   * So one that is overdue stays too, until its EXEC or its first error.
-   */
-  answersWatcher(session: Session, spec: CommandSpec): boolean {
-    const { reply, transaction } = session;
-    const { flags, id, name } = spec;
-    const isOverdue = this.overdue.has(session);
-    if (transaction?.queues(spec) === true) reply.queued();
-    else if (name === 'EXEC') reply.nullArray();
-    else if (/^(?:DISCARD|UNWATCH|WATCH)$/.test(name)) reply.ok();
-    else if (name === 'MULTI' || name === 'QUIT') return false;
-    else if (!isOverdue && (flags & FLAG_READONLY) !== 0 && REACHES[id] === 'key') return false;
-    else {
-      reply.error(WATCH_LOST);
-      if (isOverdue) {
-        this.closeLater(session, DIRECT_NOTICE_MS);
-        this.killLater(session);
-      }
-    }
-    if (name === 'EXEC' || name === 'DISCARD' || (name === 'UNWATCH' && transaction === null)) {
-      session.endTransaction();
-      session.closeWhenAnswered();
-      this.killLater(session);
-    }
-    return true;
-  }
-
-  private dismiss(candidates: readonly Session[], noticeMs: number): void {
-    const { pauses, world } = this.node;
-    const clients = candidates.filter(({ isDismissed }) => !isDismissed);
-    if (clients.length === 0) return;
-    world.log('notice', `Sending ${clients.length} direct clients back to their Sentinels`);
-    for (const session of clients) {
-      session.isDismissed = true;
-      if (session.parked !== null && REACHES[session.parked.spec.id] !== 'nothing') session.restartBlocked();
-      if (session.watcher === null) this.closeLater(session, noticeMs);
-      this.killLater(session);
-    }
-    pauses.resumeAll();
-  }
-
-  private killLater({ id }: Session): void {
-    const { sessions, world } = this.node;
-    world.timers.after(LINGER_MS, () => {
-      const session = sessions.get(id);
-      if (session?.watcher != null && !session.closing && !session.isSubscriber) this.overdue.add(session);
-      else session?.kill();
-    });
-  }
-
-  private closeLater(session: Session, delayMs: number): void {
-    const { sessions, world } = this.node;
-    const { id } = session;
-    if (delayMs === 0) session.closeWhenAnswered();
-    else world.timers.after(delayMs, () => sessions.get(id)?.closeWhenAnswered());
+    const isPromotion = this.node.isReplica;
+    // A client that has run no command yet has come for the new master, so it stays there.
+    const leaving = isPromotion ? this.clients.filter(({ lastSpec }) => lastSpec !== null) : this.clients;
+    this.dismissals.dismiss(leaving, DIRECT_DELAYS.closeMs);
   }
 
   private follow(view: ClusterView): void {
-    const { node, view: before } = this;
+    const before = this.view;
     this.view = view;
-    if (before.groups.length > 0 && String(view.users) === String(before.users)) return;
-    shareUsers(node, view);
+    const hasSameUsers = before.groups.length > 0 && String(view.users) === String(before.users);
+    if (hasSameUsers) return;
+    shareUsers(this.node, view);
     const user = view.users.map((line) => User.parse(line)).find(({ name }) => name === 'default');
     this.isOpenToAll = user !== undefined && user.acceptsAnyPassword && user.isEnabled;
   }
 
-  /**
-   * A move can wait, so the clients are served during the notice. Most are then closed between two commands, which a pool of
-   * connections mends without an error.
-   */
-  private givesNotice(nowMs: number): boolean {
-    const { moves, world } = this.node;
-    const { dualWrite, heldMove } = this.view;
-    if (!this.isServing || dualWrite !== null || heldMove !== null || this.view.moves.length === 0) return false;
-    if (this.movesSinceMs === null) world.timers.after(DIRECT_NOTICE_MS + 1, () => moves!.review());
-    this.movesSinceMs ??= nowMs;
-    return nowMs - this.movesSinceMs < DIRECT_NOTICE_MS;
+  /** Whether only a move ends the service, and that move has not begun to hand its slots over. */
+  private get mayServeOn(): boolean {
+    const { dualWrite, heldMove, moves } = this.view;
+    return this.isServing && moves.length > 0 && heldMove === null && dualWrite === null;
   }
 
-  private verdictIn({ master, members }: Group): 'serve' | 'wait' | 'leave' {
+  private beginServingOn(nowMs: number): void {
+    const { moves, world } = this.node;
+    this.movesSinceMs = nowMs;
+    // A timer may fire a millisecond early.
+    world.timers.after(DIRECT_DELAYS.serveOnMs + 1, () => moves!.review());
+  }
+
+  /** @param group that of this node, which has all slots */
+  private verdictIn({ master, members }: Group): Verdict {
     const { controlPlane, isReplica, moves, replication, states } = this.node;
+    // A proxy lets clients in without a password then, but this node would not.
+    if (this.isOpenToAll && this.node.requiresPassword()) return 'leave';
     const self = members.find(({ node }) => node === controlPlane!.identity.node);
-    if (self === undefined || moves!.isBehind || states.isLoading || isReplica === (self === master)) return 'wait';
+    if (self === undefined || moves!.isBehind || states.isLoading) return 'wait';
+    const isReplicaInView = self !== master;
+    if (isReplica !== isReplicaInView) return 'wait';
     if (!isReplica) return controlPlane!.guard.wasHeld ? 'serve' : 'wait';
     const { hasCopy, isLeftBehind } = replication.replicaRole;
-    if (isLeftBehind && self.health !== undefined) return 'leave';
-    return hasCopy && this.doubts === 0 ? 'serve' : 'wait';
+    const isListedAsUnfit = self.health !== undefined;
+    if (isLeftBehind && isListedAsUnfit) return 'leave';
+    return hasCopy && this.pendingConfirmations === 0 ? 'serve' : 'wait';
   }
 
-  private warnReplicas(hasAllSlots: boolean): void {
-    const { isKeyspaceFrozen, isReplica, journal } = this.node;
-    if (hasAllSlots || isReplica) this.hasWarnedReplicas = false;
-    if (hasAllSlots || isReplica || this.hasWarnedReplicas || isKeyspaceFrozen || !journal.isActive) return;
-    this.hasWarnedReplicas = true;
+  /** Tells the replicas that the group no longer has all slots. If the stream takes no note now, a later review writes it. */
+  private writeNoteOnce(): void {
+    const { isKeyspaceFrozen, journal } = this.node;
+    if (this.hasWrittenNote || isKeyspaceFrozen || !journal.isActive) return;
+    this.hasWrittenNote = true;
     writeNote(journal, journal.selectedDatabase, VIEW_NOTE, String(this.view.version));
+  }
+
+  private serve(nowMs: number): void {
+    const wasServing = this.isServing;
+    this.isServing = true;
+    if (!wasServing) this.node.pauses.resumeAll();
+    if (this.isServing && this.portState === 'closed' && nowMs >= this.mayOpenAtMs) void this.open();
   }
 
   /** Another node of this machine may still have the ports, so a failure is no reason to stop. */
   private async open(): Promise<void> {
     const { node, ports } = this;
-    this.listening = 'soon';
+    this.portState = 'changing';
     try {
       await this.sockets.reopen(node.settings, { ...NO_PORTS, port: ports.plain, 'tls-port': ports.tls });
-      if (this.listening === 'soon') this.listening = 'yes';
-      this.lastFailure = '';
+      // The node may have stopped meanwhile.
+      if (this.portState === 'changing') this.portState = 'open';
+      this.lastOpenError = '';
       node.world.log('notice', 'This node has all keys, so its direct port is open');
     } catch (error) {
       const { message } = error as Error;
-      if (message !== this.lastFailure) node.world.log('warning', `Direct clients must use a proxy: ${message}`);
-      this.lastFailure = message;
-      this.listening = 'no';
-      this.opensFromMs = node.world.clock.monotonicMs() + LISTEN_AGAIN_MS;
+      if (message !== this.lastOpenError) node.world.log('warning', `Direct clients must use a proxy: ${message}`);
+      this.lastOpenError = message;
+      this.portState = 'closed';
+      this.mayOpenAtMs = node.world.clock.monotonicMs() + LISTEN_AGAIN_MS;
     }
   }
 
-  /** A client that has just been told this address still gets a connection, and is dismissed too. */
-  private close(hadNotice: boolean): void {
+  /** The ports close a moment later, so that a client that has just been told this address is not refused, but dismissed too. */
+  private leave(closeClientsAfterMs: number): void {
     const { settings, world } = this.node;
-    this.dismiss(this.clients, hadNotice ? 0 : DIRECT_NOTICE_MS);
-    if (this.listening !== 'yes') return;
-    this.listening = 'soon';
-    world.timers.after(DIRECT_NOTICE_MS, () => {
+    this.dismissals.dismiss(this.clients, closeClientsAfterMs);
+    if (this.portState !== 'open') return;
+    this.portState = 'changing';
+    world.timers.after(DIRECT_DELAYS.closeMs, () => {
       void this.sockets.reopen(settings, NO_PORTS);
-      this.listening = 'no';
-      this.dismiss(this.clients, 0);
+      this.portState = 'closed';
+      this.dismissals.dismiss(this.clients, 0);
     });
   }
 }
