@@ -69,8 +69,6 @@ export interface GroupEvidence extends DataEvidence {
   readonly nowMs: number;
   readonly master: MemberEvidence;
   readonly replicas: readonly MemberEvidence[];
-  /** Whether proxies go on without the config servers, and whether the master can get a lease from its group then. */
-  readonly outlivesConfigServers: boolean;
   readonly hasGroupLeases: boolean;
   /** Whether the master says that it serves under the lease of its group. */
   readonly usesGroupLease: boolean;

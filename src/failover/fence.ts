@@ -31,7 +31,7 @@ export type Fence = Required<Pick<FailoverInput, 'leaseEndsMs' | 'mayHaveGroupLe
 export function fenceOf(group: GroupEvidence, change: ChangeEvidence): Fence {
   const proxiesBehind = maySkipProxies(group, change) ? 0 : change.proxiesBehind;
   const isUnused =
-    (proxiesBehind === 0 && (change.haveAllProxies || !group.outlivesConfigServers)) ||
+    (proxiesBehind === 0 && change.haveAllProxies) ||
     isFailpointOn('attestation-trusted') ||
     isFailpointOn('attestation-skips-proxies');
   return {

@@ -6,6 +6,7 @@ export {
   SERVER_CAPABILITIES,
   serverCan,
 } from './capabilities';
+export { isCacheServer, isOutdatedVersion, isOutdatedView, OLDEST_LEVEL, TOO_OLD } from './oldest-release';
 export { CLUSTER_SLOT_COUNT, CLUSTER_SLOTS_PER_SLOT, clusterSlotOf, slotContaining } from './cluster-slot';
 export { crc32 } from './crc32';
 export { hashedPartOf, SLOT_COUNT, slotOf, type SlotId } from './slot-of';

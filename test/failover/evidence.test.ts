@@ -82,7 +82,6 @@ function evidenceOf(members: Member[], group: Partial<GroupEvidence> = {}): Grou
     unwritableAfterMs: 5000,
     waitLimitMs: 0,
     hasEnded: false,
-    outlivesConfigServers: true,
     hasGroupLeases: true,
     usesGroupLease: false,
     isSelfFencing: true,

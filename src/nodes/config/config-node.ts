@@ -251,7 +251,7 @@ export class ConfigNode extends EventEmitter<ConfigNodeEvents> {
         if (error !== null) return reject(error);
         if (!isAlone) return resolve();
         const poll = (): void => {
-          if (plane.isLeader) resolve();
+          if (plane.isElected) resolve();
           else if (plane.leader === NOBODY || plane.leader === plane.id) world.timers.after(1, poll, true);
           else resolve();
         };

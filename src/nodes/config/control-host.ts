@@ -123,6 +123,10 @@ export interface MonitorPart extends ControlPart {
   info?(memberId: string): NodeInfo | null;
   /** @internal */
   observation?(memberId: string): Observation;
+  /** Whether a data node that is too old for this cluster runs at the address of this member. */
+  isOutdated(memberId: string): boolean;
+  /** The same for a process, by its run id. */
+  isOutdatedRun(runId: string): boolean;
   /** The health and last report of a member; '' and −1 for unknown values. */
   describe(memberId: string): Figures;
 }

@@ -13,7 +13,7 @@
  *   can propose the change again, and it is still applied once (promise C2).
  *
  * `isLeader` is true only after this node has applied everything that its predecessors decided, because its state may
- * be old before. `leaderSinceMs` counts from the election nevertheless, because leases are counted from there.
+ * be old before, and only at a level that may serve (peers/level-keeper.ts). `leaderSinceMs` counts from the election nevertheless, because leases are counted from there.
  */
 import { CacheError, type Timers, type World } from '../../base';
 import { atEndOfTurn } from '../../net';
@@ -38,6 +38,7 @@ import {
   type NodeId,
   type Transport,
 } from '../../raft';
+import { OLDEST_LEVEL } from '../../slots';
 import { PeerDirectory, announcementOf, foundingState, type ControlIdentity } from './peers/peer-directory';
 import { perform, treatmentOf } from './api/commands';
 import { ConfigMachine, encodeCommand, type Applied } from './state/config-machine';
@@ -46,14 +47,12 @@ import type { ControlHost, ControlPart, ControlParts, PartsMaker, ServerDialer }
 import { handOver } from './peers/hand-over';
 import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';
 import { KNOWS_PROGRESS, Readiness } from './peers/readiness';
-import { TOO_OLD_FOR_HOMES } from './databases/old-nodes';
 import { ProxyWatch } from './proxy-watch';
 import { LEVEL, levelOf } from './state/levels';
 import { NO_LOGINS, type Logins } from './dual-write/facts';
 import { FormingDriver } from './forming/driver';
 import { Reports } from './health/reports';
 import type { InitialCluster } from './forming/records';
-import { KNOWS_MOVES } from './moves/requests';
 import { answerOf, Operations } from './api/operations';
 import { RequestForwarder, type ControlAnswer, type Verdict } from './api/request-forwarder';
 import type { ConfigCommand } from './state/records';
@@ -117,6 +116,7 @@ export class ControlPlane implements ControlHost {
   private isStopped = false;
   private electedMs = NaN;
   private isConfirmedLeader = false;
+  private isServing = false;
   readonly status: ClusterStatus;
 
   constructor(
@@ -162,8 +162,8 @@ export class ControlPlane implements ControlHost {
       options.hasClusterClients,
       options.initialCluster?.settings,
     );
-    this.forming = new FormingDriver(this, this.levelKeeper, options.initialCluster);
-    this.operations = new Operations(this, this.forwarder, this.levelKeeper, this.forming);
+    this.forming = new FormingDriver(this, options.initialCluster);
+    this.operations = new Operations(this, this.levelKeeper, this.forming);
     this.membershipReconciler = new MembershipReconciler(
       world,
       this.raft,
@@ -172,7 +172,7 @@ export class ControlPlane implements ControlHost {
       'Config servers',
     );
     this.parts = ports.makeParts(this);
-    this.proxyWatch = new ProxyWatch(this, this.parts.leases);
+    this.proxyWatch = new ProxyWatch(this, this.parts.leases, (runId) => this.reports.ofProxy(runId));
     this.readiness = new Readiness(this, this.forwarder);
     this.reports = new Reports(this, ports.ownFacts);
     this.allParts = [...this.parts.all, this.levelKeeper, this.readiness, this.proxyWatch, this.forming, this.reports];
@@ -238,6 +238,10 @@ export class ControlPlane implements ControlHost {
   }
 
   get isLeader(): boolean {
+    return this.isServing;
+  }
+
+  /** @internal */ get isElected(): boolean {
     return this.isConfirmedLeader;
   }
 
@@ -275,7 +279,7 @@ export class ControlPlane implements ControlHost {
   }
 
   confirm(done: (isConfirmed: boolean) => void): void {
-    this.raft.read((isCurrent) => done(isCurrent && this.isConfirmedLeader));
+    this.raft.read((isCurrent) => done(isCurrent && this.isServing));
   }
 
   tellPeers(message: PeerMessage): void {
@@ -314,16 +318,24 @@ export class ControlPlane implements ControlHost {
    * @param from the config server that forwarded it
    */
   carryOut(request: ForwardedRequest, from: NodeId, answered: (verdict: Verdict) => void): void {
-    if (request.words.join(' ') === KNOWS_MOVES) return answered({ kind: 'value', value: 1 });
     if (request.words.join(' ') === KNOWS_LEVEL) return answered({ kind: 'value', value: LEVEL });
     if (request.words.join(' ') === KNOWS_PROGRESS) return answered({ kind: 'value', value: this.readiness.progress });
     if (!this.isRunning || !this.raft.isLeader) return answered({ kind: 'not-leader' });
     const confirmed = (isCurrent: boolean): void => {
-      if (isCurrent) this.execute(request, from, answered);
+      if (isCurrent && !this.awaitsLevel(request.words)) this.execute(request, from, answered);
       else answered({ kind: 'not-leader' });
     };
     if (this.isRoutine(request.words)) this.raft.readWithNextRound(confirmed);
     else this.raft.read(confirmed);
+  }
+
+  /** Below OLDEST_LEVEL the state can only be read. Any other request has the level raised, and its forwarder repeats it. */
+  private awaitsLevel(words: readonly string[]): boolean {
+    if (this.isServing || (!this.isConfirmedLeader && this.state.level >= OLDEST_LEVEL)) return false;
+    const { isRead, place } = treatmentOf(words);
+    if (isRead && place === 'leader' && words[0].toUpperCase() !== 'LEASE') return false;
+    this.levelKeeper.request();
+    return true;
   }
 
   /** Whether a daemon sends this request all the time, and nothing waits for its answer. */
@@ -415,11 +427,7 @@ export class ControlPlane implements ControlHost {
       settingFault: (memberId) => parts.common?.faultOf?.(memberId) ?? null,
       settingLack: (memberId, entry) => parts.common?.lackOf?.(memberId, entry) ?? null,
       levelObstacles: () => this.levelKeeper.obstacles,
-      proxyProblem: (runId) =>
-        this.state.view.databases.needsHomes && parts.modes?.oldFollowers.has(runId)
-          ? `It ${TOO_OLD_FOR_HOMES}.`
-          : this.proxyWatch.problemOf(runId),
-      oldFollowerBlocker: () => parts.modes?.oldFollowers.blocker() ?? '',
+      proxyProblem: (runId) => this.proxyWatch.problemOf(runId),
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),
       groupProblem: (group, spare) => parts.driver.problemOf?.(group, spare) ?? null,
@@ -480,6 +488,7 @@ export class ControlPlane implements ControlHost {
       this.peerDirectory.follow();
       this.onChange(events);
       for (const part of this.allParts) part.stateChanged?.(this.state.view);
+      this.reviewServing();
     });
   }
 
@@ -508,6 +517,14 @@ export class ControlPlane implements ControlHost {
 
   private setConfirmedLeader(isConfirmed: boolean): void {
     this.isConfirmedLeader = isConfirmed;
+    this.reviewServing();
+    this.levelKeeper.electionChanged();
+  }
+
+  private reviewServing(): void {
+    const isServing = this.isConfirmedLeader && this.state.level >= OLDEST_LEVEL;
+    if (isServing === this.isServing) return;
+    this.isServing = isServing;
     for (const part of this.allParts) part.leadershipChanged?.();
   }
 

@@ -37,7 +37,7 @@ export class HeldSlots {
 
   constructor(private readonly node: ProxyNode) {}
 
-  /** Tells the config servers that this proxy can hold slots. Older ones refuse a report, but they have no moves. */
+  /** Config servers of 0.5.0 move no slots until each proxy has said that it can hold them. */
   get report(): string | null {
     return this.node.router.view.moves.length > 0 ? HOLDS_SLOTS : null;
   }

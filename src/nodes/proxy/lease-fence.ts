@@ -8,7 +8,7 @@
  * That is enough, because a proxy gets no lease until it has each view for which the config servers did not wait.
  */
 import { isFailpointOn } from '../../base';
-import { serverCan, type ClusterView, type Group } from '../../slots';
+import { isCacheServer, type ClusterView, type Group } from '../../slots';
 import type { Session } from './clients/session';
 import { lapsedBeforeAnswer, NO_LEASE } from './error-replies';
 import type { ProxyNode } from './proxy-node';
@@ -54,7 +54,7 @@ export class LeaseFence {
   /** Must be called before the connections follow the view. */
   follow({ dualWrite, groups, moves }: ClusterView): void {
     const members = dualWrite === null ? groups.flatMap((group) => group.members) : [];
-    this.selfFencing = new Set(members.filter((member) => serverCan(member, 'group-lease')).map(({ id }) => id));
+    this.selfFencing = new Set(members.filter(isCacheServer).map(({ id }) => id));
     const isChanging = dualWrite !== null || moves.length > 0 || groups.some(({ state }) => state !== 'serving');
     this.isNeeded = isChanging || this.selfFencing.size < members.length;
   }

@@ -2,7 +2,7 @@
  * Directory: the files of a member beside the folder `log`.
  *
  *   members   the version of the format, and the ids of the founders. Version 2 begins with the roster, which 0.3.0 would drop.
- *   disks     `new` or `inherited`, and a line `number incarnation` for each member that this one has listened to
+ *   disks     a word that only earlier versions read, and a line `number incarnation` for each member that this one has listened to
  *
  * The roster has the disks too, but only after a commit. A disk is written here before its first vote or acknowledgement counts.
  */
@@ -14,8 +14,6 @@ export class Directory {
   readonly log: string;
   /** The members prove it to each other, so it is the same in all versions. */
   readonly clusterName: string;
-  /** Whether version 0.3.0 has made this directory. Absent members may then still run that. */
-  readonly isInherited: boolean;
   private readonly disks = new Map<NodeId, string>();
   private hasRoster: boolean;
 
@@ -41,7 +39,6 @@ export class Directory {
       `the ids in \`peers\` cannot change, and ${join(path, 'members')} has '${saved}'; use addMember() and removeMember()`,
     );
     const disks = this.read('disks');
-    this.isInherited = !disks.startsWith('new');
     for (const [, number, disk] of disks.matchAll(/^(\d+) (\S+)/gm)) this.disks.set(Number(number), disk);
   }
 
@@ -66,10 +63,7 @@ export class Directory {
   }
 
   private writeDisks(): void {
-    this.write(
-      'disks',
-      [this.isInherited ? 'inherited' : 'new', ...Array.from(this.disks, (pair) => pair.join(' '))].join('\n'),
-    );
+    this.write('disks', ['new', ...Array.from(this.disks, (pair) => pair.join(' '))].join('\n'));
   }
 
   private membersText(version: 1 | 2): string {

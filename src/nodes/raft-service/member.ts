@@ -269,9 +269,9 @@ export class Member {
     this.followed = text;
   }
 
-  /** The leader begins the roster when no member of 0.3.0 is left, which it knows because those answer no calls. */
+  /** Begins the roster, and notes disks in it. A running member of 0.3.0 would drop it, and is known by answering no calls. */
   private tendRoster(ownDisk: string): void {
-    const { directory, machine, mesh, node } = this;
+    const { machine, mesh, node } = this;
     const seats = this.seats.map((seat) => (seat.number === node.id ? { ...seat, disk: ownDisk } : seat));
     const done = (): void => void (this.isTending = false);
     if (machine.roster !== null) {
@@ -279,9 +279,7 @@ export class Member {
       this.isTending = news !== undefined;
       return news && this.lead({ kind: 'note-disk', number: news.number, disk: news.disk }, done);
     }
-    const others = seats.filter(
-      ({ number }) => number !== node.id && (directory.isInherited || mesh.connected.includes(number)),
-    );
+    const others = seats.filter(({ number }) => number !== node.id && mesh.connected.includes(number));
     const askNext = (): void => {
       const seat = others.pop();
       if (seat === undefined) return this.lead({ kind: 'begin', seats }, done);

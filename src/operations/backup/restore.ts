@@ -9,7 +9,6 @@ import { CacheError, MINUTE_MS, within } from '../../base';
 import type { Client } from '../../net';
 import { infoField } from '../../parts/metrics';
 import type { CommandArgument, Reply } from '../../resp';
-import { clusterCan } from '../../slots';
 import { poll, rest, type OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
 import { Problem } from '../problem';
@@ -83,7 +82,7 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
 async function markRestore(context: RestoreContext, mark: 'RESTORE BEGIN' | 'RESTORE END'): Promise<void> {
   const { control } = context;
   if (control === null) return;
-  await poll(context, async () => clusterCan(await control.view(), 'restores') && control.change(mark));
+  await poll(context, () => control.change(mark));
 }
 
 /** Notes the uses of the databases, so that no later plan divides them unasked. */

@@ -15,7 +15,6 @@ import {
   type RoomValues,
 } from '../../parts/views';
 import type { ConfigClient } from './client';
-import { unlessUnknown } from './refusal';
 
 /** The new values by their names. Null stands for the value of each node's flags. */
 export type SettingChanges = Readonly<Record<string, string | null>>;
@@ -24,7 +23,7 @@ const POLL_MS = 100;
 /** A new leader has no figures of the nodes at first. */
 const FIGURES_MS_MAX = 3000;
 
-/** Asks until the rows satisfy a condition, and returns the last ones. Older config servers tell only the sizes. */
+/** Asks until the rows satisfy a condition, and returns the last ones. */
 export async function awaitDaemons(
   control: ConfigClient,
   timers: Timers,
@@ -32,17 +31,10 @@ export async function awaitDaemons(
   limitMs = FIGURES_MS_MAX,
 ): Promise<DaemonRow[]> {
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
-    const rows = (await unlessUnknown(control.read('COMMON DAEMONS'))) ?? (await rowsOfOlder(control));
+    const rows = await control.read('COMMON DAEMONS');
     if (isDone(rows) || waitedMs >= limitMs) return rows;
     await sleep(timers, POLL_MS);
   }
-}
-
-async function rowsOfOlder(control: ConfigClient): Promise<DaemonRow[]> {
-  return (await control.read('NODE LIST')).map(({ group, id, 'max-bytes': maxBytes, 'used-bytes': usedBytes }) => {
-    const data = { 'used-bytes': usedBytes ?? 0, 'max-bytes': maxBytes ?? 0, room: '' };
-    return { id, group, running: 'yes', lacks: [], data };
-  });
 }
 
 /** Returns why the nodes cannot have these values, or null. `isLoss`: the setting `move-may-evict` would permit them. */

@@ -4,7 +4,7 @@
 import { addressOf } from '../../net';
 import type { MachineListRow, NodeListRow } from '../../nodes/config';
 import { memberProblem } from '../../parts/views';
-import { clusterCan, type ClusterView, type Group } from '../../slots';
+import type { ClusterView, Group } from '../../slots';
 import type { ConfigClient } from '../control/client';
 import type { GroupSize, Layout, PlacedMember } from './layout';
 
@@ -33,7 +33,7 @@ export async function readFacts(
     control.read('NODE LIST'),
     control.read('CONFIG LIST'),
     control.read('PROXY LIST'),
-    clusterCan(view, 'machines') ? control.read('MACHINE LIST') : Promise.resolve([]),
+    control.read('MACHINE LIST'),
   ]);
   const rows = new Map(nodeRows.map((row) => [row.id, row]));
   const configs = configRows.map(({ health, id, role, 'peer-address': address }) => ({

@@ -25,7 +25,6 @@ export {
 } from './module-types';
 export {
   ANNOUNCED_VERSION,
-  EARLIER_SLOTCACHE,
   GUESSED_RELEASE,
   hasOurJson,
   knowsVersion,

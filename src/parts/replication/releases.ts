@@ -39,7 +39,6 @@ const REDIS_8_8: Release = { name: 'Redis 8.8', since: '8.8.0', rdbVersion: 14, 
 
 /** It reads everything that our master writes. */
 export const NEWEST_RELEASE: Release = { ...REDIS_8_8, name: 'slotcache', since: '8.10.0' };
-export const EARLIER_SLOTCACHE: Release = { ...REDIS_8_4, name: 'an earlier slotcache' };
 /** The guess for a replica that gives no answer. It is the oldest one, because Redis silently skips commands that it lacks. */
 export const GUESSED_RELEASE: Release = { ...REDIS_5, name: 'Redis 5 or later' };
 export const OLDEST_RELEASE = REDIS_5;
@@ -55,7 +54,6 @@ export const RELEASES: readonly Release[] = [
   REDIS_8_0,
   REDIS_8_2,
   REDIS_8_4,
-  EARLIER_SLOTCACHE,
   REDIS_8_6,
   REDIS_8_8,
   NEWEST_RELEASE,
@@ -77,8 +75,7 @@ const PROBES: readonly (readonly [string, Release])[] = [
 const QUESTIONS = [...PROBES.map(([command]) => command), 'BF.LOADCHUNK', 'JSON.SET', 'JSON.NUMPOWBY'];
 
 /**
- * A capability that our replicas send. Without STREAM_LEVEL it stands for EARLIER_SLOTCACHE. It does not follow the
- * version of the package, because nodes of different versions recognise each other by this text during an upgrade.
+ * A capability that our replicas send, because masters of 0.5.0 know it. It does not follow the version of the package.
  */
 export const SAME_VERSION = 'slotcache-0.1.0';
 /** A further capability, which says that a replica has JSON, Bloom filters and the commands of Redis 8.10. */

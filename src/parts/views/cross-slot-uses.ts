@@ -5,7 +5,7 @@
  * A use is sent at once, and again until a view has it. So it survives a lost connection, and waits for config servers
  * that are too old for it. When an operator lets the cluster forget a use, the next one is reported again.
  */
-import { clusterCan, ClusterView, CROSS_SLOT_USES, type CrossSlotUse } from '../../slots';
+import { ClusterView, CROSS_SLOT_USES, type CrossSlotUse } from '../../slots';
 import type { Words } from './config-connection';
 
 export const EXAMPLE_CHARS_MAX = 300;
@@ -36,7 +36,6 @@ export class CrossSlotUses {
 
   /** Must be called regularly. */
   repeat(): void {
-    if (!clusterCan(this.view, 'homes')) return;
     for (const { database, example, use } of this.unconfirmed.values())
       this.send(['DATABASES', 'NOTE', database, use, example]);
   }

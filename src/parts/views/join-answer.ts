@@ -19,9 +19,7 @@ export interface JoinAnswer {
 export function readJoinAnswer(reply: Reply | Error): JoinAnswer {
   if (reply instanceof Error) {
     // The link itself reports a lost connection or leader.
-    if (!reply.message.startsWith('ERR ')) return { order: 'wait', reason: '' };
-    const isOld = reply.message.startsWith('ERR unknown command');
-    return { order: 'wait', reason: isOld ? 'a config server has an older version (upgrade it)' : reply.message };
+    return { order: 'wait', reason: reply.message.startsWith('ERR ') ? reply.message : '' };
   }
   const [word, reason] = Array.isArray(reply) ? (reply as readonly Reply[]) : [];
   return { order: ORDERS.find((each) => each === word) ?? 'wait', reason: typeof reason === 'string' ? reason : '' };

@@ -28,11 +28,12 @@
  *
  * Config servers of another cluster, such as those that have lost their disks, count as absent. Their versions cannot be
  * compared with those of the follower, so it gets none of their views and answers, and reports no version to them.
+ * Config servers that are too old count as absent too: their first view ends the connection, before any answer counts.
  */
 import { backOffMs, everyUnlessCalm, isFailpointOn, jitterMs, type World } from '../../base';
 import { addressText, networkOf, rememberNames, type Address, type ReplyHandler } from '../../net';
 import type { PushReply, Reply } from '../../resp';
-import { clusterCan, ClusterView, FOLLOWER_CAPABILITIES } from '../../slots';
+import { ClusterView, FOLLOWER_CAPABILITIES, isOutdatedView, TOO_OLD } from '../../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
 import { clusterIn } from './lease-answer';
 
@@ -63,9 +64,6 @@ const PAUSE_MAX_MS = 250;
 const VIEW_LATE_MS_MAX = 2000;
 const NO_VIEW_AWAITED = { version: -Infinity, sinceMs: 0 };
 
-/** Stands for the id of a cluster whose config servers are too old to tell it. */
-const UNNAMED = 'unnamed';
-
 /** Why a config server has failed is told in at most so many characters. */
 const REASON_LENGTH_MAX = 300;
 
@@ -84,7 +82,7 @@ export interface ViewFollower {
   knownCluster?(): string;
   /** The password for the config servers; empty for none. */
   password(): string;
-  /** What it has to say about a dual write or a move; null if it knows of none, because older config servers refuse it. */
+  /** What it has to say about a dual write or a move; null if it knows of none. */
   report?(): string | null;
   /** Whether it needs no lease, and expects no other answer before the next view. @internal */
   isAtRest?(): boolean;
@@ -123,10 +121,6 @@ export class ViewLink {
   private isConnected = false;
   private isRegistered = false;
   private isStopped = false;
-  /** The level in the last view, which says what the config servers understand. */
-  private viewLevel = 0;
-  /** The connection on which a config server did not understand the capabilities of a renewal. */
-  private oldConnection: ConfigConnection | null = null;
   private inForce = -1;
   /** A version that the leader has named, and when that renewal was sent. */
   private awaited = NO_VIEW_AWAITED;
@@ -272,7 +266,7 @@ export class ViewLink {
   private dial(): void {
     const connection = new ConfigConnection(this.servers[this.next], {
       opened: () => this.greet(connection),
-      pushed: (message) => this.pushed(message),
+      pushed: (message) => this.pushed(connection, message),
       lost: (error) => this.switchServer(connection, error.message),
     });
     this.connection = connection;
@@ -432,11 +426,9 @@ export class ViewLink {
     const { clock } = this.world;
     const sentMs = clock.monotonicMs();
     const report = follower.report?.() ?? null;
-    const ownCluster = follower.knownCluster?.() ?? '';
     const words = ['LEASE', 'RENEW', follower.kind, follower.runId, this.foreignCluster === '' ? this.inForce : -1];
     if (report !== null) words.push('REPORT', report);
-    if (follower.kind !== 'SERVER' && connection !== this.oldConnection)
-      words.push(...this.capabilityWords(ownCluster));
+    if (follower.kind !== 'SERVER') words.push('CAPA', FOLLOWER_CAPABILITIES.join(' '));
     const sentTicks = this.ticks;
     const number = ++this.sentRenewal;
     connection.send(words, (answer) => {
@@ -450,8 +442,7 @@ export class ViewLink {
       this.forgetFailures();
       this.lastRefusal = '';
       if (!Array.isArray(answer)) return;
-      const mustBeNamed = ownCluster !== '' && follower.kind !== 'MIRROR';
-      this.compareClusters(clusterIn(answer, follower.kind) ?? (mustBeNamed ? UNNAMED : ''));
+      this.compareClusters(clusterIn(answer, follower.kind) ?? '');
       if (this.foreignCluster !== '') return;
       follower.renewed(sentMs, clock.monotonicMs(), answer);
       this.compareVersions(connection, Number(answer[1]), sentMs);
@@ -465,13 +456,6 @@ export class ViewLink {
     if (known >= this.awaited.version) this.awaited = { version: leaderVersion, sinceMs: sentMs };
     else if (sentMs - this.awaited.sinceMs > VIEW_LATE_MS_MAX && this.servers.length > 1)
       this.switchServer(connection, `it has not sent the view ${this.awaited.version}, which the leader has`);
-  }
-
-  /** Says what this follower can do, in words that the config servers understand. */
-  private capabilityWords(ownCluster: string): string[] {
-    const cluster = { level: this.viewLevel };
-    if (clusterCan(cluster, 'lists')) return ['CAPA', FOLLOWER_CAPABILITIES.join(' ')];
-    return clusterCan(cluster, 'homes') || ownCluster !== '' ? ['HOMES'] : [];
   }
 
   /** @param cluster that of the config servers; '' if it is not known */
@@ -497,7 +481,6 @@ export class ViewLink {
     if (connection !== this.connection) return;
     if (reason.startsWith('NOQUORUM')) return this.switchServer(connection, reason);
     this.forgetFailures();
-    if (reason.startsWith('ERR syntax')) this.oldConnection = connection;
     if (reason.startsWith('UNREGISTERED')) this.isRegistered = false;
     else this.log(connection, reason, reason === this.lastRefusal);
     this.lastRefusal = reason;
@@ -507,19 +490,16 @@ export class ViewLink {
     this.world.log(isRepeated ? 'verbose' : 'warning', `Config server ${addressText(address)}: ${reason}`);
   }
 
-  private pushed({ values }: PushReply): void {
+  private pushed(connection: ConfigConnection, { values }: PushReply): void {
     if (values[0] !== 'view') return;
     try {
       const view = ClusterView.parse(values[2]);
+      if (isOutdatedView(view)) return this.switchServer(connection, `its cluster ${TOO_OLD}`);
       const identified = view.groups.flatMap(({ members }) => members.filter(({ node }) => node !== undefined));
       rememberNames(networkOf(this.world), [...this.servers, ...identified]);
       const own = this.follower.knownCluster?.() ?? '';
-      this.viewLevel = view.level;
       this.leaseMs = view.settings['lease-ms'] ?? 0;
-      if (view.cluster !== '') {
-        this.oldConnection = null;
-        this.compareClusters(view.cluster);
-      }
+      if (view.cluster !== '') this.compareClusters(view.cluster);
       if (own === '' || view.cluster === own || isFailpointOn('identity-ignored')) this.follower.view(view);
     } catch (error) {
       this.world.log('warning', `A config server sent an invalid view: ${(error as Error).message}`);

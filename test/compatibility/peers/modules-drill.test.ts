@@ -3,7 +3,6 @@
  */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Transfer } from '../../../src/nodes/mirror/pieces/transfer';
-import { TargetConnection } from '../../../src/nodes/server/moves/target-connection';
 import { slotOf } from '../../../src/slots';
 import { startRedis } from '../../parts/external/servers';
 import { SOON, startBareMirror } from '../../nodes/mirror/bare-mirror';
@@ -94,17 +93,6 @@ test('keys that an earlier version has skipped stay at the source', async () => 
   const { follows } = await startBareMirror({ port: external.port, mode: 'target-first', skipsUnknownKeys: true });
   await follows({ skipped: { 'ReJSON-RL': 1, 'MBbloom--': 1 } });
   expect(await external.say('DBSIZE')).toBe(2);
-});
-
-test('an earlier slotcache gets no slot with such values', async () => {
-  const request = Reflect.get(TargetConnection.prototype, 'request');
-  vi.spyOn(TargetConnection.prototype, 'request').mockImplementation(function (this: TargetConnection, words, done) {
-    request.call(this, words, (reply) => done(words[1] === 'IMPORT' ? 'READY' : reply));
-  });
-  const { addGroup, ctl, ours, proxies } = await startMoveStage();
-  for (const node of await ours(2)) await addGroup([node]);
-  await say(proxies[0], FILTERS.create[2]);
-  expect(await ctl(`slots move ${slotOf('t')} 2`)).toMatch(/^1 [^]*lacks the type MBbloom--; upgrade/);
 });
 
 describe.skipIf(oracleVersion === null)('a Redis without the modules', () => {

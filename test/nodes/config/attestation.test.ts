@@ -15,6 +15,7 @@ function cluster(): { host: FakeHost; master: FakeServer; replica: FakeServer } 
   const host = new FakeHost();
   const [master, replica] = host.group(1, 'slotcache', 2);
   host.decide({ does: 'register-proxy', proxy: { runId: PROXY, address: '10.0.0.9:6380', zone: '' } });
+  host.confirmMembers(1);
   host.start();
   host.time.run(1000);
   host.leases.renewServer(master.runId, 0);

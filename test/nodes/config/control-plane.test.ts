@@ -151,14 +151,14 @@ test('with the failpoint request-applied-twice, a repeated request is carried ou
 });
 
 describe('the level', () => {
-  /** The servers in the returned set answer the question for the level as an older version does. */
+  /** The servers in the returned set answer the question for the level as version 0.5.0 does. */
   function withOldServers(cluster: PlaneCluster, ...ids: number[]): Set<number> {
     const old = new Set(ids);
     const deliver = cluster.deliver.bind(cluster);
     cluster.deliver = (from, to, message) => {
       if (message.kind !== 'request' || message.request.words[1] !== 'KNOWS' || !old.has(to))
         deliver(from, to, message);
-      else deliver(to, from, { kind: 'answer', number: message.number, answer: '{"kind":"not-leader"}' });
+      else deliver(to, from, { kind: 'answer', number: message.number, answer: '{"kind":"value","value":4}' });
     };
     return old;
   }
@@ -179,18 +179,22 @@ describe('the level', () => {
     const { id, raft } = cluster.leader();
     cluster.time.run(1000);
     const { commit } = raft;
-    expect(cluster.ask(id, 'SET busy-limit-ms 1')).toMatch(/^-REFUSED.*older version \(upgrade it\)/);
+    let refusal: unknown = null;
+    cluster.plane(id).propose({ does: 'note-confirmers' } as never, '', (outcome) => (refusal = outcome));
+    expect(refusal).toMatchObject({ message: expect.stringContaining('older version (upgrade it)') });
     expect(raft.commit).toBe(commit);
     cluster.ask(id, 'SET down-after-ms 1000');
     cluster.kill(id);
     old.clear();
     cluster.time.run(2000);
     expect(statusOf(cluster, cluster.leader().id)).toMatchObject({
-      level: 0,
+      level: 4,
       'level-waits-for': [expect.stringContaining(`${id} does not answer`)],
     });
     cluster.start(id);
     cluster.time.run(1000);
+    cluster.ask(id, 'SET busy-limit-ms 1');
+    cluster.time.run(100);
     expect(cluster.plane(id).state).toMatchObject({
       level: LEVEL,
       settings: { 'down-after-ms': 1000, 'move-may-evict': 0 },
@@ -264,7 +268,7 @@ test('a proxy without a lease is removed, and one of another cluster is shown', 
   const version = Number(cluster.ask(1, 'PROXY REGISTER alive p:2'));
   for (let minute = 0; minute < 11; minute++) {
     if (minute < 10) expect(cluster.ask(1, 'PROXY LIST')).toHaveLength(2);
-    cluster.ask(1, `LEASE RENEW PROXY alive ${version}`);
+    cluster.ask(1, `LEASE RENEW PROXY alive ${version} CAPA homes`);
     cluster.time.run(60_000);
   }
   expect(cluster.ask(1, 'PROXY LIST')).toMatchObject([{ id: 'p:2', problem: '' }]);

@@ -82,7 +82,7 @@ describe('a change of mode', () => {
   test('counts what a late proxy writes, and is ended by the next leader', () => {
     const { ask, cluster, infos, keepRenewing } = clusterOf('1 2', { configs: [1, 2, 3] });
     const version = Number(ask('PROXY REGISTER p host:9'));
-    keepRenewing(() => `PROXY p ${version} HOMES`);
+    keepRenewing(() => `PROXY p ${version} CAPA homes`);
     cluster.time.run(200);
     const { id } = cluster.leader();
     cluster.time.after(600, () => {
@@ -105,46 +105,11 @@ describe('a change of mode', () => {
   });
 });
 
-describe('an older node', () => {
-  test.each(['PROXY', 'MIRROR'])('%s prevents a whole database, and gets no lease beside one', (kind) => {
-    const { ask, cluster, keepRenewing, plane } = clusterOf('1');
-    ask('PROXY REGISTER PROXY host:9');
-    const stop = keepRenewing((version) => `${kind} ${kind} ${version}`);
-    cluster.time.run(200);
-    expect(ask('DATABASES SET 1 whole')).toMatch(/has an older version/);
-    expect(ask('SLOTS SET-RULES a*:{} FORCE')).toMatch(/has an older version/);
-    ask('SLOTS SET-RULES a*: FORCE');
-    expect(ask('SLOTS RULES EXACT')).toEqual(['a*:']);
-    stop();
-    expect(ask('DATABASES SET 1 whole')).toMatchObject({ mode: 'whole' });
-    const renewal = `LEASE RENEW ${kind} ${kind} ${plane.state.view.version}`;
-    expect(String(ask(renewal))).toMatch(/^(0,|-REFUSED).*too old/);
-    expect(String(ask(`${renewal} HOMES`))).not.toMatch(/too old/);
-  });
-
-  test('that is a cache-server prevents it too, and gets no role beside one', () => {
-    const { ask, cluster, infos, plane } = clusterOf('1');
-    delete infos[4].slotcache_node;
-    ask('GROUP ADD 1 host 4');
-    expect(ask('DATABASES SET 1 whole')).toMatch(/host:4 has an older version/);
-    ask('GROUP REMOVE 1 host:4');
-    ask('DATABASES SET 1 whole');
-    expect(ask('GROUP ADD 1 host 4 FORCE')).toMatch(/too old/);
-    ask('GROUP ADD 1 host 4 NOCHECK');
-    cluster.time.run(1500);
-    expect(plane.status.health('host:4')).toMatchObject({ health: 'wrong-node' });
-    expect(ask('LEASE RENEW SERVER run4 1')).toContain('stranger');
-  });
-
-  test('that is a master takes part in no move under rules that cover braces', () => {
-    const { ask, cluster, infos } = clusterOf('1');
-    delete infos[4].slotcache_node;
-    ask('GROUP CREATE 4');
-    ask('GROUP ADD 4 host 4');
-    ask('SLOTS MOVE 7 4');
-    cluster.time.run(500);
-    expect(JSON.stringify(ask('MOVE LIST'))).toMatch(/host:4 has an older version/);
-  });
+test('a cache-server that has not answered yet prevents a whole database', () => {
+  const { ask, infos } = clusterOf('1');
+  delete infos[4].slotcache_node;
+  ask('GROUP ADD 1 host 4');
+  expect(ask('DATABASES SET 1 whole')).toMatch(/host:4 has not answered yet/);
 });
 
 test('a setting from a proxy of another cluster is not kept', () => {

@@ -8,6 +8,7 @@ import { FakeHost, type FakeServer } from './fake-host';
 function cluster(...replicas: Partial<FakeServer>[]): { host: FakeHost; servers: FakeServer[] } {
   const host = new FakeHost();
   const servers = host.group(1, 'slotcache', 1 + replicas.length);
+  host.confirmMembers(1);
   host.start();
   host.time.run(1000);
   for (const [i, changes] of replicas.entries()) Object.assign(servers[i + 1], changes);

@@ -12,6 +12,7 @@ afterEach(() => setFailpoint(null));
 function cluster(engine: 'slotcache' | 'redis', count = 3): { host: FakeHost; servers: FakeServer[] } {
   const host = new FakeHost();
   const servers = host.group(1, engine, count);
+  host.confirmMembers(1);
   host.start();
   host.time.run(1000);
   return { host, servers };

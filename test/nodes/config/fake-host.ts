@@ -13,6 +13,7 @@ import type { Monitor } from '../../../src/nodes/config/failover/monitor';
 import type { ConfigCommand } from '../../../src/nodes/config/state/records';
 import { ConfigState, type Acceptance, type Refusal } from '../../../src/nodes/config/state/state';
 import type { PeerMessage } from '../../../src/parts/peers';
+import { OLDEST_LEVEL } from '../../../src/slots';
 import { VirtualTime } from '../../sim/virtual-time';
 
 const LATENCY_MS = 1;
@@ -96,7 +97,7 @@ export class FakeHost implements ControlHost {
   readonly world: World;
   readonly id = 1;
   voters = [1, 2, 3];
-  state = ConfigState.empty;
+  state = ConfigState.empty.with({ level: OLDEST_LEVEL });
   isLeader = false;
   leaderSinceMs = NaN;
   readonly servers = new Map<string, FakeServer>();
@@ -133,11 +134,17 @@ export class FakeHost implements ControlHost {
       const server = new FakeServer(`10.0.0.1:${port}`);
       server.role = i === 0 ? 'master' : 'slave';
       server.master = i === 0 ? '' : `10.0.0.1:${7000 + 10 * group}`;
+      if (engine === 'slotcache') server.fields = { duty: 'wait' };
       this.servers.set(server.id, server);
       const member = { host: '10.0.0.1', port, zone: '', role: i === 0 ? 'master' : 'replica' } as const;
       this.decide({ does: 'add-member', group, member, engine, runId: server.runId });
       return server;
     });
+  }
+
+  /** Records that the master of a group knows its members, as its first renewal would. */
+  confirmMembers(group: number): void {
+    this.decide({ does: 'confirm-members', group, version: this.state.view.version });
   }
 
   start(): void {

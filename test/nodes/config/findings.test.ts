@@ -12,8 +12,11 @@ import { FakeHost } from './fake-host';
 /** A master and a replica on one machine. */
 function clusterWith(replicaHealth: string, isFresh: boolean, fields = {}): Parameters<typeof findingsOf> {
   const host = new FakeHost();
-  const [master] = host.group(1, 'redis', 2);
+  const [master, replica] = host.group(1, 'redis', 2);
   master.fields = fields;
+  const { epoch } = host.state.view.group(1)!;
+  const synchronized = { memberId: replica.id, runId: replica.runId, gap: null, isVolatile: false, writeQuorum: 0 };
+  host.decide({ does: 'note-member', group: 1, epoch, ...synchronized });
   host.decide({ does: 'spread-slots', groups: [1], force: false });
   const observation = (id: string) => ({
     health: id === master.id ? 'up' : replicaHealth,

@@ -251,6 +251,9 @@ test('an open connection is checked when its server gets an id, and is told each
 test('a wrong node gets no command over any connection, and clients learn why', () => {
   const { client, cluster } = start({ 'hold-timeout': 200 });
   cluster.c.replies['SLOTCACHE EXPECT'] = '-WRONGNODE it is in group 7';
+  // The proxy has connected already, to check the masters.
+  for (const session of cluster.c.sessions) session.close();
+  cluster.pass(10);
   for (const command of [`GET ${UPPER}\r\n`, `BLPOP ${UPPER} 0\r\n`])
     expect(cluster.ask(client, command, 300)).toMatch(/^-CLUSTERDOWN .* group 2 .*WRONGNODE it is in group 7/);
   cluster.ask(client, 'SUBSCRIBE news\r\n');

@@ -5,6 +5,7 @@ import { setFailpoint, type Failpoint } from '../../../src/base/failpoints';
 import { addressText, type Address } from '../../../src/net';
 import { ProxyNode, proxySettings, type Dial } from '../../../src/public/proxy';
 import { ClusterView, slotOf, type Engine, type GroupState } from '../../../src/public/slots';
+import { OLDEST_LEVEL } from '../../../src/slots';
 import { watchInvariants } from '../../invariants';
 import { FakeServer, VirtualTime } from '../../parts/views/virtual';
 import { RawClient } from './cluster';
@@ -128,7 +129,7 @@ export class FakeCluster {
   push(group: FakeGroup): number {
     const view = this.viewOf(group);
     if (group.hasIds === true) this.grant();
-    const json = JSON.stringify(view);
+    const json = JSON.stringify(view.with({ version: view.version, level: OLDEST_LEVEL }));
     this.config.sessions.at(-1)!.send(`>3\r\n$4\r\nview\r\n:${view.version}\r\n$${json.length}\r\n${json}\r\n`);
     this.pass(10);
     return view.version;
@@ -153,7 +154,7 @@ export class FakeCluster {
   /** The version that the proxy has last reported as in force. */
   get inForce(): number {
     const renewals = this.config.heard.filter((line) => line.startsWith('LEASE'));
-    return Number(renewals.at(-1)!.split(' ').at(-1));
+    return Number(renewals.at(-1)!.split(' ')[4]);
   }
 }
 

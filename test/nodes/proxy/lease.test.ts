@@ -3,6 +3,7 @@
  * (promises F1 and F2).
  */
 import { expect, test } from 'vitest';
+import { FOLLOWER_CAPABILITIES } from '../../../src/slots';
 import { LOWER, FakeCluster, withFailpoint, type FakeGroup } from './fake-cluster';
 
 /** Unlike a read, it is not sent again. */
@@ -19,7 +20,9 @@ test('the proxy registers, renews ten times a second, and deregisters', async ()
   expect(config.heard).toContain(`PROXY REGISTER ${proxy.runId} proxy:6380 ZONE east`);
   const before = config.heard.length;
   cluster.pass(1000);
-  expect(config.heard.slice(before)).toEqual(Array.from({ length: 10 }, () => `LEASE RENEW PROXY ${proxy.runId} -1`));
+  expect(config.heard.slice(before)).toEqual(
+    Array.from({ length: 10 }, () => `LEASE RENEW PROXY ${proxy.runId} -1 CAPA ${FOLLOWER_CAPABILITIES.join(' ')}`),
+  );
   const stopped = proxy.stop();
   cluster.pass(10);
   await stopped;
@@ -83,10 +86,10 @@ test('a reply that comes after the lease has ended waits for the next one', () =
 
 test('a connection attempt that a lapse interrupted is repeated with the next lease', () => {
   const cluster = new FakeCluster({ 'hold-timeout': 1000 });
+  cluster.a.state = 'gone';
   cluster.push({ epoch: 1, master: 'a' });
   const client = cluster.client();
   cluster.config.state = 'silent';
-  cluster.a.state = 'gone';
   cluster.pass(600);
   expect(cluster.ask(client, GET, 1200)).toBe(NO_LEASE);
   cluster.a.state = 'up';

@@ -56,8 +56,9 @@ test('INFO MEMBER has every field of INFO that a config server reads', async () 
     const lookups = vi.spyOn(Map.prototype, 'get');
     readInfo(whole);
     const [found] = lookups.mock.contexts as Map<string, string>[];
-    // The short INFO counts the keys of a snapshot only while it makes one.
-    const names = lookups.mock.calls.map(([name]) => String(name)).filter((name) => name !== 'current_save_keys_total');
+    // The short INFO counts the keys of a snapshot only while it makes one. The version is in the first, whole one.
+    const spared = ['current_save_keys_total', 'slotcache_version'];
+    const names = lookups.mock.calls.map(([name]) => String(name)).filter((name) => !spared.includes(name));
     lookups.mockRestore();
     const namesIn = (text: string): string[] => names.filter((name) => metrics.infoField(text, name) !== null);
     expect(namesIn(short)).toEqual(namesIn(whole));

@@ -171,19 +171,3 @@ test('a replica that gives no answer is sent only the modules that were in its s
   await until(() => replica.socket.closed);
   expect(replica.received).not.toContain('document');
 });
-
-test('an earlier slotcache is made to stop with an error, also when it returns', async () => {
-  const options = 'capa slotcache-0.1.0 version 9.0.0';
-  const first = await FakeReplica.begin(0, undefined, options);
-  const [, id, offset] = await first.gets(/FULLRESYNC (\w+) (\d+)/);
-  await first.goOnline();
-  await master.say('SET', 'known', 'v');
-  await first.gets(/known/);
-  await master.say('JSON.SET', 'document', '$', '1');
-  const second = await FakeReplica.begin(0, `PSYNC ${id} ${Number(offset) + 1}`, options);
-  for (const replica of [first, second]) {
-    await replica.gets(/UPGRADE-THIS-REPLICA\r\n$/);
-    expect(replica.received).not.toContain('document');
-  }
-  expect(await infoOf(master, 'sync_full')).toBe('1');
-});

@@ -11,23 +11,14 @@ import { FakeHost } from '../../nodes/config/fake-host';
 
 const COUNTS = { drained: -1, lagMs: 0, queued: 0, spooledBytes: 0, scanned: 0, copied: 0, failed: 0, dropped: 0 };
 
-function makeLeader(level = 1) {
+function makeLeader() {
   const host = new FakeHost();
   host.group(1, 'redis', 1);
   host.decide({ does: 'spread-slots', groups: [1], force: false });
   host.decide({ does: 'register-proxy', proxy: { runId: 'p', address: 'proxy:1', zone: '' } });
-  if (level > 0) host.decide({ does: 'raise-level', level });
   host.start();
   const driver = host.parts.dualWrite!;
   const present = () => host.state.view.dualWrite!;
-  const renewal = (holder: 'PROXY' | 'MIRROR', isNew: boolean) =>
-    driver.refuseOld({
-      does: 'renew',
-      holder,
-      runId: 'p',
-      version: host.state.view.version,
-      ...(isNew && { knowsHomes: true }),
-    });
 
   /** Returns the refusal, or the level that the change needs. */
   function request(line: string): string | number {
@@ -35,7 +26,7 @@ function makeLeader(level = 1) {
     const { operation } = perform(state, `DUALWRITE ${line}`.split(' ')) as {
       operation: { request: DualWriteRequest };
     };
-    const context = { state, obstacles: driver, oldFollowerBlocker: '', configPassword: 'key', random: world.random };
+    const context = { state, obstacles: driver, configPassword: 'key', random: world.random };
     const after = planDualWrite(operation.request, context);
     if (typeof after === 'string') return after;
     const command = {
@@ -68,36 +59,20 @@ function makeLeader(level = 1) {
     }
   }
   run(1200, '');
-  return { host, present, renewal, request, run };
+  return { host, present, request, run };
 }
 
-test('a dual write with a Redis Cluster runs when the proxies reach its masters, and older nodes get no lease', () => {
-  const { present, renewal, request, run } = makeLeader();
+test('a dual write with a Redis Cluster runs when the proxies reach its masters', () => {
+  const { present, request, run } = makeLeader();
   request('START FROM a:1');
-  expect(renewal('MIRROR', false)).toBe(null);
   run(1000, 'reachable', { kind: 'cluster', seeds: ['c:1', 'b:1', 'no address'] });
   expect(present()).toMatchObject({ phase: 'starting', kind: 'cluster', seeds: ['b:1', 'c:1'], checksName: true });
   run(6000, 'reachable cluster', { kind: 'cluster', seeds: ['d:1'] });
   expect(present()).toMatchObject({ phase: 'running', seeds: ['d:1'] });
-  for (const holder of ['PROXY', 'MIRROR'] as const) {
-    expect(JSON.stringify(renewal(holder, false))).toContain('upgrade it');
-    expect(renewal(holder, true)).toBe(null);
-  }
-});
-
-test('older config servers get no field that they would drop', () => {
-  const { host, renewal, request, run } = makeLeader(0);
-  expect(request('START FROM a:1')).toBe(0);
-  run(1000, 'reachable', { kind: 'cluster' });
-  expect(host.state.events.at(-1)!.text).toMatch(/ABANDON .*upgrade all config servers/);
-  expect(request('START FROM a:1 FEED none')).toMatch(/no cache-mirror .* new enough/);
-  renewal('MIRROR', true);
-  expect(request('START FROM a:1 FEED none')).toBe(1);
 });
 
 test('an update replaces the whole access, and only for the same address', () => {
-  const { present, renewal, request, run } = makeLeader();
-  renewal('MIRROR', true);
+  const { present, request, run } = makeLeader();
   request('START FROM rediss://app:first@a:1');
   run(1000, 'reachable single');
   const { access, epoch } = present();

@@ -3,11 +3,12 @@
  */
 import { expect, test } from 'vitest';
 import type { Reply } from '../../../src/resp';
-import type { ClusterView } from '../../../src/slots';
+import { FOLLOWER_CAPABILITIES, type ClusterView } from '../../../src/slots';
 import { Lease, ViewLink, type ViewFollower, type Words } from '../../../src/parts/views';
 import { fakeConfigServers, VirtualTime, type FakeServer } from './virtual';
 
 const LEASE_MS = 800;
+const CAPA = `CAPA ${FOLLOWER_CAPABILITIES.join(' ')}`;
 
 class FakeFollower implements ViewFollower {
   readonly kind = 'PROXY';
@@ -97,8 +98,8 @@ test('it sends all its first commands at once', () => {
     'HELLO 3 AUTH default secret',
     'VIEW SUBSCRIBE -1',
     'PROXY REGISTER run 10.0.0.9:50000',
-    'LEASE RENEW PROXY run -1',
-    'LEASE RENEW PROXY run -1',
+    `LEASE RENEW PROXY run -1 ${CAPA}`,
+    `LEASE RENEW PROXY run -1 ${CAPA}`,
   ]);
   expect(setup.follower.lease.isHeld(setup.time.nowMs)).toBe(true);
 });
@@ -117,7 +118,7 @@ test('it renews ten times a second, and at once when a view is in force', () => 
   expect(heard).toEqual([]);
   setup.link.viewInForce(7);
   setup.time.pass(5);
-  expect(heard).toEqual(['VIEW ACK 7', 'LEASE RENEW PROXY run 7']);
+  expect(heard).toEqual(['VIEW ACK 7', `LEASE RENEW PROXY run 7 ${CAPA}`]);
   setup.link.viewInForce(6);
   expect(setup.link.versionInForce).toBe(7);
 });
@@ -146,7 +147,7 @@ test('a view in force that is not urgent is reported with the next renewal', () 
   setup.time.pass(5);
   expect(heard).toEqual(['VIEW ACK 7']);
   setup.time.pass(100);
-  expect(heard).toContain('LEASE RENEW PROXY run 7');
+  expect(heard).toContain(`LEASE RENEW PROXY run 7 ${CAPA}`);
 });
 
 test.each([
@@ -327,4 +328,13 @@ test('it leaves a config server whose views stay behind those of the leader', ()
   first.renewal = '*2\r\n:800\r\n:2\r\n';
   expect(setup.gapMs(3000)).toBe(0);
   expect(setup.linked).not.toBe(first);
+});
+
+test('config servers that are older than 0.5.0 give it no view, and it says why', () => {
+  const setup = new TestSetup().start();
+  const groups = [{ id: 1, epoch: 1, members: [] }];
+  setup.linked.sessions[0].push(1, { level: 3, groups });
+  setup.time.pass(2);
+  expect([setup.follower.views, setup.link.connectedTo]).toEqual([[], null]);
+  expect(setup.link.lastFailure).toContain('older than 0.5.0: upgrade the cluster to 0.5.0 first');
 });

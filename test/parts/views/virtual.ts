@@ -5,6 +5,7 @@ import { Random, realWorld, type LogLevel, type Timers, type World } from '../..
 import { addressText, type Address, type Connection, type ConnectionHandler } from '../../../src/net';
 import { COMMAND, CommandParser, defaultProtocolLimits } from '../../../src/resp';
 import type { Connect } from '../../../src/parts/views';
+import { OLDEST_LEVEL } from '../../../src/slots';
 import { VirtualTime as PlainTime } from '../../sim/virtual-time';
 
 /** Virtual time with a World whose log is kept. */
@@ -76,7 +77,7 @@ export class FakeSession {
   }
 
   push(version: number, parts: object = {}): void {
-    const json = JSON.stringify({ version, groups: [], slots: [], ...parts });
+    const json = JSON.stringify({ version, level: OLDEST_LEVEL, groups: [], slots: [], ...parts });
     this.send(`>3\r\n$4\r\nview\r\n:${version}\r\n$${json.length}\r\n${json}\r\n`);
   }
 

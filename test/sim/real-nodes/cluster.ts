@@ -61,8 +61,6 @@ export class Cluster<Swarm extends Layout = Layout> {
   configSettings: Parameters<ConfigNode['settings']['assign']>[0] = {};
   /** The same for each mirror. */
   mirrorSettings: Parameters<MirrorNode['settings']['assign']>[0] = {};
-  /** The second proxy does not know held slots, as one of an older version. */
-  isProxyOld = false;
   failure: Error | null = null;
   afterEvent: () => void = () => undefined;
   onState: (before: ConfigState) => void = () => undefined;
@@ -106,7 +104,7 @@ export class Cluster<Swarm extends Layout = Layout> {
         new Process(this, `proxy ${number}`, PROXY_PORT + number, (world, port) => {
           const settings = proxySettings();
           settings.assign({ ...follower, bind: [HOST], port, 'drain-timeout': 1000 });
-          return number === 2 ? this.aged(new ProxyNode(world, settings)) : new ProxyNode(world, settings);
+          return new ProxyNode(world, settings);
         }),
     );
     this.external = new Server(this, EXTERNAL, 1, { priorities: [], files: 'none', hasQuorum: false });
@@ -282,13 +280,6 @@ export class Cluster<Swarm extends Layout = Layout> {
     await this.ask('SLOTS', 'SPREAD', ...layout.owners);
     for (const each of this.all.slice(configs.length + servers.length)) each.start();
     await this.recover();
-  }
-
-  private aged(proxy: ProxyNode): ProxyNode {
-    const accept = proxy.acceptView.bind(proxy);
-    proxy.acceptView = (view) =>
-      accept(this.isProxyOld ? view.with({ ...view.toJSON(), held: [], moves: [], leftovers: [] }) : view);
-    return proxy;
   }
 }
 

@@ -46,8 +46,6 @@ export interface ClusterStatus {
   readonly levelObstacles?: () => readonly string[];
   /** @internal */ readonly groupProblem?: (group: number, spare?: string) => GroupProblem | null;
   readonly proxyProblem?: (runId: string) => string;
-  /** Names a proxy or mirror of an older version; else ''. */
-  readonly oldFollowerBlocker?: () => string;
   readonly mirror?: () => MirrorReport | null;
   /** @internal */ readonly forming?: Pick<FormingDriver, 'initial' | 'waiting'>;
   /** The reply to MOVE LIST. */

@@ -30,7 +30,7 @@ import {
   describeReports,
   describeStatus,
 } from './descriptions';
-import { CLUSTER_SETTING_NAMES, isMoveSetting, type ClusterSettingName } from '../state/cluster-settings';
+import { CLUSTER_SETTING_NAMES, type ClusterSettingName } from '../state/cluster-settings';
 import { NO_STATUS, type ReplyValue, type ClusterStatus } from './cluster-status';
 import { DATABASE_COMMANDS } from '../databases/commands';
 import { COMMON_COMMANDS } from '../common/commands';
@@ -38,7 +38,7 @@ import { DUAL_WRITE_COMMANDS } from '../dual-write/commands';
 import { FORMING_COMMANDS } from '../forming/commands';
 import { REPORTERS } from '../health/reports';
 import { MACHINE_COMMANDS, setForBackups } from '../machines/commands';
-import { changeMoves, MOVE_COMMANDS } from '../moves/commands';
+import { MOVE_COMMANDS } from '../moves/commands';
 import { RECOVER_COMMAND } from '../recovery/request';
 import { PROXY_RULE_COMMANDS } from './proxy-rule-commands';
 import type { EventRow } from './reply-types';
@@ -222,7 +222,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   },
   'LEASE RENEW': {
     usage: 'PROXY|SERVER|MIRROR run-id version [REPORT text] [HOMES] [CAPA names]',
-    does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role. HOMES: the sender knows whole databases. CAPA: all its capabilities.',
+    does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role. CAPA: the capabilities of a proxy or mirror, which gets no lease without them. HOMES has no effect.',
     isRead: true,
     patienceMs: LEASE_PATIENCE_MS,
     run: renewLease,
@@ -273,8 +273,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
         return setForBackups(state, name, args[1]);
       if (!CLUSTER_SETTING_NAMES.includes(name) && Number.isNaN(integer(args[1])))
         return error(`REFUSED there is no setting '${printable(name)}'`);
-      const change = isMoveSetting(name) ? changeMoves : propose;
-      return withInteger(args[1], 0, (number) => change({ does: 'set', name, value: number }));
+      return withInteger(args[1], 0, (number) => propose({ does: 'set', name, value: number }));
     },
   },
   SETTINGS: {
@@ -474,8 +473,7 @@ function renewLease({ args: [kind, runId, versionText], options }: Call): Config
       runId,
       version,
       ...(report !== undefined && { report }),
-      ...(options.has('HOMES') && { knowsHomes: true }),
-      ...(options.has('CAPA') && { capabilities: options.get('CAPA')!.split(' ') }),
+      listsCapabilities: options.has('CAPA'),
     }),
   );
 }

@@ -48,8 +48,7 @@ export type Operation =
       readonly runId: string;
       readonly version: number;
       readonly report?: string;
-      readonly knowsHomes?: true;
-      readonly capabilities?: readonly string[];
+      readonly listsCapabilities: boolean;
     }
   | { readonly does: 'join'; readonly applicant: Applicant }
   | { readonly does: 'report'; readonly reporter: Reporter; readonly id: string; readonly report: SelfReport }

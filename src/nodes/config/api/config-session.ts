@@ -23,6 +23,7 @@ import {
 } from '../../../commands';
 import type { Connection, ConnectionHandler, Flushable } from '../../../net';
 import { COMMAND, CommandParser, NEED_MORE, ReplyWriter } from '../../../resp';
+import { isOutdatedView } from '../../../slots';
 import { eventMessage, perform, treatmentOf, viewMessage } from './commands';
 import type { ConfigNode } from '../config-node';
 import { changeSecrets } from '../settings';
@@ -136,6 +137,8 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
   private offerView(): void {
     const { view } = this.node.plane.state;
     if (!this.isSubscribed || view.version <= this.sentVersion || this.connection.unsentBytes > 0) return;
+    // Its level is about to be raised, and a follower would take this config server for an older one.
+    if (isOutdatedView(view)) return;
     this.sentVersion = view.version;
     this.push(viewMessage(view));
   }

@@ -4,7 +4,7 @@
  * Names have the style of the settings: lower-case words with hyphens. Points in time end in `at-ms` (Unix time),
  * durations in `ms`. Unknown values are '' or null.
  */
-import { clusterCan, type Group } from '../../../slots';
+import type { Group } from '../../../slots';
 import { findingsOf, problemsAndNotes, verdictOf } from '../health/findings';
 import { machineNotes } from '../health/machine-findings';
 import { setAsideNotes } from '../health/member-findings';
@@ -52,7 +52,7 @@ function describeNode(
     'run-id': runId,
     ...status.health(id),
     ...(runId !== '' && status.lease(runId)),
-    ...(clusterCan(state, 'in-sync') && { 'in-sync': state.members.get(id)?.gap === undefined ? 'yes' : 'no' }),
+    'in-sync': state.members.get(id)?.gap === undefined ? 'yes' : 'no',
   };
 }
 

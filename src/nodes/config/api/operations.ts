@@ -6,9 +6,9 @@
  * operation is not started if its request id already has an outcome.
  */
 import type { World } from '../../../base';
-import { hasDirectPorts } from '../../../parts/views';
+import { hasDirectPorts, writeProxyAnswer } from '../../../parts/views';
 import { membersOf, votersOf, type NodeId, type RaftNode } from '../../../raft';
-import { clusterCan, followerCan } from '../../../slots';
+import { TOO_OLD } from '../../../slots';
 import { isFulfilledBy } from '../failover/failover-requests';
 import { refusalText, type Operation } from './config-reply';
 import type { Applied } from '../state/config-machine';
@@ -24,9 +24,9 @@ import type { LevelKeeper } from '../peers/level-keeper';
 import type { ProxyWatch } from '../proxy-watch';
 import { describeRecovery, recover } from '../recovery/request';
 import { askMasters, describeLogins, type Logins } from '../dual-write/facts';
-import { levelOf, needsNewNodes } from '../state/levels';
+import { levelOf } from '../state/levels';
 import { isRepetition } from './repetition';
-import type { RequestForwarder, Verdict } from './request-forwarder';
+import type { Verdict } from './request-forwarder';
 import type { ConfigCommand, ConfigMember } from '../state/records';
 import type { ConfigState } from '../state/state';
 
@@ -57,7 +57,6 @@ type Of<Does extends Operation['does']> = Extract<Operation, { does: Does }>;
 const POLL_MS = 50;
 const WAIT_MS_MAX = 50_000;
 const REPORT_MS_MAX = 2500;
-const SLOT_COMMANDS: readonly ConfigCommand['does'][] = ['assign-slots', 'spread-slots', 'set-slot-rules'];
 const MODE_START_MS_MAX = 2000;
 const NO_MODES: Verdict = { kind: 'error', text: 'ERR this config server has no part for the modes of databases' };
 const NO_DUAL_WRITE = 'ERR this config server has no part for dual write';
@@ -68,7 +67,6 @@ export class Operations {
 
   constructor(
     private readonly host: OperationsHost,
-    private readonly forwarder: RequestForwarder,
     private readonly levelKeeper: LevelKeeper,
     private readonly forming: FormingDriver,
   ) {}
@@ -156,9 +154,8 @@ export class Operations {
     const { state } = this.host;
     if (state.outcomeOf(requestId) === null && isRepetition(state, command))
       return answered({ kind: 'value', value: state.view.version });
-    // A cluster that was formed a moment ago is about to get its level, and its defaults with it.
-    const fixesRules = SLOT_COMMANDS.includes(command.does) && state.view.ranges().length === 0;
-    const dependsOnLevel = command.does === 'set' || fixesRules || levelOf(command) > 0;
+    // A new level may bring other defaults, which must not replace the value that is set here.
+    const dependsOnLevel = command.does === 'set' || levelOf(command) > state.level;
     if (dependsOnLevel) this.levelKeeper.request();
     this.waitUntil(
       () => !dependsOnLevel || this.levelKeeper.isSettled,
@@ -189,17 +186,31 @@ export class Operations {
     answered('error' in answer ? { kind: 'error', text: answer.error } : { kind: 'value', value: answer.values });
   }
 
-  private leaseFor(renewal: Of<'renew'>): LeaseAnswer {
-    const { holder, report, runId, version } = renewal;
-    const { dualWrite, leases, modes, moves } = this.host.parts;
-    if (holder === 'SERVER') return leases.renewServer(runId, version);
-    const refusal = modes?.oldFollowers.renewing(renewal) ?? dualWrite?.refuseOld(renewal) ?? null;
-    if (refusal !== null) return refusal;
-    if (holder === 'MIRROR') return dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
-    this.host.proxyWatch.renewing(runId, version);
-    const answer = dualWrite?.renewProxy(runId, version, report ?? null) ?? leases.renewProxy(runId, version);
-    if ('values' in answer) moves?.proxyRenewed(runId, followerCan(renewal, 'holds-slots'));
-    return answer;
+  private leaseFor({ holder, listsCapabilities, report, runId, version }: Of<'renew'>): LeaseAnswer {
+    const { parts, proxyWatch, state } = this.host;
+    const { cluster, version: newest } = state.view;
+    switch (holder) {
+      case 'SERVER':
+        if (parts.monitor.isOutdatedRun(runId)) return { error: `REFUSED this data node ${TOO_OLD}` };
+        return parts.leases.renewServer(runId, version);
+      case 'MIRROR':
+        // A mirror of 0.5.0 lists its capabilities as soon as it has a view.
+        if (!listsCapabilities && version >= 0) return { error: `REFUSED this mirror ${TOO_OLD}` };
+        if (!listsCapabilities) return { values: [0, newest, -1, cluster] };
+        return parts.dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
+      case 'PROXY': {
+        proxyWatch.renewing(runId, version, listsCapabilities);
+        const refusal = proxyWatch.isOutdated(runId) ? `this proxy ${TOO_OLD}` : '';
+        const isRefused = refusal !== '' || !listsCapabilities;
+        // A proxy that is not registered is told so first, because only then does the status show it.
+        if (isRefused && [...state.proxies.values()].some((proxy) => proxy.runId === runId))
+          return { values: writeProxyAnswer(newest, { leaseMs: 0, refusal, cluster }) };
+        const answer =
+          parts.dualWrite?.renewProxy(runId, version, report ?? null) ?? parts.leases.renewProxy(runId, version);
+        if ('values' in answer) parts.moves?.proxyRenewed();
+        return answer;
+      }
+    }
   }
 
   private addMember(operation: Of<'add-member'>, by: string, requestId: string, answered: Answered): void {
@@ -335,7 +346,7 @@ export class Operations {
     if (dualWrite.isProposing) return true;
     if (request.verb === 'SET-MODE') return dualWrite.isBlockedByProbe;
     if (request.verb !== 'START') return false;
-    return dualWrite.startBlocker(needsNewNodes({ ...request.fields, access: request.access })) !== '';
+    return dualWrite.startBlocker() !== '';
   }
 
   private tellFacts(answered: Answered): void {
@@ -343,7 +354,7 @@ export class Operations {
     if (dualWrite === undefined || modes === undefined) return answered({ kind: 'error', text: NO_DUAL_WRITE });
     askMasters(modes.context, (masters) => {
       const present = this.host.state.view.dualWrite;
-      const mirror = dualWrite.startBlocker(needsNewNodes(present)) === '' ? 'yes' : 'no';
+      const mirror = dualWrite.startBlocker() === '' ? 'yes' : 'no';
       answered({ kind: 'value', value: { mirror, ...describeLogins(this.host.logins, present), masters } });
     });
   }
@@ -354,7 +365,6 @@ export class Operations {
     const after = planDualWrite(request, {
       state,
       obstacles: parts.dualWrite,
-      oldFollowerBlocker: parts.modes?.oldFollowers.blocker() ?? '',
       configPassword: logins.requirepass,
       random: world.random,
     });
@@ -385,16 +395,13 @@ export class Operations {
   }
 
   private setMode(command: Of<'set-database-mode'>, by: string, requestId: string, answered: Answered): void {
-    const { host, levelKeeper } = this;
+    const { host } = this;
     const { modes } = host.parts;
     if (modes === undefined) return answered(NO_MODES);
-    // Without the level, the proposal is refused with a better reason.
-    const blocker = (): string =>
-      clusterCan(host.state, 'homes') ? modes.startBlocker(command.database, command.mode) : '';
-    levelKeeper.request();
+    const blocker = (): string => modes.startBlocker(command.database, command.mode);
     // A server that was added a moment ago is not identified yet, and a move that has just ended has leftovers.
     this.waitUntil(
-      () => levelKeeper.isSettled && blocker() === '' && host.state.view.leftovers.length === 0,
+      () => blocker() === '' && host.state.view.leftovers.length === 0,
       () => {
         const message = host.raft.isLeader ? blocker() : '';
         if (message !== '') return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
@@ -422,7 +429,6 @@ export class Operations {
     const { moves } = this.host.parts;
     if (moves === undefined) return answered({ kind: 'error', text: 'ERR this config server has no part for moves' });
     carryOutMoveRequest(moves.context, request, {
-      askPeer: (id, words, done) => this.forwarder.askPeer(id, words, done),
       propose: (command) => this.propose(command, by, requestId, answered),
       answered,
     });

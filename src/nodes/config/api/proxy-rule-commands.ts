@@ -4,7 +4,7 @@
 import { User } from '../../../parts/acl';
 import { decodeUtf8, encodeUtf8 } from '../../../base';
 import { CONTENT_BYTES_MAX } from '../../../parts/peers';
-import { plainRule, type ClusterView } from '../../../slots';
+import type { ClusterView } from '../../../slots';
 import type { Declaration } from './commands';
 import { error, printable, propose, value, type ConfigReply } from './config-reply';
 import { whyRulesStay } from '../state/cluster-clients';
@@ -27,14 +27,11 @@ export const PROXY_RULE_COMMANDS: Readonly<Record<string, Declaration>> = {
     does:
       'Replaces the slot rules. Moves no data, so it needs FORCE once slots have owners. A new rule covers keys with ' +
       'braces, and a present one keeps its meaning. EXACT: only the rules that end with {} cover them.',
-    run({ args: rules, options, state, status }) {
+    run({ args: rules, options, state }) {
       const fixed = whyRulesStay(state.view, rules);
       if (fixed !== null) return error(`REFUSED ${fixed}`);
-      const oldFollower = status.oldFollowerBlocker?.() ?? '';
-      const asksForBraces = rules.some((rule) => rule !== plainRule(rule) && !state.view.rules.texts.includes(rule));
-      if (asksForBraces && oldFollower !== '') return error(`REFUSED ${oldFollower}`);
       const command = { does: 'set-slot-rules', rules, force: options.has('FORCE') } as const;
-      return propose(options.has('EXACT') ? command : { ...command, added: oldFollower === '' ? 'covering' : 'plain' });
+      return propose(options.has('EXACT') ? command : { ...command, added: 'covering' });
     },
   },
   'USER LIST': {

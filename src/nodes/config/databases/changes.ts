@@ -8,7 +8,7 @@ import { DATABASES_WITH_MODE_MAX, type ClusterView, type DatabaseEntry } from '.
 import { movesOf } from '../moves/records';
 import type { ConfigCommand } from '../state/records';
 import { refuse, requireGroup, type StateParts } from '../state/state-parts';
-import { oldServerBlocker } from './old-nodes';
+import { unidentifiedBlocker } from '../state/slot-rules';
 import type { DatabaseCommand } from './records';
 
 type Command<Does extends DatabaseCommand['does']> = Extract<DatabaseCommand, { does: Does }>;
@@ -66,8 +66,8 @@ function setMode(
   if (movesOf(state).queue.length + view.leftovers.length > 0)
     refuse("slots are moving; wait with 'slotcache moves wait', or end that with 'slotcache moves cancel all'");
   if (view.dualWrite !== null) refuse('a dual write is running; that must be over first');
-  const oldServer = mode === 'whole' ? oldServerBlocker(view.groups) : '';
-  if (oldServer !== '') refuse(oldServer);
+  const unidentified = mode === 'whole' ? unidentifiedBlocker(view.groups) : '';
+  if (unidentified !== '') refuse(unidentified);
   return { ...entry, change: { mode, version: view.version + 1, ...(group !== null && { group }) } };
 }
 

@@ -14,9 +14,9 @@ import type { DatabaseEntry, DatabaseMode } from '../../../slots';
 import type { ControlPart } from '../control-host';
 import { runIdOf } from '../moves/changes';
 import type { MoveContext } from '../moves/context';
+import { unidentifiedBlocker } from '../state/slot-rules';
 import { decideChange } from './decision';
 import { countKeys, groupsWithData, type KeyCounts } from './key-counts';
-import { OldFollowers, oldServerBlocker } from './old-nodes';
 import type { DatabaseCommand } from './records';
 
 const TICK_MS = 10;
@@ -24,15 +24,12 @@ const TICK_MS = 10;
 const CHANGE_LEASES_MAX = 3;
 
 export class ModeDriver implements ControlPart {
-  readonly oldFollowers: OldFollowers;
   /** When this leader first saw each change, by its version. */
   private readonly seenMs = new Map<number, number>();
   private isBusy = false;
   private cancelTick: (() => void) | null = null;
 
-  constructor(readonly context: MoveContext) {
-    this.oldFollowers = new OldFollowers(context.host);
-  }
+  constructor(readonly context: MoveContext) {}
 
   start(): void {}
 
@@ -56,9 +53,9 @@ export class ModeDriver implements ControlPart {
 
   /** Why a change to this mode would only let clients wait in vain; else ''. */
   startBlocker(database: number, mode: DatabaseMode): string {
-    const { databases } = this.context.host.state.view;
+    const { databases, groups } = this.context.host.state.view;
     if ((mode === 'whole') === (databases.modeOf(database) === 'whole')) return '';
-    return this.oldNodeBlocker(mode) || this.masterBlocker(-1);
+    return (mode === 'whole' && unidentifiedBlocker(groups)) || this.masterBlocker(-1);
   }
 
   private advance(): void {
@@ -66,9 +63,6 @@ export class ModeDriver implements ControlPart {
     const { state } = context.host;
     const entry = state.view.databases.entries.find(({ change }) => change !== undefined);
     if (this.isBusy || entry?.change === undefined) return;
-    // An older proxy gets no lease during the change, so that must end before its present lease does.
-    const oldNode = this.oldNodeBlocker(entry.change.mode);
-    if (oldNode !== '') return this.abandon(entry, oldNode);
     const isFenced = !isFailpointOn('mode-change-unfenced');
     const blocker = isFenced ? this.fenceBlocker(entry.change.version) : '';
     if (blocker !== '') return this.abandonIfLate(entry, blocker);
@@ -82,13 +76,6 @@ export class ModeDriver implements ControlPart {
     };
     this.isBusy = true;
     countKeys(context, groups, counted, isFenced ? entry.change.version : -1);
-  }
-
-  private oldNodeBlocker(mode: DatabaseMode): string {
-    const { databases, groups } = this.context.host.state.view;
-    if (mode !== 'whole') return '';
-    // Beside a whole database, older followers have no lease to lose.
-    return oldServerBlocker(groups) || (databases.signature === '' ? this.oldFollowers.blocker() : '');
   }
 
   private fenceBlocker(version: number): string {

@@ -5,17 +5,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { CacheError, type Random } from '../../../base';
 import { openAccess, refusalToSeal, sealAccess } from '../../../parts/external';
 import { addressOf, addressText } from '../../../net';
-import {
-  clusterCan,
-  DUAL_WRITE_MODES,
-  GROUP_NONE,
-  isExternalPrimary,
-  type DualWrite,
-  type DualWriteMode,
-} from '../../../slots';
+import { DUAL_WRITE_MODES, GROUP_NONE, isExternalPrimary, type DualWrite, type DualWriteMode } from '../../../slots';
 import type { Declaration } from '../api/commands';
 import { error, operate, printable, value, type ConfigReply } from '../api/config-reply';
-import { needsNewNodes } from '../state/levels';
 import type { ConfigState } from '../state/state';
 import { OPTIONS_USAGE, readExternalOptions, type ExternalOptions } from './options';
 import { describeDualWrite } from './report';
@@ -103,7 +95,7 @@ function withExternal(
 
 /** What the leader knows besides the state. Each method returns a reason against a change, or ''. */
 export interface DualWriteBlockers {
-  startBlocker(needsNewMirror: boolean): string;
+  startBlocker(): string;
   holdBlocker(): string;
   switchBlocker(): string;
 }
@@ -111,8 +103,6 @@ export interface DualWriteBlockers {
 export interface PlanContext {
   readonly state: ConfigState;
   readonly obstacles: DualWriteBlockers;
-  /** Names a proxy or mirror of an older version; else ''. */
-  readonly oldFollowerBlocker: string;
   readonly configPassword: string;
   readonly random: Random;
 }
@@ -151,7 +141,7 @@ function planStart(wanted: Extract<DualWriteRequest, { verb: 'START' }>, context
   if (state.view.dualWrite !== null) return 'REFUSED a dual write is running already';
   if (state.view.slotsOf(GROUP_NONE).length > 0) return 'REFUSED some slots have no group';
   return (
-    refused(obstacles.startBlocker(needsNewNodes({ ...fields, access }))) ?? {
+    refused(obstacles.startBlocker()) ?? {
       id: random.identifier(),
       ...addressOf(address),
       external,
@@ -164,13 +154,13 @@ function planStart(wanted: Extract<DualWriteRequest, { verb: 'START' }>, context
       version: 0,
       ...fields,
       ...(access && { access: sealAccess(access, configPassword) }),
-      ...(clusterCan(state, 'dual-write-options') && { checksName: true }),
+      checksName: true,
     }
   );
 }
 
 function planUpdate(present: DualWrite, wanted: ExternalOptions, context: PlanContext): DualWrite | string {
-  const { configPassword, oldFollowerBlocker } = context;
+  const { configPassword } = context;
   const { access, address, fields = {} } = wanted;
   const { feed = present.feed, masterName = present.masterName, skipsUnknownKeys = present.skipsUnknownKeys } = fields;
   if (address !== addressText(present) || masterName !== present.masterName)
@@ -179,7 +169,6 @@ function planUpdate(present: DualWrite, wanted: ExternalOptions, context: PlanCo
     access !== undefined && !isDeepStrictEqual(openAccess(present.access ?? '', configPassword), access);
   const isNewCopy = feed !== present.feed || skipsUnknownKeys !== present.skipsUnknownKeys;
   if (!isNewAccess && !isNewCopy) return present;
-  if (!needsNewNodes(present) && oldFollowerBlocker !== '') return `REFUSED ${oldFollowerBlocker}`;
   return {
     ...present,
     ...(feed && { feed }),

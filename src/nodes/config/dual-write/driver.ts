@@ -14,12 +14,11 @@
  */
 import { LeaseTable } from '../../../failover';
 import { addressText } from '../../../net';
-import { clusterCan, followerCan, holdsCommands, routesOutside, serverCan, type DualWrite } from '../../../slots';
-import { EXTERNAL_REACHABLE, reachableReport, writeProxyAnswer, type MirrorReport } from '../../../parts/views';
-import { printable, type Operation } from '../api/config-reply';
+import { holdsCommands, isCacheServer, routesOutside, type DualWrite } from '../../../slots';
+import { reachableReport, writeProxyAnswer, type MirrorReport } from '../../../parts/views';
+import { printable } from '../api/config-reply';
 import type { ControlHost, ControlPart, LeaseAnswer } from '../control-host';
 import type { LeaseManager } from '../leases/lease-manager';
-import { needsNewNodes } from '../state/levels';
 import type { DualWriteBlockers } from './commands';
 import { NO_MIRROR, readMirrorReport } from './report';
 
@@ -34,7 +33,7 @@ const HOLD_LEASES_MAX = 2.5;
 const LAG_MS_MAX = 2000;
 /** A mirror that is busy with a large value is not replaced at once, because its successor must compare all keys. */
 const MIRROR_SILENT_MS_MAX = 3000;
-const NO_REPORT = 'its version may be too old; upgrade it';
+const NO_REPORT = 'it has not reported yet';
 
 export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private readonly leases = new LeaseTable();
@@ -46,7 +45,6 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     atMs: -Infinity,
   };
   private anyMirrorMs = -Infinity;
-  private newMirrorMs = -Infinity;
   /** When this leader first saw this version of the dual write. */
   private seen = { version: -1, atMs: 0 };
   /** @internal */ isProposing = false;
@@ -88,31 +86,11 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     return this.isMirrorSilent ? null : this.lastReport.report;
   }
 
-  /**
-   * Must be called for each renewal of a proxy or mirror. Returns the answer for one that would ignore fields of this dual
-   * write, and else null. @internal
-   */
-  refuseOld(renewal: Extract<Operation, { does: 'renew' }>): LeaseAnswer | null {
-    const { holder, runId, version } = renewal;
-    const knowsOptions = followerCan(renewal, 'dual-write-options');
-    const { present } = this;
-    if (knowsOptions && holder === 'MIRROR') this.newMirrorMs = this.nowMs;
-    if (knowsOptions || present === null || !needsNewNodes(present)) return null;
-    if (holder === 'PROXY') {
-      if (reachableReport(present) === EXTERNAL_REACHABLE) return null;
-      return this.renewProxy(runId, version, null);
-    }
-    // A new mirror does not say what it knows until it has a view.
-    return version < 0
-      ? this.mirrorAnswer(0, -1)
-      : { error: 'REFUSED this mirror is too old for this dual write; upgrade it' };
-  }
-
   /** Returns null while a proxy does right without following the dual write. */
   private refuseProxy(): LeaseAnswer | null {
     if (!routesOutside(this.present) && !holdsCommands(this.present)) return null;
     const { cluster, version } = this.host.state.view;
-    const refusal = 'this proxy does not follow the dual write; upgrade it if that lasts';
+    const refusal = 'this proxy does not follow the dual write';
     return { values: writeProxyAnswer(version, { leaseMs: 0, refusal, cluster }) };
   }
 
@@ -151,12 +129,8 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     return { values: [leaseMs, version, heldVersion, ...(cluster === '' ? [] : [cluster])] };
   }
 
-  startBlocker(needsNewMirror = false): string {
-    if (this.nowMs - (needsNewMirror ? this.newMirrorMs : this.anyMirrorMs) <= MIRROR_SILENT_MS_MAX) return '';
-    const hasOld = this.nowMs - this.anyMirrorMs <= MIRROR_SILENT_MS_MAX;
-    return hasOld
-      ? `${NO_MIRROR} that is new enough for a URL or these options; upgrade it and the config servers`
-      : NO_MIRROR;
+  startBlocker(): string {
+    return this.nowMs - this.anyMirrorMs <= MIRROR_SILENT_MS_MAX ? '' : NO_MIRROR;
   }
 
   holdBlocker(): string {
@@ -234,19 +208,10 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
       this.propose({ ...present, seeds }, `SEEDS ${seeds.join(' ')}`);
   }
 
-  private adoptTopology(present: DualWrite, topology: NonNullable<MirrorReport['topology']>): void {
-    if (!clusterCan(this.host.state, 'dual-write-options'))
-      return this.propose(
-        null,
-        `ABANDON (${addressText(present)} is a ${topology.kind}; upgrade all config servers first)`,
-      );
-    this.propose({ ...present, ...topology }, `KIND ${topology.kind}`);
-  }
-
   private advanceStart(present: DualWrite, elapsedMs: number): void {
     const report = this.report?.version === present.version ? this.report : null;
     if (report?.state === 'checked' && report.topology?.kind !== undefined && present.kind === undefined)
-      return this.adoptTopology(present, report.topology);
+      return this.propose({ ...present, ...report.topology }, `KIND ${report.topology.kind}`);
     // A mirror that ended just before the start will not come back, and cachectl can start another.
     const isAlone = present.mirror === '' && this.startBlocker() !== '';
     const limitMs = isAlone ? MIRROR_SILENT_MS_MAX : report?.state === 'checking' ? CHECK_MS_MAX : START_MS_MAX;
@@ -262,7 +227,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private fenceBlocker({ version }: DualWrite): string {
     const { members, view } = this.host.state;
     for (const { id, master } of view.groups) {
-      if (master === null || !serverCan(master, 'routed-views') || view.slotsOf(id).length === 0) continue;
+      if (master === null || !isCacheServer(master) || view.slotsOf(id).length === 0) continue;
       if (Number(this.proxies.describe(members.get(master.id)?.runId ?? '')['version']) < version)
         return `${master.id} has not confirmed the view`;
     }

@@ -290,6 +290,9 @@ export class FailoverDriver implements FailoverDriverPart {
     const { nowMs } = this;
     const { state } = this.host;
     const { settings, view } = state;
+    // Such a master may have writes that no replica has, and keeps them through its upgrade.
+    if (this.monitor.isOutdated(view.group(group)!.master!.id))
+      return 'the master is too old, and waits for its upgrade';
     const counted = [...this.running.values()].filter(({ machine, sinceMs }) => {
       if (isFailpointOn('stuck-failover-counts')) return true;
       return loss.isLost ? nowMs - sinceMs < TURN_MS : !machine.isInVain(nowMs);

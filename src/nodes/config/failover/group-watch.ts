@@ -18,7 +18,7 @@ import {
   type SyncGap,
   type SyncTrack,
 } from '../../../failover';
-import { clusterCan, serverCan, type Group } from '../../../slots';
+import { isCacheServer, type Group } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import { floorOf } from '../moves/records';
 import { statusInGroup } from './added-replica';
@@ -68,7 +68,6 @@ export class GroupWatch implements ControlPart {
     const { id } = group.master!;
     const masterRunId = this.masterRunIdOf(group);
     const others = group.members.map((member) => member.id).filter((each) => each !== id);
-    const outlivesConfigServers = clusterCan(state, 'group-lease');
     return {
       nowMs: this.nowMs,
       master: this.memberOf(group, id),
@@ -80,13 +79,12 @@ export class GroupWatch implements ControlPart {
       writeQuorum: this.settingsOf(id).writeQuorum,
       confirmers: state.members.get(id)!.confirmers ?? null,
       lagLimitBytes: state.settings['lag-limit-bytes'],
-      outlivesConfigServers,
-      hasGroupLeases: outlivesConfigServers && group.engine === 'slotcache',
+      hasGroupLeases: group.engine === 'slotcache',
       usesGroupLease: monitor.info(id)?.leaseSource === 'group',
-      isSelfFencing: serverCan(group.master!, 'group-lease'),
+      isSelfFencing: isCacheServer(group.master!),
       hasEnded: monitor.hasEnded(id, masterRunId),
       isPaused: state.isPaused(group.id),
-      unwritableAfterMs: clusterCan(state, 'unwritable-masters') ? state.settings['unwritable-after-ms'] : 0,
+      unwritableAfterMs: state.settings['unwritable-after-ms'],
       waitLimitMs: state.settings['failover-wait-ms'],
     };
   }
@@ -204,11 +202,11 @@ export class GroupWatch implements ControlPart {
     this.askForSavePoints(memberId, watched);
     const record = host.state.members.get(memberId)!;
     const { gap: recorded = null, isVolatile = false, runId, writeQuorum = 0 } = record;
-    const info = clusterCan(host.state, 'topology') ? this.monitor.info(memberId) : null;
+    const info = this.monitor.info(memberId);
     const { announcement } = info?.report.runId === runId ? info : record;
     const settings = this.settingsOf(memberId);
     const isSame = gap === recorded && settings.isVolatile === isVolatile && settings.writeQuorum === writeQuorum;
-    if ((isSame && announcement === record.announcement) || !clusterCan(host.state, 'in-sync')) return;
+    if (isSame && announcement === record.announcement) return;
     watched.isNoting = true;
     const command = {
       does: 'note-member',

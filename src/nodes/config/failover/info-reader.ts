@@ -5,7 +5,7 @@
  * INFO comes four times a second from every data node, so one pass picks the needed fields from some two hundred lines.
  */
 import type { MemberReport } from '../../../failover';
-import { serverCan } from '../../../slots';
+import { isOutdatedVersion } from '../../../slots';
 
 /** The `replica-priority` of a member that has not said its own. */
 export const DEFAULT_PRIORITY = 100;
@@ -13,7 +13,7 @@ export const DEFAULT_PRIORITY = 100;
 const PRINTABLE = /^[ -~]{0,255}$/;
 const ANNOUNCEMENT = /^[!-~]{1,4096}$/;
 /** The name of each field that is read here must begin with one of these patterns. */
-const NEEDED_NAMES = `slotcache_ master_ slave_ role run_id second_repl_ repl_backlog_[fh] connected_slaves loading async_loading
+const NEEDED_NAMES = `slotcache_ master_ slave_ role run_id second_repl_ connected_slaves loading async_loading
   aof_enabled aof_last_[bw] rdb_last_bgsave_status current_save_ maxmemory used_memory(?:_dataset)?\\b number_of_libraries
   server_time_usec`;
 const NEEDED = new RegExp(`\n((?:${NEEDED_NAMES.split(/\s+/).join('|')})\\w*):([^\r]*)`, 'g');
@@ -28,7 +28,9 @@ export interface NodeInfo {
   readonly report: MemberReport;
   /** The id of the node; '' if it has none. */
   readonly node: string;
-  /** It is missing if the node lists none. */
+  /** Whether it is a cache-server that follows config servers, and is too old for these. */
+  readonly isOutdated: boolean;
+  /** Only a cache-server that follows config servers lists them. */
   readonly capabilities?: readonly string[] | undefined;
   /** The cluster and the group to which its data belong; '' and −1 if it does not say. */
   readonly cluster: string;
@@ -66,7 +68,7 @@ export interface NodeInfo {
   /** See `Member.announcement`. @internal */
   readonly announcement?: string;
   /** @internal */ readonly policy?: string;
-  /** Its `value-compression`, and what compression saves. An older version does not say. @internal */
+  /** Its `value-compression`, and what compression saves. A stock server does not say. @internal */
   readonly compression?: { readonly setting: string; readonly savedBytes: number };
   /** The settings of the cluster for which its flags or its file have other values. @internal */
   readonly overridden?: readonly string[];
@@ -109,10 +111,8 @@ export function readInfo(text: string): NodeInfo | null {
   const isReplica = role === 'slave';
   const formerEnd = number('second_repl_offset', -1);
   const capabilities = fields.get('slotcache_capabilities')?.split(' ');
-  const hasSyncReport = serverCan({ capabilities }, 'sync-report');
-  // Writes that an older cache-server could not store count in its offset, but are not in its backlog.
-  const backlogEnd = number('repl_backlog_first_byte_offset', 0) + number('repl_backlog_histlen', 0) - 1;
-  const acknowledgedOffset = number('slotcache_acknowledged_offset', word('slotcache_duty') === '' ? -1 : backlogEnd);
+  const hasSyncReport = capabilities !== undefined;
+  const acknowledgedOffset = number('slotcache_acknowledged_offset', -1);
   const report: MemberReport = {
     runId: word('run_id'),
     role: isReplica ? 'replica' : 'master',
@@ -145,6 +145,7 @@ export function readInfo(text: string): NodeInfo | null {
   return {
     report,
     node: word('slotcache_node'),
+    isOutdated: word('slotcache_duty') !== '' && isOutdatedVersion(word('slotcache_version')),
     capabilities,
     cluster: word('slotcache_cluster'),
     dataGroup: number('slotcache_data_group', -1),

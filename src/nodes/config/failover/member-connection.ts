@@ -13,7 +13,6 @@
  */
 import { CacheError } from '../../../base';
 import type { MemberReport } from '../../../failover';
-import { serverCan } from '../../../slots';
 import type { Attestation } from './attestation';
 import type { ControlHost, LinkReply, ServerLink } from '../control-host';
 import { printable, readInfo, type NodeInfo } from './info-reader';
@@ -185,7 +184,8 @@ export class MemberConnection {
     // INFO replaces the next ping.
     this.pingedMs = askedMs;
     const { link } = this;
-    this.send(this.hasMemberInfo ? ['INFO', 'member'] : ['INFO'], (reply) => {
+    // The first INFO of a connection is whole, because only that has the version of the server.
+    this.send(this.isVerified && this.hasMemberInfo ? ['INFO', 'member'] : ['INFO'], (reply) => {
       if (link !== this.link) return;
       this.isAsking = false;
       const isRefused = reply instanceof CacheError && reply.code === 'REPLY' && !this.isBusy;
@@ -240,7 +240,7 @@ export class MemberConnection {
     this.wrongNode = null;
     this.failure = '';
     this.isVerified = true;
-    this.hasMemberInfo = serverCan(info, 'member-info');
+    this.hasMemberInfo = info.capabilities !== undefined;
     this.claimedSilenceMs = CLAIMED_SILENCE_MS;
     this.noLeaseSinceMs = this.lacksLease(info) ? Math.min(this.noLeaseSinceMs, this.nowMs) : Infinity;
     this.noQuorumSinceMs = info.lacksQuorum ? Math.min(this.noQuorumSinceMs, this.nowMs) : Infinity;

@@ -33,7 +33,6 @@ import {
 import { networkOf, rememberNames } from '../../../net';
 import type { Opinions } from '../../../parts/peers';
 import type { NodeId } from '../../../raft';
-import { clusterCan } from '../../../slots';
 import { isDeathConfirmed } from './attestation';
 import { INFO_INTERVAL_MS, MemberConnection } from './member-connection';
 import { Clocks } from '../health/clocks';
@@ -91,6 +90,8 @@ export class Monitor implements MonitorPart {
   /** @internal */ readonly memberIndex = new MemberIndex();
   /** @internal */ readonly clocks: Clocks;
   isCalm = false;
+  /** The run id of the last process at the address of a member, if that process was too old. */
+  private readonly outdatedRuns = new Map<string, string>();
   private readonly connections = new Map<string, MemberConnection>();
   private readonly detector: Detector;
   private readonly localHealth = new LocalHealth(GRACE);
@@ -406,10 +407,20 @@ export class Monitor implements MonitorPart {
     return impairment === null || impairment === NO_QUORUM ? { health: 'up', problem: '' } : impairment;
   }
 
+  isOutdated(memberId: string): boolean {
+    return this.outdatedRuns.has(memberId) && typeof this.connections.get(memberId)?.wrongNode === 'string';
+  }
+
+  isOutdatedRun(runId: string): boolean {
+    return this.outdatedRuns.size > 0 && [...this.outdatedRuns.values()].includes(runId);
+  }
+
   private whyWrong(connection: MemberConnection, info: NodeInfo): string | null {
     const { state } = this.host;
     const member = this.memberIndex.at(state, connection.memberId);
-    if (!clusterCan(state, 'identity') || member === null || isFailpointOn('identity-ignored')) return null;
+    if (member === null || isFailpointOn('identity-ignored')) return null;
+    if (info.isOutdated) this.outdatedRuns.set(member.id, info.report.runId);
+    else this.outdatedRuns.delete(member.id);
     const twin = this.twinOf(member, info);
     // The stale name may be that of the other member.
     if (twin !== null) this.connections.get(twin)?.doubtAddress();

@@ -10,9 +10,8 @@
  */
 import { OFFSET_OF_NOTHING } from '../../../failover';
 import { parseInfo } from '../../../parts/metrics';
-import { serverCan, type Engine } from '../../../slots';
+import { isOutdatedVersion, TOO_OLD, type Engine } from '../../../slots';
 import { askServer, type ServerAsker } from '../ask-server';
-import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import { whyUnfitForClients } from '../state/cluster-clients';
 import { STREAM_CHARS_MAX } from '../state/records';
 import type { StateParts } from '../state/state-parts';
@@ -77,12 +76,11 @@ function judge(info: Info, candidate: NewMember, state: StateParts): Finding {
   if (runId === '') return unfit('REFUSED', 'has no run id, so it cannot be a member');
   if (info.get('cluster_enabled') === '1' && !info.has('slotcache_managed'))
     return unfit('REFUSED', 'is a node of a Redis Cluster');
+  if (info.has('slotcache_managed') && isOutdatedVersion(info.get('slotcache_version') ?? ''))
+    return unfit('REFUSED', TOO_OLD);
   const lack = whyUnfitForClients(state.view, { capabilities: info.get('slotcache_capabilities')?.split(' ') });
   if (lack !== null) return unfit('REFUSED', lack);
   if (info.get('loading') === '1') return unfit('REFUSED', 'is loading its data; try again when it has');
-  const knowsHomes = serverCan({ node: info.get('slotcache_node') }, 'homes');
-  if (info.get('slotcache_managed') === '1' && !knowsHomes && state.view.databases.needsHomes)
-    return unfit('REFUSED', TOO_OLD_FOR_HOMES);
   const { master, isForced } = candidate;
   const twin = [...state.members.values()].find((other) => other.runId === runId && other.id !== id);
   if (twin !== undefined) return unfit('REFUSED', `is the server that is a member as ${twin.id}`);

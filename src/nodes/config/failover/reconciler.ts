@@ -32,7 +32,7 @@ import {
   verdictOnRestart,
   type MemberReport,
 } from '../../../failover';
-import { clusterCan, type Group, type Member } from '../../../slots';
+import type { Group, Member } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from './monitor';
 import { STREAM_CHARS_MAX } from '../state/records';
@@ -123,7 +123,7 @@ export class Reconciler implements ControlPart {
   /** Proposes to record a new run id if the process is accepted, or the first sync of an added replica. Returns whether it did. */
   private identify(group: Group, { id, node: knownNode }: Member, report: MemberReport): boolean {
     const known = this.host.state.members.get(id)?.runId;
-    const node = (clusterCan(this.host.state, 'identity') && this.monitor.info(id)?.node) || undefined;
+    const node = this.monitor.info(id)?.node || undefined;
     const { members, lineages } = this.host.state;
     const isSynchronized =
       members.get(id)?.priorStream !== undefined &&

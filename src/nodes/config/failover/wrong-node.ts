@@ -7,8 +7,7 @@
  * A node that belongs to nobody may take any role, and so may one with the disk of another member of the same group.
  */
 import { isComplete, isRecorded, OFFSET_OF_NOTHING, positionOf, type MemberReport } from '../../../failover';
-import { serverCan, type Group } from '../../../slots';
-import { TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
+import { TOO_OLD, type Group } from '../../../slots';
 import type { IndexedMember } from '../leases/member-index';
 import { whyUnfitForClients } from '../state/cluster-clients';
 import type { ConfigState } from '../state/state';
@@ -37,9 +36,9 @@ function reasonOf(state: ConfigState, member: IndexedMember, found: FoundNode): 
   const { group } = member;
   const { cluster, dataGroup, duty, node, report } = found.info;
   if (cluster !== '' && cluster !== state.clusterId) return `belongs to another cluster, ${cluster}`;
+  if (found.info.isOutdated) return TOO_OLD;
   if ((report.hasKeys || report.isLoading) && dataGroup >= 0 && dataGroup !== group.id)
     return `has the data of group ${dataGroup}, not of group ${group.id}`;
-  if (duty !== '' && !serverCan(found.info, 'homes') && state.view.databases.needsHomes) return TOO_OLD_FOR_HOMES;
   const lack = whyUnfitForClients(state.view, found.info);
   if (lack !== null) return lack;
   if (found.twin !== null) return `also answers as the member ${found.twin}`;

@@ -5,7 +5,6 @@
  * last round. In each round the leader asks these nodes for INFO at the addresses that they have named, decides
  * (join-plan.ts), and proposes one command. The requests are kept in memory only, because the next leader gets them too.
  */
-import { clusterCan } from '../../../slots';
 import { JOIN_INTERVAL_MS, type JoinAnswer } from '../../../parts/views';
 import type { OperationsHost } from '../api/operations';
 import type { ShapeReply } from '../api/reply-types';
@@ -13,7 +12,6 @@ import { askServer } from '../ask-server';
 import type { ControlHost, ControlPart } from '../control-host';
 import { readInfo } from '../failover/info-reader';
 import { MemberIndex } from '../leases/member-index';
-import type { LevelKeeper } from '../peers/level-keeper';
 import { isOfOtherCluster, planJoins, waitFor, type Applicant, type Candidate } from './join-plan';
 import { isFormed, joinBlocker } from './changes';
 import type { FormingCommand, InitialCluster, Shape } from './records';
@@ -42,7 +40,6 @@ export class FormingDriver implements ControlPart {
 
   constructor(
     private readonly host: ControlHost & OperationsHost,
-    private readonly levelKeeper: LevelKeeper,
     readonly initial: InitialCluster = { shape: null, modes: [], settings: {} },
   ) {}
 
@@ -100,7 +97,6 @@ export class FormingDriver implements ControlPart {
       const remedy = `'slotcache groups remove ${member.group.id} ${member.id}' lets it change groups`;
       return waitFor(`it stays a member of group ${member.group.id}; ${remedy}`);
     }
-    if (!clusterCan(state, 'forming')) return waitFor(this.levelKeeper.obstacles.join(', '));
     const blocker = isFormed(state.view) ? joinBlocker(state, id, group) : null;
     return blocker === null ? null : waitFor(blocker);
   }
@@ -108,10 +104,8 @@ export class FormingDriver implements ControlPart {
   private round(): void {
     const { applications, nowMs } = this;
     const { view } = this.host.state;
-    const canForm = clusterCan(this.host.state, 'forming');
     for (const [runId, { askedMs }] of applications) if (nowMs - askedMs > FORGET_MS) applications.delete(runId);
-    if (!canForm && applications.size > 0) this.levelKeeper.request();
-    if (!canForm || this.isBusy) return;
+    if (this.isBusy) return;
     const update = this.dueUpdate();
     if (update !== null) return this.propose(update);
     const { outsiders } = this;

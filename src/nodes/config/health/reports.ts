@@ -11,7 +11,6 @@ import {
   type SelfReport,
 } from '../../../parts/views';
 import { NOBODY, type NodeId } from '../../../raft';
-import { clusterCan } from '../../../slots';
 import type { ControlPart } from '../control-host';
 import type { ControlPlane } from '../control-plane';
 import { StopWatch, type ReservedStop } from '../machines/stops';
@@ -149,7 +148,7 @@ export class Reports implements ControlPart {
     const { plane } = this;
     for (const key of this.reports.keys()) if (this.fresh(key) === null) this.reports.delete(key);
     this.stops.holding(plane.state);
-    if (plane.isLeader || !clusterCan(plane.state, 'lists')) return;
+    if (plane.isElected) return;
     const words = ['NODE', 'REPORT', 'CONFIG', String(plane.id), JSON.stringify(this.own())];
     plane.request(words, `config server ${plane.id}`, () => undefined);
   }

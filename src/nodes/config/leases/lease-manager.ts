@@ -15,7 +15,7 @@
  * master began, it can still renew an existing lease, but only for one lease duration after the beginning of the
  * change. After that, or if it has no lease, it gets none until it has that view. So a proxy that is alive but stuck
  * cannot delay a group for ever, and a proxy that fencing did not wait for cannot act by the old view.
- * From level 1 on, a proxy without a lease still uses the masters that have a node id. They are their own fence.
+ * A proxy without a lease still uses the masters that have a node id. They are their own fence.
  *
  * Times are monotonic ms of this process, because the wall clock may jump.
  */

@@ -13,7 +13,7 @@
 import { backOffMs, isFailpointOn } from '../../../base';
 import type { Position } from '../../../failover';
 import { infoField, parseInfo } from '../../../parts/metrics';
-import { clusterCan, holdMsMax, parseSlots, type Group, type SlotMove } from '../../../slots';
+import { holdMsMax, parseSlots, type Group, type SlotMove } from '../../../slots';
 import type { ExportReport } from '../../../parts/views';
 import { readInfo } from '../failover/info-reader';
 import { runIdOf } from './changes';
@@ -145,7 +145,7 @@ export class Attempt {
     this.why = '';
     const isSettled = context.leases.proxiesBehind(hold) === 0 || isFailpointOn('give-before-proxies-settled');
     const isSealed = isSettled && (this.sealedHold === hold || isFailpointOn('give-without-seal'));
-    const needsFloor = clusterCan(context.host.state, 'durable-moves') && this.target.members.length > 1;
+    const needsFloor = this.target.members.length > 1;
     if (isSealed && (!needsFloor || this.floor?.hold === hold)) return this.give(hold);
     const limitMs = this.holdLimitMs * (isSettled ? 1 : PROXIES_SHARE);
     if (this.heldMs >= limitMs) {
@@ -260,7 +260,7 @@ export class Attempt {
 }
 
 /**
- * Reads the floor from the INFO of the target's master after the seal. Stock and older servers do not say where the seal
+ * Reads the floor from the INFO of the target's master after the seal. Stock servers do not say where the seal
  * was. For them it is the offset of the best replica, because that has confirmed the seal.
  */
 function floorIn(info: string, { members }: Group, hold: number): Position | null {

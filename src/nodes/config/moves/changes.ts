@@ -9,8 +9,8 @@
 import { createHash } from 'node:crypto';
 import { isFailpointOn } from '../../../base';
 import {
+  isCacheServer,
   parseSlots,
-  serverCan,
   slotsText,
   whyDivided,
   type ClusterView,
@@ -156,13 +156,12 @@ export function withoutStaleAttempts(before: StateParts, after: StateParts): Par
 
 /**
  * Departures prove that keys are leftovers only while the slots have the same keys, and the sweep marks of the group
- * advance. A server of an older version does not advance them.
+ * advance. A server without a node id does not advance them.
  */
 function keepsDepartures(before: ClusterView, after: ClusterView, group: number): boolean {
   const formerMembers = before.group(group)?.members;
   if (formerMembers === undefined) return true;
-  const hadNode = (id: string): boolean =>
-    formerMembers.some((each) => each.id === id && serverCan(each, 'durable-moves'));
+  const hadNode = (id: string): boolean => formerMembers.some((each) => each.id === id && isCacheServer(each));
   return (
     String(before.rules.texts) === String(after.rules.texts) &&
     after
@@ -223,8 +222,8 @@ function beginMove(state: StateParts, { exporter, id, importer }: Command<'begin
     id,
     attempt,
     hold: 0,
-    // An older cache-server does not look whether it has keys in the slots.
-    mayCopy: to.engine === 'slotcache' && !serverCan(to.master!, 'durable-moves'),
+    // Stored logs have moves to cache-servers of 0.1.0, which did not look whether they had keys in the slots.
+    mayCopy: to.engine === 'slotcache' && !isCacheServer(to.master!),
     slots,
     source,
     target,
@@ -244,7 +243,7 @@ function giveSlots(
   const move = holdOf(view, hold);
   const given = withoutAttempt(view, move).withRanges(parseSlots(move.slots).map((slot) => [slot, slot, move.target]));
   // Other targets have not saved the keys, so a copy that reappears at the source may be the only one.
-  const isSaved = serverCan(view.group(move.target)!.master!, 'durable-moves');
+  const isSaved = isCacheServer(view.group(move.target)!.master!);
   const floors = floor && [
     ...(moves.floors ?? []).filter(({ group }) => group !== move.target),
     { group: move.target, stream: floor.stream, offset: floor.offset },

@@ -4,8 +4,7 @@
 import { NO_HOME } from '../../../slots';
 import { isAddress } from '../../../parts/views';
 import type { Declaration } from '../api/commands';
-import { error, operate, value, withInteger, type ConfigReply } from '../api/config-reply';
-import type { ConfigCommand } from '../state/records';
+import { error, operate, propose, value, withInteger, type ConfigReply } from '../api/config-reply';
 import { MEASURES, parsePlan, type Measure } from './planning';
 import { describeMoveReport } from './progress';
 import { movesOf, type PlannedMove } from './records';
@@ -18,7 +17,6 @@ export interface MoveRoute {
 }
 
 export type MoveRequest =
-  | { readonly verb: 'change'; readonly command: ConfigCommand }
   /** @param keep which key stays if the owner has one too; null only asks */
   | { readonly verb: 'strays'; readonly keep: string | null }
   | { readonly verb: 'plan'; readonly by: Measure; readonly groups: readonly number[] | null }
@@ -29,15 +27,10 @@ export type MoveRequest =
 
 const ROUTE = '[VIA host:port] [CLEAR]';
 const REPORTS_SHOWN = 20;
-/** A request may take this long to measure the slots and to ask the other config servers. */
+/** A request may take this long to measure the slots. */
 const PATIENCE_MS = 6000;
 
 const request = (parsed: MoveRequest): ConfigReply => operate({ does: 'moves', request: parsed });
-
-/** A change that older config servers do not know. */
-export function changeMoves(command: ConfigCommand): ConfigReply {
-  return request({ verb: 'change', command });
-}
 
 export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
   'SLOTS MOVE': {
@@ -108,7 +101,7 @@ export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
     does: 'Sets the share of a group in later plans: 0 to 1000; 100 by default.',
     run: ({ args }) =>
       withInteger(args[0], 0, (group) =>
-        withInteger(args[1], 0, (weight) => changeMoves({ does: 'set-weight', group, weight })),
+        withInteger(args[1], 0, (weight) => propose({ does: 'set-weight', group, weight })),
       ),
   },
   'GROUP DRAIN': {
@@ -138,19 +131,19 @@ export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
     does: 'Ends moves. Their slots stay where they are, and the targets remove what they have received.',
     run({ args: [id] }) {
       const cancel = (ids: number[] | null): ConfigReply =>
-        changeMoves({ does: 'cancel-moves', ids, outcome: 'cancelled', reason: 'by request' });
+        propose({ does: 'cancel-moves', ids, outcome: 'cancelled', reason: 'by request' });
       return id.toUpperCase() === 'ALL' ? cancel(null) : withInteger(id, 1, (number) => cancel([number]));
     },
   },
   'MOVE PAUSE': {
     usage: '[NOW]',
     does: 'No more moves begin. NOW: the running ones go back into the queue.',
-    run: ({ options }) => changeMoves({ does: 'pause-moves', isAtOnce: options.has('NOW') }),
+    run: ({ options }) => propose({ does: 'pause-moves', isAtOnce: options.has('NOW') }),
   },
   'MOVE RESUME': {
     usage: '',
     does: 'Ends MOVE PAUSE.',
-    run: () => changeMoves({ does: 'resume-moves' }),
+    run: () => propose({ does: 'resume-moves' }),
   },
   'STRAYS LIST': {
     usage: '',

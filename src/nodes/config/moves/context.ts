@@ -14,8 +14,6 @@ const CALM_FACTOR = 3;
 const RELAY_PING_MS = 100;
 
 export class MoveContext {
-  /** The run ids of the proxies that can hold slots back. */
-  readonly capableProxies = new Set<string>();
   /** How often the limit of a hold has been doubled. The next move inherits it, because the machines are as slow. */
   holdDoublings = 0;
   /** The connections to relays, by address. A relay is in no group, so the monitor does not watch it. */
@@ -85,15 +83,12 @@ export class MoveContext {
 
   /** Why not all proxies act by this version of the view; else ''. */
   proxyBlocker(version: number): string {
-    const { capableProxies, host, leases } = this;
-    const live = [...host.state.proxies.values()].filter(
-      ({ runId }) => Number(leases.describe(runId)['lease-left-ms']) > 0,
-    );
-    if (leases.proxiesBehind(version) > 0) {
-      const late = live.find(({ runId }) => Number(leases.describe(runId)['version']) < version);
-      return late ? `proxy ${late.address} has not taken the view` : 'a proxy may still have an older view';
-    }
-    const old = live.find(({ runId }) => !capableProxies.has(runId));
-    return old ? `proxy ${old.address} is too old to hold slots back; update it` : '';
+    const { host, leases } = this;
+    if (leases.proxiesBehind(version) === 0) return '';
+    const late = [...host.state.proxies.values()].find(({ runId }) => {
+      const lease = leases.describe(runId);
+      return Number(lease['lease-left-ms']) > 0 && Number(lease['version']) < version;
+    });
+    return late ? `proxy ${late.address} has not taken the view` : 'a proxy may still have an older view';
   }
 }

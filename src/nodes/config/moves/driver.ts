@@ -3,9 +3,8 @@
  * and a Removal for each group with leftovers. All of it is derived from the state, so any later leader continues.
  */
 import { MIB } from '../../../base';
-import { parseSlots, serverCan, type ClusterView, type Group } from '../../../slots';
+import { parseSlots, type Group } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
-import { oldServerBlocker, TOO_OLD_FOR_HOMES } from '../databases/old-nodes';
 import type { Monitor } from '../failover/monitor';
 import type { LeaseManager } from '../leases/lease-manager';
 import { Attempt } from './attempt';
@@ -48,7 +47,7 @@ export class MoveDriver implements ControlPart {
     this.cancelTick?.();
     this.cancelTick = null;
     for (const attempt of this.attempts.values()) attempt.stop();
-    for (const each of [this.attempts, this.removals, this.begunMs, this.context.capableProxies]) each.clear();
+    for (const each of [this.attempts, this.removals, this.begunMs]) each.clear();
     this.context.keepRelaysConnected([]);
     this.context.holdDoublings = 0;
     this.progress.reset();
@@ -68,8 +67,7 @@ export class MoveDriver implements ControlPart {
   }
 
   /** Must be called after each renewal of a proxy's lease. */
-  proxyRenewed(runId: string, holdsSlots: boolean): void {
-    if (holdsSlots && this.cancelTick !== null) this.context.capableProxies.add(runId);
+  proxyRenewed(): void {
     for (const attempt of this.attempts.values()) attempt.advance();
   }
 
@@ -217,31 +215,13 @@ function startBlocker(context: MoveContext, move: QueuedMove): string {
     return `group ${target} is removing former keys`;
   const unknown = [source, target].find((id) => runIdOf(state, view.group(id)!) === '');
   if (unknown !== undefined) return `the master of group ${unknown} has not been identified yet`;
-  return (
-    context.pairBlocker(source, target) ||
-    oldRulesBlocker(view, source, target) ||
-    relayBlocker(context, via) ||
-    sizeBlocker(context, move)
-  );
-}
-
-/** An older master would send and remove keys with braces by another slot than the proxies use. */
-function oldRulesBlocker(view: ClusterView, ...ids: readonly number[]): string {
-  const { plainTexts, texts } = view.rules;
-  const masters = ids.map((id) => view.group(id)!).map((group) => ({ ...group, members: [group.master!] }));
-  return String(texts) === String(plainTexts) ? '' : oldServerBlocker(masters);
+  return context.pairBlocker(source, target) || relayBlocker(context, via) || sizeBlocker(context, move);
 }
 
 function relayBlocker(context: MoveContext, via: string): string {
   if (via === '') return '';
   const duty = context.relayInfo(via)?.duty;
   if (duty === undefined) return `the relay ${via} does not answer`;
-  if (
-    duty === 'stranger' &&
-    !serverCan(context.relayInfo(via)!, 'homes') &&
-    context.host.state.view.databases.needsHomes
-  )
-    return `the relay ${via} ${TOO_OLD_FOR_HOMES}`;
   return duty === 'stranger' ? '' : `the relay ${via} must be a cache-server with config-servers that is in no group`;
 }
 

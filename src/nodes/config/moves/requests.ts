@@ -1,12 +1,7 @@
 /**
  * Carries out the requests for moves, on the leader: measures, plans, and proposes.
- *
- * A config server stops at a command that it does not know. So before the first command for moves, each of the others
- * is asked whether it knows them.
  */
 import { CacheError } from '../../../base';
-import type { NodeId } from '../../../raft';
-import { clusterCan } from '../../../slots';
 import { refusalText } from '../api/config-reply';
 import type { Verdict } from '../api/request-forwarder';
 import type { ConfigCommand } from '../state/records';
@@ -17,22 +12,15 @@ import { readStraysReport, type StraysReport } from './json';
 import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';
 import { planShape } from './shape-plan';
 
-/** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
-export const KNOWS_MOVES = 'CONFIG KNOWS moves';
-
 export interface MoveRequestPorts {
-  /** `done` gets null if there is no answer. */
-  askPeer(id: NodeId, words: readonly string[], done: (verdict: Verdict | null) => void): void;
-  propose(command: ConfigCommand): void;
+  readonly propose: (command: ConfigCommand) => void;
   answered(verdict: Verdict): void;
 }
 
 export function carryOutMoveRequest(context: MoveContext, request: MoveRequest, ports: MoveRequestPorts): void {
   const refuse = (message: string): void =>
     ports.answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
-  const propose = (command: ConfigCommand): void =>
-    checkPeers(context, ports, (obstacle) => (obstacle === '' ? ports.propose(command) : refuse(obstacle)));
-  if (request.verb === 'change') return propose(request.command);
+  const { propose } = ports;
   if (request.verb === 'strays') return askForStrays(context, request.keep, ports);
   if (request.verb === 'start') {
     const { basis, clears, moves, via } = request;
@@ -81,25 +69,6 @@ function askForStrays(context: MoveContext, keep: string | null, ports: MoveRequ
       const report = readStraysReport(reply);
       rows.push({ group: id, ...(typeof report === 'string' ? { ...unknown, problem: report } : report) });
       answerIfComplete();
-    });
-  }
-}
-
-function checkPeers({ host }: MoveContext, ports: MoveRequestPorts, done: (obstacle: string) => void): void {
-  const others =
-    host.state.moves === undefined && !clusterCan(host.state, 'durable-moves')
-      ? host.state.configs.filter(({ id }) => id !== host.id)
-      : [];
-  const obstacles: string[] = [];
-  if (others.length === 0) return done('');
-  for (const { id } of others) {
-    ports.askPeer(id, KNOWS_MOVES.split(' '), (verdict) => {
-      const problem =
-        verdict === null
-          ? 'does not answer, and all must before the first move'
-          : 'is too old to move slots; update it';
-      if (obstacles.push(verdict?.kind === 'value' ? '' : `config server ${id} ${problem}`) === others.length)
-        done(obstacles.find(Boolean) ?? '');
     });
   }
 }

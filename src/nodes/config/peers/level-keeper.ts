@@ -1,16 +1,20 @@
 /**
- * LevelKeeper: names a new cluster, and raises its level (state/levels.ts) when all config servers know that level. It
- * works on the leader only.
+ * LevelKeeper: names a new cluster, and raises its level (state/levels.ts) when all config servers know that level.
  *
- * It asks the others until the level is raised, and later each server that is added. It waits for a server that is
- * down, because that one must be able to return with its version. It does not wait for one that has never been seen,
+ * The leader asks the others until the level is raised, and later each server that is added. It waits for a server that
+ * is down, because that one must be able to return with its version. It does not wait for one that has never been seen,
  * such as a founder that starts late. Each step depends only on the state, so any leader can continue.
+ *
+ * A state below OLDEST_LEVEL comes from a cluster that was stopped whole, and nothing serves until its level is raised.
+ * A majority is enough for that step. But the step would end the older config servers and shut out the older data nodes
+ * if that cluster is still running. So each config server with such a state looks for them, and ends if it finds one.
  *
  * There is no way back from a level. So an older state keeps its level until a member answers or a request needs the new
  * one, and a config server can read a copy of a log without changing it.
  */
+import { CacheError } from '../../../base';
 import type { NodeId } from '../../../raft';
-import { CLUSTER_CLIENTS_RULE, JOB_QUEUE_RULES } from '../../../slots';
+import { CLUSTER_CLIENTS_RULE, JOB_QUEUE_RULES, OLDEST_LEVEL, TOO_OLD } from '../../../slots';
 import type { RequestForwarder } from '../api/request-forwarder';
 import type { ControlHost, ControlPart, ControlParts } from '../control-host';
 import { whyRulesStay } from '../state/cluster-clients';
@@ -21,16 +25,26 @@ import type { ConfigCommand } from '../state/records';
 /** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
 export const KNOWS_LEVEL = 'CONFIG KNOWS level';
 const ASK_AGAIN_MS = 250;
+/** The time that the data nodes of an older state get to show their versions, before its level is raised. */
+const SURVEY_MS = 1000;
+
+interface LevelHost extends ControlHost {
+  readonly parts: ControlParts;
+  /** Like `isLeader`, but also while the level is too low to serve. */
+  readonly isElected: boolean;
+  fail(error: Error): void;
+}
 
 export class LevelKeeper implements ControlPart {
   /** The level that each peer has last named, or null if it has never answered. */
   private readonly levels = new Map<NodeId, number | null>();
   private isRequested = false;
   private isProposing = false;
+  private askingSinceMs = 0;
   private cancelTick: (() => void) | null = null;
 
   constructor(
-    private readonly host: ControlHost & { readonly parts: ControlParts },
+    private readonly host: LevelHost,
     private readonly forwarder: RequestForwarder,
     private wantsClusterClients = false,
     /** What `cluster-settings` says. An operator has chosen these values, although no event names them. */
@@ -39,7 +53,12 @@ export class LevelKeeper implements ControlPart {
 
   start(): void {
     this.warnIfTooLate();
-    if (!this.host.isLeader) return;
+    this.keepAsking();
+  }
+
+  private keepAsking(): void {
+    if (this.cancelTick !== null || !(this.host.isElected || this.isOutdated)) return;
+    this.askingSinceMs = this.host.world.clock.monotonicMs();
     this.cancelTick = this.host.world.timers.every(ASK_AGAIN_MS, () => this.ask());
     this.ask();
   }
@@ -50,7 +69,7 @@ export class LevelKeeper implements ControlPart {
     this.levels.clear();
   }
 
-  leadershipChanged(): void {
+  electionChanged(): void {
     this.stop();
     this.start();
   }
@@ -58,7 +77,12 @@ export class LevelKeeper implements ControlPart {
   stateChanged(): void {
     const { configs } = this.host.state;
     for (const id of this.levels.keys()) if (!configs.some((config) => config.id === id)) this.levels.delete(id);
-    this.warnIfTooLate();
+    if (!this.host.isElected && !this.isOutdated) this.stop();
+    this.start();
+  }
+
+  private get isOutdated(): boolean {
+    return this.host.state.level < OLDEST_LEVEL;
   }
 
   private warnIfTooLate(): void {
@@ -81,7 +105,7 @@ export class LevelKeeper implements ControlPart {
 
   /** Whether the level is as high as it can get without an operator. */
   get isSettled(): boolean {
-    return this.host.state.level >= LEVEL || this.obstacles.length > 0;
+    return this.host.state.level >= LEVEL || (!this.isOutdated && this.obstacles.length > 0);
   }
 
   /** A request waits until the level is settled. */
@@ -105,7 +129,7 @@ export class LevelKeeper implements ControlPart {
     for (const { id } of host.state.configs) {
       if (id === host.id || (host.state.level >= LEVEL && host.voters.includes(id))) continue;
       this.forwarder.askPeer(id, KNOWS_LEVEL.split(' '), (verdict) => {
-        // An older version takes the question for a request, and answers that it does not lead.
+        // Version 0.1.0 takes the question for a request, and answers that it does not lead.
         if (verdict !== null) levels.set(id, verdict.kind === 'value' ? Number(verdict.value) : 0);
         else if (!levels.has(id)) levels.set(id, null);
         this.advance();
@@ -117,6 +141,9 @@ export class LevelKeeper implements ControlPart {
   private advance(): void {
     if (this.cancelTick === null || this.isProposing) return;
     const { id: self, state, world } = this.host;
+    const outdated = this.isOutdated ? this.outdatedDaemon() : null;
+    if (outdated !== null) return this.host.fail(new CacheError('BAD_MESSAGE', `${outdated} ${TOO_OLD}`));
+    if (!this.host.isElected || (this.isOutdated && !this.isSurveyed)) return;
     const by = `config server ${self}`;
     if (state.clusterId === '') {
       const isEmpty = state.view.groups.length === 0;
@@ -128,7 +155,25 @@ export class LevelKeeper implements ControlPart {
     const isNew = state.level === 0 && state.events.some((event) => event.by === FOUNDERS);
     const hasAnswered = (id: string): boolean => Boolean(this.host.parts.monitor.describe(id)['reported-role']);
     if (!isNew && !this.isRequested && ![...state.members.keys()].some(hasAnswered)) return;
+    if (this.obstacles.length > 0) return this.propose({ does: 'raise-level', level: OLDEST_LEVEL }, by);
     this.propose({ does: 'raise-level', level: LEVEL, settings: renewedDefaults(isNew ? {} : this.formedWith) }, by);
+  }
+
+  /** Names a daemon of this cluster that is known to be older than OLDEST_LEVEL; null if there is none. */
+  private outdatedDaemon(): string | null {
+    const { parts, state } = this.host;
+    const config = state.configs.find(({ id }) => (this.levels.get(id) ?? LEVEL) < OLDEST_LEVEL);
+    if (config !== undefined) return `config server ${config.id}`;
+    const member = [...state.members.keys()].find((id) => parts.monitor.isOutdated(id));
+    return member === undefined ? null : `the data node ${member}`;
+  }
+
+  /** Whether a majority has named its level, and the data nodes have had their time to answer. */
+  private get isSurveyed(): boolean {
+    const { id: self, state, voters, world } = this.host;
+    const known = voters.filter((id) => id === self || typeof this.levels.get(id) === 'number');
+    const isLate = world.clock.monotonicMs() - this.askingSinceMs >= SURVEY_MS;
+    return 2 * known.length > voters.length && (state.members.size === 0 || isLate);
   }
 
   private propose(command: ConfigCommand, by: string): void {

@@ -162,6 +162,7 @@ export function foundingState(
     const view = initial.view.with({
       version,
       cluster: clusterId,
+      level: LEVEL,
       settings,
       ...(isNew && { rules: hasClusterClients ? [CLUSTER_CLIENTS_RULE] : NEW_CLUSTER_RULES }),
     });

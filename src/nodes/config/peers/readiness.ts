@@ -73,8 +73,7 @@ export class Readiness implements ControlPart {
   }
 
   private isLevelWith(verdict: Verdict): boolean {
-    // An older version does not know the question.
-    if (verdict.kind !== 'value' || !Array.isArray(verdict.value)) return true;
+    if (verdict.kind !== 'value' || !Array.isArray(verdict.value)) return false;
     const [applied, ...reached] = verdict.value as number[];
     const { raft } = this.host;
     return raft.commit >= applied && reached.every((id) => id === raft.id || this.connectedVoters.includes(id));

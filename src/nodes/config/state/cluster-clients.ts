@@ -2,12 +2,15 @@
  * What a cluster with `cluster-clients` cannot have. Its clients compute the slots themselves, and expect each member to
  * redirect them.
  */
-import { CLUSTER_CLIENTS_RULE, serverCan, type ClusterView } from '../../../slots';
+import { CLUSTER_CLIENTS_RULE, type ClusterView } from '../../../slots';
 
 /** The end of a sentence about a server that cannot be a member; null if it can. */
-export function whyUnfitForClients({ rules }: ClusterView, server: Parameters<typeof serverCan>[0]): string | null {
-  if (!rules.hasClusterClients || serverCan(server, 'cluster-clients')) return null;
-  return "cannot serve cluster clients: use a current cache-server with config-servers, and 'slotcache import' for its data";
+export function whyUnfitForClients(
+  { rules }: ClusterView,
+  server: { readonly capabilities?: readonly string[] | undefined },
+): string | null {
+  if (!rules.hasClusterClients || server.capabilities !== undefined) return null;
+  return "cannot serve cluster clients: use a cache-server with config-servers, and 'slotcache import' for its data";
 }
 
 export function whyRulesStay({ rules }: ClusterView, wanted: readonly string[]): string | null {

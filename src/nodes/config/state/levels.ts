@@ -6,7 +6,6 @@
  * order. slots/capabilities.ts says what each level brings.
  */
 import { CacheError } from '../../../base';
-import { plainRule } from '../../../slots';
 import { DATABASE_COMMAND_LEVELS } from '../databases/records';
 import { FORMING_COMMAND_LEVELS } from '../forming/records';
 import { MOVE_COMMAND_LEVELS } from '../moves/records';
@@ -72,17 +71,8 @@ export const COMMAND_LEVELS: Readonly<Record<ConfigCommand['does'], number>> = {
   ...FORMING_COMMAND_LEVELS,
 };
 
-const DUAL_WRITE_FIELDS = ['kind', 'masterName', 'seeds', 'feed', 'skipsUnknownKeys', 'access'] as const;
-
-/** Whether a dual write has fields without which an older node would do wrong. */
-export function needsNewNodes(dualWrite: Partial<Record<(typeof DUAL_WRITE_FIELDS)[number], unknown>> | null): boolean {
-  return DUAL_WRITE_FIELDS.some((name) => dualWrite?.[name] !== undefined);
-}
-
 /** The level that a cluster needs for this command. */
 export function levelOf(command: ConfigCommand): number {
-  if (command.does === 'set-dual-write') return needsNewNodes(command.after) || command.after?.checksName ? 1 : 0;
-  if (command.does === 'set-slot-rules') return command.rules.some((rule) => rule !== plainRule(rule)) ? 1 : 0;
   // An unknown setting is refused when it is applied.
   if (command.does === 'set' && Object.hasOwn(STORED_SETTINGS, command.name))
     return STORED_SETTINGS[command.name].level;

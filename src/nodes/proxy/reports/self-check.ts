@@ -8,7 +8,6 @@
 import { diagnose } from '../../../net';
 import { certificateEndOf, NOTHING_TO_REPORT, REPORT_ANSWER, type SelfReport } from '../../../parts/views';
 import { ascii } from '../../../base';
-import { clusterCan } from '../../../slots';
 import { unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
 import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
@@ -46,23 +45,23 @@ export class SelfCheck {
     const failed = masters.filter(isBroken);
     if (failed.length === 0) {
       this.hasServed ||= masters.every(({ state }) => state === 'open');
-      return this.hasServed || !this.canReport;
+      return this.hasServed || !this.node.isFollower;
     }
     const isRejected = failed.some(({ failure }) => diagnose(failure, SETTINGS)?.isRejection);
     if (isRejected && failed.length === masters.length) return false;
-    const isOutdone = this.canReport ? this.isOutdone : false;
+    const isOutdone = this.node.isFollower ? this.isOutdone : false;
     this.hasServed ||= isOutdone === false;
     return this.hasServed && isOutdone !== true;
   }
 
   /** Without this, a new proxy would not be ready before its next tick. */
   viewChanged(): void {
-    if (!this.hasServed && this.canReport) this.connectToMasters();
+    if (!this.hasServed && this.node.isFollower) this.connectToMasters();
   }
 
   /** Must be called once a second. */
   tick(): void {
-    if (!this.canReport) return;
+    if (!this.node.isFollower) return;
     const failed = this.connectToMasters().filter(isBroken);
     const lasting = failed.filter((each) => this.failedBefore.includes(each));
     this.failedBefore = failed;
@@ -81,10 +80,6 @@ export class SelfCheck {
       this.wantsHotKeys = (bits & REPORT_ANSWER.wantsHotKeys) !== 0;
       if (lasting.length > 0) this.isOutdone = (bits & REPORT_ANSWER.isOutdone) !== 0;
     });
-  }
-
-  private get canReport(): boolean {
-    return this.node.isFollower && clusterCan(this.node.router.view, 'lists');
   }
 
   /** Returns the connections to the masters that should take commands now. */

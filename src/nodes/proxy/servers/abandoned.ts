@@ -7,7 +7,7 @@
  */
 import { isFailpointOn } from '../../../base';
 import type { CommandArgument } from '../../../resp';
-import { serverCan, type ClusterView, type Member } from '../../../slots';
+import { isCacheServer, type ClusterView, type Member } from '../../../slots';
 import type { ProxyNode } from '../proxy-node';
 import { UNSUPPORTED, type ClientIdentity } from './link';
 import { errorTextOf } from './replies';
@@ -33,7 +33,7 @@ export class AbandonedConnections {
   closeOver(carrier: Carrier): void {
     for (const [client, server] of this.servers) {
       if (server !== carrier.member.id) continue;
-      const words = !serverCan(carrier.member, 'numbered-commands')
+      const words = !isCacheServer(carrier.member)
         ? ['CLIENT', 'KILL', 'ID', client.id, 'ADDR', client.address]
         : ['SLOTCACHE', 'ABANDON', client.id, client.address];
       carrier.request(words, (reply) => this.answered(client, errorTextOf(reply)));

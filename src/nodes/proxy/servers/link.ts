@@ -23,7 +23,7 @@ import {
   type TlsSettings,
 } from '../../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../../resp';
-import { serverCan, type Group, type Member } from '../../../slots';
+import { isCacheServer, type Group, type Member } from '../../../slots';
 import { credentialsOf, expectationOf } from '../../../parts/views';
 import type { ProxyNode } from '../proxy-node';
 import { contentOf } from './replies';
@@ -45,9 +45,9 @@ export type Greeting = readonly (readonly CommandArgument[])[];
 export const IDENTIFY = ['CLIENT', 'INFO'];
 /** This asks a master to number the commands after it, so it is the last one of a greeting. It may be refused too. */
 export const NUMBER = ['SLOTCACHE', 'NUMBER'];
-/** This tells a cache-server that limits for one client do not apply. Other servers and older versions refuse it. */
+/** This tells a cache-server that limits for one client do not apply. Other servers refuse it. */
 const LINK = ['SLOTCACHE', 'LINK'];
-/** Without this, a cache-server of 0.4.0 or 0.5.0 words the error of `write-quorum` as NOREPLICAS. It may be refused too. */
+/** Without this, a cache-server of 0.5.0 words the error of `write-quorum` as NOREPLICAS. It may be refused too. */
 const CAPA = ['CLIENT', 'CAPA', 'quorum-error'];
 export const UNSUPPORTED = /^(?:ERR|NOPERM) /;
 
@@ -171,8 +171,8 @@ export function linkingOf({ isFollower, router }: ProxyNode, { id }: Member): Gr
   return group?.engine === 'slotcache' ? [LINK, CAPA] : [];
 }
 
-export function numberingOf({ node, role }: Member): Greeting {
-  return serverCan({ node }, 'numbered-commands') && role === 'master' ? [NUMBER] : [];
+export function numberingOf(server: Member): Greeting {
+  return isCacheServer(server) && server.role === 'master' ? [NUMBER] : [];
 }
 
 /** The first commands on each connection to a server. */
@@ -192,7 +192,7 @@ export function greetingOf(node: ProxyNode, protocol: 2 | 3, group: Group, serve
 
 /** Tells a server that fences itself by which view the next commands are routed. */
 export function routedOf({ knownVersion }: ProxyNode, server: Member): Greeting {
-  return serverCan(server, 'routed-views') ? [['SLOTCACHE', 'ROUTED', knownVersion]] : [];
+  return isCacheServer(server) ? [['SLOTCACHE', 'ROUTED', knownVersion]] : [];
 }
 
 /** Tells a cache-server the epoch by which commands are sent to it. It answers STALEEPOCH if it knows a higher one. */

@@ -12,7 +12,7 @@ import { Output } from '../../../base';
 import { commands, needsAllSlots, resolve, type CommandSpec } from '../../../commands';
 import { isAboutDatabase, placesOf, type Place } from '../../../parts/places';
 import { BatchedCommand, ReplyWriter, type ReceivedCommand, type ReplyParser } from '../../../resp';
-import { serverCan } from '../../../slots';
+import { isCacheServer } from '../../../slots';
 import type { Session } from '../clients/session';
 import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
 import { mergeReplies } from '../commands/merge';
@@ -68,7 +68,7 @@ function isRefusal(
   if (!SLOT_REFUSED.test(error)) return SCRIPT_NOT_RUN.test(error);
   const refused = Number(SLOT_REFUSED.exec(error)![1]);
   // A server that knows modes may have another one for the database than the proxy, and so names another slot.
-  if (serverCan(server.member, 'routed-views')) return true;
+  if (isCacheServer(server.member)) return true;
   return placesOf(node.route.rules, database, spec, command).some(
     (place) => node.dispatch.placement.slotOf(place) === refused,
   );

@@ -18,7 +18,7 @@ import Denque from 'denque';
 import { asBuffer, assert, isFailpointOn } from '../../../base';
 import { commands, FLAG_READONLY, resolve, type CommandSpec } from '../../../commands';
 import type { ReceivedCommand, ReplyParser } from '../../../resp';
-import { serverCan, type Group } from '../../../slots';
+import { isCacheServer, type Group } from '../../../slots';
 import type { Session } from '../clients/session';
 import { deliver, type ReplyReceiver, type Ticket } from '../clients/ticket';
 import { digestIn } from '../commands/script-cache';
@@ -243,7 +243,7 @@ export class Retries {
   private ask(loss: Loss, master: Backend): void {
     const { node } = this;
     if (awaitsWriters(loss)) return this.askLater(loss);
-    if (loss.place === null || !serverCan(master.member, 'numbered-commands')) return this.end(loss, master, null);
+    if (loss.place === null || !isCacheServer(master.member)) return this.end(loss, master, null);
     loss.isAsking = true;
     master.request(['SLOTCACHE', 'OUTCOMES', loss.place.connection, loss.place.number], (answer) => {
       const isMaster = master.isReady && node.backends.isCurrent && this.masterFor(loss) === master;

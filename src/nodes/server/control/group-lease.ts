@@ -9,7 +9,7 @@
  * they do not delay its failover. They use connections of their own, because the replication link may be seconds behind.
  */
 import { AwakeClock, isFailpointOn } from '../../../base';
-import { clusterCan, serverCan, type ClusterView, type Member } from '../../../slots';
+import { isCacheServer, type ClusterView, type Member } from '../../../slots';
 import { ConfigConnection, expectationOf, Lease, type Words } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import { GRANT_MS_MAX } from './grants';
@@ -84,11 +84,11 @@ export class GroupLease {
 /** Returns null if the view permits no lease of the group. */
 function otherMembers(tenure: Tenure | null, view: ClusterView | null): Member[] | null {
   if (tenure === null || view === null || isFailpointOn('no-group-lease')) return null;
-  if (!clusterCan(view, 'group-lease') || view.version < tenure.viewVersion) return null;
+  if (view.version < tenure.viewVersion) return null;
   const group = view.group(tenure.group);
   if (group?.epoch !== tenure.epoch || group.state !== 'serving') return null;
   const others = group.members.filter(({ role }) => role === 'replica');
-  return others.every((member) => serverCan(member, 'group-lease')) ? others : null;
+  return others.every(isCacheServer) ? others : null;
 }
 
 /** The connection to one member, and what it has granted. */

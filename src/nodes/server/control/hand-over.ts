@@ -15,7 +15,6 @@
  * that is stopping reports the priority 0, so two such nodes do not pass the role back and forth.
  */
 import { AwakeClock } from '../../../base';
-import { clusterCan } from '../../../slots';
 import type { DataNode } from '../data-node';
 import type { ControlPlaneClient } from './control-plane-client';
 
@@ -105,10 +104,10 @@ export class HandOver {
   }
 
   private ask(): void {
-    const { epoch, group, newestView } = this.plane;
-    const words = ['ONCE', `stop-${this.node.runId}-${epoch}`, 'GROUP', 'SWITCH', group, 'FORCE'];
+    const { epoch, group } = this.plane;
+    const words = ['ONCE', `stop-${this.node.runId}-${epoch}`, 'GROUP', 'SWITCH', group, 'FORCE', 'EPOCH', epoch];
     this.isAsking = true;
-    this.plane.ask(clusterCan(newestView!, 'identity') ? [...words, 'EPOCH', epoch] : words, (answer) => {
+    this.plane.ask(words, (answer) => {
       const nowMs = this.clock.nowMs();
       this.isAsking = false;
       this.askAtMs = nowMs + ASK_AFTER_MS;

@@ -9,12 +9,10 @@
 import { parseInt64, parseInteger } from '../../../base';
 import { isPrintable, type Handlers, type server } from '../../../commands';
 import {
-  EARLIER_SLOTCACHE,
   memberIn,
   NEWEST_RELEASE,
   OBSERVER,
   releaseOfVersion,
-  SAME_VERSION,
   STREAM_LEVEL,
   TAKES_STALE,
   TELL_END,
@@ -154,7 +152,6 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     else if (call.is(value, OBSERVER)) feed.isObserver = true;
     else if (call.is(value, TAKES_STALE)) feed.takesStale = true;
     else if (call.is(value, TELL_END)) feed.awaitsEnd = true;
-    else if (call.is(value, SAME_VERSION)) feed.release ??= EARLIER_SLOTCACHE;
     else if (call.is(value, STREAM_LEVEL)) feed.release = NEWEST_RELEASE;
     else Object.assign(feed, memberIn(call.shortText(value)));
   } else if (call.is(i, 'version')) {

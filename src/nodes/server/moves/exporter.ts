@@ -8,14 +8,7 @@
  * never a timer: the target may be the owner by now.
  */
 import { backOffMs, isFailpointOn, MIB } from '../../../base';
-import {
-  EARLIER_SLOTCACHE,
-  ExpiryWatch,
-  NEWEST_RELEASE,
-  SlotFeed,
-  type Release,
-  type SlotFeedSink,
-} from '../../../parts/replication';
+import { ExpiryWatch, NEWEST_RELEASE, SlotFeed, type Release, type SlotFeedSink } from '../../../parts/replication';
 import { encodeCommand } from '../../../resp';
 import { parseSlots, type SlotId, type SlotMove } from '../../../slots';
 import { payloadOfLibraries, type StreamPosition } from '../../../storage';
@@ -171,11 +164,7 @@ export class Exporter implements PacedJob {
       this.lose(error.message, false);
       return false;
     }
-    // With `skip-unknown-keys`, such a target would pass over the commands of the type without an error.
-    const [lacked] = copy.release === EARLIER_SLOTCACHE ? copy.feed.moduleTypes : [];
-    if (lacked !== undefined)
-      this.end('refused', `group ${this.move.target} lacks the type ${lacked}; upgrade its nodes`);
-    else if (copy.begins > 1) this.lose(`a database of group ${this.move.source} was flushed`, false);
+    if (copy.begins > 1) this.lose(`a database of group ${this.move.source} was flushed`, false);
     else if (isAllSent && isCommitted && closedHold !== 0 && this.hasReachedPosition) this.sendSeal(copy);
     else this.requestAnswers(copy, isAllSent);
     return !isAllSent;

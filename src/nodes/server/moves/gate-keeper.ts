@@ -6,7 +6,7 @@
  * whether its view is the newest before it refuses a slot.
  */
 import { AwakeClock, isFailpointOn } from '../../../base';
-import { clusterCan, ClusterView, GROUP_NONE, holdMsMax, parseSlots, SLOT_COUNT, type SlotId } from '../../../slots';
+import { ClusterView, GROUP_NONE, holdMsMax, parseSlots, SLOT_COUNT, type SlotId } from '../../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 import { AWAY, CLOSED, FOREIGN, OPEN, SlotGate, UNOWNED, type Patience } from './slot-gate';
@@ -14,7 +14,7 @@ import type { SlotMoves } from './slot-moves';
 
 /** Commands wait this much longer than a hold may last, because its end may need an election. */
 const WAIT_MARGIN_MS = 1500;
-/** Older config servers do not say how long a hold lasts. This is the most that they allow. */
+/** Before its first view, a node does not know how long a hold lasts. This is the most that the setting allows. */
 const HOLD_MS_UNKNOWN = 5000;
 /** A proxy that names its view repeats refused commands, and its other clients wait behind one that is held. */
 const PROXY_WAIT_MS = 1000;
@@ -148,10 +148,10 @@ export class GateKeeper implements Patience {
     );
   }
 
-  /** Under older config servers, the leases of the proxies are the fence. A node in no group is free for direct clients. */
+  /** Before its first view, a node knows no owners. A node in no group is free for applications. */
   private statesByOwner(view: ClusterView, group: number): Uint8Array {
     const states = new Uint8Array(SLOT_COUNT);
-    if (!clusterCan(view, 'durable-moves') || isFailpointOn('foreign-slots-served')) return states;
+    if (view.cluster === '' || isFailpointOn('foreign-slots-served')) return states;
     states.fill(UNOWNED);
     if (group === GROUP_NONE) return states;
     for (const [from, to, owner] of view.ranges()) states.fill(owner === group ? OPEN : FOREIGN, from, to + 1);

@@ -14,7 +14,7 @@
  */
 import { isFailpointOn } from '../../../base';
 import { SlotSweep } from '../../../parts/replication';
-import { clusterCan, parseSlots, slotsText, type SlotId } from '../../../slots';
+import { parseSlots, slotsText, type SlotId } from '../../../slots';
 import { SWEEP_MARK } from '../../../storage';
 import type { LeftoversReport } from '../../../parts/views';
 import type { DataNode } from '../data-node';
@@ -74,7 +74,7 @@ export class LeftoverRemoval implements PacedJob {
   tendMark(): void {
     const { moves, node } = this;
     if (node.isReplica) this.owesNote = false;
-    if (!clusterCan(moves.view, 'durable-moves') || node.controlPlane!.duty !== 'serve' || !this.mayRemove) return;
+    if (moves.view.cluster === '' || node.controlPlane!.duty !== 'serve' || !this.mayRemove) return;
     if (this.markVersion === null) this.advanceMark();
   }
 

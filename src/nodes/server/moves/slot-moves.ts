@@ -6,7 +6,7 @@
  * leader only asks how far it is, and says when to seal.
  */
 import { isFailpointOn, type Clock } from '../../../base';
-import { clusterCan, ClusterView, NEW_CLUSTER_RULES, SlotRules, type SlotMove } from '../../../slots';
+import { ClusterView, NEW_CLUSTER_RULES, SlotRules, type SlotMove } from '../../../slots';
 import type { LeftoversReport } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import { ClusterClients } from '../cluster-clients/cluster-clients';
@@ -221,8 +221,7 @@ export class SlotMoves implements StockTargetHost {
     if (placement.modes.signature !== view.databases.signature) this.surveys.clear();
     if (!isFailpointOn('whole-moves-by-key')) placement.modes = view.databases;
     node.persistence.tail.want(view.moves.some(({ target }) => target === group));
-    if (clusterCan(view, 'durable-moves') && view.moves.some(({ source }) => source === group))
-      node.persistence.saveWithMark();
+    if (view.moves.some(({ source }) => source === group)) node.persistence.saveWithMark();
     this.followExport(view.moves.find(({ exporter }) => exporter === node.runId));
     this.followImport(view.moves.find(({ importer }) => importer === node.runId));
     this.leftovers.follow();

@@ -8,7 +8,7 @@
  */
 import { Bytes, MIB } from '../../../base';
 import { ReplyError } from '../../../resp';
-import { GROUP_NONE, serverCan, slotsText, type SlotId } from '../../../slots';
+import { GROUP_NONE, isCacheServer, slotsText, type SlotId } from '../../../slots';
 import { Dumps, NO_EXPIRY, type Address, type Database } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { SlotMoves } from './slot-moves';
@@ -163,7 +163,7 @@ export class Strays {
         if (!(reply instanceof ReplyError) || keep === 'owner') taken.push(sent);
       });
     }
-    if (serverCan(connection.group.master!, 'durable-moves')) yield this.secure(connection);
+    if (isCacheServer(connection.group.master!)) yield this.secure(connection);
     const needed = Math.min(1, members.length - 1);
     yield connection.request(['WAIT', needed, WAIT_MS], (count) => {
       if (Number(count) < needed) connection.fail('no replica confirms');

@@ -7,7 +7,7 @@
  */
 import { ascii, AwakeClock, sameBytes, type ByteSink } from '../../../base';
 import { addressText, Requests, type Connection, type ConnectionHandler } from '../../../net';
-import { EARLIER_SLOTCACHE, NEWEST_RELEASE, STREAM_LEVEL, type Release } from '../../../parts/replication';
+import { NEWEST_RELEASE, type Release } from '../../../parts/replication';
 import { decodeReply, ReplyError, replyTypes, type CommandArgument, type Reply, type ReplyParser } from '../../../resp';
 import type { Group, SlotMove } from '../../../slots';
 import { expectationOf } from '../../../parts/views';
@@ -146,10 +146,7 @@ export interface Target {
 /** Returns the requests for a cache-server; importer.ts is the other side. */
 export function ownTarget(connection: TargetConnection, { attempt }: SlotMove): Target {
   return {
-    prepare: (ready) =>
-      connection.request(['SLOTCACHE', 'IMPORT', attempt], (reply) =>
-        ready(String(reply).includes(STREAM_LEVEL) ? NEWEST_RELEASE : EARLIER_SLOTCACHE),
-      ),
+    prepare: (ready) => connection.request(['SLOTCACHE', 'IMPORT', attempt], () => ready(NEWEST_RELEASE)),
     mark: (isUrgent, done) => connection.request(['SLOTCACHE', 'MARK', Number(isUrgent)], done),
     confirm: (hold, done) => connection.request(['SLOTCACHE', 'SYNC', hold], (reply) => done(reply === 1, reply === 2)),
   };

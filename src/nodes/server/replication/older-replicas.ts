@@ -8,8 +8,7 @@
  *   a partial sync   only if the replica knows all commands that it lacks
  *
  * A replica waits if there are values that it lacks: hashes whose fields have expiries, or those of a module. It keeps its
- * old data, and gets a snapshot when these values are gone. An earlier slotcache is also sent a command that no server
- * knows (REFUSAL). It then reports an error and the priority 0, so that no failover makes its old data those of the group.
+ * old data, and gets a snapshot when these values are gone.
  *
  * If the release cannot be found, the stream is written for the oldest one. The replica proves by loading a snapshot that it
  * has modules and functions. If it leaves twice without having loaded one, it is taken to have neither. Replicas that fail
@@ -24,7 +23,6 @@ import type { CommandArguments } from '../../../commands';
 import { latestClientTls } from '../../../net';
 import {
   commonModules,
-  EARLIER_SLOTCACHE,
   GUESSED_RELEASE,
   modulesOfReader,
   moduleTypesIn,
@@ -38,7 +36,6 @@ import {
   type Release,
   type ReplicaFeed,
 } from '../../../parts/replication';
-import { encodeCommand } from '../../../resp';
 import { RDB_VERSION, type Journal, type Keyspace } from '../../../storage';
 import type { BackgroundTasks } from '../background-tasks';
 import type { ServerSettings } from '../settings';
@@ -54,7 +51,6 @@ const FAILURES_BEFORE_FALLBACK = 2;
 /** The pause after one more failure. It doubles with each further one. */
 const PAUSE_MS_MIN = 2000;
 const PAUSE_MS_MAX = 300_000;
-const REFUSAL = encodeCommand(['UPGRADE-THIS-REPLICA']);
 
 interface OlderReplicasHost {
   readonly world: World;
@@ -112,7 +108,7 @@ export class OlderReplicas {
     const { remoteHost: host, listeningPort: port } = feed;
     if (feed.isObserver) feed.release = NEWEST_RELEASE;
     const announced = feed.release;
-    if (announced === NEWEST_RELEASE || announced === EARLIER_SLOTCACHE || isIP(host) === 0) return done();
+    if (announced === NEWEST_RELEASE || isIP(host) === 0) return done();
     if (port === 0) {
       // A Redis without a TCP port has this capability, and a tool such as redis-cli has not.
       if (feed.knowsPsync2) feed.release ??= GUESSED_RELEASE;
@@ -158,16 +154,6 @@ export class OlderReplicas {
     const modules = modulesOfReader(moduleTypesIn(this.node.keyspace));
     for (const feed of group) if (isGuessed(feed.release)) feed.release = { ...GUESSED_RELEASE, modules };
     this.update();
-  }
-
-  /** Ends the PSYNC of an earlier slotcache that has data, and cannot load ours. Returns false for any other. */
-  turnsAway(feed: ReplicaFeed): boolean {
-    const reason = feed.release === EARLIER_SLOTCACHE ? this.lackOf(feed) : null;
-    if (reason === null) return false;
-    this.warn(`Replica ${feed.name} must wait: ${reason}`);
-    feed.connection.write(Buffer.concat([Buffer.from('+CONTINUE\r\n'), REFUSAL]));
-    feed.connection.finish();
-    return true;
   }
 
   /** The RDB version for a snapshot that begins now. */
@@ -253,10 +239,6 @@ export class OlderReplicas {
     );
     this.rejected.add(feed);
     if (feed.state !== 'online' || !feeds.backlog!.reaches(feed.position)) return feeds.drop(feed);
-    if (feed.release === EARLIER_SLOTCACHE) {
-      feeds.sentBytes += feed.sendRest(feeds.backlog!);
-      feed.connection.write(REFUSAL);
-    }
     feeds.finish(feed);
   }
 
@@ -298,8 +280,9 @@ export class OlderReplicas {
     }
     if (!lacksCommands(release) || isGuessed(release) || wantsOnlySnapshot) return null;
     const type = moduleTypesIn(this.node.keyspace).find((each) => supportOfType(release, each) === 'none');
-    const remedy = release === EARLIER_SLOTCACHE ? 'an upgrade' : 'that module, and a port at which it can be asked';
-    return type === undefined ? null : `there are keys of the type ${type}, so it needs ${remedy}`;
+    return type === undefined
+      ? null
+      : `there are keys of the type ${type}, so it needs that module, and a port at which it can be asked`;
   }
 
   private reasonToPause({ name }: ReplicaFeed): string | null {

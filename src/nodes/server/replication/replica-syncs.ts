@@ -71,7 +71,6 @@ export class ReplicaSyncs {
       this.replication.startTicking();
       return;
     }
-    if (id !== '?' && older.turnsAway(feed)) return;
     if (id === '?') {
       this.log(`Full resync requested by replica ${feed.name}`);
     } else {

@@ -87,7 +87,14 @@ export class ModelLink {
     const number = this.number++;
     this.waiting.set(number, { sentMs: this.nowMs, atMs: this.host.machine.time.nowMs });
     const { kind, runId } = this.follower;
-    this.say(number, ['LEASE', 'RENEW', kind, runId, String(this.inForce)]);
+    this.say(number, [
+      'LEASE',
+      'RENEW',
+      kind,
+      runId,
+      String(this.inForce),
+      ...(kind === 'SERVER' ? [] : ['CAPA', 'homes']),
+    ]);
   }
 
   private get nowMs(): number {

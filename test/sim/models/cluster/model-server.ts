@@ -302,7 +302,7 @@ export class ModelServer implements SocketHost, LinkFollower {
           ]
         : []),
       ...this.data.describe(isReplica),
-      `slotcache_capabilities:${this.isManaged ? 'member-info' : ''}`,
+      ...(this.isManaged ? ['slotcache_capabilities:member-info'] : []),
       `slotcache_duty:${this.isManaged ? this.duty : ''}`,
       ...(this.data.tokens.length > 0 ? [`db0:keys=${this.data.tokens.length},expires=0,avg_ttl=0`] : []),
     ];

@@ -119,15 +119,16 @@ describe.each(seedsUpTo(rounds(1, 3)))('seed %i', (seed) => {
       expect([await stage.say(proxies[0], 'INCR', 'a'), await stage.say(next, 'GET', 'a')]).toEqual([3, '2']);
     }));
 
-  test('a proxy of an older version prevents a switch, and gets no lease after one', () =>
+  test('a proxy that does not report prevents a switch, and gets no lease after one', () =>
     Stage.play(seed, async (stage) => {
-      const renew = async () => JSON.stringify(await stage.ask(`LEASE RENEW PROXY old ${stage.cluster.view.version}`));
+      const renew = async () =>
+        JSON.stringify(await stage.ask(`LEASE RENEW PROXY old ${stage.cluster.view.version} CAPA homes`));
       await stage.begin('TO');
       await stage.must('PROXY REGISTER old 127.0.0.1:1');
       expect(await renew()).toMatch(/^\[800,/);
       await stage.setMode('target-first');
-      expect(stage.warnings).toEqual([expect.stringContaining('too old')]);
-      expect(await renew()).toMatch(/^\[0,.*upgrade/);
+      expect(stage.warnings).toEqual([expect.stringContaining('has not reported')]);
+      expect(await renew()).toMatch(/^\[0,.*does not follow/);
     }));
 
   test('a switch waits for the next probe of a proxy whose last one has failed', () =>

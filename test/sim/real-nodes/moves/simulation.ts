@@ -51,7 +51,6 @@ export async function simulateMoves(seed: number, plan: Plan = {}): Promise<Real
     hasMirror: false,
   };
   const cluster = new Cluster(random, layout, print);
-  cluster.isProxyOld = seed % 12 === 0;
   const clients = new Clients(cluster);
   const anyFault = (): MasterFault => MASTER_FAULTS[random.below(MASTER_FAULTS.length)];
   return cluster.simulate(seed, async () => {
@@ -68,7 +67,6 @@ async function runMoves(cluster: Cluster<Swarm>, clients: Clients, nemesis: Neme
   watchHolds(cluster, nemesis);
   clients.start();
   for (let round = 0; round < moves; round++) {
-    if (round === 2) cluster.isProxyOld = false;
     await nemesis.round();
   }
   await cluster.runFor(100);
