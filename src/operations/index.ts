@@ -57,7 +57,7 @@ export {
   type Additions,
   type GivenServer,
 } from './import/given';
-export { CANNOT_DEPLOY, isInSync, NO_MIRROR, Progress, remedyOf, type Running } from './import/progress';
+export { isInSync, NO_MIRROR, Progress, remedyOf, type Running } from './import/progress';
 export { retrySwitch } from './import/retry-switch';
 export { ImportSteps, type ImportContext, type Verified } from './import/steps';
 export { logIn, type ConnectOptions, type NodeLogin } from './login';

@@ -7,8 +7,6 @@ import { durationText } from '../../parts/documents';
 export type Running = Exclude<DualWriteReply, { mode: 'off' }>;
 
 export const NO_MIRROR = 'no cache-mirror is running';
-/** A refusal of cache-admin begins so if only a mirror that was started by hand can help. */
-export const CANNOT_DEPLOY = 'cache-admin cannot deploy a mirror';
 
 const countText = (count: number): string => count.toLocaleString('en-US');
 

@@ -7,7 +7,7 @@
  * With `admin-user`, it sets the password of ADMIN_USER instead. No user of the cluster replaces that one, and `default`
  * is off until the cluster defines it. So the operator of a proxy keeps all rights, whatever happens to other users.
  *
- * A data node with direct clients keeps the users of the cluster apart, as *shared* users. They replace none of its own, with
+ * A data node with cluster clients or a direct port keeps the users of the cluster apart, as *shared* users. They replace none of its own, with
  * which the daemons log in, so `default` can be both. The password then decides.
  */
 import { resolve } from 'node:path';

@@ -172,10 +172,10 @@ export class Operations {
   private awaitProxies(done: () => void): void {
     const { parts, state } = this.host;
     const { rules, version } = state.view;
-    const hasDirectClients = rules.hasClusterClients || hasDirectPorts(state.view);
+    const hasUnproxiedClients = rules.hasClusterClients || hasDirectPorts(state.view);
     const leases = parts.modes?.context.leases;
     this.waitUntil(
-      () => !leases?.proxiesBehind(version) && !(hasDirectClients && leases?.isAnyMemberBehind(version)),
+      () => !leases?.proxiesBehind(version) && !(hasUnproxiedClients && leases?.isAnyMemberBehind(version)),
       done,
       state.settings['lease-ms'],
     );

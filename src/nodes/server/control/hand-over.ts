@@ -5,7 +5,7 @@
  *
  *     master                 asks the config servers for a planned switch, after the full sync of its only replica
  *     a change is under way  waits for its end, because this node may be the master then, also if it is a replica now
- *     former master          waits a moment, until the proxies route by the new view, and direct clients are redirected
+ *     former master          waits a moment, until the proxies route by the new view, and its other clients have left
  *
  * The request names the epoch at which this node is the master, and has one id for that epoch. So a late or repeated
  * request cannot depose the successor. Config servers below level 1 know only the id. A move of slots does not prevent
@@ -84,7 +84,7 @@ export class HandOver {
     if (group === null || group.members.length < 2 || plane.isPending) return false;
     if (plane.answeredMs !== this.heard.answeredMs) this.heard = { answeredMs: plane.answeredMs, atMs: nowMs };
     if (node.isReplica && this.wasMasterMs > -Infinity)
-      return nowMs - this.wasMasterMs < PROXIES_MS_MAX && (this.hasDirectClients || this.isAnyProxyBehind);
+      return nowMs - this.wasMasterMs < PROXIES_MS_MAX && (this.hasUnproxiedClients || this.isAnyProxyBehind);
     if (node.isReplica && group.state !== 'switching') return false;
     if (nowMs >= this.endMs) return this.giveUp('shutdown-handover-timeout has passed');
     if (nowMs - this.heard.atMs >= SILENCE_MS_MAX) return this.giveUp('the config servers do not answer');
@@ -117,7 +117,7 @@ export class HandOver {
     });
   }
 
-  private get hasDirectClients(): boolean {
+  private get hasUnproxiedClients(): boolean {
     const { clusterClients, directPort } = this.node;
     return clusterClients !== null || directPort?.clients.some(({ isDismissed }) => isDismissed) === true;
   }

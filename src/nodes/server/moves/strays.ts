@@ -1,5 +1,5 @@
 /**
- * Strays: keys in slots of other groups that no move has left behind. Direct clients and scripts write them, files contain
+ * Strays: keys in slots of other groups that no move has left behind. Scripts and clients without a proxy write them, files contain
  * them, and SLOTS ASSIGN FORCE or new slot rules leave them. They may be the only copy, so they are counted and logged.
  *
  * On request, a master brings them to their owners with RESTORE. It deletes a key only when the owner, its files and one

@@ -64,8 +64,8 @@ export function stepsOfChange(change: Change): Step[] {
     hasNewConfigs ? [{ does: 'configure', nodes: idsOf(to), text: 'give the nodes the list of config servers' }] : [];
   const isShrinking = spec.maxmemory < before.maxmemory;
   const restarted = restartedKinds(change);
-  // A mode must be there before slots divide the database. Otherwise it may need the single group, or the new release.
-  const areModesFirst = transfers.length > 0 ? spec.groups > 1 : before.release === spec.release;
+  // A mode must be there before slots divide the database. Otherwise it may need the single group.
+  const areModesFirst = transfers.length === 0 || spec.groups > 1;
   const steps = [
     ...certifying(before, spec, wanted),
     ...(areModesFirst ? settingModes(modes) : []),

@@ -3,17 +3,13 @@
  * no question and print the same result as for a plain cluster, so that a script works with both.
  */
 import type { InputOf, Plan } from '../../../platform/admin';
-import { CANNOT_DEPLOY } from '../../../operations';
 import type { Finding } from '../../../nodes/mirror';
 import { follow } from '../platform/tasks';
 import { valuesOf, type ManagedCluster, type VerbContext, type VerbOptions } from '../verb';
 import { surveyText } from './check';
 import { awaitCopy, verify } from './progress';
 
-/**
- * Checks the server, and begins unless `--check` is given. Resolves with null if the cluster is not managed, or if the
- * platform is too old. A mirror that was started by hand may then still do the work.
- */
+/** Checks the server, and begins unless `--check` is given. Resolves with null if the cluster is not managed. */
 export async function beginManaged(
   { managed }: VerbContext,
   server: Omit<InputOf<'POST /plans/import'>, 'name'>,
@@ -24,12 +20,7 @@ export async function beginManaged(
   const { feed, masterName } = valuesOf(options);
   const flags = ['check', 'force', 'skipUnknownKeys'].filter((flag) => options[flag] === true);
   const input = { name, ...server, feed, masterName, ...Object.fromEntries(flags.map((flag) => [flag, true])) };
-  const plan = await admin.call('POST /plans/import', input).catch((error: Error) => {
-    if (![CANNOT_DEPLOY, 'there is no operation'].some((start) => error.message.startsWith(start))) throw error;
-    admin.say(error.message);
-    return null;
-  });
-  if (plan === null) return null;
+  const plan = await admin.call('POST /plans/import', input);
   if (options.check !== true && plan.findings.length > 0) admin.say(surveyText(plan.findings));
   await run(managed, plan);
   return plan.findings;

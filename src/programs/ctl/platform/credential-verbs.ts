@@ -22,7 +22,7 @@ export const CREDENTIAL_VERBS: readonly PlatformVerb[] = [
           ? 'does not log in'
           : answer.hasAdminUser
             ? 'user default'
-            : 'has all rights; use clusters rotate-password',
+            : 'has all rights; use clusters rotate-secret',
         'former passwords end':
           answer.formerPasswords.map(({ endsAtMs }) => new Date(endsAtMs).toISOString()).join(', ') || null,
         secret: answer.hasTwoSecrets ? 'its rotation has not ended' : 'one is valid',
