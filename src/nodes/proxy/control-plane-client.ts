@@ -18,7 +18,6 @@ import type { ClusterView } from '../../slots';
 import {
   connectAsSet,
   CrossSlotUses,
-  KeptSettings,
   Lease,
   readProxyAnswer,
   StoredView,
@@ -28,6 +27,7 @@ import {
   type ViewFollower,
   type Words,
 } from '../../parts/views';
+import { KeptSettings } from './common/kept-settings';
 import type { ProxySettings } from './settings';
 
 /** The last part of a lease, in which no commands are sent: 50 of 800 ms. */

@@ -256,7 +256,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
       });
       this.users.loadAtStart();
       this.persistence.beginLoading();
-      this.controlPlane?.storedSettings.restore();
+      this.controlPlane?.sharedSettings.restore();
       this.persistence.lockDirectoryAtStart();
       if (this.persistence.usesDirectory || this.controlPlane !== null)
         makeFilesPrivate(this.world.files, this.settings.values);

@@ -86,7 +86,7 @@ function nodeFields(node: DataNode): Fields[] {
       io_threads_active: 0,
       availability_zone: values['availability-zone'] || node.zone,
       ...node.controlPlane?.localOverrides.infoFields,
-      ...node.controlPlane?.storedSettings.infoFields,
+      ...node.controlPlane?.sharedSettings.infoFields,
     },
     node.isShuttingDown ? { shutdown_in_milliseconds: node.gracefulShutdown.remainingMs } : {},
     node.serverSockets.infoFields,

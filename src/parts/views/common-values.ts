@@ -46,6 +46,22 @@ export function needsRestart(reason: string): boolean {
   return /can't set immutable config$|needs a restart$/.test(reason);
 }
 
+/** What a data node says in INFO about the settings of the view, which it applies itself. */
+export interface AppliedSettings {
+  /** For the name of each entry, the version that it has tried; 0 for none. */
+  readonly versions: URLSearchParams;
+  readonly refusals: URLSearchParams;
+}
+
+/** Returns null for a server that must be sent its settings: a stock one, or one of 0.5.0. */
+export function appliedSettingsIn(info: string): AppliedSettings | null {
+  const versions = infoField(info, 'slotcache_settings_applied');
+  const refusals = infoField(info, 'slotcache_settings_refused') ?? '';
+  return versions === null
+    ? null
+    : { versions: new URLSearchParams(versions), refusals: new URLSearchParams(refusals) };
+}
+
 /** What one process has: some of its settings, and all its libraries. */
 export class Inventory {
   /** It is '' if the server has not said it. */
@@ -54,10 +70,11 @@ export class Inventory {
   readonly libraries: ReadonlyMap<string, string> | null;
   /** The versions of the entries over which a client has written its own. Only a cache-server tells. */
   readonly overwritten: readonly number[];
-  /** Those among them whose new value it takes only when it becomes a master. */
+  /** Those among them whose new value it takes only when it becomes a master. Only version 0.5.0 has such. */
   readonly deferred: readonly number[];
   /** Why it could not store its settings for its next start; else ''. */
   readonly unstored: string;
+  readonly applied: AppliedSettings | null;
   private readonly settings: ReadonlyMap<string, string>;
 
   static questions(names: readonly CommonName[]): string[][] {
@@ -72,6 +89,7 @@ export class Inventory {
     this.overwritten = versionsIn('slotcache_overwritten');
     this.deferred = versionsIn('slotcache_deferred');
     this.unstored = infoField(textOf(info), 'slotcache_settings_error') ?? '';
+    this.applied = appliedSettingsIn(textOf(info));
     this.libraries = Array.isArray(list) ? new Map(list.map(nameAndCodeOf)) : null;
     this.settings = new Map(settings.flatMap(pairsOf));
   }

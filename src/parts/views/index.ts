@@ -3,6 +3,7 @@
  * views over it, and renew their lease.
  */
 export {
+  appliedSettingsIn,
   commandToGive,
   COMMON_BYTES_MAX,
   commonEntryOf,
@@ -17,7 +18,6 @@ export {
 } from './common-values';
 export { ConfigConnection, type Connect, type Words } from './config-connection';
 export { expectationOf } from './expectation';
-export { KeptSettings } from './kept-settings';
 export { Lease } from './lease';
 export {
   dutyWord,

@@ -4,6 +4,7 @@
 import { connect, createServer } from 'node:net';
 import { CacheError, type Timers } from '../../base';
 import { addressOf, asInsider, Client, systemNetwork, type Address, type ClientEvents } from '../../net';
+import { appliedSettingsIn } from '../../parts/views';
 import { settingOf } from './node-settings';
 import { tlsContextOf } from './node-tls';
 import type { NodeSpec } from './protocol';
@@ -59,6 +60,21 @@ export async function changeSettings(
   }
 }
 
+/**
+ * Leaves out the settings that a data node has from its cluster. They win over its file, and the node would pass a
+ * CONFIG SET of one on to the whole cluster.
+ */
+export async function withoutShared<Change extends readonly [name: string, value: string]>(
+  timers: Timers,
+  address: NodeAddress,
+  passwords: readonly string[],
+  changes: readonly Change[],
+): Promise<readonly Change[]> {
+  if (changes.length === 0) return changes;
+  const applied = appliedSettingsIn(String(await ask(timers, address, passwords, ['INFO', 'server'])));
+  return changes.filter(([name]) => applied?.versions.has(name) !== true);
+}
+
 /** Returns an AUTH for each password. It is enough that one of them is right. */
 export function logins(passwords: readonly string[]): string[][] {
   return [...new Set(passwords)].filter((password) => password !== '').map((password) => ['AUTH', password]);
@@ -77,12 +93,13 @@ async function ask(
   address: NodeAddress,
   passwords: readonly string[],
   command: string[],
-): Promise<void> {
+): Promise<unknown> {
   const client = await connectTo(timers, address);
   const cancel = timers.after(REPLY_MS_MAX, () => void client.close());
   try {
     const reply = (await client.pipeline([...logins(passwords), command])).at(-1);
     if (reply instanceof CacheError) throw reply;
+    return reply;
   } finally {
     cancel();
     void client.close();

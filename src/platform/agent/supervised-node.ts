@@ -11,7 +11,7 @@ import { assert, backOffMs, type World } from '../../base';
 import type { Installation } from './installation';
 import { causeInLog, lastLines, trimLog } from './node-log';
 import { NodeProcess, type ProcessRecord } from './node-process';
-import { acceptsConnections, attestEnd, changeSettings } from './node-requests';
+import { acceptsConnections, attestEnd, changeSettings, withoutShared } from './node-requests';
 import { changedSettings, haveSameEndpoints, settingOf } from './node-settings';
 import { writeTlsFiles } from './node-tls';
 import { endText, UNKNOWN_STATUS, type ExitStatus, type ProcessEnd } from './process-end';
@@ -298,7 +298,10 @@ export class SupervisedNode {
     const needsProof = spec.kind === 'proxy' && changes.length > 0 && settingOf(this.spec, 'admin-user') !== 'yes';
     const proof = needsProof ? [['config-password', settingOf(spec, 'config-password')] as const] : [];
     const all = [...new Map([...proof, ...changes])];
-    await changeSettings(this.world.timers, address, [current.record.password, password], all);
+    const { timers } = this.world;
+    const passwords = [current.record.password, password];
+    const own = spec.kind === 'server' ? await withoutShared(timers, address, passwords, all) : all;
+    await changeSettings(timers, address, passwords, own);
     current.record.password = password;
   }
 

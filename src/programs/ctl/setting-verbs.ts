@@ -184,7 +184,7 @@ export async function keepSetting(control: ConfigClient, { daemon, name, value }
   const harm = daemon === 'server' ? await harmOf(control, view, name, Number(value)) : null;
   if (harm !== null) throw new Failure(EXIT.refused, harm);
   const content = encodeUtf8(value);
-  // A repetition changes nothing, but it must reach a member at which the setting was changed directly.
+  // A repetition changes nothing, but it must reach a stock server at which the setting was changed directly.
   if (daemon === 'server' && view.common.some((entry) => entry.name === name && entry.value === content))
     await control.change('COMMON UNSET', 'setting', name);
   await control.change('COMMON SET', KINDS[daemon], name, content);

@@ -149,16 +149,71 @@ slowTest.each([
   }),
 );
 
-slowTest('a setting that was undone at one master does not return with its replica', () =>
+test.each(['master', 'replica'] as const)('a setting that a client changes at one %s holds for all', (role) =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`);
+    const member = role === 'master' ? stage.masterOf(1) : stage.membersOf(1, 'replica')[0];
+    expect(await stage.tell(member, `CONFIG SET ${EVENTS} Eg hz 7`)).toEqual(['OK']);
+    expect(stage.view.common).toMatchObject([{ name: EVENTS, value: 'gE' }]);
+    await stage.ask('COMMON', 'AWAIT');
+    expect(eventsAt(stage)).toEqual(['gE']);
+    expect(stage.servers.filter(({ node }) => node.settings.values['hz'] === 7)).toEqual([member]);
+    // The leader has sent nothing, so this is the command of the proxy.
+    const [info] = await stage.tell(stage.masterOf(2), 'INFO commandstats');
+    expect(info).toContain('cmdstat_config|set:calls=1,');
+  }),
+);
+
+slowTest('a setting in a transaction holds for all, also after a switch', () =>
   play({ priorities: [100, 100] }, async (stage) => {
     await stage.move(SLOT, 2);
     await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`);
-    await stage.runFor(6000);
     await stage.tell(stage.masterOf(2), 'MULTI', `CONFIG SET ${EVENTS} Eg`, 'SET {t}a 1', 'EXEC');
-    await stage.runFor(11_000);
     await stage.ask('GROUP', 'SWITCH', 2);
     await stage.runFor(1000);
-    expect([eventsAt(stage), await stage.viaProxy('GET {t}a')]).toEqual([['xE'], ['1']]);
+    expect([eventsAt(stage), await stage.viaProxy('GET {t}a')]).toEqual([['gE'], ['1']]);
+  }),
+);
+
+slowTest.each([
+  { meanwhile: null, outcome: 'gE' },
+  { meanwhile: 'Kl', outcome: 'lK' },
+])('a member that is cut off says so, and later undoes nothing newer: %j', ({ meanwhile, outcome }) =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`);
+    const [replica] = stage.membersOf(1, 'replica');
+    replica.cutFrom([...stage.proxies, ...stage.configs]);
+    expect(await stage.tell(replica, `CONFIG SET ${EVENTS} Ex`, `CONFIG SET ${EVENTS} Eg`)).toEqual([
+      'OK',
+      expect.stringMatching(/^UNKNOWNOUTCOME/),
+    ]);
+    await stage.runFor(10_000);
+    expect(replica.node.settings.getText(EVENTS)).toBe('gE');
+    if (meanwhile !== null) await stage.ask('COMMON', 'SET', 'setting', EVENTS, meanwhile);
+    await stage.recover();
+    await stage.runFor(10_000);
+    expect(eventsAt(stage)).toEqual([outcome]);
+  }),
+);
+
+slowTest('a value that a proxy has set and not kept is undone', () =>
+  play({}, async (stage) => {
+    await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`);
+    stage.masterOf(1).node.settings.change([EVENTS, 'Eg'], false);
+    await stage.runFor(10_000);
+    expect(eventsAt(stage)).toEqual(['xE']);
+  }),
+);
+
+slowTest('a new master takes a setting from the mark of version 0.5.0', () =>
+  play({ priorities: [100, 100] }, async (stage) => {
+    await stage.viaProxy(`CONFIG SET ${EVENTS} Ex`);
+    await stage.runFor(6000);
+    const [{ node }] = stage.membersOf(1, 'replica');
+    node.persistence.changesMark = `${stage.view.common[0].version}=${Buffer.from('Eg').toString('hex')}`;
+    await stage.ask('GROUP', 'SWITCH', 1);
+    await stage.runFor(2000);
+    expect(eventsAt(stage)).toEqual(['gE']);
   }),
 );
 

@@ -24,12 +24,16 @@ export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
     run: ({ state, status }) => value(describeDaemons(state, status)),
   },
   'COMMON SET': {
-    usage: 'setting|library|proxy-setting name content [NEW] [CLUSTER id]',
-    does: 'Keeps a value for all servers or proxies, if the name belongs to the cluster. The value is not checked. NEW: only if that name is not kept yet. CLUSTER: only in this cluster.',
-    run: ({ args: [kind, name, content], options, state }) =>
-      (options.get('CLUSTER') ?? state.clusterId) === state.clusterId
-        ? request(state, kind, { name, content, ...(options.has('NEW') && { unchangedSince: 0 }) })
-        : error('ERR these config servers belong to another cluster'),
+    usage: 'setting|library|proxy-setting name content [NEW] [REPLACES version] [CLUSTER id]',
+    does: 'Keeps a value for all servers or proxies, if the name belongs to the cluster. The value is not checked. NEW: only if that name is not kept yet. REPLACES: only if the entry is no newer than this. CLUSTER: only in this cluster.',
+    run({ args: [kind, name, content], options, state }) {
+      if ((options.get('CLUSTER') ?? state.clusterId) !== state.clusterId)
+        return error('ERR these config servers belong to another cluster');
+      const replaces = options.has('NEW') ? '0' : options.get('REPLACES');
+      if (replaces === undefined) return request(state, kind, { name, content });
+      if (!/^\d{1,15}$/.test(replaces)) return error('ERR the version is not a number');
+      return request(state, kind, { name, content, unchangedSince: Number(replaces) });
+    },
   },
   'COMMON UNSET': {
     usage: 'setting|library|proxy-setting name',

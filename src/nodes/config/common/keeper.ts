@@ -1,6 +1,6 @@
 /**
- * CommonKeeper: makes all servers have the common settings and libraries (slots/common.ts). It works on the leader only,
- * and treats our servers and stock ones alike.
+ * CommonKeeper: makes all servers have the common settings and libraries (slots/common.ts). It works on the leader only.
+ * A cache-server sees to its settings itself (server/settings/shared-settings.ts), so for it the rest concerns only libraries.
  *
  * Each member is supplied when it is new, has restarted, is back or has another role, and when an entry changes. Proxies
  * wait for that before they use a new connection to a master, and before they confirm a change.

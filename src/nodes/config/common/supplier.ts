@@ -1,5 +1,6 @@
 /**
- * Supplier: gives one member the common settings, and the libraries if it is a master.
+ * Supplier: gives one member the libraries if it is a master, and sees to its settings. A cache-server takes those from the
+ * view, and only says what it has. They are sent to stock servers and to version 0.5.0.
  *
  * A *visit* reads what the server has, and sends what it lacks. It has connections of its own, because a write may have
  * to wait, and the pings of the monitor must not. Each version of an entry is given once to a process in an epoch. What
@@ -27,6 +28,7 @@ const RETRY_MS_MAX = 5000;
 const LASTING_ERROR = /^(?:ERR|NOPERM|OOM|MISCONF) /;
 
 type Replies = readonly (LinkReply | Error)[];
+type Failure = { readonly entry: CommonEntry; readonly error: Error };
 type Due = CommonEntry & CommonValue;
 
 export class Supplier {
@@ -109,6 +111,7 @@ export class Supplier {
 
   /** Whether the server had this entry, and has something else. */
   hasChanged(entry: CommonEntry): boolean {
+    if (entry.kind === 'setting' && this.inventory?.applied != null) return false;
     // A server shows `maxmemory auto` as a number, which follows its memory limit.
     if (entry.name === 'maxmemory' && entry.value === 'auto') return false;
     if (this.inventory?.deferred.includes(entry.version)) return false;
@@ -165,12 +168,13 @@ export class Supplier {
     // A write would make a restarted master seem to have more data than it has.
     const isAccepted = this.host.state.members.get(this.member.id)?.runId === inventory.runId;
     const takesLibraries = this.isMaster && isAccepted && this.group.state === 'serving';
-    const isComplete = takesLibraries || !this.isMaster;
     const due = this.dueEntries(inventory, takesLibraries);
+    const { hasAll, refused } = this.readApplied(inventory);
+    const isComplete = hasAll && (takesLibraries || !this.isMaster);
     if (due.length === 0) {
       this.inventory = inventory;
       this.unstored = printable(inventory.unstored);
-      this.refusal = null;
+      this.noteErrors(refused);
       return done(isComplete);
     }
     // A function may have gone from one library to another, and the old version of the first is in its way.
@@ -183,15 +187,15 @@ export class Supplier {
       if (after.runId !== inventory.runId) return done(false);
       this.inventory = after;
       this.unstored = printable(after.unstored);
-      this.errors = new Map();
+      const failed = [...refused];
       for (const [i, entry] of due.entries()) {
         const shown = entry.kind === 'setting' ? after.contentOf(entry) : entry.content;
         this.reset.delete(entry.version);
         const outcome = outcomes[i];
-        if (outcome instanceof Error) this.errors.set(entry.version, printable(outcome.message));
+        if (outcome instanceof Error) failed.push({ entry, error: outcome });
         else this.given.set(commonKeyOf(entry), { version: entry.version, shown });
       }
-      this.noteRefusal(due, outcomes);
+      this.noteErrors(failed);
       done(isComplete && !outcomes.some(isPassingError) && !(this.isConflict && obstacles.length === 0));
     });
   }
@@ -213,7 +217,7 @@ export class Supplier {
       const content = contentOf(state, entry);
       if (known.get(key)?.version === entry.version) {
         this.given.set(key, known.get(key)!);
-      } else if (entry.kind === 'setting' || takesLibraries) {
+      } else if (entry.kind === 'setting' ? inventory.applied === null : takesLibraries) {
         const isMirrored = entry.kind === 'library' && routesOutside(state.view.dualWrite);
         const isNewer = inventory.overwritten.includes(entry.version) && !this.reset.has(entry.version);
         if (content !== null && !isMirrored && !isNewer && content !== inventory.contentOf(entry))
@@ -224,9 +228,26 @@ export class Supplier {
     return due;
   }
 
-  private noteRefusal(due: readonly Due[], outcomes: Replies): void {
-    const at = outcomes.findIndex((outcome) => outcome instanceof Error && !isPassingError(outcome));
-    const refusal = at < 0 ? null : { ...due[at], reason: printable((outcomes[at] as Error).message) };
+  /** Counts the settings as given that the server has taken from the view. `hasAll`: it has tried each of them. */
+  private readApplied({ applied }: Inventory): { hasAll: boolean; refused: Failure[] } {
+    const refused: Failure[] = [];
+    if (applied === null) return { hasAll: true, refused };
+    const entries = this.host.state.view.common.filter(({ kind }) => kind === 'setting');
+    const tried = entries.filter(({ name, version }) => Number(applied.versions.get(name)) >= version);
+    for (const entry of tried) {
+      const reason = applied.refusals.get(entry.name);
+      if (reason === null) this.given.set(commonKeyOf(entry), { version: entry.version, shown: entry.value });
+      else refused.push({ entry, error: new Error(reason) });
+    }
+    return { hasAll: tried.length === entries.length, refused };
+  }
+
+  private noteErrors(failures: readonly Failure[]): void {
+    this.errors = new Map(failures.map(({ entry, error }) => [entry.version, printable(error.message)]));
+    // A conflict between libraries must be seen even if a setting is refused too.
+    const lasting = failures.filter(({ error }) => !isPassingError(error));
+    const first = lasting.find(({ entry }) => entry.kind === 'library') ?? lasting.at(0);
+    const refusal = first === undefined ? null : { ...first.entry, reason: printable(first.error.message) };
     if (refusal !== null && refusal.reason !== this.refusal?.reason)
       this.host.world.log('warning', `${this.member.id} refuses the ${commonKeyOf(refusal)}: ${refusal.reason}`);
     this.refusal = refusal;

@@ -23,7 +23,6 @@ import type { Reply } from '../../../resp';
 import { GROUP_NONE, hasMasterRestarted, type ClusterView } from '../../../slots';
 import {
   connectAsSet,
-  KeptSettings,
   expectationOf,
   readServerAnswer,
   ViewLink,
@@ -35,7 +34,7 @@ import {
 } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import type { MasterAddress } from '../replication/replication';
-import { StoredSettings } from '../settings/stored-settings';
+import { SharedSettings } from '../settings/shared-settings';
 import { CleanStop } from './clean-stop';
 import { Confirmers } from './confirmers';
 import { LocalOverrides } from './local-overrides';
@@ -75,7 +74,7 @@ export class ControlPlaneClient implements ViewFollower {
   /** @internal */ readonly confirmers: Confirmers;
   readonly rollback: Rollback;
   readonly localOverrides: LocalOverrides;
-  /** @internal */ readonly storedSettings: StoredSettings;
+  /** @internal */ readonly sharedSettings: SharedSettings;
   /** When the config servers last answered a renewal (monotonic ms); null before the first time. */
   answeredMs: number | null = null;
   /** The duty in the last answer. */
@@ -117,11 +116,8 @@ export class ControlPlaneClient implements ViewFollower {
   private deferred: (() => void) | null = null;
   private readonly runDeferred = (): void => this.deferred?.();
 
-  private readonly kept: KeptSettings<DataNode['settings']['table']>;
-
   constructor(private readonly node: DataNode) {
-    this.kept = new KeptSettings(node.settings);
-    this.storedSettings = new StoredSettings(node);
+    this.sharedSettings = new SharedSettings(node);
     this.confirmers = new Confirmers(node, this);
     this.guard = new LeaseGuard(node);
     this.writeFreeze = new WriteFreeze(node, this.guard);
@@ -132,11 +128,6 @@ export class ControlPlaneClient implements ViewFollower {
     this.localOverrides = new LocalOverrides(node);
     this.groupLease = new GroupLease(node, this.guard);
     this.connect = connectAsSet(node.settings.values, networkOf(node.world));
-  }
-
-  /** The settings of the cluster for which the flags or the file have other values. @internal */
-  get overridden(): string[] {
-    return this.kept.overridden(this.newestView?.common.map(({ name }) => name));
   }
 
   /** Called before the node listens. @throws CacheError FILE_FAILED */
@@ -173,7 +164,7 @@ export class ControlPlaneClient implements ViewFollower {
 
   stop(): void {
     this.cancelTick?.();
-    if (this.link !== null) this.storedSettings.store();
+    if (this.link !== null) this.sharedSettings.store();
     this.groupLease.close();
     this.guard.closeUnacknowledged();
     this.writeFreeze.end();
@@ -247,7 +238,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.storeInMs = STORE_EVERY_MS;
     this.identity.store(this.newestView);
     this.grants.storeIfDue();
-    this.storedSettings.review();
+    this.sharedSettings.review();
   }
 
   // ── identity ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -363,14 +354,12 @@ export class ControlPlaneClient implements ViewFollower {
     const { version } = view;
     const state = view.group(this.group)?.state ?? 'serving';
     this.viewVersion = Math.max(this.viewVersion, version);
-    // The leader sends these settings too, but keys may expire as soon as this node has a role.
-    if (this.newestView === null) this.kept.apply(view.common.filter(({ kind }) => kind === 'setting'));
     const before = this.newestView?.group(this.group) ?? null;
     const homes = this.newestView?.databases.signature ?? '';
     if (version > this.knownVersion()) this.newestView = view;
     // New homes put the next keys elsewhere. A recovery from the view before would not find them, so this cannot wait.
     if (this.newestView!.databases.signature !== homes) this.identity.store(this.newestView);
-    this.storedSettings.follow(this.newestView!);
+    this.sharedSettings.follow();
     this.localOverrides.review();
     this.node.replication.quorumChanged();
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
@@ -389,7 +378,7 @@ export class ControlPlaneClient implements ViewFollower {
   private isOutdated({ cluster, version }: ClusterView): boolean {
     const { formerView } = this.identity;
     if (this.newestView !== null || formerView?.cluster !== cluster) return false;
-    return version < Math.min(Math.max(formerView.version, this.storedSettings.version), this.leaderVersion);
+    return version < Math.min(Math.max(formerView.version, this.sharedSettings.version), this.leaderVersion);
   }
 
   renewed(sentMs: number, arrivedMs: number, reply: readonly Reply[]): void {

@@ -24,6 +24,7 @@ const ADMINISTERS = commands.all.map(
   ({ flags, name }) => /^(?:SLOTCACHE|MIGRATE)\b/.test(name) || ((flags & FLAG_ADMIN) !== 0 && !HARMLESS.test(name)),
 );
 const NAME_BYTES_MAX = 100;
+const EVENTS = 'notify-keyspace-events';
 
 export function shareUsers({ clusterClients, settings, users }: DataNode, view: ClusterView): void {
   users.sharesAllPorts = clusterClients !== null;
@@ -33,13 +34,20 @@ export function shareUsers({ clusterClients, settings, users }: DataNode, view: 
 
 export function refusalForClusterUser(
   users: Users,
-  { isAtDirectPort, user }: Session,
+  { isAtDirectPort, transaction, user }: Session,
   spec: CommandSpec,
   args: CommandArguments,
 ): string | null {
   if (!ADMINISTERS[spec.id] || !(isAtDirectPort || users.isShared(user))) return null;
   if (spec.name === 'CONFIG GET' && namesNoSecret(args)) return null;
+  if (spec.name === 'CONFIG SET' && isAtDirectPort && transaction === null && setsOnlyEvents(args)) return null;
   return `NOPERM a user of the cluster cannot run this '${replyName(spec)}' at a data node; use a proxy, or a verb of slotcache`;
+}
+
+/** Session stores and job queues set this when they start, so it does not count as administration. */
+function setsOnlyEvents(args: CommandArguments): boolean {
+  const isLikeName = args.argc === 4 && args.ends[2] - args.starts[2] === EVENTS.length;
+  return isLikeName && argumentString(args, 2).toLowerCase() === EVENTS;
 }
 
 function namesNoSecret(args: CommandArguments): boolean {

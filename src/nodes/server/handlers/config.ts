@@ -8,8 +8,12 @@ import { changeFailed, rewriteSettingsFile } from '../../../base';
 import { NO_KEYS } from '../../../parts/call';
 import type { Handlers, server } from '../../../commands';
 import { applyListenerSettings, changedListenerSetting, LISTENER_SETTINGS } from '../../../net';
+import type { ControlPlaneClient } from '../control/control-plane-client';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { noEffectOf, withoutIgnored } from '../settings/directives';
+import { FORWARD_MS_MAX } from '../settings/forwarder';
+
+const NOT_SHARED = 'UNKNOWNOUTCOME the config servers do not answer; only this node has the change, so repeat it';
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 
@@ -49,11 +53,35 @@ export const configHandlers: Pick<ServerHandlers, 'CONFIG RESETSTAT' | 'CONFIG R
     const error = settings.change(pairs, mayChangeProtected, LISTENER_SETTINGS);
     if (error !== null) return call.reply.error(error);
     for (const name of settings.inertInUse()) if (!inertBefore.includes(name)) warn(noEffectOf(name));
-    call.node.controlPlane?.storedSettings.noteChange(pairs, call.session.isOfDaemon);
-    call.node.controlPlane?.localOverrides.noteSettings(call, pairs);
+    const { controlPlane } = call.node;
+    if (controlPlane !== null && !call.session.isOfDaemon) return shareChanges(call, controlPlane, pairs);
+    controlPlane?.sharedSettings.noteOfDaemon(pairs);
     call.reply.ok();
   },
 };
+
+/** The reply waits until the config servers have the new values of the settings that they keep. */
+function shareChanges(call: NodeCall, plane: ControlPlaneClient, pairs: readonly string[]): void {
+  const { session } = call;
+  const names = pairs.filter((_, i) => i % 2 === 0);
+  const isKept = names.some((name) => plane.sharedSettings.keeps(name));
+  const waiters = plane.sharedSettings.noteOfClient(names, session.isAtDirectPort);
+  // A new name undoes nothing, and applications must start while the config servers are down.
+  if (waiters.length === 0 || !call.mayBlock || (!isKept && plane.configServer === null)) return call.reply.ok();
+  let unsettled = waiters.length;
+  const settled = (refusal: string | null): void => {
+    unsettled--;
+    if (refusal !== null) session.unblock(`ERR this node has the change, but it will not last: ${refusal}`);
+    else if (unsettled === 0) session.unblock(null);
+  };
+  call.block({
+    ...NO_KEYS,
+    timeoutMs: FORWARD_MS_MAX,
+    replyTimeout: (writer) => (unsettled > 0 && isKept ? writer.error(NOT_SHARED) : writer.ok()),
+    onEnd: () => waiters.forEach((each) => each.delete(settled)),
+  });
+  for (const each of waiters) each.add(settled);
+}
 
 /**
  * CONFIG SET of the settings that say where the node listens. A port opens asynchronously, so the command blocks until

@@ -94,7 +94,7 @@ export class Persistence {
 
   /** @internal Whether it stores its data by itself, if only when it stops. One setting must not cost all keys at the next restart. */
   get usesDirectory(): boolean {
-    return this.keepsFiles || this.node.controlPlane?.storedSettings.hasEndedFiles === true;
+    return this.keepsFiles || this.node.controlPlane?.sharedSettings.hasEndedFiles === true;
   }
 
   /** Whether a save or a rewrite is under way. */

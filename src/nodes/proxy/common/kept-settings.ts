@@ -1,8 +1,9 @@
 /**
- * KeptSettings: gives a daemon the settings that its cluster keeps, and remembers what its own flags and file had said.
+ * KeptSettings: applies the settings that the cluster keeps for its proxies, and reports refusals. They are stored with the
+ * view (`view-file`). It also remembers what the proxy's own flags and file had said.
  */
-import { decodeUtf8, type Settings, type SettingsTable } from '../../base';
-import type { KeptSetting } from '../../slots';
+import { decodeUtf8, type Settings, type SettingsTable } from '../../../base';
+import type { KeptSetting } from '../../../slots';
 
 export class KeptSettings<Table extends SettingsTable> {
   private readonly own: ReadonlyMap<string, string | null>;
@@ -25,7 +26,7 @@ export class KeptSettings<Table extends SettingsTable> {
     return Math.max(0, ...Array.from(this.applied.values(), ({ version }) => version));
   }
 
-  /** Applies each version of an entry once, so a later CONFIG SET at this daemon stays until its restart. */
+  /** Applies each version of an entry once, so a later CONFIG SET at this proxy stays until its restart. */
   apply(entries: readonly KeptSetting[]): void {
     const { applied: before, settings } = this;
     this.applied = new Map();
@@ -37,9 +38,9 @@ export class KeptSettings<Table extends SettingsTable> {
     }
   }
 
-  /** The names among these for which flags or file have another value than the one in use. */
-  overridden(names = [...this.applied.keys()]): string[] {
+  /** The settings of the cluster for which flags or file have another value than the one in use. */
+  overridden(): string[] {
     const { own, settings } = this;
-    return names.filter((name) => own.has(name) && own.get(name) !== settings.getText(name));
+    return [...this.applied.keys()].filter((name) => own.has(name) && own.get(name) !== settings.getText(name));
   }
 }
