@@ -1,6 +1,6 @@
 /**
  * Writes the type declarations of the package. tsgo emits one file for each source file, and Rollup joins what the public names
- * need into a few files in dist/types.
+ * need into a few files in dist/types. Internal members are left out, and with them the types that only they need.
  *
  * Those are .d.cts files, which both formats can import. So each entry point has two short files that only export from them.
  */
@@ -9,8 +9,10 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { isAbsolute, join, posix } from 'node:path';
 import { promisify } from 'node:util';
+import MagicString from 'magic-string';
 import { rollup } from 'rollup';
 import { dts } from 'rollup-plugin-dts';
+import { isInternal, ts } from './internal-members.mjs';
 
 const ENTRIES = readdirSync('src/public', { recursive: true })
   .filter((name) => name.endsWith('.ts'))
@@ -26,7 +28,7 @@ export async function buildDeclarations() {
     const bundle = await rollup({
       input: Object.fromEntries(ENTRIES.map((name) => [name, join(emitted, 'public', `${name}.d.ts`)])),
       external: (id) => !id.startsWith('.') && !isAbsolute(id),
-      plugins: [dts()],
+      plugins: [{ name: 'without-internals', transform: withoutInternals }, dts()],
       // Types may refer to each other in a circle, and a public one may use one that has no public name.
       onwarn: (warning, warn) => /^(CIRCULAR|CYCLIC|PLUGIN)_/.test(warning.code) || warn(warning),
     });
@@ -35,6 +37,23 @@ export async function buildDeclarations() {
   } finally {
     rmSync(emitted, { recursive: true });
   }
+}
+
+/**
+ * Removes the internal members from a file of declarations. The compiler's `stripInternal` is not enough: it does not know
+ * `@publicMembers`, and it keeps the `implements` clauses, which a class without those members no longer fulfils.
+ */
+function withoutInternals(code, path) {
+  if (!/@internal|@publicMembers|implements/.test(code)) return null;
+  const text = new MagicString(code);
+  const visit = (node) => {
+    if (ts.isHeritageClause(node) && node.token === ts.SyntaxKind.ImplementsKeyword) text.remove(node.pos, node.end);
+    else if (!isInternal(node)) ts.forEachChild(node, visit);
+    // A class without a constructor would seem to have one without parameters.
+    else text.overwrite(node.pos, node.end, ts.isConstructorDeclaration(node) ? '\n    protected constructor();' : '');
+  };
+  visit(ts.createSourceFile(path, code, ts.ScriptTarget.Latest, true));
+  return { code: text.toString(), map: null };
 }
 
 /** The declarations of an entry point lie beside its code. */

@@ -54,6 +54,7 @@ function itemsOf({ types, usage }: Declaration): readonly Argument[] {
   return parsedUsages.get(usage)!;
 }
 
+/** @publicMembers name family arity flags isWrite firstKey lastKey keyStep movableKeys subcommands id */
 export class CommandSpec {
   /** COMMAND DOCS reports it as the group. */
   readonly family: FamilyName;
@@ -130,6 +131,7 @@ export class CommandSpec {
   }
 }
 
+/** @publicMembers all byName find */
 export class CommandTable {
   /** Commands, containers and subcommands. In the table of all commands, `all[id].id === id`. */
   readonly all: readonly CommandSpec[];

@@ -1,3 +1,2 @@
-export { mirrorMetrics } from '../nodes/mirror/metrics';
 export { MirrorNode } from '../nodes/mirror/mirror-node';
 export { mirrorSettings, type MirrorSettings } from '../nodes/mirror/settings';

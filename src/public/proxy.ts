@@ -1,28 +1,6 @@
-export { mergeReplies, type PartReplies } from '../nodes/proxy/commands/merge';
 export { ProxyNode, type ProxyNodeEvents } from '../nodes/proxy/proxy-node';
 export type { Dial } from '../nodes/proxy/servers/link';
-export {
-  ALL_GROUPS,
-  CROSS_SLOTS,
-  FORWARD,
-  INVALID_ARGUMENTS,
-  LOCAL,
-  REFUSED,
-  Route,
-  SPLIT,
-  UNKNOWN_COMMAND,
-  UNKNOWN_SUBCOMMAND,
-  WRONG_ARITY,
-} from '../nodes/proxy/routing/route';
-export {
-  PROXY_SETTINGS,
-  proxySettings,
-  staticView,
-  type ProxySettings,
-  type StaticGroup,
-} from '../nodes/proxy/settings';
-export { proxyMetrics } from '../nodes/proxy/reports/metrics';
-export type { WorkerChannel, WorkerQuestion } from '../nodes/proxy/workers/workers';
+export { proxySettings, type ProxySettings } from '../nodes/proxy/settings';
 export type { GatewayCommand } from '../nodes/proxy/gateway/command-hooks';
 export { startGateway, type GatewayOptions, type RunningGateway } from '../nodes/proxy/gateway/start-gateway';
 export { keyPrefix } from '../nodes/proxy/gateway/included/key-prefix';

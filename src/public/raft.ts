@@ -9,8 +9,8 @@ export {
   type MembershipFault,
 } from '../raft/membership-change';
 export { RaftNode, type RaftPorts } from '../raft/node';
-export { type Outcome } from '../raft/pending-requests';
-export { type RaftOptions } from '../raft/options';
+export type { Outcome } from '../raft/pending-requests';
+export type { RaftOptions } from '../raft/options';
 export { type LogStorage, type SavedLog, type StateMachine, type Transport } from '../raft/ports';
 export { reachedByQuorum, voteResult, type VoteResult, type Voters } from '../raft/quorum';
 export { type ReadResult, type Ready } from '../raft/ready';
@@ -35,13 +35,6 @@ export {
   type VoteReply,
   type VoteRequest,
 } from '../raft/types';
-export {
-  decodeMessage,
-  decodeSnapshot,
-  encodeMessage,
-  encodeSnapshot,
-  ENTRY_OVERHEAD_BYTES,
-  WIRE_VERSION,
-} from '../raft/wire';
+export { decodeMessage, encodeMessage, ENTRY_OVERHEAD_BYTES, WIRE_VERSION } from '../raft/wire';
 export type { RaftNodeOptions } from '../raft/node-options';
 export { startRaft, type Machine, type RaftService, type RaftServiceOptions } from '../nodes/raft-service';

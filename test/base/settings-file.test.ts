@@ -5,14 +5,14 @@ import { describe, expect, it } from 'vitest';
 import {
   integer,
   loadSettings,
-  loadSettingsText,
   parseCommandLine,
   savePoints,
-  Settings,
   text,
   words,
   type Directives,
-} from '../../src/public/base';
+  Settings,
+} from '../../src/base';
+import { loadSettingsText } from '../../src/base/settings/file';
 
 const does = 'Serves as an example.';
 

@@ -7,17 +7,17 @@ import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
   integer,
-  loadSettingsText,
   memory,
   outputLimits,
   rewriteSettingsFile,
-  rewriteSettingsText,
   savePoints,
-  Settings,
   text,
   words,
   yesNo,
-} from '../../src/public/base';
+  Settings,
+} from '../../src/base';
+import { loadSettingsText } from '../../src/base/settings/file';
+import { rewriteSettingsText } from '../../src/base/settings/rewrite';
 import { makeFolder } from '../harness/folder';
 
 const does = 'Serves as an example.';

@@ -5,7 +5,8 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { arityOf, families, parseUsage, widthMax, widthMin, type Argument } from '../../src/public/commands';
+import { arityOf, parseUsage, widthMax, widthMin, type Argument } from '../../src/commands/grammar';
+import { families } from '../../src/commands/catalogue';
 
 /** An argument in short notation, so that expected values resemble the usage. */
 function sketch(argument: Argument): string {

@@ -3,7 +3,8 @@
  */
 import { describe, expect, test } from 'vitest';
 import { Output } from '../../src/base';
-import { areValidCredentials, parseAuth, parseHello, writeHello, type Hello } from '../../src/public/commands';
+import { areValidCredentials, parseAuth, parseHello, writeHello } from '../../src/commands';
+import { type Hello } from '../../src/commands/hello';
 import { decodeReply, ReplyWriter } from '../../src/resp';
 
 const NOTHING: Hello = { protocol: null, credentials: null, clientName: null };

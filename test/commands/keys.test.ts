@@ -3,18 +3,17 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { FLAG_MOVABLEKEYS } from '../../src/commands/flags';
 import {
-  FLAG_MOVABLEKEYS,
   KEYS_INVALID,
   KeyPositions,
   commands,
-  compile,
-  family,
   findKeys,
   type CommandArguments,
   type CommandSpec,
-  type Declaration,
-} from '../../src/public/commands';
+} from '../../src/commands';
+import { compile } from '../../src/commands/table';
+import { family, type Declaration } from '../../src/commands/declaration';
 import { sortCommands } from '../../src/commands/families/sort';
 
 /** Arguments as a parser delivers them: in one buffer, with other bytes between them. */

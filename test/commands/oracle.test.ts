@@ -6,14 +6,8 @@
  */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  commandDocs,
-  commandInfo,
-  commands,
-  replyName,
-  type CommandSpec,
-  type ReplyTree,
-} from '../../src/public/commands';
+import { commandDocs, commandInfo, type ReplyTree } from '../../src/commands/replies';
+import { commands, replyName, type CommandSpec } from '../../src/commands';
 import { isKnownToOracle, OracleStage, oracleVersion } from '../compatibility/oracle/oracle-stage';
 
 class Oracle extends OracleStage {

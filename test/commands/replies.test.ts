@@ -3,17 +3,8 @@
  * types that only RESP3 has.
  */
 import { describe, expect, it } from 'vitest';
-import {
-  categoryBit,
-  categoryNames,
-  commandDocs,
-  commandInfo,
-  commands,
-  keyFlags,
-  type CommandArguments,
-  type CommandSpec,
-  type ReplyTree,
-} from '../../src/public/commands';
+import { categoryBit, categoryNames, commands, type CommandArguments, type CommandSpec } from '../../src/commands';
+import { commandDocs, commandInfo, keyFlags, type ReplyTree } from '../../src/commands/replies';
 
 function spec(name: string): CommandSpec {
   const found = commands.byName(name);

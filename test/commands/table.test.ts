@@ -5,18 +5,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { widen } from '../../src/base';
-import {
-  ARGC_UNLIMITED,
-  FLAG_WRITE,
-  NameIndex,
-  commands,
-  compile,
-  families,
-  family,
-  resolve,
-  type CommandSpec,
-  type Handlers,
-} from '../../src/public/commands';
+import { ARGC_UNLIMITED, compile } from '../../src/commands/table';
+import { FLAG_WRITE, commands, resolve, type CommandSpec, type Handlers } from '../../src/commands';
+import { NameIndex } from '../../src/commands/names';
+import { families } from '../../src/commands/catalogue';
+import { family } from '../../src/commands/declaration';
 
 function find(text: string): CommandSpec | null {
   const buffer = Buffer.from(`*1\r\n${text}\r\n`, 'latin1');

@@ -2,7 +2,8 @@
  * Lists the replies in which two servers may differ, and the commands that are not compared, each with the reason.
  * Every new exception needs a reason.
  */
-import { tipsOf, type CommandSpec } from '../../src/public/commands';
+import { tipsOf } from '../../src/commands/replies';
+import { type CommandSpec } from '../../src/commands';
 import { sortReply } from '../compatibility/transcripts/reply';
 import type { Sentence } from './sentences';
 

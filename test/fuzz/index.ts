@@ -13,7 +13,7 @@
  * If there is a fault, the exit status is 1, and the output contains the seed or the shortest conversation that shows
  * it. The same seed always does the same.
  */
-import { families } from '../../src/public/commands';
+import { families } from '../../src/commands/catalogue';
 import { oracleVersion } from '../compatibility/oracle/oracle-stage';
 import { milliseconds, quantile } from '../harness/report';
 import { failUsage, readArguments } from '../program-arguments';

@@ -6,7 +6,8 @@
  * included as soon as they are declared.
  */
 import type { Random } from '../../src/base';
-import type { Argument, CommandSpec } from '../../src/public/commands';
+import type { Argument } from '../../src/commands/grammar';
+import type { CommandSpec } from '../../src/commands';
 import { one, randomKey, randomValue } from './words';
 
 export type Sentence = readonly string[];

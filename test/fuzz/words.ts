@@ -7,7 +7,7 @@
  * must not depend on which server was asked first.
  */
 import type { Random } from '../../src/base';
-import type { Argument } from '../../src/public/commands';
+import type { Argument } from '../../src/commands/grammar';
 
 /** Keys, by the type of value that they usually have. All are in the same slot. */
 export const KEYS_OF: Readonly<Record<string, readonly string[]>> = {

@@ -2,28 +2,39 @@
  * With the native transport, memory returns to the operating system without a detached buffer.
  */
 import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { buildSync } from 'esbuild';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { openAddon } from '../../src/base';
-import { build, ROOT } from '../harness/daemon';
+import { ROOT } from '../harness/daemon';
 import { HAS_ADDON } from './transports';
 
 const MIB = 1024 * 1024;
 /** The largest size of a page on Linux. */
 const PAGE_BYTES_MAX = 65_536;
 
-beforeAll(build);
+/** The package does not export its pool. The bundle lies inside the package, so that it finds the addons. */
+const BUNDLE = join(ROOT, 'build/memory-addon.mjs');
+
+beforeAll(() => {
+  const contents = "export { BufferPool } from './src/base'; export { useTransport } from './src/net';";
+  const stdin = { contents, resolveDir: ROOT };
+  buildSync({ stdin, outfile: BUNDLE, bundle: true, packages: 'external', platform: 'node', format: 'esm' });
+});
 
 /** Releases 160 MB in slabs and 100 MB in one buffer, and returns the output when the process has lost most of it. */
 async function releaseWith(transport: string): Promise<string> {
   const program = `
-    require('slotcache/net').useTransport('${transport}');
-    const pool = new (require('slotcache/base').BufferPool)();
+    const { BufferPool, useTransport } = await import('${pathToFileURL(BUNDLE).href}');
+    useTransport('${transport}');
+    const pool = new BufferPool();
     const taken = [...Array(5).fill(32e6), 100e6].map((bytes) => pool.take(bytes).fill(1));
     const before = process.memoryUsage.rss();
     for (const buffer of taken) pool.release(buffer);
     setInterval(() => before - process.memoryUsage.rss() > 240e6 && process.exit(console.log(taken.length)), 20);`;
-  const args = ['--trace-protector-invalidation', '-e', program];
+  const args = ['--trace-protector-invalidation', '--input-type=module', '-e', program];
   return (await promisify(execFile)(process.execPath, args, { cwd: ROOT, timeout: 20_000 })).stdout;
 }
 

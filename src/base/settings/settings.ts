@@ -59,6 +59,7 @@ interface Change {
   readonly text: string;
 }
 
+/** @publicMembers assign values names getText onChange table */
 export class Settings<Table extends SettingsTable = SettingsTable> {
   /** The current values. This is always the same object. */
   readonly values: SettingsValues<Table>;

@@ -73,7 +73,10 @@ const ALONE = { electionTimeoutMs: 20, heartbeatMs: 19 };
 const REQUEST_BYTES_MAX = 1024 * 1024;
 const REQUEST_WORDS_MAX = 2048;
 
-/** A config server, as cache-config runs it. With the default settings it is the only one, and elects itself. */
+/**
+ * A config server, as cache-config runs it. With the default settings it is the only one, and elects itself.
+ * @publicMembers constructor start listen addresses handOver stop plane world settings
+ */
 export class ConfigNode extends EventEmitter<ConfigNodeEvents> {
   /** @internal */ readonly turn: Turn;
   /** @internal */ readonly limits: ProtocolLimits = {

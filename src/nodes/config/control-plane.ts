@@ -81,6 +81,7 @@ export interface ControlOptions {
 
 const REQUEST_ID = /^[!-~]{1,64}$/;
 
+/** @publicMembers state */
 export class ControlPlane implements ControlHost {
   /**
    * The state has changed. `events` has the changes in order; it is empty if the whole state was replaced by a

@@ -19,6 +19,7 @@ const RESERVED_FRACTION = 1 / 8;
 const FIRST_ANSWER_MS_MAX = 2000;
 const FINISH_CHECK_MS = 20;
 
+/** @publicMembers constructor start stop hasLease */
 export class MirrorNode implements ViewFollower {
   /** @internal */ readonly kind = 'MIRROR';
   readonly runId: string;

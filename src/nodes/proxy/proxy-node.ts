@@ -95,7 +95,11 @@ const BATCH_MAX = 16;
 /** How long `start` waits for the newest view before it opens the listeners. */
 const FIRST_VIEW_TIMEOUT_MS = 2000;
 
-/** A proxy, as cache-proxy runs it. It sends each command to the group that owns the slot of its keys. */
+/**
+ * A proxy, as cache-proxy runs it. It sends each command to the group that owns the slot of its keys.
+ * @publicMembers constructor start listen addresses connectInMemory viewKnown acceptView knownVersion router pause
+ * unpause stop world settings configFile runId
+ */
 export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
   /** @internal */ readonly statistics = new ProxyStatistics(commands.all.length);
   /** @internal */ readonly processGauge = new ProcessGauge();

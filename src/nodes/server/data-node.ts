@@ -87,7 +87,11 @@ export interface DataNodeEvents {
   stopped: () => void;
 }
 
-/** A Redis-compatible server, as cache-server runs it. `startServer` makes and starts one in a single call. */
+/**
+ * A Redis-compatible server, as cache-server runs it. `startServer` makes and starts one in a single call.
+ * @publicMembers constructor start listen addresses connectInMemory shutdown prepareToStop isShuttingDown stop pause
+ * unpause keyspace strings journal statistics isReplica world settings configFile runId startedMs
+ */
 export class DataNode extends EventEmitter<DataNodeEvents> {
   readonly keyspace: Keyspace;
   readonly strings: Strings;

@@ -65,6 +65,7 @@ const NO_SLOTS = new Uint8Array(SLOT_COUNT);
 /** If flushes have made more keys stale, the feed starts again. */
 const STALE_KEYS_MAX = 200_000;
 
+/** @publicMembers constructor run close offset phase keysDone keysTotal pendingBytes */
 export class SlotFeed implements KeyspaceObserver {
   /**
    * The journal's offset up to which everything about these slots has been sent; −1 until the copy and the changes

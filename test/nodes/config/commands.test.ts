@@ -1,15 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { splitArguments } from '../../../src/base';
-import {
-  ConfigState,
-  perform,
-  refusalText,
-  viewMessage,
-  type ConfigCommand,
-  type ConfigReply,
-  type ClusterStatus,
-} from '../../../src/public/config';
+import { ConfigState } from '../../../src/public/config';
+import { perform, viewMessage } from '../../../src/nodes/config/api/commands';
+import { refusalText, type ConfigReply } from '../../../src/nodes/config/api/config-reply';
+import { type ConfigCommand } from '../../../src/nodes/config/state/records';
+import { type ClusterStatus } from '../../../src/nodes/config/api/cluster-status';
 import { ClusterView } from '../../../src/slots';
 
 /** Runs commands one after the other on one state, like a config server. */

@@ -2,7 +2,8 @@
  * The guards of moves in the replicated state.
  */
 import { expect, test } from 'vitest';
-import { ConfigState, type ConfigCommand } from '../../../src/public/config';
+import { ConfigState } from '../../../src/public/config';
+import { type ConfigCommand } from '../../../src/nodes/config/state/records';
 import { ClusterView, type SlotId } from '../../../src/slots';
 
 class Log {

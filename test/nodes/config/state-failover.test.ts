@@ -4,7 +4,9 @@
 import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../../src/base/failpoints';
-import { ALL_GROUPS, ConfigState, type ConfigCommand } from '../../../src/public/config';
+import { ALL_GROUPS } from '../../../src/nodes/config/state/state-parts';
+import { ConfigState } from '../../../src/public/config';
+import { type ConfigCommand } from '../../../src/nodes/config/state/records';
 import { rounds } from '../../rounds';
 
 afterEach(() => setFailpoint(null));

@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { splitArguments } from '../../../src/base';
-import { ConfigState, EVENTS_MAX, perform, type ConfigCommand, type ConfigReply } from '../../../src/public/config';
+import { ConfigState } from '../../../src/public/config';
+import { EVENTS_MAX } from '../../../src/nodes/config/state/state-parts';
+import { perform } from '../../../src/nodes/config/api/commands';
+import { type ConfigCommand } from '../../../src/nodes/config/state/records';
+import { type ConfigReply } from '../../../src/nodes/config/api/config-reply';
 
 const stamp = { atMs: 1_700_000_000_000, by: '127.0.0.1:50000' };
 const member = { host: 'localhost', port: 6379, zone: 'a', role: 'master' } as const;

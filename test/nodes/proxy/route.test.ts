@@ -9,14 +9,14 @@ import {
   CROSS_SLOTS,
   FORWARD,
   LOCAL,
-  mergeReplies,
   REFUSED,
   Route,
   SPLIT,
   UNKNOWN_COMMAND,
   UNKNOWN_SUBCOMMAND,
   WRONG_ARITY,
-} from '../../../src/public/proxy';
+} from '../../../src/nodes/proxy/routing/route';
+import { mergeReplies } from '../../../src/nodes/proxy/commands/merge';
 import { CommandParser, defaultProtocolLimits, encodeCommand, ReplyWriter } from '../../../src/resp';
 import { slotOf } from '../../../src/slots';
 

@@ -5,7 +5,8 @@ import { expect, test } from 'vitest';
 import { realTimers, realWorld } from '../../../src/base';
 import { ConfigNode, configSettings } from '../../../src/nodes/config';
 import { Client } from '../../../src/net';
-import { ProxyNode, proxySettings, staticView } from '../../../src/public/proxy';
+import { ProxyNode, proxySettings } from '../../../src/public/proxy';
+import { staticView } from '../../../src/nodes/proxy/settings';
 import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
 

@@ -2,7 +2,9 @@
  * The settings of the data node: complete, documented, and able to read a redis.conf with every directive.
  */
 import { describe, expect, it } from 'vitest';
-import { loadSettingsText, rewriteSettingsText, type SettingsTable } from '../../../src/public/base';
+import { loadSettingsText } from '../../../src/base/settings/file';
+import { rewriteSettingsText } from '../../../src/base/settings/rewrite';
+import { type SettingsTable } from '../../../src/base';
 import { SERVER_DIRECTIVES, SERVER_SETTINGS, serverSettings } from '../../../src/nodes/server/settings';
 
 const reader = { readFile: (): string => '', readStdin: (): string => '' };

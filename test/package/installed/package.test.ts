@@ -85,6 +85,19 @@ describe('packed in a fresh clone', () => {
     expect(await run(fromTarball, 'npx', '--no', '--', 'tsc', ...options.split(' '), 'all.ts')).toBe('');
   });
 
+  test('its types have no internal members', async () => {
+    const source = `import type { DataNode } from 'slotcache';
+      import type { Connection } from 'slotcache/net';
+      export type Shown = [DataNode['keyspace'], Connection['write']];
+      // @ts-expect-error It is not among the public members of its class.
+      export type Unlisted = DataNode['replication'];
+      // @ts-expect-error It is marked as internal.
+      export type Marked = Connection['kernel'];`;
+    writeFileSync(join(fromTarball, 'members.ts'), source);
+    const options = '--noEmit --strict --skipLibCheck --target es2022 --types node --module node16';
+    expect(await run(fromTarball, 'npx', '--no', '--', 'tsc', ...options.split(' '), 'members.ts')).toBe('');
+  });
+
   test.each([
     ['bun', '1.5.0', 'run'],
     ['deno', '2.9.6', 'run --allow-all'],

@@ -1,5 +1,5 @@
 import { test } from 'vitest';
-import { commandsMarkdown } from '../../../src/public/commands';
+import { commandsMarkdown } from './commands-page';
 import { expectCurrent } from '../../generated';
 
 test('the reference of commands is current', () => expectCurrent('docs/reference/commands.md', commandsMarkdown()));

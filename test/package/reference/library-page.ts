@@ -4,9 +4,10 @@
  */
 import assert from 'node:assert';
 import type TypeScript from 'typescript';
+import { isInternal, publicMembersOf, ts } from '../../../scripts/internal-members.mjs';
 import { exampleOf } from '../examples/example';
 import { code, markdownTable } from './markdown-table';
-import { checker, membersOf, PUBLIC_NAMES, ts, type PublicName } from './public-api';
+import { checker, membersOf, OWN_NAMES, type PublicName } from './public-api';
 
 interface LibraryPage {
   readonly file: string;
@@ -26,7 +27,7 @@ export const LIBRARY_PAGES: readonly LibraryPage[] = [
     entries: ['slotcache', 'slotcache/server', 'slotcache/proxy', 'slotcache/config'],
     main: `createCache CacheOptions Cache startServer RunningServer startGateway GatewayOptions Middleware Command
       keyPrefix rateLimit readThrough GatewayCommand RunningGateway TenantLimits TenantUsage connect DataNode DataNodeEvents
-      ProxyNode ProxyNodeEvents ConfigNode ConfigNodeEvents Client realWorld World CacheError CacheErrorCode`,
+      ProxyNode ProxyNodeEvents ConfigNode ConfigNodeEvents ControlPlane ConfigState Client realWorld World CacheError CacheErrorCode`,
   },
   {
     file: 'testing.md',
@@ -63,17 +64,29 @@ export const LIBRARY_PAGES: readonly LibraryPage[] = [
     main: `Keyspace KeyspaceOptions Database Records Strings Collection Hash List MemberSet SortedSet forEachKey ExpiryCycle
       SnapshotFile SnapshotOptions RdbLoader RdbLoaderOptions`,
   },
+  {
+    file: 'service.md',
+    entries: ['slotcache/net', 'slotcache/commands', 'slotcache/base'],
+    main: `listen Address Listener Connection ConnectionHandler MemoryEnd useTransport CommandTable CommandSpec Bytes Output
+      Settings Clock Timers Log`,
+  },
+  { file: 'lua.md', entries: ['slotcache/lua'], main: 'Sandbox SandboxOptions SandboxScript' },
+  { file: 'replication.md', entries: ['slotcache/replication'], main: 'SlotFeed SlotFeedSink SlotFeedPhase SlotSweep' },
+  {
+    file: 'platform.md',
+    entries: ['slotcache/admin', 'slotcache/agent', 'slotcache/mirror'],
+    main: 'AdminNode AgentNode Programs MirrorNode',
+  },
 ];
 
 /** Of these large classes, users need a few members. The others are only named. */
 const MAIN_MEMBERS: Readonly<Record<string, string | undefined>> = {
-  DataNode: 'start listen addresses connectInMemory shutdown stop pause unpause keyspace',
-  ProxyNode: 'start listen addresses connectInMemory viewKnown acceptView stop',
   Client: 'connect command pipeline close',
   ClusterNode: 'name host port url isRunning node',
   ClusterView: `empty parse toJSON version groups group slotOf ownerOf slotsOf ranges withGroup withoutGroup withMember
     withoutMember withMaster withSlots withRanges`,
   DiskLog: 'load',
+  Output: 'length bytes flush take clear',
   Keyspace: 'setTime database records flush flushAll reclaim trim',
   Database: 'size find peek delete setExpiry',
   Records: 'key type value expiry',
@@ -95,11 +108,8 @@ export function currentPage(page: LibraryPage, committed: string): string {
     return `${block('js', program)}\n\n${block('text', output)}`;
   });
   const names = page.entries
-    .flatMap((entry) => PUBLIC_NAMES.filter((each) => each.entry === entry))
-    .filter(
-      ({ symbol }, i, all) =>
-        isOurs(symbol) && isForUsers(symbol) && all.findIndex((each) => each.symbol === symbol) === i,
-    );
+    .flatMap((entry) => OWN_NAMES.filter((each) => each.entry === entry))
+    .filter(({ name, symbol }, i, all) => all.findIndex((each) => each.symbol === symbol && each.name === name) === i);
   const main = pick(page.main, names);
   const others = names.filter((each) => !main.includes(each));
   return `${paragraphs(
@@ -125,31 +135,33 @@ function sectionOf({ entry, name, symbol }: PublicName, main: readonly PublicNam
   if (ts.isTypeAliasDeclaration(declaration)) {
     const { text } = declaration.getSourceFile();
     const lines = text.slice(declaration.getStart(), text.indexOf('\n', declaration.end));
-    return paragraphs(head, commentOf(symbol), block('typescript', lines.replace('export ', '')));
+    const shown = lines.replace('export ', '').replace(/^ *\/\*\* @internal.*\*\/\n.*\n/gm, '');
+    return paragraphs(head, commentOf(symbol), block('typescript', shown));
   }
 
   const baseOf = (member: TypeScript.Symbol) => main.find((other) => other.name !== name && owns(other.symbol, member));
-  const members = membersOf(symbol).filter(isForUsers);
+  const members = membersOf(symbol);
   const own = members.filter((member) => baseOf(member) === undefined);
   const bases = new Set(members.flatMap((member) => baseOf(member)?.name ?? []));
-  const current = own.filter((member) => !hasTag(member, 'deprecated'));
-  const shown = MAIN_MEMBERS[name] ? pick(MAIN_MEMBERS[name], current) : current;
+  const listed = publicMembersOf(declaration)?.filter((each) => each !== 'constructor');
+  const chosen = MAIN_MEMBERS[name] ?? listed?.join(' ');
+  const shown = chosen === undefined ? own : pick(chosen, own);
   return paragraphs(
     head,
     commentOf(symbol),
     [...constructorsOf(name, symbol), ...shown.map((each) => item(memberText(each), commentOf(each)))].join('\n'),
     listOf('It also has the members of', [...bases]),
-    listOf('Other members:', namesExcept(current, shown)),
-    listOf('Deprecated:', namesExcept(own, current)),
+    listOf('Other members:', namesExcept(own, shown)),
   );
 }
 
 function summaryOf(entry: string, others: readonly PublicName[]): string {
   const names = others.filter((each) => each.entry === entry).sort((a, b) => a.name.localeCompare(b.name, 'en'));
-  const deprecated = names.filter(({ symbol }) => hasTag(symbol, 'deprecated'));
-  const rows = names
-    .filter((each) => !deprecated.includes(each))
-    .map(({ name, symbol }) => ({ name, summary: oneLine(commentOf(symbol)).split(/(?<=\.) (?=[A-Z`(])|:$|: - /)[0] }));
+  if (names.length === 0) return '';
+  const rows = names.map(({ name, symbol }) => ({
+    name,
+    summary: oneLine(commentOf(symbol)).split(/(?<=\.) (?=[A-Z`(])|:$|: - /)[0],
+  }));
   // The comment of a constant often covers its neighbours too, and would mislead alone.
   const described = rows.filter(({ name, summary }) => summary !== '' && name !== name.toUpperCase());
   return paragraphs(
@@ -161,9 +173,6 @@ function summaryOf(entry: string, others: readonly PublicName[]): string {
           described.map(({ name, summary }) => [code(name), summary]),
         ),
     listOf('Also exported:', namesExcept(rows, described)),
-    deprecated
-      .map(({ name, symbol }) => `${code(name)} is deprecated. ${tagsOf(symbol, 'deprecated').join(' ')}`)
-      .join('\n'),
   );
 }
 
@@ -172,7 +181,7 @@ function constructorsOf(name: string, symbol: TypeScript.Symbol): string[] {
   return checker
     .getTypeOfSymbol(symbol)
     .getConstructSignatures()
-    .filter((each) => !hasTag(each, 'internal') && !(each.declaration && isRestricted(each.declaration)))
+    .filter((each) => !(each.declaration && (isInternal(each.declaration) || isRestricted(each.declaration))))
     .map((each) =>
       item(each.declaration ? signatureOf(`new ${name}`, each.getDeclaration()) : `new ${name}()`, textOf(each)),
     );
@@ -225,15 +234,11 @@ function tagsOf(commented: Commented, tag: string): string[] {
   return commented.getJsDocTags().flatMap(({ name, text }) => (name === tag ? [ts.displayPartsToString(text)] : []));
 }
 
-const hasTag = (commented: Commented, tag: string) => tagsOf(commented, tag).length > 0;
-const declarationOf = (symbol: TypeScript.Symbol) => symbol.declarations![0];
-const isOurs = (symbol: TypeScript.Symbol) =>
-  !declarationOf(symbol).getSourceFile().fileName.includes('/node_modules/');
+const declarationOf = (symbol: TypeScript.Symbol) => symbol.valueDeclaration ?? symbol.declarations![0];
 const owns = (owner: TypeScript.Symbol, member: TypeScript.Symbol) =>
   ts.findAncestor(declarationOf(member), (node) => node === declarationOf(owner)) !== undefined;
 const isRestricted = (declaration: TypeScript.Declaration) =>
   (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0;
-const isForUsers = (member: TypeScript.Symbol) => !hasTag(member, 'internal') && !isRestricted(declarationOf(member));
 
 const namesExcept = <Named extends { name: string }>(all: Named[], some: Named[]) =>
   all.filter((each) => !some.includes(each)).map(({ name }) => name);

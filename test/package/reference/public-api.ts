@@ -2,11 +2,9 @@
  * What the entry points export, as the compiler sees it. Loading this file takes seconds, so only one test file does.
  */
 import { readdirSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { relative, resolve } from 'node:path';
 import type TypeScript from 'typescript';
-
-export const ts: typeof TypeScript = createRequire(import.meta.url)('typescript');
+import { isInternal, publicMembersOf, ts } from '../../../scripts/internal-members.mjs';
 
 const folder = resolve(import.meta.dirname, '../../../src/public');
 const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' })
@@ -31,16 +29,27 @@ export const PUBLIC_NAMES: readonly PublicName[] = paths.flatMap((path) =>
   })),
 );
 
+/** Without the types of ioredis, which its replacement only passes on, and which ioredis documents. */
+export const OWN_NAMES = PUBLIC_NAMES.filter(({ symbol }) => !symbol.declarations!.some(isOfDependency));
+
 /** The members of a class, interface or object, with the static ones first. */
 export function membersOf(symbol: TypeScript.Symbol): TypeScript.Symbol[] {
   const types = [checker.getTypeOfSymbol(symbol), checker.getDeclaredTypeOfSymbol(symbol)];
-  return types.flatMap((type) => checker.getPropertiesOfType(type)).filter(isPublic);
+  const listed = symbol.valueDeclaration && publicMembersOf(symbol.valueDeclaration);
+  return types
+    .flatMap((type) => checker.getPropertiesOfType(type))
+    .filter((member) => isPublic(member) && (listed?.includes(member.name) ?? true));
 }
 
-/** Members that come from the language or from a dependency are not ours to promise. */
+/** Internal members are not promised, and those that come from the language or from a dependency are not ours. */
 function isPublic({ name, declarations = [] }: TypeScript.Symbol): boolean {
   const isHidden = (declaration: TypeScript.Declaration): boolean =>
-    (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Private) !== 0 ||
-    declaration.getSourceFile().fileName.includes('/node_modules/');
+    (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0 ||
+    isInternal(declaration) ||
+    isOfDependency(declaration);
   return name !== 'prototype' && !name.startsWith('#') && !declarations.some(isHidden);
+}
+
+function isOfDependency(declaration: TypeScript.Declaration): boolean {
+  return declaration.getSourceFile().fileName.includes('/node_modules/');
 }

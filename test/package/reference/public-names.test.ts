@@ -1,13 +1,12 @@
 /**
- * What the package exports must work in all later versions. So every exported name, with the members of its class,
- * interface or object, stands in public-names.txt, where a review sees each change. The reference of the library is
- * generated from the same names.
+ * The package promises what its manual shows, so it exports nothing else. The reference of the library is generated from the
+ * exported names. Those also stand in public-names.txt with their members, where a review sees each change of the promise.
  */
 import { readFileSync } from 'node:fs';
-import { test } from 'vitest';
+import { expect, test } from 'vitest';
 import { expectCurrent } from '../../generated';
 import { currentPage, LIBRARY_PAGES } from './library-page';
-import { membersOf, PUBLIC_NAMES } from './public-api';
+import { membersOf, OWN_NAMES, PUBLIC_NAMES, type PublicName } from './public-api';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
@@ -23,4 +22,13 @@ test('the public names and their members are those of the committed list', () =>
 test.each(LIBRARY_PAGES)('$file of the library is current', (page) => {
   const path = `docs/reference/library/${page.file}`;
   expectCurrent(path, currentPage(page, read(path)));
+});
+
+test('each exported name is on the page of its entry point', () => {
+  const isShown = ({ entry, name }: PublicName): boolean => {
+    const page = LIBRARY_PAGES.find(({ entries }) => entries.includes(entry));
+    const text = page === undefined ? '' : read(`docs/reference/library/${page.file}`);
+    return text.includes(`\`${name}\``) || text.includes(`### ${name}\n`);
+  };
+  expect(OWN_NAMES.filter((each) => !isShown(each)).map(({ entry, name }) => `${entry} ${name}`)).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { connect } from 'slotcache/net';
+import { connect } from 'slotcache';
 import { startServer } from 'slotcache/testing';
 import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';

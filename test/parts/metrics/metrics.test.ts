@@ -11,7 +11,7 @@ import {
   Rate,
   TrafficStatistics,
   type Sections,
-} from '../../../src/public/metrics';
+} from '../../../src/parts/metrics';
 
 describe('Rate', () => {
   /** A rate, sampled every 100 ms while its counter grew by `step`. */

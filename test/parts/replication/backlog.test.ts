@@ -3,7 +3,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Backlog } from '../../../src/public/replication';
+import { Backlog } from '../../../src/parts/replication/backlog';
 import { rounds } from '../../rounds';
 
 /** A sink that stores copies. */

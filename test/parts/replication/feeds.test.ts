@@ -6,7 +6,8 @@ import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Random, realWorld } from '../../../src/base';
 import { encodeCommand } from '../../../src/resp';
-import { Feeds, FileTransfer, History, ReplicaFeed, type ReplicaConnection } from '../../../src/public/replication';
+import { Feeds, FileTransfer, History, ReplicaFeed } from '../../../src/parts/replication';
+import { type ReplicaConnection } from '../../../src/parts/replication/replica-feed';
 import { Journal } from '../../../src/storage';
 
 /**

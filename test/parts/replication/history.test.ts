@@ -3,7 +3,8 @@
  */
 import { describe, expect, it } from 'vitest';
 import { Random } from '../../../src/base';
-import { History, isStreamId, NO_OFFSET, NO_STREAM } from '../../../src/public/replication';
+import { History, isStreamId, NO_OFFSET } from '../../../src/parts/replication';
+import { NO_STREAM } from '../../../src/parts/replication/history';
 
 describe('a history', () => {
   it('begins with an id of its own', () => {

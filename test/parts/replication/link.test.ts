@@ -5,15 +5,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { asBuffer, realWorld } from '../../../src/base';
 import { memoryPair, type Connection } from '../../../src/net';
-import {
-  Handshake,
-  MasterLink,
-  Transfer,
-  type HandshakeEnd,
-  type Introduction,
-  type LinkUser,
-  SAME_VERSION,
-} from '../../../src/public/replication';
+import { Handshake, type HandshakeEnd } from '../../../src/parts/replication/handshake';
+import { MasterLink, Transfer, type Introduction, type LinkUser, SAME_VERSION } from '../../../src/parts/replication';
 
 const ID = '0123456789abcdef0123456789abcdef01234567';
 const MARK = 'ffffffffff0000000000ffffffffff0000000000';

@@ -4,7 +4,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { AnalysisDescription, AnalysisRecord, ClusterDescription, Comparison } from '../../../src/public/admin';
+import type { AnalysisDescription } from '../../../src/platform/admin/analyses/records';
+import type { AnalysisRecord, ClusterDescription } from '../../../src/platform/admin';
+import type { Comparison } from '../../../src/platform/analysis';
 import { slotOf } from '../../../src/slots';
 import { insist, until } from '../../harness/until';
 import { countsOf } from '../analysis/analyse';

@@ -12,10 +12,10 @@ import {
   POLL_MS,
   type AgentCommand,
   type CommandOutcome,
-  type JoinRequest,
   type NodeStatus,
   type PollRequest,
-} from '../../../src/public/agent';
+} from '../../../src/platform/agent';
+import { type JoinRequest } from '../../../src/platform/agent/protocol';
 
 export const TOKEN = 'join-token';
 const HOST = { name: 'h1', zone: 'z1', business: 'shared' };

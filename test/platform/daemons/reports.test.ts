@@ -2,7 +2,8 @@
  * Resource reports and the export of a drill by cachectl, on real processes.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { DrillRecord, Report } from '../../../src/public/admin';
+import type { DrillRecord } from '../../../src/platform/admin';
+import type { Report } from '../../../src/platform/admin/reports/records';
 import { build } from '../../harness/daemon';
 import { until } from '../../harness/until';
 import { Testbed } from './testbed';

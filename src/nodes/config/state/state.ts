@@ -51,10 +51,12 @@ const FIELDS = Object.keys(STATE.entries) as (keyof StateParts)[];
 // oxlint-disable-next-line no-unsafe-declaration-merging -- The constructor sets every field of this interface.
 export interface ConfigState extends Required<StateParts> {}
 
+/** @publicMembers view */
 export class ConfigState {
   /** The state of a new cluster. */
   static readonly empty = new ConfigState(NOTHING);
 
+  declare readonly view: ClusterView;
   readonly level: number;
 
   constructor(parts: StateParts) {

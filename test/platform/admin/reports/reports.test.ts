@@ -12,12 +12,11 @@ import { CLUSTERS } from '../../../../src/platform/admin/clusters/records';
 import { Agents } from '../../../../src/platform/admin/hosts/agents';
 import { HOSTS, type HostRecord } from '../../../../src/platform/admin/hosts/records';
 import { REPORTS_OF_A_MAKER_MAX } from '../../../../src/platform/admin/reports/archive';
-import { REPORTS } from '../../../../src/platform/admin/reports/records';
+import { REPORTS, type Report } from '../../../../src/platform/admin/reports/records';
 import { Reports } from '../../../../src/platform/admin/reports/reports';
 import { Store } from '../../../../src/platform/admin/store';
 import { Random, realTimers, realWorld } from '../../../../src/base';
 import { SimulatedDisk } from '../../../../src/testing/disk';
-import type { Report } from '../../../../src/public/admin';
 import { handle } from '../handlers';
 import { clusterOf, DAY_MS, historyOf, HOUR_MS, START_MS } from './fixture';
 

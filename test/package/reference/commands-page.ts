@@ -3,10 +3,10 @@
  *
  * A test compares the file with this text; `npm run generate` writes it.
  */
-import { commands, families } from './catalogue';
-import { flagNames } from './flags';
-import { isOnlyInProxy } from './families/proxy';
-import type { CommandSpec } from './table';
+import { commands, families } from '../../../src/commands/catalogue';
+import { flagNames } from '../../../src/commands/flags';
+import { isOnlyInProxy } from '../../../src/commands/families/proxy';
+import type { CommandSpec } from '../../../src/commands/table';
 
 export function commandsMarkdown(): string {
   const all = commands.all.filter((spec) => spec.container === null);
