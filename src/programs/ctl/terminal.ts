@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { decodeText } from '../../base';
+import { decodeText, UNKNOWN_CHARACTER } from '../../base';
 import { EXIT, Failure } from './failure';
 import { readUserFile } from './platform/spec-file';
 
@@ -73,10 +73,10 @@ async function password(prompt: string): Promise<string> {
 /** Returns the lines of a file, or of standard input for `-`. Blanks are part of a password. */
 export function readPasswords(path: string): string[] {
   const text = decodeText(readUserFile(path, PASSWORD_BYTES_MAX));
-  if (text.includes('\0') || text.includes('\uFFFD'))
+  if (text.includes(UNKNOWN_CHARACTER))
     throw new Failure(
       EXIT.usage,
       'the password is neither UTF-8 nor UTF-16 with a byte-order mark: save its file as UTF-8',
     );
-  return text.split(/\r?\n|\r/);
+  return text.split(/\r\n?|\n/);
 }

@@ -39,7 +39,7 @@ export interface ClusterOptions extends CommonOptions {
   readonly directClients?: boolean;
   /** The modes of databases by their numbers, such as `{ 1: 'whole' }`. The others are spread. */
   readonly databases?: Readonly<Record<number, DatabaseMode>>;
-  /** The settings of the whole cluster (`cachectl settings`), such as `down-after-ms`. */
+  /** The settings of the whole cluster (`slotcache settings`), such as `down-after-ms`. */
   readonly settings?: Partial<ClusterSettings>;
   /** The settings of every data node. */
   readonly serverSettings?: SettingsInput<ServerSettings['table']>;

@@ -23,7 +23,6 @@ const TEXT =
 test.each<[string, string | Buffer]>([
   ['plain', TEXT],
   ['CRLF and a byte-order mark', `\uFEFF${TEXT.replaceAll('\n', '\r\n')}`],
-  ['CR', TEXT.replaceAll('\n', '\r')],
   ['UTF-16', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
   ['a comment in Latin-1', Buffer.from(`# größer\n${TEXT}`, 'latin1')],
   ['capitals', TEXT.replace('groups', 'Groups').replace('1gb', '1 GiB').replace('yes', 'TRUE').replace('save', 'SAVE')],
@@ -50,6 +49,7 @@ test.each<[string, string | Buffer]>([
 
 test.each([
   ['', "must have lines like 'name: orders'"],
+  ['name: a\rgroups: 2', 'a carriage return alone'],
   ['groups: 2', 'name: is missing'],
   ['name: ../x', 'name: must have only small letters'],
   ['name: a\ngroup: 2', 'group: is unknown; there are name, business, groups'],

@@ -75,7 +75,7 @@ test('an account of another business sees empty lists, and cannot use a plan or 
     expect((await as('pay', noun)).out).toBe('(none)\n');
   const plan = JSON.parse(await testbed.cachectl('clusters delete shop --dry-run --json')) as { id: string };
   expect((await as('pay', `tasks run ${plan.id}`)).err).toContain('there is no plan');
-  const [backup] = JSON.parse(await testbed.cachectl('backups --json')) as { id: string }[];
+  const [backup] = JSON.parse(await testbed.cachectl('clusters backups --json')) as { id: string }[];
   expect((await as('pay', `clusters backups restore ${backup.id} mine --business payments --yes`)).err).toContain(
     'there is no backup',
   );

@@ -45,7 +45,7 @@ export const MACHINE_COMMANDS: Readonly<Record<string, Declaration>> = {
   },
   'MACHINE SET': {
     usage: `host [STATE ${MACHINE_STATES.join('|')}] [MEMORY bytes]`,
-    does: 'Records what is wanted of a machine of slotcache node, and its memory for data nodes. Only cachectl checks whether the data fit.',
+    does: 'Records what is wanted of a machine of slotcache node, and its memory for data nodes. Only the command line checks whether the data fit.',
     run({ args: [host], options }) {
       const state = MACHINE_STATES.find((each) => each === options.get('STATE')?.toLowerCase());
       if (options.has('STATE') && state === undefined) return error(`ERR the states are ${MACHINE_STATES.join(', ')}`);

@@ -79,7 +79,7 @@ function handlersOf(
   return {
     ...trafficHandlers(world, nodesFor, () => null),
     ...keyHandlers(world, nodesFor),
-    'GET /me': () => ({ name: 'cachectl', role, roles: ['viewer', role], keys, businesses: [], hasPassword: false }),
+    'GET /me': () => ({ name: 'slotcache', role, roles: ['viewer', role], keys, businesses: [], hasPassword: false }),
     'GET /cluster-settings': () => CLUSTER_SETTINGS,
     'GET /clusters/{cluster}': () => observer.description,
     'GET /clusters/{cluster}/health': () => observer.health,

@@ -31,6 +31,7 @@ export async function readSpecFile(path: string): Promise<InputOf<'POST /plans/a
   const text = decodeText(readUserFile(path, SPEC_BYTES_MAX));
   let specs: unknown[];
   try {
+    if (/\r(?!\n)/.test(text)) throw new Error('a line ends with a carriage return alone: save it with LF or CRLF');
     checkLimits(yaml, text);
     const lineCounter = new yaml.LineCounter();
     // A pretty error quotes its line, and there may be an error for every second character.
