@@ -59,7 +59,9 @@ export function jsonOrNull<Output>(schema: v.GenericSchema<unknown, Output>, tex
  */
 export function objectOf<Shape>(entries: {
   [Name in keyof Required<Shape>]: v.GenericSchema<unknown, Required<Shape>[Name]> &
-    (undefined extends Shape[Name] ? { type: 'exact_optional' | 'nullish' } : { default?: {} | null });
+    (undefined extends Shape[Name]
+      ? { type: 'exact_optional' | 'nullish' }
+      : { default?: {} | null } | { type: 'nullable' });
 }): v.GenericSchema<unknown, Shape> {
   return v.object(entries) as v.GenericSchema as v.GenericSchema<unknown, Shape>;
 }

@@ -1,6 +1,8 @@
 /**
  * ScriptPlace: the keys that a server of fixed groups has. No config server tells it, so a proxy does, before its scripts.
  */
+import * as v from 'valibot';
+import { isPlainObject, objectOf, readJson } from '../../base';
 import type { DatabaseEntry } from '../../slots';
 
 export interface ScriptPlace {
@@ -9,6 +11,13 @@ export interface ScriptPlace {
   readonly rules: readonly string[];
   readonly databases: readonly DatabaseEntry[];
 }
+
+const PLACE = objectOf<ScriptPlace>({
+  slots: v.nullable(v.array(v.tuple([v.number(), v.number()]))),
+  rules: v.array(v.string()),
+  // `DatabaseModes` checks the entries.
+  databases: v.array(v.custom<DatabaseEntry>(isPlainObject)),
+});
 
 const CALLER_NAME = /^place:([\da-f]+)$/;
 
@@ -22,9 +31,9 @@ export function callerLineOf(place: ScriptPlace): string {
 
 /**
  * Returns null if this is not the name of a user in such a line.
- * @throws SyntaxError
+ * @throws CacheError BAD_MESSAGE
  */
 export function placeOfCaller(name: string): ScriptPlace | null {
   const hex = CALLER_NAME.exec(name)?.[1];
-  return hex === undefined ? null : (JSON.parse(Buffer.from(hex, 'hex').toString()) as ScriptPlace);
+  return hex === undefined ? null : readJson(PLACE, Buffer.from(hex, 'hex').toString(), 'the place');
 }

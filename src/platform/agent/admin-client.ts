@@ -3,7 +3,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Agent } from 'node:http';
-import { MIB, systemFile } from '../../base';
+import * as v from 'valibot';
+import { MIB, systemFile, jsonOrNull } from '../../base';
 import { httpRequest, keepAliveAgent, readCertificates } from '../../net';
 import { POLL_MS } from './protocol';
 
@@ -72,10 +73,5 @@ export class AdminClient {
 }
 
 function detailOf(body: string): string | null {
-  try {
-    const { detail } = JSON.parse(body) as { detail?: unknown };
-    return typeof detail === 'string' ? detail.replace(/\s+/g, ' ') : null;
-  } catch {
-    return null;
-  }
+  return jsonOrNull(v.object({ detail: v.string() }), body)?.detail.replace(/\s+/g, ' ') ?? null;
 }

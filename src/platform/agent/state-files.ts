@@ -3,7 +3,10 @@
  *
  * A file has format 2 only if an agent of format 1 would misread it, so most hosts can go back to such an agent.
  */
-import { CacheError, replaceFile, type Files } from '../../base';
+import * as v from 'valibot';
+import { CacheError, jsonOrNull, replaceFile, type Files } from '../../base';
+
+const STATE_FILE = v.object({ format: v.picklist([1, 2]), state: v.unknown() });
 
 /** Returns at most `bytesMax` bytes from the end of a file, and none if it does not exist. */
 export function readEnd(files: Files, path: string, bytesMax = Infinity): Buffer {
@@ -24,12 +27,7 @@ export function writeState(files: Files, path: string, state: object, format: 1 
 /** Returns null if the file does not exist. @throws CacheError FILE_FAILED */
 export function readState<State>(files: Files, path: string): State | null {
   if (files.size(path) === null) return null;
-  const text = readEnd(files, path).toString();
-  try {
-    const { format, state } = JSON.parse(text) as { format?: number; state: State };
-    if (format === 1 || format === 2) return state;
-  } catch {
-    // The parser's message could quote a password.
-  }
+  const stored = jsonOrNull(STATE_FILE, readEnd(files, path).toString());
+  if (stored !== null) return stored.state as State;
   throw new CacheError('FILE_FAILED', `'${path}' is damaged, or was written by a newer version`);
 }

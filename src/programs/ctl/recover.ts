@@ -2,7 +2,8 @@
  * `slotcache configs recover`: reads the files of a backup, and sends their content with the request. People save these files
  * with any shell and editor, so encoding, line ends and `--json` make no difference.
  */
-import { CacheError, cutMessage, decodeText, MIB } from '../../base';
+import * as v from 'valibot';
+import { CacheError, cutMessage, decodeText, MIB, readJson } from '../../base';
 import type { Plain } from '../../operations';
 import { ClusterView } from '../../slots';
 import { EXIT, Failure } from './failure';
@@ -56,7 +57,7 @@ function parseView(text: string): ClusterView {
 
 function parseSettings(text: string): object {
   const settings = text.startsWith('{')
-    ? (JSON.parse(text) as object)
+    ? readJson(v.looseObject({}), text, 'it')
     : Object.fromEntries(text.split(/\n\s*/).map((line) => parseLine(line.trimEnd())));
   if (!('down-after-ms' in settings)) throw new SyntaxError('down-after-ms is missing');
   return settings;

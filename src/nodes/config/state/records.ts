@@ -4,6 +4,8 @@
  * All of it is plain data in the Raft log and its snapshots, so the names of fields and commands never change. Some of
  * them are older than the terms in their comments (`lineages`, `partings`, `era`, `does`). Live status (health,
  * offsets, leases) is not here: config servers exchange it, and do not store it.
+ *
+ * The types that the package exports are interfaces, to which their schemas are tied. The others follow from their schemas.
  */
 import * as v from 'valibot';
 import { objectOf, TRUE_OR_MISSING, type Parsed } from '../../../base';
@@ -23,18 +25,25 @@ import type { MoveCommand } from '../moves/records';
 export const STREAM_CHARS_MAX = 64;
 
 /** A config server. */
-export type ConfigMember = Parsed<typeof CONFIG_MEMBER>;
-export const CONFIG_MEMBER = v.object({
-  id: v.number(),
+export interface ConfigMember {
+  readonly id: number;
   /** `host:port` where its peers reach it. */
-  peerAddress: v.string(),
+  readonly peerAddress: string;
   /** `host:port` where clients reach it. */
-  address: v.string(),
-  zone: v.string(),
+  readonly address: string;
+  readonly zone: string;
   /**
    * Identifies its disk; '' before the server first connected. A server with a known number but another incarnation is
    * refused, because its old disk and its votes are lost.
    */
+  readonly incarnation: string;
+}
+
+export const CONFIG_MEMBER = objectOf<ConfigMember>({
+  id: v.number(),
+  peerAddress: v.string(),
+  address: v.string(),
+  zone: v.string(),
   incarnation: v.string(),
 });
 
@@ -105,35 +114,49 @@ export const MEMBER_RECORD = v.object({
  * The kind of a change of master. `automatic`: the master is objectively down. `forced`: an operator requested it, and
  * the master may be down. `planned`: an operator requested it, the master is healthy, and no data is lost.
  */
-export type FailoverKind = (typeof FAILOVER_KINDS)[number];
-const FAILOVER_KINDS = ['automatic', 'forced', 'planned'] as const;
+export type FailoverKind = 'automatic' | 'forced' | 'planned';
 
 /** A running change of master. */
-export type RunningFailover = Parsed<typeof RUNNING_FAILOVER>;
-export const RUNNING_FAILOVER = v.object({
-  group: v.number(),
-  kind: v.picklist(FAILOVER_KINDS),
+export interface RunningFailover {
+  readonly group: number;
+  readonly kind: FailoverKind;
   /** The group's epoch since the change began. */
-  epoch: v.number(),
+  readonly epoch: number;
   /** The member that is to be master; '' for the best one. */
-  target: v.string(),
+  readonly target: string;
   /** An operator has requested the failover without FORCE. Older versions ignore it. */
-  refusesLoss: TRUE_OR_MISSING,
-  formerMaster: v.string(),
-  reason: v.string(),
+  readonly refusesLoss?: true;
+  readonly formerMaster: string;
+  readonly reason: string;
   /** The config servers that considered the master down, as `id:reason`. */
-  votes: v.array(v.string()),
+  readonly votes: readonly string[];
   /** When the leader proposed the change, in milliseconds since the Unix epoch. */
-  beganAtMs: v.number(),
+  readonly beganAtMs: number;
   /**
    * Milliseconds from the master's last reply to the proposal, as the proposer measured them; 0 for a planned change.
    */
+  readonly detectedAfterMs: number;
+}
+
+const RUNNING = {
+  group: v.number(),
+  kind: v.picklist(['automatic', 'forced', 'planned']),
+  epoch: v.number(),
+  target: v.string(),
+  refusesLoss: TRUE_OR_MISSING,
+  formerMaster: v.string(),
+  reason: v.string(),
+  votes: v.array(v.string()),
+  beganAtMs: v.number(),
   detectedAfterMs: v.number(),
-});
+};
+export const RUNNING_FAILOVER = objectOf<RunningFailover>(RUNNING);
 
 /** One phase of a change of master, with its duration. */
-export type PhaseRecord = Parsed<typeof PHASE_RECORD>;
-const PHASE_RECORD = v.object({ phase: v.string(), ms: v.number() });
+export interface PhaseRecord {
+  readonly phase: string;
+  readonly ms: number;
+}
 
 /**
  * Why a member became master or not. `priority`, `offset` and `tie` name the comparison that it lost. `passed-over`: it
@@ -156,33 +179,48 @@ export type CandidateVerdict =
   | 'passed-over';
 
 /** A member at the moment when the new master was chosen. The numbers are −1 if it was not asked or did not answer. */
-export type CandidateRecord = Parsed<typeof CANDIDATE_RECORD>;
-const CANDIDATE_RECORD = v.object({
-  member: v.string(),
-  offset: v.number(),
-  priority: v.number(),
+export interface CandidateRecord {
+  readonly member: string;
+  readonly offset: number;
+  readonly priority: number;
   /** A {@link CandidateVerdict}, or one of a newer version. */
-  verdict: v.string(),
-});
+  readonly verdict: string;
+}
 
 /** The report on a change of master that has ended, for operators. */
-export type FailoverReport = Parsed<typeof FAILOVER_REPORT>;
-export const FAILOVER_REPORT = v.object({
-  ...RUNNING_FAILOVER.entries,
+export interface FailoverReport extends RunningFailover {
   /** The new master; '' if the change was abandoned. */
-  newMaster: v.string(),
-  phases: v.array(PHASE_RECORD),
+  readonly newMaster: string;
+  readonly phases: readonly PhaseRecord[];
   /** The replicas that answered, as `host:port offset`. */
-  offsets: v.array(v.string()),
+  readonly offsets: readonly string[];
   /** How many bytes of the former master's stream the new master lacks. The upper limit is −1 if unknown. */
+  readonly bytesLostAtLeast: number;
+  readonly bytesLostAtMost: number;
+  /** Present if the end of the former master's process was attested and confirmed. Older versions ignore it. */
+  readonly isAttested?: true;
+  /** Present if the change was abandoned for a new process of the former master. Older versions ignore it. */
+  readonly isRestored?: true;
+  /** All members but the former master. Older versions neither write nor keep it. */
+  readonly candidates?: readonly CandidateRecord[];
+  readonly outcome: 'promoted' | 'abandoned';
+  readonly endedAtMs: number;
+}
+
+export const FAILOVER_REPORT = objectOf<FailoverReport>({
+  ...RUNNING,
+  newMaster: v.string(),
+  phases: v.array(objectOf<PhaseRecord>({ phase: v.string(), ms: v.number() })),
+  offsets: v.array(v.string()),
   bytesLostAtLeast: v.exactOptional(v.number(), 0),
   bytesLostAtMost: v.number(),
-  /** Present if the end of the former master's process was attested and confirmed. Older versions ignore it. */
   isAttested: TRUE_OR_MISSING,
-  /** Present if the change was abandoned for a new process of the former master. Older versions ignore it. */
   isRestored: TRUE_OR_MISSING,
-  /** All members but the former master. Older versions neither write nor keep it. */
-  candidates: v.exactOptional(v.array(CANDIDATE_RECORD)),
+  candidates: v.exactOptional(
+    v.array(
+      objectOf<CandidateRecord>({ member: v.string(), offset: v.number(), priority: v.number(), verdict: v.string() }),
+    ),
+  ),
   outcome: v.picklist(['promoted', 'abandoned']),
   endedAtMs: v.number(),
 });

@@ -3,6 +3,8 @@
  * fields. A proxy believes only the cards that it has asked for, so no client can make it name another address.
  */
 import { createHash } from 'node:crypto';
+import * as v from 'valibot';
+import { FLAG, jsonOrNull, objectOf, type Parsed } from '../../../base';
 import { addressOf } from '../../../net';
 import type { ProxyNode } from '../proxy-node';
 
@@ -26,6 +28,9 @@ export const HEALTHY = 8;
 /** The health of a proxy that drains or does not answer. */
 export const GONE = -1;
 
+const INTEGER = v.pipe(v.number(), v.safeInteger());
+const WORD = v.custom<string>(isWord);
+
 /** The proxy that is named as the master. Each change has a higher term. */
 export interface Choice {
   readonly term: number;
@@ -39,18 +44,24 @@ export interface Opinion {
   readonly names: readonly string[];
 }
 
-export interface Card extends Opinion {
+export type Card = Parsed<typeof CARD>;
+const CARD = v.object({
+  choice: v.nullable(objectOf<Choice>({ term: INTEGER, id: WORD })),
+  names: v.pipe(
+    v.array(v.unknown()),
+    v.transform((names) => names.filter(isWord)),
+  ),
   /** Identifies this run of the proxy, under whichever address it is reached. */
-  readonly id: string;
-  readonly health: number;
-  readonly ports: Ports;
+  id: WORD,
+  health: INTEGER,
+  ports: v.object(v.entriesFromList(PORT_KINDS, v.exactOptional(INTEGER))),
   /** Whether it has neither config servers nor `siblings`, so that it could not hand its clients on. */
-  readonly isAlone: boolean;
+  isAlone: FLAG,
   /** The host by which the proxy knows the one that has asked; null if it does not know it yet. */
-  readonly askerHost: string | null;
+  askerHost: v.nullish(WORD, null),
   /** The same for proxies whose middleware is the same; absent if it has none. */
-  readonly middleware?: string | undefined;
-}
+  middleware: v.optional(v.string()),
+});
 
 /** Whether the text can be a word of a message of Sentinel. */
 export function isWord(text: unknown): text is string {
@@ -59,15 +70,7 @@ export function isWord(text: unknown): text is string {
 
 /** Returns null for anything that is not a card. */
 export function parseCard(text: string): Card | null {
-  try {
-    const { askerHost, choice, health, id, isAlone, middleware, names, ports } = JSON.parse(text) as Card;
-    const numbers = [health, choice === null ? 0 : choice.term, ...PORT_KINDS.map((kind) => ports[kind] ?? 0)];
-    const words = [id, askerHost ?? id, choice === null ? id : choice.id];
-    if (!numbers.every(Number.isSafeInteger) || !words.every(isWord)) return null;
-    return { askerHost, choice, health, id, isAlone: isAlone === true, middleware, names: names.filter(isWord), ports };
-  } catch {
-    return null;
-  }
+  return jsonOrNull(CARD, text);
 }
 
 /** The ports at which clients reach this proxy. */

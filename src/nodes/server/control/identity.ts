@@ -5,7 +5,8 @@
  * the newest view, so they move with the directory and not with the address. Only the process that has locked the
  * directory writes there. A node that keeps no files has no data after a restart, and gets a new id.
  */
-import { CacheError, isFailpointOn, readWhole, replaceFile } from '../../../base';
+import * as v from 'valibot';
+import { CacheError, isFailpointOn, jsonOrNull, readWhole, replaceFile } from '../../../base';
 import { GROUP_NONE, isIdentifier, type ClusterView } from '../../../slots';
 import { StoredView } from '../../../parts/views';
 import type { DataNode } from '../data-node';
@@ -15,6 +16,14 @@ const IDENTITY_FILE = 'slotcache-node.json';
 export const VIEW_FILE = 'slotcache-view.json';
 const FORMAT = 1;
 const RETRY_MS = 5000;
+
+const ID = v.pipe(v.string(), v.check(isIdentifier));
+const IDENTITY = v.object({
+  v: v.literal(FORMAT),
+  cluster: v.union([v.literal(''), ID]),
+  group: v.pipe(v.number(), v.integer()),
+  node: ID,
+});
 
 export type IdentityHost = Pick<DataNode, 'persistence' | 'settings' | 'world'>;
 
@@ -117,14 +126,8 @@ export class Identity {
 }
 
 function parseIdentity(text: string, path: string): Pick<Identity, 'cluster' | 'group' | 'node'> {
-  try {
-    const { v, cluster, group, node } = JSON.parse(text.trim()) as Record<string, unknown>;
-    const isId = (id: unknown): id is string => typeof id === 'string' && isIdentifier(id);
-    if (v === FORMAT && (cluster === '' || isId(cluster)) && Number.isInteger(group) && isId(node))
-      return { cluster, group: group as number, node };
-  } catch {
-    // The remedy is the same as for a wrong field.
-  }
+  const stored = jsonOrNull(IDENTITY, text.trim());
+  if (stored !== null) return stored;
   const remedy = 'Remove it if this directory belongs to the member with this address';
   throw new CacheError('FILE_FAILED', `${path} is damaged, or from a newer version. ${remedy}`);
 }

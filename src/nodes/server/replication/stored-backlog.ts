@@ -8,8 +8,9 @@
  * (disk-backlog.ts). The file counts only if the loaded data have a position within it, and a start removes it. It is not
  * synced, because the worst result of its loss is a full synchronisation.
  */
-import { MIB, replaceFile, type ReadableFile } from '../../../base';
-import type { BacklogFilesState, History } from '../../../parts/replication';
+import * as v from 'valibot';
+import { MIB, objectOf, readJson, replaceFile, type Parsed, type ReadableFile } from '../../../base';
+import type { BacklogFilesState } from '../../../parts/replication';
 import { crc64, type StreamPosition } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { BACKLOG_FILE, namesIn, pathIn, reasonOf } from '../persistence/paths';
@@ -19,17 +20,24 @@ const FORMAT = 1;
 const LENGTH_BYTES = 4;
 const CRC_BYTES = 8;
 
-interface Description {
-  readonly v: number;
-  readonly id: string;
-  readonly forks: History['forks'];
+type Description = Parsed<typeof DESCRIPTION>;
+const DESCRIPTION = v.object({
+  v: v.literal(FORMAT, 'is that of a newer version'),
+  id: v.string(),
+  forks: v.array(v.object({ id: v.string(), end: v.number() })),
   /** The offsets of the bytes that follow. */
-  readonly start: number;
-  readonly end: number;
+  start: v.number(),
+  end: v.number(),
   /** How many replicas the node expected. */
-  readonly replicas: number;
-  readonly files: BacklogFilesState | null;
-}
+  replicas: v.number(),
+  files: v.nullable(
+    objectOf<BacklogFilesState>({
+      start: v.number(),
+      end: v.number(),
+      segments: v.array(v.object({ name: v.string(), checksums: v.array(v.number()) })),
+    }),
+  ),
+});
 
 export class StoredBacklog {
   constructor(private readonly node: DataNode) {}
@@ -99,8 +107,7 @@ export class StoredBacklog {
     for (const piece of piecesOf(file, 0, crcAt)) crc64(piece, 0, piece.length, crc);
     if (!bytesOfWords(...crc).equals(bytesAt(file, crcAt, CRC_BYTES))) throw new Error('it is damaged');
     const length = bytesAt(file, 0, LENGTH_BYTES).readUInt32LE();
-    const stored = JSON.parse(bytesAt(file, LENGTH_BYTES, length).toString()) as Description;
-    if (stored.v !== FORMAT) throw new Error('it is from a newer version');
+    const stored = readJson(DESCRIPTION, bytesAt(file, LENGTH_BYTES, length).toString(), 'its description');
     if (stored.id !== id || offset < stored.start || offset > stored.end) throw new Error('it does not fit the data');
     // A replica goes on applying the stream after its last save.
     history.forks = stored.forks.map((fork) => ({ id: fork.id, end: Math.min(fork.end, offset) }));

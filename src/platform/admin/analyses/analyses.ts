@@ -8,14 +8,16 @@
  * fails at once. When its turn comes, the Reading streams snapshots into src/platform/analysis; no snapshot is stored.
  */
 import { join } from 'node:path';
+import * as v from 'valibot';
 import { Problem } from '../../../operations';
 import type { Analysis } from '../../analysis';
-import { readWhole, replaceFileLater } from '../../../base';
+import { isPlainObject, readJson, readWhole, replaceFileLater } from '../../../base';
 import type { Platform } from '../platform';
 import type { Reading } from './reading';
 import { ANALYSES, type AnalysisRecord } from './records';
 
 const FORMAT = 1;
+const STORED = v.object({ format: v.literal(FORMAT), result: v.custom<Analysis>(isPlainObject) });
 const RECORDS_OF_A_CLUSTER_MAX = 20;
 /** The records of deleted clusters stay until this limit is reached. */
 const RECORDS_MAX = 2000;
@@ -58,13 +60,10 @@ export class Analyses {
   resultOf({ id, state }: AnalysisRecord): Analysis {
     if (state !== 'done') throw new Problem('conflict', `the analysis ${id} has no result: its state is ${state}`);
     try {
-      const text = readWhole(this.platform.world.files, this.pathOf(id)).toString();
-      const { format, result } = JSON.parse(text) as { format: number; result: Analysis };
-      if (format === FORMAT) return result;
+      return readJson(STORED, readWhole(this.platform.world.files, this.pathOf(id)).toString(), 'the file').result;
     } catch {
-      // The message of JSON.parse could quote keys.
+      throw new Problem('unavailable', `the file analyses/${id}.json is missing, damaged or of a newer cache-admin`);
     }
-    throw new Problem('unavailable', `the file analyses/${id}.json is missing, damaged or of a newer cache-admin`);
   }
 
   add(order: Order, reading: Reading): AnalysisRecord {

@@ -4,7 +4,8 @@
  * The file is written before its record and removed after it, so a record never names a missing or partial file.
  */
 import { join } from 'node:path';
-import { readWhole } from '../../../base';
+import * as v from 'valibot';
+import { isPlainObject, readJson, readWhole } from '../../../base';
 import { Problem } from '../../../operations';
 import type { Platform } from '../platform';
 import type { Change } from '../store';
@@ -12,6 +13,7 @@ import { REPORTS, type Report, type ReportRecord } from './records';
 import { recordOf } from './report';
 
 const FORMAT = 1;
+const STORED = v.object({ format: v.literal(FORMAT), report: v.custom<Report>(isPlainObject) });
 export const REPORTS_MAX = 500;
 /** Each account and each schedule has this limit, so that a busy one does not displace the reports of others. */
 export const REPORTS_OF_A_MAKER_MAX = 60;
@@ -47,8 +49,8 @@ export class Archive {
   read(id: string): Report {
     const { files, log } = this.platform.world;
     try {
-      const stored = JSON.parse(readWhole(files, this.pathOf(id)).toString()) as { format: number; report: Report };
-      if (stored.format === FORMAT && stored.report.id === id) return stored.report;
+      const { report } = readJson(STORED, readWhole(files, this.pathOf(id)).toString(), 'the file');
+      if (report.id === id) return report;
     } catch (error) {
       log('warning', `Report ${id} cannot be read: ${(error as Error).message}`);
     }

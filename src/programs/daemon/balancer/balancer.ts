@@ -6,8 +6,9 @@ import { once } from 'node:events';
 import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import * as v from 'valibot';
 import type { Backend } from '../../../platform/agent';
-import { realWorld, type Log } from '../../../base';
+import { objectOf, readJson, realWorld, type Log, type Parsed } from '../../../base';
 import type { Sample } from '../../../parts/prometheus';
 import { serveMetrics } from '../metrics-server';
 import { CheckedBackend } from './checked-backend';
@@ -17,17 +18,18 @@ const CONNECT_MS_MAX = 1000;
 const LINGER_MS = 10_000;
 const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 300_000 };
 
-interface Configuration {
-  readonly address: string;
-  readonly port: number;
-  readonly metricsPort: number;
+type Configuration = Parsed<typeof CONFIGURATION>;
+const CONFIGURATION = v.object({
+  address: v.string(),
+  port: v.number(),
+  metricsPort: v.number(),
   /** The path of the unix socket that asks for a reload. */
-  readonly socket: string;
-  readonly backends: readonly Backend[];
-}
+  socket: v.string(),
+  backends: v.array(objectOf<Backend>({ name: v.string(), host: v.string(), port: v.number(), checkPort: v.number() })),
+});
 
 const log: Log = (_, message) => console.log(`${new Date().toISOString()} ${message}`);
-const read = (): Configuration => JSON.parse(readFileSync(process.argv[2], 'utf8')) as Configuration;
+const read = (): Configuration => readJson(CONFIGURATION, readFileSync(process.argv[2], 'utf8'), process.argv[2]);
 const ignore = (): void => {};
 
 /** The one that was chosen last is last, so that equally busy backends take turns. */

@@ -5,14 +5,17 @@
  * `untilMs` even if nobody removes the file. A missing or damaged file is no fault.
  */
 import { readFileSync, statSync } from 'node:fs';
-import { fileFailed, MIB, type Files, type World, type WritableFile } from '../../../base';
+import * as v from 'valibot';
+import { fileFailed, MIB, readJson, type Files, type Parsed, type World, type WritableFile } from '../../../base';
 import type { Network } from '../../../net';
 import { Partition } from './partition';
 
-interface Fault {
-  readonly unreachable: readonly string[];
-  readonly isDiskFull: boolean;
-}
+const FAULT = v.object({
+  untilMs: v.number(),
+  unreachable: v.exactOptional(v.array(v.string()), []),
+  isDiskFull: v.exactOptional(v.boolean(), false),
+});
+type Fault = Omit<Parsed<typeof FAULT>, 'untilMs'>;
 
 const NO_FAULT: Fault = { unreachable: [], isDiskFull: false };
 const POLL_EVERY_MS = 100;
@@ -39,11 +42,8 @@ function readFault(path: string, nowMs: number): Fault {
   try {
     const status = statSync(path, { throwIfNoEntry: false });
     if (status?.isFile() !== true || status.size > FILE_BYTES_MAX) return NO_FAULT;
-    const fields = JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>;
-    const { untilMs, unreachable = [], isDiskFull = false } = fields;
-    const isList = Array.isArray(unreachable) && unreachable.every((each) => typeof each === 'string');
-    const isValid = typeof untilMs === 'number' && isList && typeof isDiskFull === 'boolean';
-    return isValid && nowMs < untilMs ? { unreachable, isDiskFull } : NO_FAULT;
+    const fault = readJson(FAULT, readFileSync(path, 'utf8'), path);
+    return nowMs < fault.untilMs ? fault : NO_FAULT;
   } catch {
     return NO_FAULT;
   }
