@@ -23,6 +23,7 @@ const PARTS = {
       await bundle('esm', 'js');
       // This library is bundled, because it has no form that `require` can load under Jest.
       copyFileSync('node_modules/@exodus/bytes/LICENSE', 'dist/LICENSE.exodus-bytes.txt');
+      copyFileSync('node_modules/valibot/LICENSE.md', 'dist/LICENSE.valibot.txt');
       (await import('./build-console.mjs')).buildConsole();
     },
   },

@@ -120,7 +120,6 @@ export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/dat
 export { MemoryAccount, tightBytesOf, type AccountOwner } from './system/memory-account';
 export { checkOptions, demand, isPlainObject } from './settings/options';
 export { FLAG, jsonOrNull, objectOf, readJson, TRUE_OR_MISSING, type Parsed } from './json';
-export { JsonFields } from './json-fields';
 export { openAddon } from './system/addon';
 export { packagePath } from './system/package-path';
 export { SPARED_MS, surplusOf, type SetAsideData } from './system/surplus';
