@@ -103,7 +103,7 @@ export class TestCluster extends TestBed {
   }
 
   /**
-   * Gives a database a mode, as `cachectl databases set` does, and waits until the nodes follow it.
+   * Gives a database a mode, as `slotcache databases set` does, and waits until the nodes follow it.
    * @throws CacheError REPLY (rejects) if keys would be out of reach in that mode
    * @example
    * await cluster.setMode(1, 'whole');
@@ -203,7 +203,7 @@ export class TestCluster extends TestBed {
   }
 
   /**
-   * Sends a command to the config servers, as `cachectl raw` does. A planned switch that runs out of time is tried three
+   * Sends a command to the config servers, as `slotcache raw` does. A planned switch that runs out of time is tried three
    * times, because a loaded machine can stop all nodes for that long.
    * @example
    * await cluster.control('GROUP', 'SWITCH', 1);
