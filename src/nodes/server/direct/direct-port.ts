@@ -19,7 +19,6 @@ import { writeNote } from '../moves/notes';
 import type { Session } from '../session';
 import { USES_DATA } from '../cluster-clients/cluster-clients';
 import { Dismissals } from './dismissals';
-import { EventsSetting } from './events-setting';
 import { JointUses } from './joint-uses';
 import { refusalForClusterUser, shareUsers } from '../control/rights';
 
@@ -52,7 +51,6 @@ export class DirectPort {
   private lastOpenError = '';
   private readonly sockets: Listeners;
   private readonly uses: JointUses;
-  private readonly events: EventsSetting;
 
   /** @param admit makes the session of a new connection, or refuses it */
   constructor(
@@ -61,7 +59,6 @@ export class DirectPort {
   ) {
     this.dismissals = new Dismissals(node);
     this.uses = new JointUses(node);
-    this.events = new EventsSetting(node);
     this.sockets = new Listeners(node.world, admit);
     const { 'direct-tls-cert-file': certificate, 'direct-tls-key-file': key } = node.settings.values;
     if (certificate !== '') this.sockets.identity = { 'tls-cert-file': certificate, 'tls-key-file': key };
@@ -103,7 +100,6 @@ export class DirectPort {
     else this.isServing = false;
     const hasWaitedTooLong = this.waitsSinceMs !== null && nowMs - this.waitsSinceMs >= WAIT_MS_MAX;
     if (verdict === 'leave' || hasWaitedTooLong) this.leave(hasServedOn ? 0 : DIRECT_DELAYS.closeMs);
-    this.events.repeat();
   }
 
   /** A replica stops serving until its view is confirmed. This runs when it gets the note of its master, or may have missed it. */
@@ -129,7 +125,7 @@ export class DirectPort {
   /** The error reply for a command that does not wait; null if it may go on to the other checks. */
   reasonAgainst(session: Session, spec: CommandSpec, args: CommandArguments): string | null {
     const refusal = refusalForClusterUser(this.node.users, session, spec, args);
-    if (refusal !== null && !this.events.accepts(session, spec, args)) return refusal;
+    if (refusal !== null) return refusal;
     if ((spec.flags & USES_DATA) !== 0) this.commandCount++;
     this.uses.note(session, spec, args);
     return null;
