@@ -58,22 +58,22 @@ export interface Files {
   /** Size of a file in bytes; null if it does not exist. */
   size(path: string): number | null;
   /** How many more bytes fit into a directory; Infinity if that is unknown. */
-  freeBytes?(directory: string): number;
-  /** @internal The size of the file system of a directory; 0 if that is unknown. */
-  totalBytes?(directory: string): number;
-  /** @internal Whether the files of a directory take memory instead of a disk. */
-  isInMemory?(directory: string): boolean;
-  /** @internal When a file or a directory was last changed, by the time of day; null if it does not exist. */
-  modifiedMs?(path: string): number | null;
-  /** @internal The same, but a copy, a move or a change of owner counts too. No program can set this time. */
-  touchedMs?(path: string): number | null;
-  /** @internal Removes a directory with all that is in it. */
-  removeFolderLater?(path: string, done: (error: Error | null) => void): void;
+  freeBytes(directory: string): number;
+  /** The size of the file system of a directory; 0 if that is unknown. */
+  totalBytes(directory: string): number;
+  /** Whether the files of a directory take memory instead of a disk. */
+  isInMemory(directory: string): boolean;
+  /** When a file or a directory was last changed, by the time of day; null if it does not exist or that is unknown. */
+  modifiedMs(path: string): number | null;
+  /** The same, but a copy, a move or a change of owner counts too. No program can set this time. */
+  touchedMs(path: string): number | null;
+  /** Removes a directory with all that is in it. */
+  removeFolderLater(path: string, done: (error: Error | null) => void): void;
   /**
-   * @internal Takes the rights of other users from a file, or from a directory and all that is in it. Releases up to 0.5.0
+   * Takes the rights of other users from a file, or from a directory and all that is in it. Releases up to 0.5.0
    * have left them. It never fails, because the path may be missing, or on a file system that has no such rights.
    */
-  makePrivate?(path: string): void;
+  makePrivate(path: string): void;
   /** The sorted names in a directory; empty if it does not exist. */
   list(directory: string): string[];
   /** Does nothing if the directory exists. */

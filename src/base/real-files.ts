@@ -84,32 +84,26 @@ export class RealFiles implements Files {
     return totalBytes === 0 ? Infinity : freeBytes;
   }
 
-  /** @internal */
   totalBytes(directory: string): number {
     return attempt('look at', directory, () => diskSpaceOf(directory)).totalBytes;
   }
 
-  /** @internal */
   isInMemory(directory: string): boolean {
     return IN_MEMORY_TYPES.includes(attempt('look at', directory, () => statfsSync(directory)).type);
   }
 
-  /** @internal */
   modifiedMs(path: string): number | null {
     return attempt('look at', path, () => unlessMissing(() => statSync(path).mtimeMs));
   }
 
-  /** @internal */
   touchedMs(path: string): number | null {
     return attempt('look at', path, () => unlessMissing(() => statSync(path).ctimeMs));
   }
 
-  /** @internal */
   removeFolderLater(path: string, done: (error: Error | null) => void): void {
     rm(path, { recursive: true, force: true }, (error) => done(failureOf('remove', path, error)));
   }
 
-  /** @internal */
   makePrivate(path: string): void {
     try {
       const status = statSync(path);

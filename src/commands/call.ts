@@ -61,12 +61,12 @@ export interface CallSession {
 export interface CallAccess {
   readonly hasDefaultPassword: boolean;
   /** @internal */
-  readonly isDelegated?: boolean;
+  readonly isDelegated: boolean;
   hasUser(name: string): boolean;
   /** Makes it the user of the session if the password is right. */
   authenticate(session: CallSession, credentials: Credentials, command: string): boolean;
   /** @internal */
-  passwordFieldOf?(session: CallSession): string;
+  passwordFieldOf(session: CallSession): string;
 }
 
 /** A node, as the shared handlers see it. */

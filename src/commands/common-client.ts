@@ -114,7 +114,7 @@ function replyLines(call: CommandCall, sessions: Iterable<CallSession>): void {
   try {
     if (protocol === 3) text.constant(Buffer.from('txt:'));
     for (const session of sessions) {
-      text.constant(Buffer.from(`${session.describe()}${call.node.access?.passwordFieldOf?.(session) ?? ''}\n`));
+      text.constant(Buffer.from(`${session.describe()}${call.node.access?.passwordFieldOf(session) ?? ''}\n`));
       call.checkResultSize(text.length);
     }
     out.reserve(HEAD_BYTES_MAX);

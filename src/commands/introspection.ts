@@ -16,7 +16,7 @@ import { categoryBit, FLAG_NO_MANDATORY_KEYS } from './flags';
 import { containerHelp } from './help';
 import { KeyPositions, type CommandArguments } from './keys';
 import { moduleOf } from './modules';
-import { commandDocs, commandInfoWith, keyFlags, replyName, writeReplyTree, type ReplyTree } from './replies';
+import { commandDocs, commandInfo, keyFlags, replyName, writeReplyTree, type ReplyTree } from './replies';
 import { findKeys, resolve, type CommandSpec } from './table';
 
 const BAD_COMMAND = 'ERR Invalid command specified';
@@ -74,7 +74,7 @@ export const introspectionHandlers: Pick<
   'COMMAND INFO'(call) {
     if (call.argc === 2) return describeAll(call);
     call.reply.array(call.argc - 2);
-    const describe = describer(call, (spec) => commandInfoWith(spec, (each) => call.ownTips(each)));
+    const describe = describer(call, (spec) => commandInfo(spec, (each) => call.ownTips(each)));
     for (const spec of namedFrom(call, 2)) {
       if (spec === undefined) call.reply.null();
       else describe(spec);
@@ -113,7 +113,7 @@ function describeAll(call: CommandCall): void {
   for (const spec of specs)
     writeReplyTree(
       call.reply,
-      commandInfoWith(spec, (each) => call.ownTips(each)),
+      commandInfo(spec, (each) => call.ownTips(each)),
     );
 }
 

@@ -31,13 +31,9 @@ export function replyName(spec: CommandSpec): string {
 /**
  * A command's entry in COMMAND INFO: ten elements, of which the last is an array, or an empty set if there are no
  * subcommands. (Redis documentation, COMMAND.)
+ * @param moreTips gives tips besides those of the declaration
  */
-export function commandInfo(spec: CommandSpec): ReplyTree {
-  return commandInfoWith(spec, () => []);
-}
-
-/** The same with further tips. */
-export function commandInfoWith(spec: CommandSpec, moreTips: (spec: CommandSpec) => readonly string[]): ReplyTree {
+export function commandInfo(spec: CommandSpec, moreTips: (spec: CommandSpec) => readonly string[]): ReplyTree {
   const subcommands = shownSubcommands(spec);
   return array([
     replyName(spec),
@@ -51,7 +47,7 @@ export function commandInfoWith(spec: CommandSpec, moreTips: (spec: CommandSpec)
     { kind: 'set', items: spec.keyLayout.specs.map(keySpecReply) },
     subcommands.length === 0
       ? { kind: 'set', items: [] }
-      : array(subcommands.map((each) => commandInfoWith(each, moreTips))),
+      : array(subcommands.map((each) => commandInfo(each, moreTips))),
   ]);
 }
 

@@ -137,23 +137,6 @@ function readMessage(reader: WireReader, type: Message['type'], from: NodeId, to
   }
 }
 
-export function encodeSnapshot(snapshot: Snapshot): Uint8Array {
-  const writer = new WireWriter();
-  writeSnapshot(writer, snapshot);
-  return writer.finish();
-}
-
-/**
- * Decodes the result of `encodeSnapshot`.
- * @throws CacheError BAD_MESSAGE
- */
-export function decodeSnapshot(bytes: Uint8Array): Snapshot {
-  const reader = new WireReader(bytes);
-  const snapshot = readSnapshot(reader);
-  reader.finish();
-  return snapshot;
-}
-
 /** Encodes a membership as the data of a log entry. */
 export function encodeMembership(membership: Membership): Uint8Array {
   const writer = new WireWriter();

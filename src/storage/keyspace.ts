@@ -314,12 +314,6 @@ export class Keyspace {
     return this.usedDatabases().some((database) => database.expiringHashes > 0);
   }
 
-  /** Gives a record its own copy of a root that it shares with another record. */
-  duplicateValue(record: Address): void {
-    const root = this.records.root(record);
-    if (root !== 0) this.records.setRoot(record, this.types.cursor(this.records.type(record)).duplicate(root));
-  }
-
   /** The access stamp of a new key. */
   newStamp(): number {
     return this.eviction.countsUses ? this.eviction.newStamp() : this.accessClock;

@@ -12,7 +12,7 @@ import {
   type Directives,
   Settings,
 } from '../../src/base';
-import { loadSettingsText } from '../../src/base/settings/file';
+import { loadSettingsText } from '../harness/settings-text';
 
 const does = 'Serves as an example.';
 

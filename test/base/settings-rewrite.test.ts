@@ -16,7 +16,7 @@ import {
   yesNo,
   Settings,
 } from '../../src/base';
-import { loadSettingsText } from '../../src/base/settings/file';
+import { loadSettingsText } from '../harness/settings-text';
 import { rewriteSettingsText } from '../../src/base/settings/rewrite';
 import { makeFolder } from '../harness/folder';
 

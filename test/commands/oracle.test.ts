@@ -183,7 +183,10 @@ describe.skipIf(oracleVersion === null)('compared with a real redis-server', () 
       const [entry] = (await redis.call('COMMAND', 'INFO', replyName(spec))) as unknown[];
       const hint = `redis-server ${oracleVersion} has no ${spec.name}: declare it 'notInRedis', or correct 'since'`;
       expect(entry, hint).not.toBeNull();
-      expect(factsOf(plain(commandInfo(spec))), spec.name).toEqual({ ...factsOf(entry), ...DIFFERENCES[spec.name] });
+      expect(factsOf(plain(commandInfo(spec, () => []))), spec.name).toEqual({
+        ...factsOf(entry),
+        ...DIFFERENCES[spec.name],
+      });
     }
   });
 
@@ -191,7 +194,7 @@ describe.skipIf(oracleVersion === null)('compared with a real redis-server', () 
     for (const spec of commands.roots.filter((each) => each.subcommands !== null && !HIDDEN.includes(each.name))) {
       const [entry] = (await redis.call('COMMAND', 'INFO', spec.name)) as [unknown[]];
       const theirs = (entry[9] as unknown[][]).map(([name]) => name);
-      const ours = (plain(commandInfo(spec)) as unknown[][])[9].map((each) => (each as unknown[])[0]);
+      const ours = (plain(commandInfo(spec, () => [])) as unknown[][])[9].map((each) => (each as unknown[])[0]);
       const newNames = HIDDEN.map((name) => name.toLowerCase().replace(' ', '|'));
       expect(theirs, spec.name).toEqual(
         expect.arrayContaining(ours.filter((name) => !newNames.includes(String(name)))),

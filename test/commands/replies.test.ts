@@ -29,7 +29,7 @@ function text(tree: ReplyTree): string {
 
 describe('COMMAND INFO', () => {
   it('has ten elements', () => {
-    expect(text(commandInfo(spec('TTL')))).toBe(
+    expect(text(commandInfo(spec('TTL'), () => []))).toBe(
       '["ttl", 2, ~[+readonly, +fast], 1, 1, 1, ~[+@keyspace, +@read, +@fast], ~["nondeterministic_output"], ' +
         '~[%{"flags": ~[+RO, +access], "begin_search": %{"type": "index", "spec": %{"index": 1}}, ' +
         '"find_keys": %{"type": "range", "spec": %{"lastkey": 0, "keystep": 1, "limit": 0}}}], ~[]]',
@@ -37,13 +37,15 @@ describe('COMMAND INFO', () => {
   });
 
   it('nests subcommands, unless the container hides them', () => {
-    expect(text(commandInfo(spec('OBJECT')))).toContain('["object|encoding", 3, ~[+readonly], 2, 2, 1');
-    expect(text(commandInfo(spec('DEBUG')))).not.toContain('debug|');
+    expect(text(commandInfo(spec('OBJECT'), () => []))).toContain('["object|encoding", 3, ~[+readonly], 2, 2, 1');
+    expect(text(commandInfo(spec('DEBUG'), () => []))).not.toContain('debug|');
   });
 
   it('derives tips from how a gateway splits a command', () => {
-    expect(text(commandInfo(spec('MGET')))).toContain('~["request_policy:multi_shard"]');
-    expect(text(commandInfo(spec('DBSIZE')))).toContain('~["request_policy:all_shards", "response_policy:agg_sum"]');
+    expect(text(commandInfo(spec('MGET'), () => []))).toContain('~["request_policy:multi_shard"]');
+    expect(text(commandInfo(spec('DBSIZE'), () => []))).toContain(
+      '~["request_policy:all_shards", "response_policy:agg_sum"]',
+    );
   });
 });
 

@@ -2,16 +2,17 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CacheError } from '../../src/base';
-import type { Entry, Membership, Message } from '../../src/raft/types';
+import type { Entry, Membership, Message, Snapshot } from '../../src/raft/types';
 import {
   decodeMembership,
   decodeMessage,
-  decodeSnapshot,
+  readSnapshot,
   encodeMembership,
   encodeMessage,
-  encodeSnapshot,
+  writeSnapshot,
   ENTRY_OVERHEAD_BYTES,
 } from '../../src/raft/wire';
+import { WireReader, WireWriter } from '../../src/raft/wire-bytes';
 import { rounds } from '../rounds';
 
 const integer = fc.maxSafeNat();
@@ -182,6 +183,12 @@ test('snapshots and memberships are equal after encoding and decoding', () => {
     (given: T): void => {
       expect(back(bytes(given))).toEqual(given);
     };
+  const encodeSnapshot = (given: Snapshot): Uint8Array => {
+    const writer = new WireWriter();
+    writeSnapshot(writer, given);
+    return writer.finish();
+  };
+  const decodeSnapshot = (bytes: Uint8Array): Snapshot => readSnapshot(new WireReader(bytes));
   fc.assert(fc.property(snapshot, same(encodeSnapshot, decodeSnapshot)));
   fc.assert(fc.property(membership, same(encodeMembership, decodeMembership)));
 });

@@ -19,6 +19,7 @@ import {
   UNCHANGED,
   UPDATED,
 } from '../../src/values/sorted-set/sorted-set';
+import { withTally } from '../../src/values/sorted-set/tally';
 import { rounds } from '../rounds';
 import { bytes, checkDatabase, Store } from './store';
 
@@ -210,9 +211,11 @@ function draft(sets: SortedSets, from: string, to: string): void {
   const { keyspace } = sets.store;
   const made = new Draft(keyspace, new SortedSet(keyspace));
   const result = made.begin();
-  result.expect(Infinity);
-  for (const [which, value] of all) result.add(value, bytes(which));
-  result.packIfSmall();
+  withTally(keyspace, (tally) => {
+    for (const [which, value] of all) tally.add(value, bytes(which));
+    tally.sort();
+    result.fill(tally);
+  });
   made.moveTo(sets.store.database(), bytes(to));
   made.discard();
   sets.models.set(to, all);

@@ -311,7 +311,7 @@ class GroupSubject extends Subject {
     const ascending = [...this.pending].sort(([a], [b]) => (a < b ? -1 : 1));
     expect([...actual]).toEqual(ascending);
     expect(groups.pendingOfGroup(group)).toBe(actual.size);
-    const consumers = groups.consumersOf(group);
+    const consumers = [...groups.consumerAddresses(group)];
     expect(consumers.map(named)).toEqual([...this.consumers].sort());
     for (const consumer of consumers) {
       const own = ascending.filter(([, entry]) => entry.consumer === named(consumer)).map(([id]) => id);

@@ -77,18 +77,6 @@ export function loadSettings<Table extends SettingsTable>(
   settings.readSecrets();
 }
 
-/** Applies a text in the format of redis.conf. @throws CacheError BAD_SETTING */
-export function loadSettingsText<Table extends SettingsTable>(
-  settings: Settings<Table>,
-  text: string,
-  reader: SettingsReader,
-  options: LoadOptions = {},
-): void {
-  const loader = new Loader(settings, reader, options.directives ?? {}, options.version ?? REDIS_VERSION, options.warn);
-  loader.load(loader.split('-', text), 1, 'file', 0);
-  settings.readSecrets();
-}
-
 class Loader<Table extends SettingsTable> {
   /** The limits of a file apply to all files together. */
   private readonly total = { files: 0, lines: 0, chars: 0 };

@@ -42,8 +42,8 @@ export function surplusOf<Data extends SetAsideData>(
   // A machine gives up the nodes of all its groups at about the same time.
   const recent = withData.filter(({ timeMs }) => timeMs > withData.at(-1)!.timeMs - HOUR_MS);
   const spared = new Set([all.at(-1), largest, ...new Map(recent.map((data) => [data.node, data])).values()]);
-  const shareBytes = DISK_SHARE_MAX * (files.totalBytes?.(directory) || Infinity);
-  let freeBytes = files.freeBytes?.(directory) ?? Infinity;
+  const shareBytes = DISK_SHARE_MAX * (files.totalBytes(directory) || Infinity);
+  let freeBytes = files.freeBytes(directory);
   let keptBytes = sum(all, ({ bytes }) => bytes);
   const surplus: Data[] = [];
   for (const data of all.filter((each) => !spared.has(each))) {

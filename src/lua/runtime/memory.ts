@@ -11,8 +11,6 @@ import { MemoryError } from './errors';
 /** A script that has caught the error and grown to this multiple of its limit is ended. */
 const FATAL_FACTOR = 1.5;
 
-export { HEAP };
-
 /** The memory of one call of a script. */
 export class MemoryBudget {
   private baselineBytes = Infinity;

@@ -197,7 +197,7 @@ export class ConfigNode extends EventEmitter<ConfigNodeEvents> {
   private makeRun(me: OwnIdentity, founders?: ControlIdentity['founders']): Run {
     const mesh = this.mesh!;
     this.world.files.makeDirectory(this.settings.values.dir);
-    this.world.files.makePrivate?.(this.logDirectory);
+    this.world.files.makePrivate(this.logDirectory);
     const { storage, incarnation, number } = openOwnLog(this.world, this.logDirectory, me);
     const id = typeof number === 'number' ? number : me.id;
     const isJoining = number === 'configured' ? me.isJoining : founders === undefined;

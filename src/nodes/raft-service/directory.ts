@@ -26,7 +26,7 @@ export class Directory {
     this.log = join(path, 'log');
     this.clusterName = this.membersText(1);
     makeDirectories(files, path);
-    for (const name of ['members', 'disks', 'log']) files.makePrivate?.(join(path, name));
+    for (const name of ['members', 'disks', 'log']) files.makePrivate(join(path, name));
     if (this.read('members') === '') {
       this.write('disks', 'new');
       this.write('members', this.clusterName);

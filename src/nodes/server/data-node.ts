@@ -536,11 +536,6 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     this.moves?.meter.sawTurn(durationMs, this.statistics.commands, this.dispatch.lastSession);
   }
 
-  /** @internal See `NodeMemory.makeRoom`. */
-  makeRoom(isTimeUp: () => boolean): boolean {
-    return this.memory.makeRoom(isTimeUp);
-  }
-
   /** Whether writes that need memory must be refused, because memory is short and no key may be evicted. */
   isOutOfMemory(): boolean {
     return this.memory.refusal() !== null;

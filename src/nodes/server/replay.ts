@@ -35,7 +35,7 @@ export const SUPERUSER = User.unrestricted('(superuser)');
 export interface ReplayHost extends SessionHost {
   readonly journal: Journal;
   /** @internal */
-  readonly skippedData?: SkippedData;
+  readonly skippedData: SkippedData;
   readonly dispatch: SessionHost['dispatch'] & {
     replay(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
   };
@@ -93,9 +93,9 @@ export class Replayer {
     // The number of errors would not show an error within EXEC.
     session.reply.lastError = '';
     const spec = dispatch.resolve(session, command);
-    const isSkipped = spec?.family === 'module' && node.skippedData?.skipForeignFilter(spec, command) === true;
+    const isSkipped = spec?.family === 'module' && node.skippedData.skipForeignFilter(spec, command);
     if (spec !== null && !isSkipped) dispatch.replay(session, spec, command);
-    else if (spec === null && node.skippedData?.skipCommand(command) === true) this.forgetRefusal();
+    else if (spec === null && node.skippedData.skipCommand(command)) this.forgetRefusal();
     if (node.discardedReplies.length > UNREAD_BYTES_MAX) node.discardedReplies.clear();
     journal.isActive = isActive;
     keyspace.expiredKeyPolicy = expiredKeyPolicy;

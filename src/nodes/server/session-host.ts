@@ -39,7 +39,7 @@ export interface SessionHost {
   readonly statistics: Statistics;
   readonly pushes: { flush(): void };
   /** @internal */
-  readonly clusterClients?: { readonly messages: { sessionEnding(session: Session): void } } | null;
+  readonly clusterClients: { readonly messages: { sessionEnding(session: Session): void } } | null;
   readonly journal: { readonly isPending: boolean };
   /** The number of changes to the data. */
   readonly changes: number;

@@ -99,7 +99,7 @@ export interface DataSession extends CallSession, BlockingSession {
   readonly noTouch: boolean;
   readonly user: User;
   /** @internal A second user, whose rules apply within scripts. */
-  readonly callers?: readonly User[];
+  readonly callers: readonly User[];
   readonly out: Output;
   parked: Parked | null;
 }
@@ -267,7 +267,7 @@ export class Call extends CommandCall {
   /** @internal All users whose rules apply to this command. */
   get users(): User[] {
     const { isInScript, session } = this;
-    return [session.user, ...((isInScript && session.callers) || [])];
+    return [session.user, ...(isInScript ? session.callers : [])];
   }
 
   /**

@@ -31,7 +31,7 @@ export interface LinkUser {
   /** The master will send a snapshot, possibly after a while. It is the state at this position. */
   promised(id: string, offset: number): void;
   /** The master refused, possibly only for now. Another attempt follows. */
-  refused(reason?: string): void;
+  refused(reason: string): void;
   /** The snapshot begins; `totalBytes` is null if the length is unknown. Its pieces follow, then `whole`. */
   arriving(totalBytes: number | null): void;
   piece(buffer: Uint8Array, start: number, end: number): void;

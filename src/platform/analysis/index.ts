@@ -6,13 +6,4 @@ export { compare } from './compare';
 export { analysisDocument, comparisonDocument } from './documents';
 export { escapedText, keyText } from './key-text';
 export { merge } from './merge';
-export type {
-  Analysis,
-  AnalysisOptions,
-  Bucket,
-  Comparison,
-  LargeKey,
-  PrefixChange,
-  PrefixNode,
-  Totals,
-} from './results';
+export type { Analysis, AnalysisOptions, Bucket, Comparison, LargeKey, PrefixNode, Totals } from './results';

@@ -17,13 +17,7 @@ export function payloadOfLibraries(libraries: readonly Uint8Array[], compresses:
   return sealPayload(writer.out, RDB_STRING);
 }
 
-/** Returns the code of each library; null if the payload is invalid. */
-export function librariesOfPayload(payload: Bytes): Uint8Array[] | null {
-  const libraries = readLibraries(payload);
-  return typeof libraries === 'string' ? null : libraries;
-}
-
-/** The same, but returns which part of the payload is invalid. */
+/** Returns the code of each library, or which part of the payload is invalid. */
 export function readLibraries(payload: Bytes): Uint8Array[] | 'footer' | 'type' | 'code' {
   const body = new Bytes();
   if (!openPayload(payload, body)) return 'footer';

@@ -1,5 +1,5 @@
 /**
- * disk: a disk in memory that can crash and fail. It is apart from `sim`, so that the test kit need not load the rest.
+ * disk: a disk in memory that can crash and fail. The nodes of the test kit keep their files on it.
  */
 export { DiskCrash, type DiskOperation } from './disk-faults';
 export { SimulatedDisk, type DiskOptions } from './simulated-disk';

@@ -139,6 +139,37 @@ export class SimulatedDisk implements Files {
     return this.capacityBytes === Infinity ? Infinity : Math.max(0, this.capacityBytes - this.names.bytesUsed);
   }
 
+  totalBytes(): number {
+    return 0;
+  }
+
+  /** It stands for a real disk. */
+  isInMemory(): boolean {
+    return false;
+  }
+
+  modifiedMs(): null {
+    return null;
+  }
+
+  touchedMs(): null {
+    return null;
+  }
+
+  /** Removes the files in a directory. The directories stay, because this disk cannot remove one. */
+  removeFolderLater(path: string, done: (error: Error | null) => void): void {
+    const empty = (directory: string): void => {
+      for (const inner of this.list(directory).map((name) => posix.join(directory, name))) {
+        if (this.size(inner) === null) empty(inner);
+        else this.remove(inner);
+      }
+    };
+    this.later(() => empty(path), done);
+  }
+
+  /** This disk has no rights of users. */
+  makePrivate(): void {}
+
   list(directory: string): string[] {
     return this.run('list', directory, (name) => {
       if (this.names.file(name) !== undefined) throw systemError('ENOTDIR');

@@ -201,13 +201,7 @@ export class MemberSet extends Collection {
    * The positions of this set's members that are in all other sets (`shared`) or in none of them, in the order of a
    * walk. `sets` begins with this one. Null if a page is too large for a batch, which takes billions of members.
    */
-  positionsWhere(sets: Operands<MemberSet>, shared: boolean): number[] | null {
-    const positions = this.findWhere(sets, shared);
-    return positions === null ? null : [...positions];
-  }
-
-  /** @internal The same, but many positions are outside the V8 heap. */
-  findWhere(sets: Operands<MemberSet>, shared: boolean): Numbers | null {
+  positionsWhere(sets: Operands<MemberSet>, shared: boolean): Numbers | null {
     const positions = new NumberList();
     const { tables } = this;
     this.start();

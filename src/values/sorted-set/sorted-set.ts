@@ -28,7 +28,7 @@ import type { ReclaimJob } from '../../storage/memory/reclaimer';
 import { ENCODING_LISTPACK, ENCODING_SKIPLIST, TYPE_SORTED_SET } from '../../storage/memory/records';
 import { preciseScoreText, readScore, spellScore } from './score-text';
 import { SORTED_ROOT_BYTES, SortedRoots } from './sorted-roots';
-import { withTally, type Tally } from './tally';
+import type { Tally } from './tally';
 import type { TreeCursor } from '../../storage/structures/tree-cursor';
 
 /** Conditions of `add`, which can be combined. */
@@ -136,20 +136,6 @@ export class SortedSet extends Collection {
   /** Announces `count` additions, including duplicates. Converts the set now if they would exceed the limit. */
   expect(count: number): void {
     if (this.root === 0 && count > this.keyspace.limits['zset-max-listpack-entries']) this.enlarge();
-  }
-
-  /**
-   * Converts a large set to a packed one if it is within the limits. For results that a command stores as a whole,
-   * whatever the key contained before.
-   */
-  packIfSmall(): void {
-    const { length, keyspace } = this;
-    if (this.root === 0 || length === 0 || length > keyspace.limits['zset-max-listpack-entries']) return;
-    withTally(keyspace, (tally) => {
-      for (this.start(); this.next();) tally.add(this.score, this.name(this.scratch));
-      tally.sort();
-      this.pack(tally);
-    });
   }
 
   /** @internal Fills an empty draft with the members of a sorted tally. */

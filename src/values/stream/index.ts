@@ -126,10 +126,6 @@ export const streamType = valueType({
   },
 });
 
-export function isStreamPayload([form]: Uint8Array): boolean {
-  return form in streamType.rdb.forms;
-}
-
 function formOf(layout: string): RdbForm<Stream> {
   return { layout, encoding: ENCODING_STREAM, decode };
 }

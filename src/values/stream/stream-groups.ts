@@ -198,11 +198,6 @@ export class StreamGroups {
   }
 
   /** All consumers of a group, in order of their names. */
-  consumersOf(group: Address): Address[] {
-    return [...this.consumerAddresses(group)];
-  }
-
-  /** @internal The same, but many addresses are outside the V8 heap. */
   consumerAddresses(group: Address): Numbers {
     return members(this.consumerTree, this.wordsOf(group), wordOf(group) + CONSUMERS, this.consumerCursor);
   }

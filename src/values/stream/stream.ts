@@ -362,11 +362,6 @@ export class Stream extends Collection {
   }
 
   /** All groups, in order of their names. */
-  allGroups(): Address[] {
-    return [...this.groupAddresses()];
-  }
-
-  /** @internal The same, but many addresses are outside the V8 heap. */
   groupAddresses(): Numbers {
     return this.root === 0 ? [] : this.groups.all(this.words, this.at + GROUPS);
   }

@@ -3,7 +3,7 @@
  * the installed versions of Redis describe them. The default settings of all installed servers must load too.
  */
 import { afterEach, expect, test } from 'vitest';
-import { loadSettingsText } from '../../../src/base/settings/file';
+import { loadSettingsText } from '../../harness/settings-text';
 import { absentFamilyOf } from '../../../src/commands';
 import { REDIS_VERSION } from '../../../src/net';
 import { SERVER_DIRECTIVES, serverSettings } from '../../../src/nodes/server/settings';

@@ -2,7 +2,7 @@
  * The settings of the data node: complete, documented, and able to read a redis.conf with every directive.
  */
 import { describe, expect, it } from 'vitest';
-import { loadSettingsText } from '../../../src/base/settings/file';
+import { loadSettingsText } from '../../harness/settings-text';
 import { rewriteSettingsText } from '../../../src/base/settings/rewrite';
 import { type SettingsTable } from '../../../src/base';
 import { SERVER_DIRECTIVES, SERVER_SETTINGS, serverSettings } from '../../../src/nodes/server/settings';

@@ -187,8 +187,8 @@ export class Values {
     expect(ids.length).toBe(stream.length);
     const next = stream.lastId(new StreamId());
     if (next.increment()) stream.append(next, fieldsOf(['name', 'value']), 0, 1);
-    for (const group of stream.allGroups()) {
-      for (const consumer of stream.groups.consumersOf(group)) {
+    for (const group of stream.groupAddresses()) {
+      for (const consumer of stream.groups.consumerAddresses(group)) {
         const pending: StreamId[] = [];
         for (const walk = stream.groups.pendingOfConsumerFrom(consumer, new StreamId()); walk.next();) {
           pending.push(new StreamId().set(walk.id));

@@ -9,8 +9,6 @@ import { allEnded, ServerClient, serverAt } from '../servers/server-client';
 import type { FeedSite } from './change-feed';
 import { AUTOMATIC_FEEDS, failedProbe, FeedChoice, type FeedProbe } from './feed-choice';
 
-export { noFeedText, type FeedProbe } from './feed-choice';
-
 const TIMEOUT_MS = 10_000;
 const POLL_MS = 50;
 const POLLS_MAX = 400;

@@ -67,8 +67,8 @@ export type Middleware = (
   command: Command,
   next: (command?: CommandChange | readonly CommandArgument[]) => Promise<Reply>,
   send: ((...words: CommandArgument[]) => Promise<Reply>) & {
-    /** The same without the ACL rules of the client, and also after `middleware-timeout`. A gateway always gives it. */
-    readonly asGateway?: (...words: CommandArgument[]) => Promise<Reply>;
+    /** The same without the ACL rules of the client, and also after `middleware-timeout`. */
+    readonly asGateway: (...words: CommandArgument[]) => Promise<Reply>;
     /** @internal */
     readonly exchange?: { readonly hasTimedOut: boolean; delay?(waitMs: number): Promise<void> };
   },

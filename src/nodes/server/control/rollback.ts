@@ -118,7 +118,7 @@ export class Rollback {
     // The snapshots of a node that has been emptied must not push out the one that has its data.
     const largest = [...earlier].sort((a, b) => sizeOf(b) - sizeOf(a)).at(0);
     const spare = earlier.filter((name) => name !== largest || sizeOf(name) <= MUCH_LARGER_FACTOR * bytes);
-    let lackingBytes = this.node.persistence.keepsFiles ? bytes - (files.freeBytes?.(dir) ?? Infinity) : 0;
+    let lackingBytes = this.node.persistence.keepsFiles ? bytes - files.freeBytes(dir) : 0;
     if (lackingBytes > sum(spare, sizeOf)) {
       files.remove(temporaryPath);
       throw new CacheError('FILE_FAILED', 'it would leave no room for the next save');

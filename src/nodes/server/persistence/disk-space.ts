@@ -47,8 +47,8 @@ export class DiskSpace {
 function measure({ persistence, settings, world: { files } }: DataNode): Space {
   const { dir } = settings.values;
   try {
-    const totalBytes = persistence.keepsFiles ? (files.totalBytes?.(dir) ?? 0) : 0;
-    return totalBytes === 0 ? null : { totalBytes, freeBytes: files.freeBytes!(dir) };
+    const totalBytes = persistence.keepsFiles ? files.totalBytes(dir) : 0;
+    return totalBytes === 0 ? null : { totalBytes, freeBytes: files.freeBytes(dir) };
   } catch (error) {
     // The next write reports a directory that is gone.
     if (error instanceof CacheError) return null;

@@ -167,17 +167,14 @@ export class FileChoice {
     this.isLogKnown = said === stamp;
     if (isWithin(stamp, said)) return false;
     const lastPath = persistence.appendOnly.directory.parts.at(-1)!.path;
-    const [modifiedMs, touchedMs] = [
-      world.files.modifiedMs?.(lastPath) ?? null,
-      world.files.touchedMs?.(lastPath) ?? null,
-    ];
+    const [modifiedMs, touchedMs] = [world.files.modifiedMs(lastPath), world.files.touchedMs(lastPath)];
     // A copy of the directory changes the times of its files. So only the time within the RDB file may speak against the setting.
     const isSavedLater = touchedMs !== null && 1000 * Number(fields.get('ctime')) > touchedMs + TIME_ERROR_MS;
     if (appendonly && said === undefined && isSavedLater) return false;
     if (isMarked === false || (touchedMs === modifiedMs && this.isSavePutBack(touchedMs))) return appendonly;
     if (isMarked === true || (appendonly && fields.has('slotcache-ver'))) this.attempt(() => this.ownSaves.adopt());
     if (isMarked === true || appendonly) return true;
-    return modifiedMs === null ? said !== undefined : modifiedMs >= world.files.modifiedMs!(persistence.savePath)!;
+    return modifiedMs === null ? said !== undefined : modifiedMs >= world.files.modifiedMs(persistence.savePath)!;
   }
 
   /**
@@ -187,8 +184,8 @@ export class FileChoice {
   private isSavePutBack(loggedMs: number | null): boolean {
     const { persistence, world } = this.node;
     if (loggedMs === null) return false;
-    const markedMs = this.ownSaves.markNames.map((name) => world.files.modifiedMs!(pathIn(this.logPath, name))!);
-    return world.files.touchedMs!(persistence.savePath)! > Math.max(loggedMs, ...markedMs);
+    const markedMs = this.ownSaves.markNames.map((name) => world.files.modifiedMs(pathIn(this.logPath, name))!);
+    return world.files.touchedMs(persistence.savePath)! > Math.max(loggedMs, ...markedMs);
   }
 
   private fieldsOfSave(): ReadonlyMap<string, string> {

@@ -293,7 +293,7 @@ export class Loading implements LoadingProgress {
   private noteRdb(loader: RdbLoader): void {
     this.keysLoaded += loader.keysLoaded;
     this.keysExpired += loader.keysExpired;
-    this.node.skippedData?.loaded(loader);
+    this.node.skippedData.loaded(loader);
     this.addLibraries(loader.functions);
     this.streamPosition = positionOf(loader.aux);
     takeMarks(this.node, loader.aux);

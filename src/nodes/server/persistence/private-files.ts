@@ -12,7 +12,6 @@ export function makeFilesPrivate(
   files: Files,
   names: Readonly<Record<'appenddirname' | 'dbfilename' | 'dir', string>>,
 ): void {
-  if (files.makePrivate === undefined) return;
   const { appenddirname, dbfilename, dir } = names;
   const chosen = [appenddirname, dbfilename, ...tailIdsOf(files, names).map((id) => tailPath(dbfilename, id))];
   for (const name of namesIn(files, dir))

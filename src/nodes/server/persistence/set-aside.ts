@@ -121,7 +121,7 @@ export class SetAside {
 
   private entryOf(path: string): Entry {
     const { clock, files } = this.node.world;
-    const timeMs = files.modifiedMs?.(path) ?? clock.wallMs();
+    const timeMs = files.modifiedMs(path) ?? clock.wallMs();
     return {
       node: 'this',
       path,
@@ -139,7 +139,7 @@ export class SetAside {
     const removed = (error: Error | null): void => {
       if (error !== null) log('warning', `${entry.path} cannot be removed: ${reasonOf(error)}`);
     };
-    if (files.size(entry.path) === null) files.removeFolderLater?.(entry.path, removed);
+    if (files.size(entry.path) === null) files.removeFolderLater(entry.path, removed);
     else files.removeLater(entry.path, removed);
   }
 }

@@ -167,7 +167,7 @@ export class DiskBacklog implements BacklogExtension {
     const { memory, persistence, settings, world } = this.node;
     const { dir, 'repl-backlog-disk-size': bytesMax } = settings.values;
     // Files in memory would count against the limit of a container, without the node's knowledge.
-    const freeBytes = world.files.isInMemory?.(dir) === true ? 0 : (world.files.freeBytes?.(dir) ?? Infinity);
+    const freeBytes = world.files.isInMemory(dir) ? 0 : world.files.freeBytes(dir);
     if (this.bytes > 0 && (freeBytes < this.bytes / 4 || persistence.appendOnly.health.failure !== null)) {
       this.failed(new CacheError('FILE_FAILED', 'the data files need the room'));
       return this.clear();

@@ -6,7 +6,7 @@
  * hints.ts searches again with small changes, to say what would help. risks.ts names the losses that a cluster would
  * not survive. stages.ts places a move for which other nodes make room first.
  */
-export { place, tryPlace, type Placement, type PlacementRefusal } from './place';
+export { place, tryPlace, type Placement } from './place';
 export type { PlacedNode, PlacementHost, PlacementRequest, WantedNode } from './layout';
 export { risksOf } from './risks';
 export { isFront, violationsOf, type Violation } from './rules';

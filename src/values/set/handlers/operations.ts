@@ -158,7 +158,7 @@ function replyWhere(call: Call, sets: Operands<MemberSet>, shared: boolean): voi
 /** Positions of the members of the first set that are in all others (`shared`) or in none of them. */
 function positionsWhere(sets: Operands<MemberSet>, shared: boolean): Numbers {
   const walked = sets.at(0)!;
-  const batched = walked.findWhere(sets, shared);
+  const batched = walked.positionsWhere(sets, shared);
   if (batched !== null) return batched;
   const positions = new NumberList();
   for (walked.start(); nextWhere(sets, shared);) positions.push(walked.position);

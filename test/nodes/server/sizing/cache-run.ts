@@ -49,7 +49,7 @@ export class CacheRun {
   }
 
   say(line: string): unknown {
-    this.node.makeRoom(never);
+    this.node.memory.makeRoom(never);
     return this.client.run(line.split(' '));
   }
 
@@ -60,7 +60,7 @@ export class CacheRun {
   }
 
   set(id: number, bytes = 200, ttlMs = 0): void {
-    this.node.makeRoom(never);
+    this.node.memory.makeRoom(never);
     const expiry = ttlMs === 0 ? NO_EXPIRY : this.nowMs + ttlMs;
     this.node.strings.set(this.call.database, this.keyOf(id), new Bytes(VALUES, 0, bytes), expiry);
   }

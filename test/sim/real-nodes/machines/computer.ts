@@ -13,7 +13,7 @@ import {
   type Settings,
   type World,
 } from '../../../../src/base';
-import { loadSettingsText } from '../../../../src/base/settings/file';
+import { loadSettingsText } from '../../../harness/settings-text';
 import { ConfigNode, configSettings } from '../../../../src/nodes/config';
 import { ProxyNode, proxySettings } from '../../../../src/nodes/proxy';
 import { DataNode, serverSettings } from '../../../../src/nodes/server';

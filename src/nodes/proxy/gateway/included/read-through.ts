@@ -56,7 +56,10 @@ export function readThrough(options: Options): Middleware {
   /** How many commands of each client wait for loads. */
   const loading = new WeakMap<Command['client'], number>();
 
-  /** Replaces the misses among the values of a command. */
+  /**
+   * Replaces the misses among the values of a command. It sends as the gateway, because a user who may read a key need not be
+   * allowed to store it, or to see its lease.
+   */
   async function fill(command: Command, values: Reply[], send: Send): Promise<Reply[]> {
     const { client, keys } = command;
     const missing = [...keys.keys()].filter((i) => values[i] === null && isLoaded(keys[i], command));
@@ -66,7 +69,7 @@ export function readThrough(options: Options): Middleware {
       const batch = new Batch(options, command, part.length);
       loading.set(client, (loading.get(client) ?? 0) + 1);
       await Promise.all(
-        part.map(async (i) => (values[i] = await new Miss(rules, loads, batch, keys[i], asGateway(send)).value())),
+        part.map(async (i) => (values[i] = await new Miss(rules, loads, batch, keys[i], send.asGateway).value())),
       ).finally(() => loading.set(client, loading.get(client)! - 1));
     }
     return values;
@@ -76,7 +79,7 @@ export function readThrough(options: Options): Middleware {
     const { client, inTransaction, isWrite, keys, name } = command;
     if (isWrite) {
       const ending = Promise.all(
-        keys.filter((key) => isLoaded(key, command)).map((key) => asGateway(send)('DEL', leaseOf(key))),
+        keys.filter((key) => isLoaded(key, command)).map((key) => send.asGateway('DEL', leaseOf(key))),
       ).catch(ignore);
       if (REMOVES.has(name)) await ending;
     }
@@ -100,11 +103,6 @@ export function readThrough(options: Options): Middleware {
     if (loaded !== undefined) await loaded.catch(ignore);
     return name === 'GET' ? values[0] : values;
   };
-}
-
-/** A user who may read a key need not be allowed to store it, or to see its lease. */
-function asGateway(send: Send): Send {
-  return send.asGateway ?? send;
 }
 
 function checkReadThrough(options: Options): void {
