@@ -5,13 +5,15 @@
  * so that the former admin cannot command it if that comes back.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { assert, CacheError, pause, type World, withoutCredentials } from '../../base';
+import * as v from 'valibot';
+import { assert, CacheError, objectOf, pause, readJson, type World, withoutCredentials } from '../../base';
 import { AdminRefusal, type AdminClient } from './admin-client';
 import type { ClusterCopies } from './cluster-copies';
 import {
   AGENT_PATHS,
   NAME_PATTERN,
   type AgentCommand,
+  type ClusterCopy,
   type CommandOutcome,
   type HostIdentity,
   type HostReport,
@@ -20,6 +22,21 @@ import {
   type PollRequest,
 } from './protocol';
 import { readState, writeState } from './state-files';
+
+const IDENTITY = objectOf<HostIdentity>({ name: v.string(), zone: v.string(), business: v.string() });
+const COPY = objectOf<ClusterCopy>({
+  cluster: v.pipe(v.string(), v.regex(NAME_PATTERN)),
+  revision: v.object({ epoch: v.number(), number: v.number() }),
+  contents: v.nullable(v.string()),
+});
+const POLL_ANSWER = objectOf<PollAnswer>({
+  epoch: v.pipe(v.number(), v.safeInteger()),
+  host: IDENTITY,
+  // Each command is checked when it runs, so that a wrong one fails alone.
+  commands: v.array(v.object({ id: v.string(), command: v.any() })),
+  auditHead: v.string(),
+  copies: v.array(COPY),
+});
 
 export interface LinkHost {
   readonly copies: ClusterCopies;
@@ -112,7 +129,7 @@ export class AdminLink {
   }
 
   private async join(request: JoinRequest): Promise<void> {
-    const identity = identityOf(JSON.parse(await this.client.post(AGENT_PATHS.join, null, request)) as HostIdentity);
+    const identity = readJson(IDENTITY, await this.client.post(AGENT_PATHS.join, null, request), 'the answer');
     this.update({ identity, key: request.key, tokenHash: hashOf(request.token) });
     this.world.log('notice', `Joined as host ${identity.name} in zone ${identity.zone}`);
   }
@@ -127,12 +144,12 @@ export class AdminLink {
       this.client.post(AGENT_PATHS.poll, key, request).then(resolve, reject);
     });
     if (text === null) return;
-    const answer = answerOf(text);
+    const answer = readJson(POLL_ANSWER, text, 'the answer');
     if (this.outage !== null) log('notice', 'The admin answers again');
     this.outage = null;
     this.answeredMs = clock.monotonicMs();
     const isStale = answer.epoch < this.record.epoch;
-    if (!isStale) this.update({ epoch: answer.epoch, identity: identityOf(answer.host), auditHead: answer.auditHead });
+    if (!isStale) this.update({ epoch: answer.epoch, identity: answer.host, auditHead: answer.auditHead });
     const newCopies = isStale ? [] : answer.copies;
     for (const copy of newCopies) this.host.copies.keep(copy);
     const { size } = this.working;
@@ -197,18 +214,4 @@ function isFinal(error: unknown): boolean {
   return (
     error instanceof AdminRefusal && error.status >= 400 && error.status < 500 && !TRANSIENT.includes(error.status)
   );
-}
-
-function identityOf({ name, zone, business }: HostIdentity): HostIdentity {
-  if ([name, zone, business].every((text) => typeof text === 'string')) return { name, zone, business };
-  throw new CacheError('BAD_MESSAGE', 'the answer names no host');
-}
-
-function answerOf(text: string): PollAnswer {
-  const answer = JSON.parse(text) as PollAnswer;
-  const { epoch, auditHead, commands, copies } = answer;
-  const hasNames = copies.every(({ cluster }) => NAME_PATTERN.test(cluster));
-  const hasIds = Array.isArray(commands) && commands.every(({ id }) => typeof id === 'string');
-  if (Number.isSafeInteger(epoch) && typeof auditHead === 'string' && hasIds && hasNames) return answer;
-  throw new CacheError('BAD_MESSAGE', 'the answer is not that of a poll');
 }

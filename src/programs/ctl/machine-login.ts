@@ -15,7 +15,8 @@ import {
   type Stats,
 } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFile, systemReason, type Files } from '../../base';
+import * as v from 'valibot';
+import { isPlainObject, objectOf, readJson, replaceFile, systemReason, TRUE_OR_MISSING, type Files } from '../../base';
 import { addressText } from '../../net';
 import { EXIT, Failure } from './failure';
 import type { ConfigLogin, TcpAddress } from './login';
@@ -41,6 +42,24 @@ export interface MachineLogin extends Pick<ConfigLogin, 'backups' | 'schedule'> 
   readonly split?: string;
   readonly isRecovering?: true;
 }
+
+const ACCESS = { host: v.string(), port: v.number(), password: v.string() };
+const LOGIN = objectOf<MachineLogin>({
+  servers: v.array(v.object({ host: v.string(), port: v.number() })),
+  password: v.string(),
+  authorities: v.string(),
+  proxy: objectOf<MachineLogin['proxy']>({ ...ACCESS, path: v.exactOptional(v.string()) }),
+  application: objectOf<MachineLogin['application']>({ ...ACCESS, tlsPort: v.exactOptional(v.number()) }),
+  machines: v.exactOptional(
+    v.object({ hosts: v.array(v.string()), cardPort: v.number(), firstGroupPort: v.number(), token: v.string() }),
+  ),
+  backups: v.exactOptional(v.custom<Required<MachineLogin>['backups']>(isPlainObject)),
+  schedule: v.exactOptional(v.object({ 'backup-every': v.string(), 'backup-keep': v.string() })),
+  outage: v.exactOptional(v.string()),
+  isClusterLost: TRUE_OR_MISSING,
+  split: v.exactOptional(v.string()),
+  isRecovering: TRUE_OR_MISSING,
+});
 
 const FILE = 'cachectl.json';
 /** A file with this name asks the machine to recover the cluster. */
@@ -87,11 +106,10 @@ function isClosed(directory: string): boolean {
 function readLogin(directory: string): MachineLogin & ConfigLogin {
   const path = join(directory, FILE);
   try {
-    const login = JSON.parse(readFileSync(path, 'utf8')) as MachineLogin;
+    const login = readJson(LOGIN, readFileSync(path, 'utf8'), 'the file');
     return { ...login, directory, tls: true, cacert: join(directory, login.authorities) };
   } catch (error) {
-    // The message of the parser could quote a password.
-    const reason = error instanceof SyntaxError ? 'it is damaged' : systemReason(error);
+    const reason = systemReason(error);
     const remedy = (error as NodeJS.ErrnoException).code === 'EACCES' ? '; run this as root, or give --servers' : '';
     throw new Failure(EXIT.usage, `the login of this machine, ${path}, cannot be read: ${reason}${remedy}`, {
       cause: error,

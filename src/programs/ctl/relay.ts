@@ -4,9 +4,13 @@
  */
 import { readFileSync } from 'node:fs';
 import { Agent } from 'node:https';
+import * as v from 'valibot';
+import { readJson } from '../../base';
 import { httpRequest } from '../../net';
 import type { ConfigLogin } from './login';
 import { RELAY_HEADER, type MachineLogin } from './machine-login';
+
+const ANSWER = v.object({ error: v.optional(v.string()), reply: v.optional(v.unknown()) });
 
 const agent = new Agent({ keepAlive: true });
 
@@ -24,7 +28,7 @@ export async function askProxyOf(
     headers: { authorization: machines.token, [RELAY_HEADER]: words.map(String).join(' ') },
     signal: AbortSignal.timeout(limitMs),
   });
-  const { error, reply } = (status === 200 ? JSON.parse(body) : {}) as { error?: string; reply?: unknown };
+  const { error, reply } = readJson(ANSWER, status === 200 ? body : {}, 'its answer');
   if (reply === undefined) throw new Error(error ?? 'its machine does not pass questions on');
   return reply;
 }

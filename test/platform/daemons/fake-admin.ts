@@ -92,6 +92,6 @@ export class FakeAdmin {
         setTimeout(resolve, POLL_MS).unref();
       });
     }
-    return [200, { epoch: this.epoch, host: HOST, commands: unsent(), auditHead: `head-${this.epoch}` }];
+    return [200, { epoch: this.epoch, host: HOST, commands: unsent(), auditHead: `head-${this.epoch}`, copies: [] }];
   }
 }

@@ -4,10 +4,13 @@
  */
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import * as v from 'valibot';
 import { clientOf, type AdminClient, type ApiRequest } from '../../../platform/api';
-import { realTimers, sleep } from '../../../base';
+import { readJson, realTimers, sleep } from '../../../base';
 import { httpRequest, httpResponse, type HttpAnswer } from '../../../net';
 import { EXIT, Failure } from '../failure';
+
+const PROBLEM = v.object({ code: v.string(), detail: v.string(), hints: v.optional(v.array(v.string()), []) });
 
 export interface AdminOptions {
   readonly url: URL;
@@ -87,7 +90,7 @@ function answerOf(origin: string, { body, headers, status }: HttpAnswer): unknow
   if (!/^application\/(problem\+)?json/.test(type))
     throw new Failure(EXIT.unreachable, `${origin} is not a cache-admin: it answers ${status} with '${type}'`);
   if (status === 200) return JSON.parse(body);
-  const { code, detail, hints = [] } = JSON.parse(body) as { code: string; detail: string; hints?: string[] };
+  const { code, detail, hints } = readJson(PROBLEM, body, `the answer of ${origin}`);
   const lines = [detail, ...hints.map((hint) => `  try: ${hint}`)];
   throw new Failure(code === 'invalid' ? EXIT.usage : EXIT.refused, lines.join('\n'));
 }
