@@ -2,7 +2,7 @@
  * The directives of a spec reach the nodes, at once or by a restart.
  */
 import { expect, test } from 'vitest';
-import { defaultsOf, requireOpen } from '../../../src/platform/admin/clusters/directives';
+import { defaultsOf, requireOpen, sharedOf } from '../../../src/platform/admin/clusters/directives';
 import { nodeSpecOf } from '../../../src/platform/admin/clusters/node-spec';
 import { endpointOf, nodesOf, type ClusterSpec } from '../../../src/platform/admin/clusters/records';
 import { specOf } from '../../../src/platform/admin/clusters/spec';
@@ -12,6 +12,8 @@ import { proxySettings } from '../../../src/nodes/proxy';
 import { clusterOf } from './reports/fixture';
 
 const shop = clusterOf('shop', { groups: 1, balancers: 2, 'proxy-settings': { 'cluster-protocol': 'yes' } });
+
+const SHARE = 'give the config servers the settings of the spec';
 
 function stepsOf(given: Partial<ClusterSpec>): string[] {
   const spec = specOf(shop.spec, { name: 'shop', ...given }, true);
@@ -34,12 +36,22 @@ function valuesOf(given: Partial<ClusterSpec>) {
 
 test('only a directive that is read at the start restarts nodes', () => {
   expect(stepsOf({ 'proxy-settings': { 'cluster-protocol': 'yes' } })).toEqual([]);
-  expect(stepsOf({ 'proxy-settings': { 'read-from': 'nearest' } })).toEqual(['give the proxies the settings']);
+  expect(stepsOf({ 'proxy-settings': { 'read-from': 'nearest' } })).toEqual([SHARE, 'give the proxies the settings']);
   expect(stepsOf({ 'proxy-settings': { 'tcp-backlog': '99' } })).toEqual([
+    SHARE,
     'restart shop-proxy-1',
     'restart shop-proxy-2',
   ]);
   expect(stepsOf({ settings: { 'tcp-backlog': '99' } })).toContain('restart shop-server-2');
+});
+
+test('the config servers get the settings while the nodes have the larger size, and at an upgrade', () => {
+  const settings = { 'repl-backlog-size': '32mb' };
+  expect(stepsOf({ settings, maxmemory: shop.spec.maxmemory * 2 }).at(-1)).toBe(SHARE);
+  expect(stepsOf({ settings, maxmemory: shop.spec.maxmemory / 2 })[0]).toBe(SHARE);
+  expect(stepsOf({ release: 'next' })[0]).toBe(SHARE);
+  const given = { 'hash-max-ziplist-value': '1kb', 'memory-limit': '1gb', 'write-quorum-error': 'noreplicas' };
+  expect([...sharedOf('settings', given)]).toEqual([['hash-max-listpack-value', '1024']]);
 });
 
 test('the proxies know the addresses of the cluster, also after a change', () => {

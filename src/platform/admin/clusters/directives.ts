@@ -34,6 +34,18 @@ export function defaultsOf(field: DirectiveField, spec: Holder): Directives {
   );
 }
 
+/** The directives that the config servers keep, by the names of their rows, and with values as a daemon shows them. */
+export function sharedOf(field: DirectiveField, directives: Directives = {}): Map<string, string> {
+  const known = PROGRAMS[field].settings();
+  const shared = new Map<string, string>();
+  for (const [given, text] of Object.entries(directives)) {
+    const name = known.canonicalName(given);
+    if (name === null || known.scopeOf(name) !== 'cluster' || known.table[name].traits.inert === true) continue;
+    if (known.change([name, text], false, [name]) === null) shared.set(name, known.getText(name)!);
+  }
+  return shared;
+}
+
 /** Those of a node's directives that its spec must have named. */
 export function chosenDirectivesOf(field: DirectiveField, ofNode: Directives): Directives {
   const { defaults, settings } = PROGRAMS[field];

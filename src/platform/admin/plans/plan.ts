@@ -23,6 +23,7 @@ export interface ModeChange {
 export interface StepFields {
   start: { readonly nodes: readonly string[] };
   configure: { readonly nodes: readonly string[] };
+  share: object;
   await: { readonly nodes: readonly string[] };
   restart: { readonly node: string };
   drain: { readonly node: string };

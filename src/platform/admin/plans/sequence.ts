@@ -31,6 +31,7 @@ export interface Change {
 
 export const CHECK: Step = { does: 'check', text: 'write and read a key of each group, as a client' };
 export const RESTRICT: Step = { does: 'restrict', text: 'give the admin and the applications separate users' };
+const SHARE: Step = { does: 'share', text: 'give the config servers the settings of the spec' };
 export const BACK_UP: Step<'back-up'> = { does: 'back-up', text: 'save an RDB file of each group' };
 
 export function stepsOfCreation(
@@ -44,6 +45,7 @@ export function stepsOfCreation(
     ...joining(ofKind(wanted, 'server')),
     { does: 'spread', groups, rules: backup?.rules ?? [], text: 'assign the slots to the groups' },
     ...awaiting(wanted),
+    SHARE,
     RESTRICT,
     ...settingModes(modes),
     ...(backup === null ? [] : [{ does: 'restore', backup: backup.id, text: `load backup ${backup.id}` } as const]),
@@ -63,13 +65,16 @@ export function stepsOfChange(change: Change): Step[] {
   const announcing = (to: readonly Named[]): Step[] =>
     hasNewConfigs ? [{ does: 'configure', nodes: idsOf(to), text: 'give the nodes the list of config servers' }] : [];
   const isShrinking = spec.maxmemory < before.maxmemory;
+  // The settings were judged with the larger `maxmemory`, so they come while the nodes have that one.
+  const parts = [sharing(change), configuring(change, staying)];
+  const resizing = (spec.maxmemory > before.maxmemory ? parts.reverse() : parts).flat();
   const restarted = restartedKinds(change);
   // A mode must be there before slots divide the database. Otherwise it may need the single group.
   const areModesFirst = transfers.length === 0 || spec.groups > 1;
   const steps = [
     ...certifying(before, spec, wanted),
     ...(areModesFirst ? settingModes(modes) : []),
-    ...(isShrinking ? [] : configuring(change, staying)),
+    ...(isShrinking ? [] : resizing),
     ...adding(wanted.filter(isEarly)),
     ...leaving.filter(isEarly).flatMap((node) => retiring(node, shape)),
     ...adding(wanted.filter((node) => !isEarly(node))),
@@ -82,7 +87,7 @@ export function stepsOfChange(change: Change): Step[] {
     ...(ofKind(leaving, 'balancer').length > 0 ? announcingBalancers(spec, [...staying, ...wanted]) : []),
     ...(change.allowsEviction ? evicting(moving(transfers)) : moving(transfers)),
     ...goneGroups.flatMap((group) => dissolving(group, leaving)),
-    ...(isShrinking ? configuring(change, staying) : []),
+    ...(isShrinking ? resizing : []),
     ...stepsOfRestart(ofKind(staying, ...restarted), masters).slice(0, -1),
     ...(areModesFirst ? [] : settingModes(modes)),
   ];
@@ -107,6 +112,14 @@ export function stepsOfDeletion(nodes: readonly Named[]): Step[] {
   return [ofKind(nodes, 'balancer', 'proxy', 'mirror'), ofKind(nodes, 'config'), ofKind(nodes, 'server')].flatMap(
     removing,
   );
+}
+
+/** An upgrade has this step too, because the config servers of an older cluster lack the settings of its spec. */
+function sharing({ before, spec }: Change): Step[] {
+  const fields = ['settings', 'proxy-settings'] as const;
+  const isDue = (field: (typeof fields)[number]): boolean =>
+    changedDirectives(field, before.release === spec.release ? before : {}, spec).length > 0;
+  return fields.some(isDue) ? [SHARE] : [];
 }
 
 /** A replica never has less memory than its master, because it may become the master. */

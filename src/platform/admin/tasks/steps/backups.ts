@@ -143,7 +143,6 @@ async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
   const { cluster, control, platform } = context;
   const { commonSettings = {}, spec } = job.backup;
   const users = await usersIn(platform, job.backup);
-  const proxies = nodesOf(cluster, 'proxy');
   await restoreControlSettings(control, job.backup.controlSettings);
   const check = { flushes: true };
   const { shortage } = await loadInProcess(platform.world, { ...job, check }, context.signal, context.report);
@@ -153,9 +152,12 @@ async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
   }
   await restoreData(context, job, false);
   await context.untilReady(nodesOf(cluster, 'server'));
-  for (const [name, value] of Object.entries(commonSettings))
-    if (cluster.spec.settings[name] === spec.settings[name])
-      await control.ask(proxies[0], ['CONFIG', 'SET', name, value]);
+  for (const [name, value] of Object.entries(commonSettings)) {
+    // The new spec decides the size, and each setting in which it differs from that of the backup.
+    const isOfSpec = name === 'maxmemory' || cluster.spec.settings[name] !== spec.settings[name];
+    if (!isOfSpec && value !== spec.settings[name]) await control.change('COMMON SET', 'setting', name, value);
+  }
+  await control.read('COMMON AWAIT');
   await restoreUsers(context, users);
 }
 

@@ -13,11 +13,13 @@ import { CERTIFICATE_STEPS } from './certificates';
 import type { StepHandler, StepHandlers } from './context';
 import { MEMBERSHIP_STEPS } from './membership';
 import { PROCESS_STEPS } from './processes';
+import { SETTING_STEPS } from './settings';
 import { SLOT_STEPS } from './slots';
 import { TRAFFIC_STEPS } from './traffic';
 
 const STEPS: StepHandlers<keyof StepFields> = {
   ...PROCESS_STEPS,
+  ...SETTING_STEPS,
   ...MEMBERSHIP_STEPS,
   ...SLOT_STEPS,
   ...TRAFFIC_STEPS,

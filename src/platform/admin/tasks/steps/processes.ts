@@ -11,6 +11,7 @@ import { purge } from '../../hosts/purging';
 import type { Step } from '../../plans/plan';
 import type { StepContext, StepHandlers } from './context';
 import { stepDown } from './membership';
+import { updateKeptMemory } from './settings';
 
 const UNKNOWN_DIRECTIVE = /Unknown option .* - ('.*')/;
 
@@ -24,10 +25,7 @@ export const PROCESS_STEPS: StepHandlers<'start' | 'configure' | 'await' | 'rest
   },
   configure: {
     async run({ nodes }, context) {
-      const { before, spec } = context.plan;
-      // A value that a client has set for all data nodes would win over the new directive.
-      for (const name of Object.keys(await context.control.commonSettings()))
-        if (spec.settings[name] !== before?.settings[name]) await context.change('COMMON UNSET', 'setting', name);
+      await updateKeptMemory(context);
       await context.forAll(context.nodes(nodes), (node) => configure(node, context));
     },
     undo: unconfigure,
@@ -61,7 +59,8 @@ function configure(node: NodeRecord, { cluster, deployer, signal }: StepContext)
 }
 
 /** The nodes must forget the nodes that the plan has added, and get the defaults of the directives that it has added. */
-function unconfigure({ nodes }: Step<'configure'>, context: StepContext): Promise<void> {
+async function unconfigure({ nodes }: Step<'configure'>, context: StepContext): Promise<void> {
+  await updateKeptMemory(context);
   const { cluster, deployer, plan, signal } = context;
   const isOld = ({ id }: NodeRecord): boolean => !plan.added.some(({ node }) => node.id === id);
   const former = { ...cluster, nodes: cluster.nodes.filter(isOld) };
