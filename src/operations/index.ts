@@ -43,7 +43,7 @@ export { findSurvivors } from './backup/survivors';
 export type { OperationContext } from './context';
 export { Caller, patientClient, type CallerOptions } from './control/caller';
 export { ConfigClient, plainOf, type Plain } from './control/client';
-export { isRefusal, Refusal, refusalOf, unlessUnknown } from './control/refusal';
+export { isRefusal, Refusal, refusalOf } from './control/refusal';
 export type { ChangeRequest } from './control/requests';
 export { refuseStrays } from './control/strays';
 export { awaitDaemons, whyNoRoom, type SettingChanges } from './control/setting-checks';

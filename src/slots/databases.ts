@@ -53,8 +53,6 @@ export class DatabaseModes {
   readonly entries: readonly DatabaseEntry[];
   /** Two views with the same signature, and the same slot rules, put each key into the same slot. It is '' without homes. */
   readonly signature: string;
-  /** Whether a database has a home or is about to get one. Nodes of older versions cannot take part then. */
-  readonly needsHomes: boolean;
   private readonly byNumber = new Map<number, DatabaseEntry>();
   private readonly homes: Int16Array;
 
@@ -69,7 +67,6 @@ export class DatabaseModes {
     const whole = this.entries.filter(({ mode }) => mode === 'whole');
     this.homes = new Int16Array((whole.at(-1)?.database ?? -1) + 1).fill(NO_HOME);
     for (const { database, home } of whole) this.homes[database] = home!;
-    this.needsHomes = whole.length > 0 || entries.some(({ change }) => change !== undefined);
     this.signature = whole.map(({ database, home }) => `${database}:${home}`).join();
   }
 

@@ -2,11 +2,11 @@ export {
   CAPABILITY_LEVELS,
   clusterCan,
   FOLLOWER_CAPABILITIES,
-  followerCan,
+  isCacheServer,
   SERVER_CAPABILITIES,
   serverCan,
 } from './capabilities';
-export { isCacheServer, isOutdatedVersion, isOutdatedView, OLDEST_LEVEL, TOO_OLD } from './oldest-release';
+export { isOutdatedVersion, isOutdatedView, OLDEST_LEVEL, TOO_OLD } from './oldest-release';
 export { CLUSTER_SLOT_COUNT, CLUSTER_SLOTS_PER_SLOT, clusterSlotOf, slotContaining } from './cluster-slot';
 export { crc32 } from './crc32';
 export { hashedPartOf, SLOT_COUNT, slotOf, type SlotId } from './slot-of';

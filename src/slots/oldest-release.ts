@@ -10,7 +10,6 @@
  *
  * Stored data have no such limit. The level of an older state is raised before the cluster serves.
  */
-import type { MemberParts } from './groups';
 import type { ClusterView } from './view';
 
 /** The level of a cluster of 0.5.0. Only the code that applies the Raft log needs to know lower ones. */
@@ -28,9 +27,4 @@ export function isOutdatedVersion(version: string): boolean {
 /** Whether no daemon may follow this view. A new cluster gets its level after its first views, which have no groups. */
 export function isOutdatedView({ groups, level }: ClusterView): boolean {
   return level < OLDEST_LEVEL && groups.length > 0;
-}
-
-/** Whether a member is known to be a cache-server. It gets its node id with its first answer, and a stock server has none. */
-export function isCacheServer({ node }: Pick<MemberParts, 'node'>): boolean {
-  return Boolean(node);
 }

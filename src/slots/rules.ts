@@ -37,7 +37,7 @@ export function plainRule(rule: string): string {
 }
 
 export class SlotRules {
-  /** @internal The rules without their `{}`, as older versions know them. */
+  /** @internal The rules without their `{}`, as the JSON of a view has them. */
   readonly plainTexts: readonly string[];
   /** Whether keys are hashed as in Redis Cluster, so that its clients can use the data nodes. */
   readonly hasClusterClients: boolean;

@@ -111,18 +111,18 @@ export interface Observation {
 
 /** Watches the data nodes. It works on every config server. */
 export interface MonitorPart extends ControlPart {
-  /** @internal */ readonly clocks?: Clocks;
+  /** @internal */ readonly clocks: Clocks;
   opinionsCame(from: NodeId, opinions: Opinions): void;
   /** An agent reports that the process with this run id has ended. Run ids that are not in the state are ignored. */
-  attested?(runId: string): void;
+  attested(runId: string): void;
   /** The watchdog of a data node reports that its main thread has been in one command for so long. */
-  busy?(runId: string, busyMs: number): void;
+  busy(runId: string, busyMs: number): void;
   /** @internal Another process than the accepted one says that it has the address of this member. */
-  addressClaimed?(memberId: string): void;
+  addressClaimed(memberId: string): void;
   /** @internal The newest INFO of a member; null before the first. */
-  info?(memberId: string): NodeInfo | null;
+  info(memberId: string): NodeInfo | null;
   /** @internal */
-  observation?(memberId: string): Observation;
+  observation(memberId: string): Observation;
   /** Whether a data node that is too old for this cluster runs at the address of this member. */
   isOutdated(memberId: string): boolean;
   /** The same for a process, by its run id. */
@@ -136,7 +136,7 @@ export interface LeaseManagerPart extends ControlPart {
   renewServer(runId: string, version: number): LeaseAnswer;
   renewProxy(runId: string, version: number): LeaseAnswer;
   /** @internal Whether this renewal may be answered a heartbeat later, without delaying any write or failover. */
-  isRoutine?(runId: string, version: number): boolean;
+  isRoutine(runId: string, version: number): boolean;
   /** The lease and view version of a proxy or data node. */
   describe(runId: string): Figures;
 }
@@ -157,7 +157,7 @@ export interface FailoverDriverPart extends ControlPart {
     refusesLoss?: boolean,
   ): void;
   /** @internal Why a group takes no writes; else null. `spare` is a node that asks to join it. */
-  problemOf?(group: number, spare?: string): GroupProblem | null;
+  problemOf(group: number, spare?: string): GroupProblem | null;
   /** The phase of the change of master in a group; '' if none runs here. */
   phase(group: number): string;
 }
@@ -166,17 +166,13 @@ export interface ControlParts {
   readonly monitor: MonitorPart;
   readonly leases: LeaseManagerPart;
   readonly driver: FailoverDriverPart;
-  /** Without it, dual write is refused. */
-  readonly dualWrite?: DualWriteDriver;
-  /** Without it, moves are refused. */
-  readonly moves?: MoveDriver;
-  /** @internal Without it, the modes of databases are refused. */
-  readonly modes?: ModeDriver;
-  /** Without it, no server gets the common settings and libraries. */
-  readonly common?: {
+  readonly dualWrite: DualWriteDriver;
+  readonly moves: MoveDriver;
+  readonly modes: ModeDriver;
+  readonly common: {
     awaitSupply(memberId: string | null, done: () => void): void;
-    /** @internal */ faultOf?(memberId: string): SettingFault | null;
-    /** @internal */ lackOf?(memberId: string, entry: CommonEntry): string | null;
+    /** @internal */ faultOf(memberId: string): SettingFault | null;
+    /** @internal */ lackOf(memberId: string, entry: CommonEntry): string | null;
   };
   /** All parts, in the order in which they are started and notified. */
   readonly all: readonly ControlPart[];

@@ -343,7 +343,7 @@ export class ControlPlane implements ControlHost {
   private isRoutine([noun, verb, , runId, version, option]: readonly string[]): boolean {
     if (noun === 'NODE') return verb === 'REPORT';
     const isPlainRenewal = noun === 'LEASE' && verb === 'RENEW' && option !== 'REPORT';
-    return isPlainRenewal && this.parts.leases.isRoutine?.(runId, Number(version)) === true;
+    return isPlainRenewal && this.parts.leases.isRoutine(runId, Number(version));
   }
 
   proposeNamed(
@@ -357,7 +357,7 @@ export class ControlPlane implements ControlHost {
       const message = `all config servers must know this change, but ${reason}`;
       return done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });
     }
-    const atMs = this.parts.monitor.clocks?.datingMs ?? this.world.clock.wallMs();
+    const atMs = this.parts.monitor.clocks.datingMs;
     const data = encodeCommand({ command, by, requestId, atMs });
     if (data.length > CONTENT_BYTES_MAX) {
       const message = `a change may have ${CONTENT_BYTES_MAX} bytes as JSON`;
@@ -424,17 +424,17 @@ export class ControlPlane implements ControlHost {
       },
       forming: this.forming,
       reports: this.reports,
-      observation: (memberId) => parts.monitor.observation?.(memberId),
-      settingFault: (memberId) => parts.common?.faultOf?.(memberId) ?? null,
-      settingLack: (memberId, entry) => parts.common?.lackOf?.(memberId, entry) ?? null,
+      observation: (memberId) => parts.monitor.observation(memberId),
+      settingFault: (memberId) => parts.common.faultOf(memberId),
+      settingLack: (memberId, entry) => parts.common.lackOf(memberId, entry),
       levelObstacles: () => this.levelKeeper.obstacles,
       proxyProblem: (runId) => this.proxyWatch.problemOf(runId),
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),
-      groupProblem: (group, spare) => parts.driver.problemOf?.(group, spare) ?? null,
+      groupProblem: (group, spare) => parts.driver.problemOf(group, spare),
       phase: (group) => parts.driver.phase(group),
-      mirror: () => parts.dualWrite?.report ?? null,
-      moves: () => parts.moves?.progress.describe() ?? null,
+      mirror: () => parts.dualWrite.report,
+      moves: () => parts.moves.progress.describe(),
     };
   }
 

@@ -72,7 +72,7 @@ function* slotSamples({ state: { view }, status }: ControlPlane): Iterable<Sampl
   for (let slot = 0; slot < SLOT_COUNT; slot++) if (view.ownerOf(slot as SlotId) === null) unassigned++;
   yield ['slotcache_config_slots', SLOT_COUNT - unassigned, { state: 'assigned' }];
   yield ['slotcache_config_slots', unassigned, { state: 'unassigned' }];
-  const moves = status.moves?.() as { state: string; left: number; keys: number } | null | undefined;
+  const moves = status.moves() as { state: string; left: number; keys: number } | null;
   if (moves == null) return;
   yield ['slotcache_config_moves_left', moves.left, { state: moves.state === 'paused' ? 'paused' : 'moving' }];
   yield ['slotcache_config_moves_keys', moves.keys];

@@ -7,7 +7,7 @@
 import { CacheError, sum, within, type Pieces } from '../../base';
 import { RESTORE_REMEDY, type NodeListRow } from '../../nodes/config';
 import { infoField } from '../../parts/metrics';
-import { clusterCan, type ClusterView } from '../../slots';
+import { type ClusterView } from '../../slots';
 import type { OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
 import { refuseStrays } from '../control/strays';
@@ -68,7 +68,7 @@ async function readSources({ control, prefersReplicas }: BackupContext) {
   if (owners.length === 0) throw new Problem('refused', 'the slots have no owners yet');
   if (list.moves.length + list.leftovers.length > 0)
     throw new Problem('conflict', "slots are moving; try again after 'slotcache moves wait'");
-  const restoreCount = await refuseUnfinishedRestore(control, view);
+  const restoreCount = await refuseUnfinishedRestore(control);
   // In a restore, a stray could replace the key of its owner.
   await refuseStrays(control, 0);
   const replicas = rows.filter(
@@ -84,12 +84,11 @@ async function readSources({ control, prefersReplicas }: BackupContext) {
 }
 
 /**
- * Returns how many restores have begun. A cluster of an older version does not know.
+ * Returns how many restores have begun.
  * @param name that of a cluster on the platform, whose verbs differ
  * @throws Problem conflict (rejects)
  */
-export async function refuseUnfinishedRestore(control: ConfigClient, view: ClusterView, name?: string) {
-  if (!clusterCan(view, 'restores')) return 0;
+export async function refuseUnfinishedRestore(control: ConfigClient, name?: string) {
   const { count, running } = await control.read('RESTORE SHOW');
   if (running !== 'yes') return count;
   const remedy =

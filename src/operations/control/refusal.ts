@@ -64,11 +64,3 @@ export function isRefusal(error: unknown, ...codes: RefusalCode[]): error is Ref
 export function refusalOf<Other>(error: Other): Other | Refusal {
   return error instanceof CacheError && error.code === 'REPLY' ? new Refusal(error.message) : error;
 }
-
-/** Resolves with null if the config servers are too old to know the request. */
-export function unlessUnknown<Answer>(answer: Promise<Answer>): Promise<Answer | null> {
-  return answer.catch((error: unknown) => {
-    if (isRefusal(error, 'unknown-command')) return null;
-    throw error;
-  });
-}

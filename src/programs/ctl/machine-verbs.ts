@@ -14,7 +14,6 @@ import { on } from '../../operations/machines/layout';
 import { holds } from '../../operations/machines/memory';
 import { without } from '../../operations/machines/placement';
 import { bytesText } from '../../parts/documents';
-import { clusterCan } from '../../slots';
 import { EXIT, Failure } from './failure';
 import { findMachineLogin, KEEP_REQUEST, RECOVERY_REQUEST } from './machine-login';
 import { textOf } from './present';
@@ -28,7 +27,7 @@ const FOLLOWED_MS_MAX = 180_000;
 export const MACHINE_VERBS: readonly Verb[] = [
   read('machines list', '', 'what each machine runs, its memory, and whether it may stop', {
     async steps({ control, show }) {
-      const rows = await listOf(control);
+      const rows = await control.read('MACHINE LIST');
       const shown = rows.map(
         ({ 'data-bytes': bytes, 'planned-bytes': _planned, reserved: _reserved, obstacle, ...row }) => ({
           ...row,
@@ -44,14 +43,12 @@ export const MACHINE_VERBS: readonly Verb[] = [
       ['--reserve', 'after a yes, the other machines get a no until this one has restarted (default: on that machine)'],
       ['--no-reserve', 'only look'],
     ],
-    async steps({ args, control, login, say, show }, _words, { reserve }) {
+    async steps({ args, control, login, show }, _words, { reserve }) {
       const own = login?.directory && findMachineLogin(login.directory)!.application.host;
       const name = args.at(0) ?? own;
       if (!name) throw new Failure(EXIT.usage, "name a host of 'slotcache machines'");
       const isWanted = reserve === undefined ? name.toLowerCase() === own : reserve === true;
-      const reserves = isWanted && clusterCan(await control.view(), 'machine-changes');
-      const row = await requireMayStop(control, name, reserves);
-      if (isWanted && !reserves) say('warning: until all config servers are upgraded, ask on one machine at a time');
+      const row = await requireMayStop(control, name, isWanted);
       show(row, `${row.host} may stop`);
     },
   }),
@@ -90,20 +87,13 @@ export const MACHINE_VERBS: readonly Verb[] = [
   }),
 ];
 
-function listOf(control: ConfigClient): Promise<readonly MachineListRow[]> {
-  return control.read('MACHINE LIST').catch((error: unknown) => {
-    if (!isRefusal(error, 'unknown-command')) throw error;
-    return refuse("the leading config server is too old for this; during the upgrade, wait for 'slotcache check'");
-  });
-}
-
 function rowOf(rows: readonly MachineListRow[], name: string): MachineListRow {
   const row = rows.find(({ host }) => host.toLowerCase() === name.toLowerCase());
   return row ?? refuse(`there is no machine ${shownWord(name)}, only ${rows.map(({ host }) => host).join(', ')}`);
 }
 
 export async function requireMayStop(control: ConfigClient, name: string, reserves: boolean): Promise<MachineListRow> {
-  const row = rowOf(await listOf(control), name);
+  const row = rowOf(await control.read('MACHINE LIST'), name);
   const deny = (obstacle: string): never => refuse(`${row.host} must not stop now: ${obstacle}`);
   if (row['may-stop'] === 'no') deny(row.obstacle);
   if (!reserves) return row;

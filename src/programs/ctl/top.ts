@@ -2,14 +2,14 @@
  * `slotcache top`: a live view of each group. The config servers send counters, and two replies give the rates.
  */
 import { realTimers, SECOND_MS, shownWord, sleep } from '../../base';
-import type { StatusReply, TopRow } from '../../nodes/config';
-import { isRefusal, unlessUnknown } from '../../operations/control/refusal';
+import type { StatusReply } from '../../nodes/config';
+import { isRefusal } from '../../operations/control/refusal';
 import { cellText, printable } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
 import { healthText } from './health-verbs';
 import { textOf } from './present';
 import { ratesOf, type Rates } from './rates';
-import { read, valuesOf, type Verb, type VerbContext } from './verb';
+import { read, valuesOf, type Verb } from './verb';
 
 const INTERVAL_SECONDS = 2;
 /** Of all groups together, so many hot keys and slow commands are shown. */
@@ -28,11 +28,11 @@ export const TOP_VERB: Verb = read('top', '', 'a live view: requests, hits, memo
     if (!(intervalMs >= 100 && intervalMs <= 3_600_000))
       throw new Failure(EXIT.usage, `--interval takes 0.1 to 3600 seconds, not ${shownWord(interval)}`);
     const redraw = options.once === true || context.isJson ? undefined : context.redraw;
-    let before = await readTop(context);
+    let before = await context.control.read('TOP');
     for (;;) {
       await sleep(realTimers, intervalMs);
       try {
-        const [rows, status] = await Promise.all([readTop(context), context.control.read('STATUS')]);
+        const [rows, status] = await Promise.all([context.control.read('TOP'), context.control.read('STATUS')]);
         const groups = rows.map((row) => ratesOf(row, before));
         const { problems, verdict } = status;
         if (redraw === undefined) return context.show({ verdict, groups, problems }, viewText(groups, status));
@@ -46,12 +46,6 @@ export const TOP_VERB: Verb = read('top', '', 'a live view: requests, hits, memo
     }
   },
 });
-
-async function readTop({ control }: VerbContext): Promise<TopRow[]> {
-  const rows = await unlessUnknown(control.read('TOP'));
-  if (rows === null) throw new Failure(EXIT.refused, 'the config servers are too old for this; upgrade them');
-  return rows;
-}
 
 function viewText(groups: readonly Rates[], status: StatusReply): string {
   const table = groups.map((each) => ({

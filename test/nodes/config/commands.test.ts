@@ -5,7 +5,7 @@ import { ConfigState } from '../../../src/public/config';
 import { perform, viewMessage } from '../../../src/nodes/config/api/commands';
 import { refusalText, type ConfigReply } from '../../../src/nodes/config/api/config-reply';
 import { type ConfigCommand } from '../../../src/nodes/config/state/records';
-import { type ClusterStatus } from '../../../src/nodes/config/api/cluster-status';
+import { NO_STATUS, type ClusterStatus } from '../../../src/nodes/config/api/cluster-status';
 import { ClusterView } from '../../../src/slots';
 
 /** Runs commands one after the other on one state, like a config server. */
@@ -211,15 +211,13 @@ describe('the commands', () => {
     const session = new Session();
     session.transcript(SETUP);
     const status: ClusterStatus = {
+      ...NO_STATUS,
       id: 2,
       leader: 1,
       term: 7,
       voters: [1, 2, 3],
       learners: [],
       followers: [{ name: 'proxy 10.0.0.9:6380', version: 5 }],
-      health: () => ({}),
-      lease: () => ({}),
-      phase: () => '',
     };
     expect(session.play('STATUS', status)).toEqual({
       'cluster-id': '',

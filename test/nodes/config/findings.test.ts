@@ -2,7 +2,7 @@
  * The findings that the drill `health` cannot cause at will on one machine.
  */
 import { expect, test } from 'vitest';
-import type { ClusterStatus } from '../../../src/nodes/config/api/cluster-status';
+import { NO_STATUS } from '../../../src/nodes/config/api/cluster-status';
 import { readInfo } from '../../../src/nodes/config/failover/info-reader';
 import { findingsOf } from '../../../src/nodes/config/health/findings';
 import { withMachines } from '../../../src/nodes/config/health/machine-findings';
@@ -25,7 +25,7 @@ function clusterWith(replicaHealth: string, isFresh: boolean, fields = {}): Para
     ageMs: 0,
     failure: 'no answer',
   });
-  return [host.state, { observation } as unknown as ClusterStatus];
+  return [host.state, { ...NO_STATUS, observation }];
 }
 
 const kindsWith = (...args: Parameters<typeof clusterWith>): string[] =>

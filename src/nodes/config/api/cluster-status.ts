@@ -33,23 +33,23 @@ export interface ClusterStatus {
   /** Clients that follow the view on a connection to this node. */
   readonly followers: Iterable<Follower>;
   readonly health: (memberId: string) => Figures;
-  /** @internal */ readonly observation?: (memberId: string) => Observation | undefined;
-  /** @internal */ readonly settingFault?: (memberId: string) => SettingFault | null;
+  /** @internal */ readonly observation: (memberId: string) => Observation | undefined;
+  /** @internal */ readonly settingFault: (memberId: string) => SettingFault | null;
   /** @internal See `Supplier.lackOf`. */
-  readonly settingLack?: (memberId: string, entry: CommonEntry) => string | null;
+  readonly settingLack: (memberId: string, entry: CommonEntry) => string | null;
   /** @internal */ readonly reports?: Reports;
   /** The lease of a proxy or data node, by its run id. */
   readonly lease: (runId: string) => Figures;
   /** The phase of the change of master in a group; '' if unknown. */
   readonly phase: (group: number) => string;
   /** The config servers that keep the level from rising. */
-  readonly levelObstacles?: () => readonly string[];
-  /** @internal */ readonly groupProblem?: (group: number, spare?: string) => GroupProblem | null;
-  readonly proxyProblem?: (runId: string) => string;
-  readonly mirror?: () => MirrorReport | null;
+  readonly levelObstacles: () => readonly string[];
+  /** @internal */ readonly groupProblem: (group: number, spare?: string) => GroupProblem | null;
+  readonly proxyProblem: (runId: string) => string;
+  readonly mirror: () => MirrorReport | null;
   /** @internal */ readonly forming?: Pick<FormingDriver, 'initial' | 'waiting'>;
   /** The reply to MOVE LIST. */
-  readonly moves?: () => ReplyValue;
+  readonly moves: () => ReplyValue;
 }
 
 /** A config server that knows no live status reports this one. */
@@ -63,4 +63,12 @@ export const NO_STATUS: ClusterStatus = {
   health: () => ({}),
   lease: () => ({}),
   phase: () => '',
+  observation: () => undefined,
+  settingFault: () => null,
+  settingLack: () => null,
+  levelObstacles: () => [],
+  groupProblem: () => null,
+  proxyProblem: () => '',
+  mirror: () => null,
+  moves: () => null,
 };

@@ -427,9 +427,9 @@ function addMember({ state, args, options }: Call): ConfigReply {
 function removeMember({ args: [id, memberId], options, state, status }: Call): ConfigReply {
   return withInteger(id, 0, (group) => {
     const isReplica = state.view.group(group)?.master?.id !== memberId;
-    const isAwaited = isReplica && status.groupProblem?.(group)?.['waits-for']?.includes(memberId) === true;
+    const isAwaited = isReplica && status.groupProblem(group)?.['waits-for']?.includes(memberId) === true;
     const { master = null, members = [] } = state.view.group(group) ?? {};
-    const healthOf = (member: string): string | undefined => status.observation?.(member)?.health;
+    const healthOf = (member: string): string | undefined => status.observation(member)?.health;
     const alive = members.filter((each) => healthOf(each.id) !== 'down').map((each) => each.id);
     const isLastCopy = master !== null && isReplica && alive.join() === memberId;
     if ((isAwaited || isLastCopy) && state.view.slotsOf(group).length > 0 && !options.has('FORCE'))

@@ -238,10 +238,10 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
         return;
       case 'attest':
         this.reply.ok();
-        return plane.parts.monitor.attested?.(answer.runId);
+        return plane.parts.monitor.attested(answer.runId);
       case 'busy':
         this.reply.ok();
-        return plane.parts.monitor.busy?.(answer.runId, answer.busyMs);
+        return plane.parts.monitor.busy(answer.runId, answer.busyMs);
       case 'acknowledge':
         this.version = answer.version;
     }

@@ -132,7 +132,7 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
     verdict: verdictOf(problems),
     'cluster-id': state.clusterId,
     level: state.level,
-    'level-waits-for': status.levelObstacles?.() ?? [],
+    'level-waits-for': status.levelObstacles(),
     id: status.id,
     leader: status.leader,
     term: status.term,

@@ -58,8 +58,6 @@ const POLL_MS = 50;
 const WAIT_MS_MAX = 50_000;
 const REPORT_MS_MAX = 2500;
 const MODE_START_MS_MAX = 2000;
-const NO_MODES: Verdict = { kind: 'error', text: 'ERR this config server has no part for the modes of databases' };
-const NO_DUAL_WRITE = 'ERR this config server has no part for dual write';
 
 export class Operations {
   /** Request ids of the changes of master that operators requested, by group. */
@@ -94,7 +92,6 @@ export class Operations {
           value: this.host.reports.take(operation.reporter, operation.id, operation.report),
         });
       case 'top':
-        if (this.host.parts.modes === undefined) return answered(NO_MODES);
         return describeTraffic(this.host.parts.modes.context, this.host.reports, (value) =>
           answered({ kind: 'value', value }),
         );
@@ -113,7 +110,6 @@ export class Operations {
       case 'moves':
         return this.changeMoves(operation, by, requestId, answered);
       case 'list-databases':
-        if (this.host.parts.modes === undefined) return answered(NO_MODES);
         return listDatabases(this.host.parts.modes.context, (value) => answered({ kind: 'value', value }));
       case 'set-database-mode':
         return this.setMode(operation, by, requestId, answered);
@@ -125,7 +121,7 @@ export class Operations {
       case 'await-common': {
         const { common } = this.host.parts;
         const done = (): void => answered({ kind: 'value', value: this.host.state.view.version });
-        return common === undefined ? done() : common.awaitSupply(operation.memberId, done);
+        return common.awaitSupply(operation.memberId, done);
       }
       case 'accept-node':
         return this.acceptNode(operation, by, requestId, answered);
@@ -173,9 +169,9 @@ export class Operations {
     const { parts, state } = this.host;
     const { rules, version } = state.view;
     const hasUnproxiedClients = rules.hasClusterClients || hasDirectPorts(state.view);
-    const leases = parts.modes?.context.leases;
+    const { leases } = parts.modes.context;
     this.waitUntil(
-      () => !leases?.proxiesBehind(version) && !(hasUnproxiedClients && leases?.isAnyMemberBehind(version)),
+      () => !leases.proxiesBehind(version) && !(hasUnproxiedClients && leases.isAnyMemberBehind(version)),
       done,
       state.settings['lease-ms'],
     );
@@ -197,7 +193,7 @@ export class Operations {
         // A mirror of 0.5.0 lists its capabilities as soon as it has a view.
         if (!listsCapabilities && version >= 0) return { error: `REFUSED this mirror ${TOO_OLD}` };
         if (!listsCapabilities) return { values: [0, newest, -1, cluster] };
-        return parts.dualWrite?.renewMirror(runId, version, report ?? null) ?? { error: NO_DUAL_WRITE };
+        return parts.dualWrite.renewMirror(runId, version, report ?? null);
       case 'PROXY': {
         proxyWatch.renewing(runId, version, listsCapabilities);
         const refusal = proxyWatch.isOutdated(runId) ? `this proxy ${TOO_OLD}` : '';
@@ -205,9 +201,8 @@ export class Operations {
         // A proxy that is not registered is told so first, because only then does the status show it.
         if (isRefused && [...state.proxies.values()].some((proxy) => proxy.runId === runId))
           return { values: writeProxyAnswer(newest, { leaseMs: 0, refusal, cluster }) };
-        const answer =
-          parts.dualWrite?.renewProxy(runId, version, report ?? null) ?? parts.leases.renewProxy(runId, version);
-        if ('values' in answer) parts.moves?.proxyRenewed();
+        const answer = parts.dualWrite.renewProxy(runId, version, report ?? null);
+        if ('values' in answer) parts.moves.proxyRenewed();
         return answer;
       }
     }
@@ -293,7 +288,7 @@ export class Operations {
   private needsNewMember({ group, isForced, kind, target }: Of<'change-master'>): boolean {
     const { parts, state } = this.host;
     if (kind !== 'forced' || isForced !== true || !/^.+:\d+$/.test(target) || state.members.has(target)) return false;
-    return parts.driver.problemOf?.(group)?.command !== undefined;
+    return parts.driver.problemOf(group)?.command !== undefined;
   }
 
   private addTarget({ group, target }: Of<'change-master'>, by: string, answered: Answered): void {
@@ -322,7 +317,7 @@ export class Operations {
         // Without an outcome, the change was refused before it began, and may be tried again.
         if (this.host.state.outcomeOf(requestId) === null) return answered({ kind: 'not-leader' });
         const report = this.host.state.reports.filter((each) => each.group === group).at(-1);
-        const message = isOver ? undefined : this.host.parts.driver.problemOf?.(group)?.problem;
+        const message = isOver ? undefined : this.host.parts.driver.problemOf(group)?.problem;
         if (message !== undefined) return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
         if (!isOver || report === undefined) return answered({ kind: 'lost' });
         if (isFulfilledBy(report)) {
@@ -341,7 +336,6 @@ export class Operations {
    */
   private awaitsReport(request: DualWriteRequest): boolean {
     const { dualWrite } = this.host.parts;
-    if (dualWrite === undefined) return false;
     // The leader's own change, such as the choice of a mirror, would make the state refuse this one.
     if (dualWrite.isProposing) return true;
     if (request.verb === 'SET-MODE') return dualWrite.isBlockedByProbe;
@@ -351,7 +345,6 @@ export class Operations {
 
   private tellFacts(answered: Answered): void {
     const { dualWrite, modes } = this.host.parts;
-    if (dualWrite === undefined || modes === undefined) return answered({ kind: 'error', text: NO_DUAL_WRITE });
     askMasters(modes.context, (masters) => {
       const present = this.host.state.view.dualWrite;
       const mirror = dualWrite.startBlocker() === '' ? 'yes' : 'no';
@@ -361,7 +354,6 @@ export class Operations {
 
   private changeDualWrite(request: DualWriteRequest, by: string, requestId: string, answered: Answered): void {
     const { logins, parts, state, world } = this.host;
-    if (parts.dualWrite === undefined) return answered({ kind: 'error', text: NO_DUAL_WRITE });
     const after = planDualWrite(request, {
       state,
       obstacles: parts.dualWrite,
@@ -397,7 +389,6 @@ export class Operations {
   private setMode(command: Of<'set-database-mode'>, by: string, requestId: string, answered: Answered): void {
     const { host } = this;
     const { modes } = host.parts;
-    if (modes === undefined) return answered(NO_MODES);
     const blocker = (): string => modes.startBlocker(command.database, command.mode);
     // A server that was added a moment ago is not identified yet, and a move that has just ended has leftovers.
     this.waitUntil(
@@ -427,7 +418,6 @@ export class Operations {
 
   private changeMoves({ request }: Of<'moves'>, by: string, requestId: string, answered: Answered): void {
     const { moves } = this.host.parts;
-    if (moves === undefined) return answered({ kind: 'error', text: 'ERR this config server has no part for moves' });
     carryOutMoveRequest(moves.context, request, {
       propose: (command) => this.propose(command, by, requestId, answered),
       answered,

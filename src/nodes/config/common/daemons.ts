@@ -26,9 +26,9 @@ export function describeDaemons(state: ConfigState, status: ClusterStatus): Daem
 }
 
 function memberRow({ view }: ConfigState, status: ClusterStatus, group: number, id: string): DaemonRow {
-  const { health = '', info = null } = status.observation?.(id) ?? {};
+  const { health = '', info = null } = status.observation(id) ?? {};
   const lacks = view.common.flatMap((entry) => {
-    const reason = entry.kind === 'setting' ? status.settingLack?.(id, entry) : null;
+    const reason = entry.kind === 'setting' ? status.settingLack(id, entry) : null;
     return reason == null ? [] : { name: entry.name, reason: reason || NO_ANSWER };
   });
   const running = /^(down|seems-down|wrong-node)/.test(health) ? 'no' : 'yes';
@@ -42,8 +42,7 @@ function proxyRow({ view }: ConfigState, status: ClusterStatus, proxy: { address
   const renewedMsAgo = Number(status.lease(proxy.runId)['renewed-ms-ago']);
   const isRunning = renewedMsAgo < 0 ? status.reports?.isNewLeader : renewedMsAgo <= SILENT_MS_MAX;
   const lacks = view.proxySettings.flatMap(({ name, version }) => {
-    // A proxy of 0.4.0 does not report its version.
-    if (report === null || (report.settingsVersion ?? Infinity) < version) return { name, reason: NO_ANSWER };
+    if (report === null || (report.settingsVersion ?? 0) < version) return { name, reason: NO_ANSWER };
     return report.settingFault?.name === name ? { name, reason: report.settingFault.reason } : [];
   });
   return { id: proxy.address, group: null, running: isRunning ? 'yes' : 'no', lacks };

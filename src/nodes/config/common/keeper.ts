@@ -14,7 +14,7 @@
  *
  * A cluster without entries and libraries has no rounds.
  */
-import { clusterCan, routesOutside, type CommonEntry } from '../../../slots';
+import { routesOutside, type CommonEntry } from '../../../slots';
 import {
   commonEntryOf,
   commonKeyOf,
@@ -67,7 +67,7 @@ export class CommonKeeper implements ControlPart {
 
   stateChanged(): void {
     const { host, monitor, suppliers: before } = this;
-    if (!host.isLeader || !clusterCan(host.state, 'common')) return;
+    if (!host.isLeader) return;
     this.cancelRounds ??= host.world.timers.every(ROUND_EVERY_MS, () => this.beginRound());
     this.suppliers = new Map();
     for (const group of host.state.view.groups) {

@@ -76,7 +76,7 @@ export const DUAL_WRITE_COMMANDS: Readonly<Record<string, Declaration>> = {
     usage: '',
     does: 'The mode, the lag, and the last verification.',
     isRead: true,
-    run: ({ state, status }) => value(describeDualWrite(state.view.dualWrite, status.mirror?.() ?? null)),
+    run: ({ state, status }) => value(describeDualWrite(state.view.dualWrite, status.mirror())),
   },
 };
 

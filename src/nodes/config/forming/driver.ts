@@ -69,7 +69,7 @@ export class FormingDriver implements ControlPart {
     const known = applications.get(runId);
     if (known === undefined && applications.size >= APPLICANTS_MAX) return waitFor('too many nodes ask to join');
     if (known === undefined) this.lastArrivalMs = nowMs;
-    if ((host.state.members.get(id)?.runId ?? runId) !== runId) host.parts.monitor.addressClaimed?.(id);
+    if ((host.state.members.get(id)?.runId ?? runId) !== runId) host.parts.monitor.addressClaimed(id);
     const answer = this.answerByState(applicant) ?? known?.answer ?? UNDECIDED;
     // An order is given once, and again only if the next round still finds it necessary.
     applications.set(runId, { applicant, askedMs: nowMs, answer: answer.order === 'wait' ? answer : UNDECIDED });
@@ -165,7 +165,7 @@ export class FormingDriver implements ControlPart {
       });
     }
     const hasKeys = (id: string): boolean | null => {
-      const report = host.parts.monitor.info?.(id)?.report;
+      const report = host.parts.monitor.info(id)?.report;
       return report === undefined || report.isLoading ? null : report.hasKeys;
     };
     const { answers, command } = planJoins({ state, initial, hasKeys }, candidates);

@@ -65,7 +65,7 @@ function* groupFindings(state: ConfigState, status: ClusterStatus, group: Group)
   const { critical, warning } = about({ group: id, id: master?.id ?? '', role: 'master' });
   const outage = hasSlots ? critical : warning;
   const spare = status.forming?.waiting().find((each) => each.group === id)?.id;
-  const known = status.groupProblem?.(id, spare) ?? null;
+  const known = status.groupProblem(id, spare);
   if (known !== null)
     yield { ...outage(known.health as FindingKind, known.problem, OUTAGE_REMEDIES[known.health]), ...known };
   else if (group.state === 'failing-over')
@@ -125,7 +125,7 @@ function* clusterFindings(state: ConfigState, status: ClusterStatus): Iterable<F
       state.machines ? 'Wait, and mend the other problems.' : 'Remove that cause, or stop the node.',
     );
   if (state.view.dualWrite?.phase !== 'running') return;
-  const problem = status.mirror?.()?.problem ?? 'no cache-mirror is running';
+  const problem = status.mirror()?.problem ?? 'no cache-mirror is running';
   if (problem !== '')
     yield warning('import-stalled', `The dual write copies nothing: ${problem}.`, "See 'slotcache dualwrite show'.");
 }
@@ -139,7 +139,7 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
   for (const { address, runId } of state.proxies.values()) {
     const subject = { group: null, id: address, role: 'proxy' };
     const { critical, warning } = about(subject);
-    const misfit = status.proxyProblem?.(runId) ?? '';
+    const misfit = status.proxyProblem(runId);
     const report = reports.ofProxy(runId);
     const renewedMsAgo = Number(status.lease(runId)['renewed-ms-ago']);
     if (misfit !== '') {
@@ -199,7 +199,7 @@ function* configFindings(state: ConfigState, status: ClusterStatus): Iterable<Fi
       yield unobserved(subject, status);
     } else {
       // What the leader cannot watch either has a finding of its own.
-      const faults = reports.ownFaultsOf(report).filter((each) => status.observation?.(each.id)?.info != null);
+      const faults = reports.ownFaultsOf(report).filter((each) => status.observation(each.id)?.info != null);
       if (faults.length > 0) {
         const { cause, remedy } = diagnoseAny(faults[0].reason, DATA_NODE_LOGIN);
         yield warning('unreachable', `It cannot watch ${nodesText(faults)}: ${cause}.`, remedy);

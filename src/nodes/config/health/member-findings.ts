@@ -24,14 +24,15 @@ export function* memberFindings(
   group: Group,
   { id, role }: Member,
 ): Iterable<Finding> {
-  const observation = status.observation?.(id);
+  const observation = status.observation(id);
   if (observation === undefined) return;
   const subject = { group: group.id, id, role };
   const { critical, warning } = about(subject);
   const isServing = role === 'master' && state.view.slotsOf(group.id).length > 0;
   const outage = isServing ? critical : warning;
   const { failure, health, info, problem, progress } = observation;
-  if (health === 'wrong-node') return yield outage(health, problem, 'Correct its address or its directory.');
+  if (health === 'wrong-node')
+    return yield outage(health, problem, 'Remove that cause, or correct its address or its directory.');
   if (info === null) {
     const { cause, remedy } = diagnoseAny(failure, WATCH_LOGIN);
     if (health === 'busy')
@@ -67,7 +68,7 @@ export function* memberFindings(
   } else if (role === 'master') {
     yield* masterFindings(subject, info, outage, doing);
   } else {
-    const lack = whyTooSmall(info, status.observation?.(group.master!.id)?.info);
+    const lack = whyTooSmall(info, status.observation(group.master!.id)?.info);
     if (lack !== null) yield warning('small-replica', `It ${lack}.`, 'Give it the maxmemory of its master.');
     yield* replicaFindings(subject, info, state.members.get(id)?.gap !== undefined, doing);
   }
@@ -123,7 +124,7 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doi
 /** Names the data that members have given up. */
 export function setAsideNotes({ members }: ConfigState, status: ClusterStatus): string[] {
   return [...members.keys()].flatMap((id) => {
-    const { bytes, count, path } = status.observation?.(id)?.info?.setAside ?? {};
+    const { bytes, count, path } = status.observation(id)?.info?.setAside ?? {};
     if (path === undefined) return [];
     const files = count === 1 ? 'one file' : `${count} files`;
     const effect = path.endsWith('.aof') ? 'if it has acknowledged writes' : 'also over newer keys of the same names';
@@ -134,11 +135,11 @@ export function setAsideNotes({ members }: ConfigState, status: ClusterStatus): 
 
 /** Whether an automatic failover could promote this replica now, and would keep the data. */
 export function couldTakeOver(state: ConfigState, status: ClusterStatus, group: Group, id: string): boolean {
-  const { health, info } = status.observation?.(id) ?? {};
+  const { health, info } = status.observation(id) ?? {};
   // A replica that is busy for a moment still has a fresh INFO. Under load, all replicas of a group can be so at once.
   if ((health !== 'up' && health !== 'busy') || info == null || state.members.get(id)?.gap !== undefined) return false;
   if (state.members.get(group.master!.id)!.confirmers?.runIds.includes(info.report.runId) === false) return false;
-  if (info.isCatchingUp === true || whyTooSmall(info, status.observation?.(group.master!.id)?.info) !== null)
+  if (info.isCatchingUp === true || whyTooSmall(info, status.observation(group.master!.id)?.info) !== null)
     return false;
   return info.report.isLinkUp && !info.report.isSyncing && info.report.priority > 0;
 }

@@ -56,7 +56,7 @@ export class Reports implements ControlPart {
     return this.stops.holding(this.plane.state);
   }
 
-  get clocks(): Clocks | undefined {
+  get clocks(): Clocks {
     return this.plane.parts.monitor.clocks;
   }
 
@@ -70,7 +70,7 @@ export class Reports implements ControlPart {
     };
     if (isKnown[reporter]()) {
       this.reports.set(`${reporter} ${id}`, { report, atMs: nowMs });
-      if (report.wallMs !== undefined) this.clocks?.noteReport(reporter === 'CONFIG' ? Number(id) : id, report.wallMs);
+      if (report.wallMs !== undefined) this.clocks.noteReport(reporter === 'CONFIG' ? Number(id) : id, report.wallMs);
     }
     const wantsHotKeys = nowMs - this.hotKeysWantedMs < HOT_KEYS_WANTED_MS;
     return (this.isOutdone(report) ? REPORT_ANSWER.isOutdone : 0) | (wantsHotKeys ? REPORT_ANSWER.wantsHotKeys : 0);
@@ -112,7 +112,7 @@ export class Reports implements ControlPart {
   ownFaultsOf({ unreachable }: SelfReport): SelfReport['unreachable'] {
     const { state, status } = this.plane;
     return unreachable.filter(({ id }) => {
-      const seen = state.members.has(id) ? status.observation?.(id) : undefined;
+      const seen = state.members.has(id) ? status.observation(id) : undefined;
       return seen === undefined || seen.ageMs <= ALIVE_MS_MAX || seen.health === 'unobserved';
     });
   }
@@ -138,7 +138,7 @@ export class Reports implements ControlPart {
   private own(): SelfReport {
     const { state, status, world } = this.plane;
     const unreachable = [...state.members.keys()].flatMap((id) => {
-      const seen = status.observation?.(id);
+      const seen = status.observation(id);
       return seen?.info === null && seen.health !== 'busy' ? { id, reason: seen.failure } : [];
     });
     return { ...NOTHING_TO_REPORT, unreachable, wallMs: Math.floor(world.clock.wallMs()), ...this.ownFacts() };

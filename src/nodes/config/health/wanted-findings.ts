@@ -40,7 +40,7 @@ export function* wantedFindings(state: ConfigState, status: ClusterStatus): Iter
   // Separate daemons may give each group its own settings. Machines hand their groups on to each other.
   for (const members of state.machines === undefined ? groups : [groups.flat()]) yield* differences(status, members);
   for (const { id: group, members } of state.view.groups)
-    for (const { id, role } of members) yield* unmet(state, { group, id, role }, status.settingFault?.(id));
+    for (const { id, role } of members) yield* unmet(state, { group, id, role }, status.settingFault(id));
   for (const { address: id, runId } of state.proxies.values())
     yield* unmet(state, { group: null, id, role: 'proxy' }, status.reports?.ofProxy(runId)?.settingFault);
   if (state.machines !== undefined) yield* machineSettingFindings(state, status);
@@ -106,7 +106,7 @@ function* configCountFindings(state: ConfigState, { reports, voters }: ClusterSt
 function* differences(status: ClusterStatus, members: readonly Member[]): Iterable<Finding> {
   for (const [name, valueOf] of Object.entries(COMPARED)) {
     const seen = members.flatMap(({ id }) => {
-      const info = status.observation?.(id)?.info;
+      const info = status.observation(id)?.info;
       const value = info == null || info.report.isPending || info.report.isLoading ? undefined : valueOf(info);
       return value === undefined ? [] : { id, value };
     });

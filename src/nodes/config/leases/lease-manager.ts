@@ -77,7 +77,7 @@ export class LeaseManager implements LeaseManagerPart {
 
   constructor(
     private readonly host: ControlHost,
-    private readonly monitor: Pick<Monitor, 'renewed' | 'busyMembers' | 'info'> & Partial<Pick<Monitor, 'clocks'>>,
+    private readonly monitor: Pick<Monitor, 'renewed' | 'busyMembers' | 'info' | 'clocks'>,
   ) {}
 
   start(): void {
@@ -179,7 +179,7 @@ export class LeaseManager implements LeaseManagerPart {
     return replicas.flatMap(({ id, info }) => {
       const { gap, runId } = host.state.members.get(id)!;
       const priority = info?.report.priority ?? DEFAULT_PRIORITY;
-      const rank = monitor.clocks?.isWrong(id) === true ? Number.MAX_SAFE_INTEGER : priority;
+      const rank = monitor.clocks.isWrong(id) ? Number.MAX_SAFE_INTEGER : priority;
       return priority === 0 || runId === '' ? [] : { runId, rank, isInSync: gap === undefined };
     });
   }
@@ -298,7 +298,7 @@ export class LeaseManager implements LeaseManagerPart {
         forkStream: '',
         forkOffset: -1,
         cluster: this.host.state.view.cluster,
-        clusterMs: this.monitor.clocks?.clusterMs,
+        clusterMs: this.monitor.clocks.clusterMs,
         ...details,
       }),
     };

@@ -103,7 +103,7 @@ function describeMachine(state: ConfigState, status: ClusterStatus, host: string
 /** A working member may stop only while all others work, so that a rolling restart takes one copy away at a time. */
 function whyGroupNeeds(state: ConfigState, status: ClusterStatus, group: Group, host: string): string | null {
   const { id, master, members } = group;
-  const infoOf = (memberId: string) => status.observation?.(memberId)?.info ?? null;
+  const infoOf = (memberId: string) => status.observation(memberId)?.info ?? null;
   const others = members.filter((member) => member.host !== host);
   if (members.every((member) => member.host !== host || infoOf(member.id) === null)) return null;
   if (group.state !== 'serving') return `group ${id} is ${group.state}`;

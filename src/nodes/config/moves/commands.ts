@@ -115,7 +115,7 @@ export const MOVE_COMMANDS: Readonly<Record<string, Declaration>> = {
     usage: '',
     does: 'The progress of all moves, and why they wait.',
     isRead: true,
-    run: ({ status }) => value(status.moves?.() ?? null),
+    run: ({ status }) => value(status.moves()),
   },
   'MOVE REPORTS': {
     usage: '[count]',

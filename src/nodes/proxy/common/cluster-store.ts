@@ -8,7 +8,7 @@
  * name, which is sent later. Another content for a kept name is refused, because the config servers would undo it.
  */
 import { addressOf, networkOf } from '../../../net';
-import { clusterCan, type Member } from '../../../slots';
+import type { Member } from '../../../slots';
 import {
   COMMON_BYTES_MAX,
   commonEntryOf,
@@ -45,7 +45,7 @@ export class ClusterStore implements CommonStore {
   ) {}
 
   get isActive(): boolean {
-    return clusterCan(this.node.router.view, 'common');
+    return this.node.router.view.cluster !== '';
   }
 
   get names(): readonly CommonName[] {

@@ -36,8 +36,8 @@ const IDLE_RETRY_MS = 1000;
 /** In a large cluster, idle links take turns. */
 const PING_EVERY_MS = 2000;
 const PING_MS_PER_PEER = 100;
-/** A node in these states refuses PING, but delivers messages. Older versions do not know MISSED. */
-const UNWELL = /^(?:BUSY|LOADING|MASTERDOWN|MISCONF|ERR unknown subcommand) /;
+/** A node in these states refuses PING, but delivers messages. */
+const UNWELL = /^(?:BUSY|LOADING|MASTERDOWN|MISCONF) /;
 
 export class MessageRelay {
   /** How often a member has missed one or more messages. */

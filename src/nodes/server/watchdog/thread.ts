@@ -45,7 +45,7 @@ export function watch(load: (name: string) => unknown): void {
         ? (load('node:net') as typeof Net).connect(server)
         : (load('node:tls') as typeof Tls).connect({ ...server, ...tls, checkServerIdentity: () => undefined });
     const link = { socket, unanswered: 0 };
-    // An error is an answer too: older config servers do not know the command.
+    // An error is an answer too, because it shows that the connection works.
     socket.on('data', () => (link.unanswered = 0));
     socket.on('error', () => undefined);
     socket.setNoDelay(true).write(login);

@@ -190,7 +190,7 @@ export class Planner {
     const { id } = backup;
     const control = new Control(this.platform.world.timers, cluster);
     const view = await control.view();
-    if (options.backup) await refuseUnfinishedRestore(control, view, spec.name);
+    if (options.backup) await refuseUnfinishedRestore(control, spec.name);
     if (view.dualWrite !== null)
       throw new Problem(
         'conflict',

@@ -19,7 +19,6 @@ import {
   replacesAccess,
   survey,
   tryAccess,
-  unlessUnknown,
   wordsOfAdditions,
   type Additions,
   type GivenServer,
@@ -41,7 +40,6 @@ import { awaitCopy, stepsOf, verify } from './progress';
 const MIRROR_STARTS_MAX = 3;
 /** A new leader has not heard of the mirror yet, and a mirror that stands by needs a moment to take over. */
 const MIRROR_MISSED_MS_MIN = 1500;
-const TOO_OLD = 'the config servers are too old for a URL or these options; upgrade them, the proxies and the mirror';
 
 export async function importAll(context: VerbContext, words: readonly string[], options: VerbOptions): Promise<void> {
   const url = words[3];
@@ -145,17 +143,15 @@ class Steps {
   async check(): Promise<void> {
     const { context } = this;
     const facts = await this.facts();
-    if (facts === null) throw new Failure(EXIT.refused, TOO_OLD);
     const shown = await context.control.read('DUALWRITE SHOW');
     if (shown.mode !== 'off') throw runningAlready(shown);
     showSurvey(context, await this.survey(facts));
   }
 
-  /** Refuses what cannot work, and sees to a mirror. With older config servers, both are left to the start. */
+  /** Refuses what cannot work, and sees to a mirror. */
   async examine(): Promise<Finding[]> {
     const { context, given } = this;
     const facts = await this.facts();
-    if (facts === null) return [];
     const found = await this.survey(facts);
     const findings = facts.mirror === 'yes' ? found.map((finding) => leftToMirror(finding, given)) : found;
     refuseObstacles(context, findings);
@@ -211,7 +207,7 @@ class Steps {
 
   /** The proxies serve clients with the stored access, so a new one must have been tried before it replaces that. */
   private async hasWorkingAccess(given: GivenServer): Promise<boolean> {
-    if (!replacesAccess(given, this.url, (await this.facts())?.['needs-url'] !== 'no')) return false;
+    if (!replacesAccess(given, this.url, (await this.facts())['needs-url'] !== 'no')) return false;
     try {
       await tryAccess(realTimers, endpointOf(this.context, given));
       return true;
@@ -236,17 +232,12 @@ class Steps {
     this.mirrorSeenMs = performance.now();
   }
 
-  private async send(words: readonly string[]): Promise<Plain> {
-    // The cache-admin of older config servers would write the password into its audit log.
-    if (this.mayHaveSecret && (await this.facts()) === null) throw new Failure(EXIT.refused, TOO_OLD);
-    return this.context.control.send(words, 'with-id').catch((error: Error) => {
-      throw isRefusal(error, 'bad-syntax', 'unknown-command') ? new Failure(EXIT.refused, TOO_OLD) : error;
-    });
+  private send(words: readonly string[]): Promise<Plain> {
+    return this.context.control.send(words, 'with-id');
   }
 
-  /** Resolves with null if the config servers are too old to tell them. */
-  private facts(): Promise<DualWriteFactsReply | null> {
-    return unlessUnknown(this.context.control.read('DUALWRITE FACTS'));
+  private facts(): Promise<DualWriteFactsReply> {
+    return this.context.control.read('DUALWRITE FACTS');
   }
 }
 

@@ -90,7 +90,7 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
   const { cluster, control, plan, platform, signal } = context;
   const { store, world } = platform;
   if (store.get(BACKUPS, plan.id) !== undefined) return;
-  await refuseUnfinishedRestore(control, await control.view(), cluster.spec.name);
+  await refuseUnfinishedRestore(control, cluster.spec.name);
   const loginAt = (member: string) =>
     sourceOf(accessOf(cluster, cluster.nodes.find((node) => endpointOf(node) === member) ?? notFound('node', member)));
   const { keys, snapshots, view } = await backUp({ ...context.operation, loginAt, prefersReplicas: true });
