@@ -66,7 +66,7 @@ test('a use that comes after the plan stops the task, which goes on after a choi
 
 test('a new directive replaces a common setting', async () => {
   await apply(`settings:\n  ${EVENTS}: gE\n`);
-  expect((await viewOf('shop')).common).toEqual([]);
+  expect((await viewOf('shop')).common).toMatchObject([{ name: EVENTS, value: 'gE' }]);
   expect(await ask('shop', `CONFIG GET ${EVENTS}`)).toEqual([EVENTS, 'gE']);
 });
 
@@ -111,3 +111,14 @@ async function ask(cluster: string, ...lines: string[]): Promise<unknown> {
   const replies = Promise.all([`AUTH ${password}`, ...lines].map((line) => client.command(...line.split(' '))));
   return (await replies.finally(() => client.close())).at(-1);
 }
+
+test('a cancelled task takes its settings back from the config servers', async () => {
+  const settings = { [EVENTS]: 'lK', 'hash-max-listpack-entries': '7', 'tcp-backlog': '99' };
+  const { id, steps } = await testbed.call('POST /plans/set', { name: 'shop', settings });
+  const step = steps.findIndex(({ does }) => does === 'share');
+  let task = await testbed.call('POST /tasks', { plan: id });
+  while (task.steps[step + 1].state === 'pending') task = await testbed.call('GET /tasks/{id}', { id });
+  expect(await testbed.cachectl(`tasks cancel ${id}`)).toContain('rolled-back');
+  expect((await viewOf('shop')).common).toMatchObject([{ name: EVENTS, value: 'gE' }]);
+  expect(await ask('shop', 'CONFIG GET hash-max-listpack-entries')).toEqual(['hash-max-listpack-entries', '512']);
+});
