@@ -74,8 +74,10 @@ test('a proxy starts with values of several words, and a removed directive has i
 });
 
 test('no open directive is about access or files, and each can be reset', () => {
+  // A spec has fields of its own for these two.
+  const names = proxySettings().names.filter((name) => name !== 'workers' && name !== 'databases');
   const all = defaultsOf('proxy-settings', {
-    'proxy-settings': Object.fromEntries(proxySettings().names.map((name) => [name, ''])),
+    'proxy-settings': Object.fromEntries(names.map((name) => [name, ''])),
   });
   const open = Object.entries(all).filter(([name, value]) => {
     try {

@@ -85,7 +85,7 @@ export class Forwarder {
 
   private settle({ name, waiters }: Change, refusal: string | null): void {
     this.changes.delete(name);
-    for (const waiter of [...waiters]) waiter(refusal);
+    for (const waiter of waiters) waiter(refusal);
   }
 
   private entryOf(name: string): CommonEntry | null {
