@@ -139,7 +139,7 @@ function masterOf(id: string, group: number, info: string, keepsKeys: boolean): 
   const bytesOf = (field: string): number => Number(infoField(info, field)) || 0;
   const isOurs = /^slotcache_/m.test(info);
   // The `maxmemory` of a Redis limits more than its data.
-  const usedBytes = (isOurs && bytesOf('used_memory_dataset')) || bytesOf('used_memory');
+  const usedBytes = bytesOf(isOurs ? 'used_memory_dataset' : 'used_memory');
   const processBytes = bytesOf('slotcache_memory_limit');
   const fittingBytes = processBytes === 0 ? Infinity : dataBytesIn(processBytes, { 'repl-backlog-size': 0 });
   return {
