@@ -1,5 +1,5 @@
 /*
- * flock(2), which Node lacks, for the lock of a directory (src/base/lock-file.ts).
+ * flock(2), which Node lacks, for the lock of a directory (src/base/system/lock-file.ts).
  */
 #include "values.h"
 

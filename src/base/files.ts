@@ -90,7 +90,7 @@ export interface Files {
   syncDirectoryLater(path: string, done: (error: Error | null) => void): void;
   /**
    * Claims a directory for this process until the returned function is called or the process ends in any
-   * way. Throws if another live process has claimed it; the message names that process.
+   * way. Throws if another live process has claimed it.
    */
   lock(directory: string): () => void;
 }

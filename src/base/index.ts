@@ -52,7 +52,7 @@ export {
   type World,
 } from './world';
 export { decodeText, UNKNOWN_CHARACTER } from './text-encoding';
-export { tryLock } from './lock-file';
+export { tryLock } from './system/lock-file';
 export { REDIS_VERSION, VERSION } from './version';
 export { escapeGlob, globMatch, isGlob } from './glob';
 export { assignmentLine, parseCommandLine, type CommandLine } from './settings/command-line';

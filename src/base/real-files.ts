@@ -41,7 +41,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join, sep } from 'node:path';
-import { lockDirectory } from './lock-file';
+import { lockDirectory } from './system/lock-file';
 import { diskSpaceOf } from './system/disk-space';
 import { assert, type CacheError } from './errors';
 import { fileFailed, type Files, type ReadableFile, type WritableFile } from './files';

@@ -120,7 +120,8 @@ function faultsOf(page: string, text: string): string[] {
   const folders = quoted.filter(
     (name) => /^[\w-]+\/[\w/-]*$/.test(name) && FOLDERS.includes(name.split('/')[0]) && !existsSync(join(root, name)),
   );
-  const classes = quoted.filter((name) => {
+  // The changelog must name the classes that were removed.
+  const classes = (page === '/CHANGELOG.md' ? [] : quoted).filter((name) => {
     const [className] = /^[A-Z][a-z]+[A-Z]\w*(?=$|\.\w+$)/.exec(name) ?? [];
     return className !== undefined && !new RegExp(`\\b(class|interface|type|const) ${className}\\b`).test(code);
   });

@@ -77,6 +77,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/net/x509.ts': 'writes and parses the dates of a certificate',
   'src/net/tls-reload.ts': 'parses the dates of a certificate',
   'src/base/system/cgroup.ts': 'reads the limits of this process',
+  'src/base/system/lock-file.ts': 'asks which system this is',
   'src/base/system/process-gauge.ts': 'measures this process for INFO',
   'src/nodes/server/watchdog/thread.ts': 'runs in a thread that has no World',
   'src/platform/agent/processes.ts': 'signals other processes',

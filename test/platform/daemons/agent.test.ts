@@ -64,7 +64,7 @@ describeOnLinux('the link to the admin', () => {
     await admin.listen();
     await expect.poll(() => admin.poll?.auditHead, SOON).toBe('head-1');
     expect(first.stdout.match(/cannot be reached/g)).toHaveLength(1);
-    await expect(host.launch('--port', '0').says(/Ready/)).rejects.toThrow(`process ${first.pid} uses it`);
+    await expect(host.launch('--port', '0').says(/Ready/)).rejects.toThrow('another process uses it');
     expect((await first.kill('SIGTERM')).code).toBe(0);
     host.launch('--capacity-memory', '1gb', '--capacity-cores', '3');
     const report = { address: host.address, port: 6398, isSimulated: true, memoryBytes: 2 ** 30, cores: 3 };

@@ -10,8 +10,8 @@ import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync, r
 import { constants as osConstants } from 'node:os';
 import { join } from 'node:path';
 import { getSystemErrorName } from 'node:util';
-import { openAddon } from './system/addon';
-import { packagePath } from './system/package-path';
+import { openAddon } from './addon';
+import { packagePath } from './package-path';
 
 interface LockAddon {
   /** Returns 0, or a negative errno. */
