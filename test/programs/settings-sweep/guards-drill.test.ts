@@ -62,7 +62,7 @@ test('done means that each running member has the value, and has stored it', asy
   const obstacle = join(second.dir, 'slotcache-settings.json.new');
   mkdirSync(obstacle);
   expect(await run('settings set hz 7 --timeout 2')).toMatch(
-    new RegExp(`^1 .*\\n  ${second.address}: .*cannot store it`),
+    new RegExp(`^1 (waiting for .*\\n)?.*\\n  ${second.address}: .*cannot store it`),
   );
   rmdirSync(obstacle);
   expect(await run('settings set hz 8')).toMatch(/^0 done/);
@@ -82,7 +82,7 @@ test('a value that no daemon takes is not kept, and a risky one is noted', async
   const { run } = await open();
   expect(await run('settings set --proxy maxclients 900')).toMatch(/^0 done/);
   expect(await run('settings set --proxy maxclients 4000000000')).toMatch(/^1 .*stays as it was.*operating system/s);
-  expect(await run('settings get --proxy maxclients')).toBe('0 900\n');
+  expect(await run('settings get --proxy maxclients')).toBe('0 900\nof the proxies; source: settings set\n');
   expect(await run('settings set appendonly no')).toMatch(/^0 With appendonly 'no', .*\ndone/);
   await until(async () => /^0 verdict +healthy.*With appendonly 'no'/s.test(await run('status')));
 });
