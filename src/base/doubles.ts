@@ -8,6 +8,7 @@
  */
 import { asBuffer, type Bytes } from './bytes';
 import { assert } from './errors';
+import { MINUS, POINT, ZERO } from './characters';
 
 /** Longest number, without its sign, whose digits can be exact. */
 const SHORT_MAX = 16;
@@ -15,10 +16,6 @@ const SHORT_MAX = 16;
 const TEXT_BYTES_MAX = 1024 * 1024;
 /** 10^0 to 10^16, which are all exact. */
 export const POWERS_OF_TEN: readonly number[] = Array.from({ length: SHORT_MAX + 1 }, (_, i) => 10 ** i);
-
-const ZERO = 48;
-const MINUS = 45;
-const POINT = 46;
 
 // Two runs of digits are always separated by a point. Otherwise a long text that does not match takes quadratic time.
 const DECIMAL = /^[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:e[+-]?[0-9]+)?$/i;

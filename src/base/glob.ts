@@ -1,3 +1,5 @@
+import { BACKSLASH, STAR } from './characters';
+
 /**
  * Redis' glob patterns over bytes, as KEYS, SCAN MATCH, CONFIG GET, PSUBSCRIBE and ACL use them.
  *
@@ -12,11 +14,9 @@
  * Every element except "*" matches exactly one byte, so the search only ever returns to the last "*". The time is at
  * most pattern × text, without recursion, while the usual recursive algorithm needs exponential time for "a*a*a*a*b".
  */
-const STAR = 42;
 const HYPHEN = 45;
 const QUESTION = 63;
 const OPEN = 91;
-const BACKSLASH = 92;
 const CLOSE = 93;
 const CARET = 94;
 /** As in Redis, a pattern with more groups of stars before its end matches nothing. */

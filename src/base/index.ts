@@ -3,6 +3,7 @@ export { byteAt, decodeUtf8, encodeUtf8, flatCopy, HEAP_STRING_MAX, stringOfByte
 export { countBits, countBitsBetween, findBitBetween, readBits, writeBits } from './bits';
 export { BufferPool, buffers, lastingBuffers, requireScratch, ZEROED_BYTES_MIN } from './buffers';
 export { ascii, asBuffer, Bytes, copyBytes, EMPTY_BUFFER, readInt32, sameBytes, widen, wordsOf } from './bytes';
+export { BACKSLASH, CR, DOLLAR, HASH, isDigit, LF, MINUS, PLUS, POINT, QUOTE, SPACE, STAR, ZERO } from './characters';
 export { Cgroup, memoryLimitBytes, numberAfter, systemFile } from './system/cgroup';
 export { daemonSettings } from './settings/daemon-settings';
 export { discardBy, discardCollected, discardGradually, type DropPages, discardPart, moveBytes } from './discard';

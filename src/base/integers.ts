@@ -6,6 +6,7 @@
  * beyond 2^53. Callers that must distinguish the two, or need the exact value, then call `parseInt64`.
  */
 import type { Bytes } from './bytes';
+import { MINUS, ZERO } from './characters';
 
 export const INT64_MIN = -(2n ** 63n);
 export const INT64_MAX = 2n ** 63n - 1n;
@@ -18,9 +19,6 @@ export function cutToInt64(value: number): bigint {
 
 /** The greatest length of an int64 as text: "-9223372036854775808". */
 export const INT64_TEXT_MAX = 20;
-
-const ZERO = 48;
-const MINUS = 45;
 
 /** Parses `buffer[start, end)` as an integer. Returns NaN if it is not one or is beyond ±(2^53 − 1). */
 export function parseIntegerAt(buffer: Uint8Array, start: number, end: number): number {

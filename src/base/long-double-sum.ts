@@ -9,14 +9,11 @@
 import type { Bytes } from './bytes';
 import { POWERS_OF_TEN } from './doubles';
 import { writeInteger } from './integers';
+import { MINUS, POINT, ZERO } from './characters';
 
 /** A sign, 16 digits, the point and 17 places. */
 export const DECIMAL_SUM_BYTES_MAX = 35;
 export const NO_SUM = -1;
-
-const MINUS = 45;
-const POINT = 46;
-const ZERO = 48;
 
 /** Integers of so many digits are exact in a double, and so is the sum of two. */
 const WHOLE_DIGITS_MAX = 15;

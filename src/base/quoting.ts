@@ -7,11 +7,9 @@
  * blank or the end. (Redis: sdssplitargs.)
  */
 import type { Bytes } from './bytes';
+import { BACKSLASH, QUOTE, SPACE } from './characters';
 
-const SPACE = 32;
-const DOUBLE_QUOTE = 34;
 const SINGLE_QUOTE = 39;
-const BACKSLASH = 92;
 
 /** The arguments of a line, each in its own memory; null if the quotes are unbalanced. */
 export function splitArguments(line: Uint8Array, start = 0, end = line.length): Buffer[] | null {
@@ -41,7 +39,7 @@ export function unquoteArguments(
     if (at >= end) return count;
     while (at < end && !isBlank(line[at])) {
       const byte = line[at];
-      if (byte !== DOUBLE_QUOTE && byte !== SINGLE_QUOTE) {
+      if (byte !== QUOTE && byte !== SINGLE_QUOTE) {
         words[length++] = byte;
         at++;
         continue;
@@ -76,7 +74,7 @@ export function quote(bytes: Bytes | Uint8Array): string {
 }
 
 function escapeByte(byte: number): string {
-  if (byte === BACKSLASH || byte === DOUBLE_QUOTE) return '\\' + String.fromCharCode(byte);
+  if (byte === BACKSLASH || byte === QUOTE) return '\\' + String.fromCharCode(byte);
   if (byte >= SPACE && byte < 127) return String.fromCharCode(byte);
   if (byte === 10) return '\\n';
   if (byte === 13) return '\\r';

@@ -2,7 +2,7 @@
  * Reads and writes strings with one character per byte: those of Lua, and names that are keys of a Map.
  * ReplyWriter would encode them as UTF-8.
  */
-import { stringOfBytes, writeString, type Output } from '../base';
+import { CR, LF, stringOfBytes, writeString, type Output } from '../base';
 import type { CommandArguments } from './keys';
 import { HEAD_BYTES_MAX, replyTypes, writeHead, type ReplyWriter } from '../resp';
 
@@ -11,8 +11,6 @@ const { BULK, ERROR } = replyTypes;
 const PIECE_BYTES = 8 * 1024;
 /** Statistics and the log get only the beginning of an error. */
 const ERROR_SUMMARY_BYTES = 256;
-const CR = 13;
-const LF = 10;
 
 export function argumentString({ buffer, starts, ends }: CommandArguments, i: number): string {
   return stringOfBytes(buffer, starts[i], ends[i]);

@@ -142,6 +142,17 @@ export abstract class CommandCall {
     return [];
   }
 
+  /** Replies with an error, for a function that returns whether it has succeeded. @internal */
+  fail(error: string): false {
+    return this.failWith(false, error);
+  }
+
+  /** The same for a function that has another result for a failure. @internal */
+  failWith<Result>(result: Result, error: string): Result {
+    this.reply.error(error);
+    return result;
+  }
+
   /** Argument i; 0 is the command's name. */
   arg(i: number): Bytes {
     const { args } = this;
@@ -211,8 +222,7 @@ export abstract class CommandCall {
     const value = parseInteger(this.arg(i));
     if (value >= -(2 ** 31) && value < 2 ** 31) return value;
     const isInteger = !Number.isNaN(value) || parseInt64(this.arg(i)) !== null;
-    this.reply.error(isInteger ? outOfRange : notAnInteger);
-    return NaN;
+    return this.failWith(NaN, isInteger ? outOfRange : notAnInteger);
   }
 
   /** Argument i as an int64; null after the error reply. */
@@ -235,8 +245,7 @@ export abstract class CommandCall {
   onOrOff(i: number): boolean | null {
     if (this.is(i, 'on')) return true;
     if (this.is(i, 'off')) return false;
-    this.syntaxError();
-    return null;
+    return this.failWith(null, SYNTAX_ERROR);
   }
 
   syntaxError(): void {

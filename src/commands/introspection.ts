@@ -172,8 +172,7 @@ function analyzeCommand(call: CommandCall): { spec: CommandSpec; args: CommandAr
   const spec = resolve(commands, args);
   const error = spec === null ? BAD_COMMAND : findKeysOrError(spec, args);
   if (spec !== null && error === null) return { spec, args };
-  call.reply.error(error ?? BAD_COMMAND);
-  return null;
+  return call.failWith(null, error ?? BAD_COMMAND);
 }
 
 /** Finds the keys of `args` and stores them in `keys`; returns the error if there is one, else null. */

@@ -5,7 +5,7 @@
  * millisecond counts as 0, which means no timeout, and a timeout that would end after the largest int64 in ms is
  * refused.
  */
-import { INT64_MAX, parseInt64, parseInteger, parseLongDouble, type Bytes } from '../base';
+import { INT64_MAX, MINUS, parseInt64, parseInteger, parseLongDouble, type Bytes } from '../base';
 
 const NOT_A_FLOAT = 'ERR timeout is not a float or out of range';
 const NOT_AN_INTEGER = 'ERR timeout is not an integer or out of range';
@@ -14,7 +14,6 @@ const OUT_OF_RANGE = 'ERR timeout is out of range';
 
 /** Up to so many whole seconds (centuries) no further check is necessary. */
 const PLAIN_SECONDS_MAX = 10 ** 10;
-const MINUS = 45;
 
 /**
  * Converts seconds to whole ms, rounded up. Returns the error reply if they are invalid.

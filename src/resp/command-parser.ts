@@ -12,7 +12,7 @@
  * a line is too long by its own length, not by the number of buffered bytes; and a NUL byte does not
  * hide the end of a line. As in Redis, the two bytes after an argument are not checked.
  */
-import { EMPTY_BUFFER, readInt32, wordsOf } from '../base';
+import { CR, DOLLAR, EMPTY_BUFFER, LF, readInt32, STAR, wordsOf } from '../base';
 import { MessageAssembler } from './message-assembler';
 import type { CommandBatch } from './command-batch';
 import { InlineRewriter, isHttpLine } from './inline';
@@ -36,11 +36,6 @@ import {
   shortLengthIn,
   TOO_LONG,
 } from './line';
-
-const LF = 10;
-const CR = 13;
-const DOLLAR = 36;
-const STAR = 42;
 
 /** Memory is allocated for at least so many arguments, and kept between commands up to the second number; 8 bytes each. */
 const ARGUMENTS_MIN = 64;
@@ -186,12 +181,10 @@ export class CommandParser extends MessageAssembler {
     const count = this.line.read(this.data, this.position, this.limit, this.limits.inlineBytesMax);
     if (count === CUT) return this.cut(1);
     if (count === TOO_LONG) return this.fail('Protocol error: too big mbulk count string');
-    if (count === MALFORMED || count > this.limits.argumentsMax) {
+    if (count === MALFORMED || count > this.limits.argumentsMax)
       return this.fail('Protocol error: invalid multibulk length');
-    }
-    if (count > UNAUTHENTICATED_ARGUMENTS_MAX && !this.authenticated) {
+    if (count > UNAUTHENTICATED_ARGUMENTS_MAX && !this.authenticated)
       return this.fail('Protocol error: unauthenticated multibulk length');
-    }
     this.position = this.line.end;
     if (count <= 0) return this.skipped();
     this.argumentsTotal = count;
@@ -218,13 +211,11 @@ export class CommandParser extends MessageAssembler {
       const length = position < limit ? line.read(data, position, limit, inlineBytesMax) : CUT;
       if (length === CUT) return this.cutArgument(position, argc, 1);
       if (length === TOO_LONG) return this.fail('Protocol error: too big bulk count string');
-      if (data[position] !== DOLLAR) {
+      if (data[position] !== DOLLAR)
         return this.fail(`Protocol error: expected '$', got '${printable(data[position])}'`);
-      }
       if (length < 0 || length > bulkBytesMax) return this.fail('Protocol error: invalid bulk length');
-      if (length > UNAUTHENTICATED_BULK_BYTES_MAX && !this.authenticated) {
+      if (length > UNAUTHENTICATED_BULK_BYTES_MAX && !this.authenticated)
         return this.fail('Protocol error: unauthenticated bulk length');
-      }
       const start = line.end;
       const end = start + length;
       if (end + 2 > limit) return this.cutArgument(position, argc, end + 2 - limit);

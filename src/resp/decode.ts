@@ -16,7 +16,7 @@
  * Malformed input raises CacheError PROTOCOL, and so does nesting deeper than `DECODE_DEPTH_MAX`, which
  * protects the stack. Memory is allocated only for elements that are present, never for announced counts.
  */
-import { asBuffer, Bytes, CacheError, copyBytes, parseInt64, parseIntegerAt } from '../base';
+import { asBuffer, Bytes, CacheError, copyBytes, parseInt64, parseIntegerAt, PLUS } from '../base';
 import { Line } from './line';
 import { LENGTH_LINE_BYTES_MAX } from './reply-scanner';
 import * as type from './types';
@@ -224,7 +224,6 @@ class Decoder {
   }
 }
 
-const PLUS = 43;
 /** "txt:". */
 const VERBATIM_PREFIX_BYTES = 4;
 

@@ -9,7 +9,7 @@
  *
  * Redis 7.0 prints 17 significant digits instead: there, 0.1 is 0.10000000000000001.
  */
-import { integerLength, POWERS_OF_TEN, writeInteger, writeString } from '../base';
+import { integerLength, MINUS, POINT, POWERS_OF_TEN, writeInteger, writeString } from '../base';
 
 const WHOLE_MAX = 2 ** 52;
 /** Up to this size, a whole number has all of its digits, although fewer would identify it. */
@@ -21,9 +21,6 @@ const PLAIN_PLACES_MAX = 6;
 
 /** No two decimals with so many digits have the same nearest double. */
 const UNIQUE_DIGITS = 15;
-
-const MINUS = 45;
-const POINT = 46;
 
 /** More than the length of any double as text. */
 export const DOUBLE_TEXT_MAX = 40;

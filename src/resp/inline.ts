@@ -4,12 +4,10 @@
  *
  * Files for `redis-cli --pipe` may have millions of such lines. Therefore the memory for short ones is reused.
  */
-import { copyBytes, EMPTY_BUFFER, UNBALANCED, unquoteArguments, widen } from '../base';
+import { copyBytes, CR, EMPTY_BUFFER, LF, UNBALANCED, unquoteArguments, widen } from '../base';
 import { headLength, writeHead } from './encode';
 import { ARRAY, BULK } from './types';
 
-const CR = 13;
-const LF = 10;
 /** Converts ASCII letters to lower case and leaves colon and space unchanged. */
 const LOWER_CASE = 0x20;
 const POST = Buffer.from('post ');

@@ -11,7 +11,7 @@
  * line that arrives byte by byte cost linear time. It counts from the start of the line and therefore
  * stays valid when the bytes move.
  */
-import { parseIntegerAt } from '../base';
+import { CR, parseIntegerAt, ZERO } from '../base';
 
 /** The line is incomplete. */
 export const CUT = -1;
@@ -22,8 +22,6 @@ export const NEGATIVE = -3;
 /** No CR within the allowed number of bytes. */
 export const TOO_LONG = -4;
 
-const CR = 13;
-const ZERO = 48;
 const SMALL_DIGITS_MAX = 9;
 /** Type byte, two digits, CR LF. */
 export const SHORT_LINE_BYTES_MAX = 5;

@@ -11,6 +11,7 @@
  * CR LF after a string), and nothing else: the decoder checks the digits of an integer, for example.
  * It refuses the streamed types of RESP3, which no server sends.
  */
+import { CR, LF } from '../base';
 import { NEED_MORE, PROTOCOL_ERROR, REPLY, type ReplyLimits } from './limits';
 import { CUT, Line, NEGATIVE, TOO_LONG } from './line';
 import * as type from './types';
@@ -134,8 +135,6 @@ export class ReplyScanner {
   }
 }
 
-const CR = 13;
-const LF = 10;
 const ONE = 49;
 /** "$-1" with CR LF. */
 const NULL_HEAD_BYTES = 5;

@@ -6,7 +6,7 @@
  * `array(n)`, the handler must write n values. Bytes, integers, headers and constants allocate nothing.
  * Errors and short simple strings are encoded once and cached, because they are often repeated.
  */
-import { ascii, asBuffer, integerLength, widen, writeInteger, type Bytes, type Output } from '../base';
+import { ascii, asBuffer, CR, integerLength, LF, widen, writeInteger, type Bytes, type Output } from '../base';
 import { DOUBLE_TEXT_MAX, isPlainInteger, writeDouble } from './double';
 import { writeBulk, writeHead } from './encode';
 import * as type from './types';
@@ -19,8 +19,6 @@ const EMPTY_ARRAY = widen(ascii('*0\r\n'));
 const TRUE_RESP3 = widen(ascii('#t\r\n'));
 const FALSE_RESP3 = widen(ascii('#f\r\n'));
 
-const CR = 13;
-const LF = 10;
 const LETTER_O = 79;
 const LETTER_K = 75;
 const OK_BYTES = 5;

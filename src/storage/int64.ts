@@ -9,7 +9,7 @@
  * fit into JavaScript numbers. So does every intermediate product or remainder, because only 16 bits are processed
  * at a time.
  */
-import { isInt64, parseIntegerAt, readInt32, writeInteger } from '../base';
+import { isInt64, MINUS, parseIntegerAt, readInt32, writeInteger, ZERO } from '../base';
 
 /** Maximum number of bytes that `spell` writes. */
 export const INT64_SPELLING_BYTES = 20;
@@ -19,9 +19,7 @@ const LOWER_LIMIT = 1e9;
 /** The first number above int64. */
 const INT64_LIMIT = 2 ** 63;
 const HALF = 0x1_0000_0000;
-const ZERO = 48;
 const NINE = 57;
-const MINUS = 45;
 
 export class Int64 {
   /** Bits 0–31, as a signed number. */

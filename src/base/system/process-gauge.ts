@@ -10,6 +10,7 @@ import { machine, release, totalmem, type } from 'node:os';
 import { getHeapStatistics, type HeapInfo } from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
 import { realClock } from '../world';
+import { SPACE, ZERO } from '../characters';
 
 /** Architectures with 32-bit pointers; all others that Node supports have 64 bits. */
 const NARROW_ARCHITECTURES: readonly string[] = ['arm', 'ia32', 'mips', 'mipsel'];
@@ -17,9 +18,7 @@ const NARROW_ARCHITECTURES: readonly string[] = ['arm', 'ia32', 'mips', 'mipsel'
 /** Linux counts in hundredths of a second, whatever the frequency of its timer. */
 const CLOCK_TICK_MICROSECONDS = 10_000;
 
-const SPACE = 32;
 const CLOSING_PARENTHESIS = 41;
-const ZERO = 48;
 
 /** A line of numbers in Linux's /proc. The file stays open, because opening it costs several times as much as a read. */
 class ProcLine {

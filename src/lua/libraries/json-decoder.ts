@@ -2,7 +2,7 @@
  * `cjson.decode`: a state machine over tokens, so that it can pause at any depth and within a string.
  * Bytes are not checked for UTF-8, and a zero byte ends the text.
  */
-import { byteAt, encodeUtf8 } from '../../base';
+import { BACKSLASH, byteAt, encodeUtf8, QUOTE } from '../../base';
 import { fail } from '../runtime/errors';
 import { setRaw } from '../runtime/indexing';
 import { mustPause } from '../runtime/machine';
@@ -46,8 +46,6 @@ const ESCAPES: Readonly<Record<string, string>> = {
 /** A surrogate pair, or a character that is not a surrogate. */
 const UNICODE_ESCAPE = /\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|\\u(?![dD][89a-fA-F])[\da-fA-F]{4}/y;
 const NOT_A_JSON_NUMBER = /\+|-?(?:0[x\d]|inf|nan)/iy;
-const QUOTE = 34;
-const BACKSLASH = 92;
 
 export function* decodeJson(text: string, options: DecoderOptions): Activation {
   if (text.length >= 2 && (text[0] === '\0' || text[1] === '\0')) fail('JSON parser does not support UTF-16 or UTF-32');

@@ -1,12 +1,13 @@
 /**
  * `find`, `match`, `gmatch` and `gsub` of the string library.
  */
+import { isDigit } from '../../base';
 import { failOnArgument, int32At, integerAt, stringAt, type Arguments } from '../runtime/arguments';
 import { callBack } from '../runtime/calls';
 import { fail } from '../runtime/errors';
 import { getIndex } from '../runtime/indexing';
 import { defer, enter, mustPause } from '../runtime/machine';
-import { isDigit, toText } from '../runtime/numbers';
+import { toText } from '../runtime/numbers';
 import { NATIVE_SITE } from '../runtime/site';
 import { StringBuilder, untilZero } from '../runtime/strings';
 import { Table } from '../runtime/table';

@@ -1,11 +1,12 @@
 /**
  * Binary records, with the interface and the messages of the library struct 0.2, and the sizes of x86-64.
  */
+import { isDigit } from '../../base';
 import { failOnArgument, integerAt, numberAt, stringAt, type Arguments } from '../runtime/arguments';
 import { LIBRARY_VALUES_MAX } from '../runtime/calls';
 import { fail } from '../runtime/errors';
 import { enter, mustPause } from '../runtime/machine';
-import { isDigit, toNumber, toUnsigned } from '../runtime/numbers';
+import { toNumber, toUnsigned } from '../runtime/numbers';
 import { StringBuilder, untilZero } from '../runtime/strings';
 import { Table } from '../runtime/table';
 import type { Activation, LuaValue } from '../runtime/values';

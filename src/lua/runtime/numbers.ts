@@ -1,7 +1,7 @@
 /**
  * Coercions between numbers and strings, with the results of C on x86-64: `strtod`, `%.14g`, and casts to integers.
  */
-import { byteAt, formatGeneral } from '../../base';
+import { byteAt, formatGeneral, isDigit, ZERO } from '../../base';
 import { chargeIfLong } from './strings';
 import type { LuaValue } from './values';
 
@@ -12,7 +12,6 @@ const NOT_FINITE = /[+-]?(?:(inf)(?:inity)?|nan(?:\(\w*\))?)/iy;
 const EXACT_DIGITS = 15;
 /** More than a double holds. */
 const HEXADECIMAL_DIGITS = 32;
-const ZERO = 48;
 
 export function toNumber(value: LuaValue): number | undefined {
   if (typeof value === 'number') return value;
@@ -90,10 +89,6 @@ export function timesPowerOfTwo(value: number, exponent: number): number {
   const limited = Math.max(-3000, Math.min(3000, exponent));
   const third = Math.trunc(limited / 3);
   return value * 2 ** third * 2 ** third * 2 ** (limited - 2 * third);
-}
-
-export function isDigit(code: number): boolean {
-  return code >= ZERO && code <= ZERO + 9;
 }
 
 export function skipSpaces(text: string, at: number): number {

@@ -3,7 +3,7 @@
  *
  * The type of a keyword or a symbol is its text. The other types are `<name>`, `<number>`, `<string>` and `<eof>`.
  */
-import { HEAP, stringOfBytes } from '../../base';
+import { HEAP, LF, stringOfBytes } from '../../base';
 import { LuaError, MemoryError } from '../runtime/errors';
 import { parseNumber } from '../runtime/numbers';
 import { shortChunkName, SYNTAX_NAME_BYTES } from '../runtime/site';
@@ -25,7 +25,6 @@ const BROKEN_BRACKET = /\[=+/y;
 const DECIMAL_ESCAPE = /\d{1,3}/y;
 /** Blanks and whole tokens, up to a literal, a comment or a zero byte. */
 const WITHOUT_LITERALS = /(?:[A-Za-z_]\w*|[^\w"'.[\0-]|\.\.\.?|\.(?!\d)|-(?!-)|\[(?![[=]))*/y;
-const LF = 10;
 
 /** Compiling cannot be interrupted, so its input is limited. The largest script of BullMQ has 7,000 tokens. */
 const TOKENS_MAX = 250_000;

@@ -1,13 +1,11 @@
 /**
  * KeyName: a database and a key in one string, so that it can be the key of a Map. It has one character per byte.
  */
-import { byteAt, quote, stringOfBytes } from '../../base';
+import { byteAt, quote, SPACE, stringOfBytes, ZERO } from '../../base';
 
 export type KeyName = string;
 
 const SHOWN_BYTES_MAX = 200;
-const SPACE = 32;
-const ZERO = 48;
 
 export function keyNameOf(database: number, buffer: Uint8Array, start = 0, end = buffer.length): KeyName {
   return `${database} ${stringOfBytes(buffer, start, end)}`;

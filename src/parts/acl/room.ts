@@ -1,14 +1,13 @@
 /**
  * What users take of V8's heap. It is estimated from the text of their rules, so that too many are refused before they exist.
  */
-import { ascii, HEAP } from '../../base';
+import { ascii, HEAP, SPACE } from '../../base';
 import type { User } from './user';
 
 /** Whatever the heap is, the text of all users must fit into one string of V8, for ACL SAVE and CONFIG REWRITE. */
 const HEAP_BYTES_MAX = 768 * 1024 * 1024;
 /** These include the copies that a change and ACL LIST make. */
 const HEAP_BYTES_PER = { byte: 8, word: 300, selector: 2500 };
-const SPACE = 32;
 const OPEN = 40;
 
 /** How much of the heap commands may fill with users. */

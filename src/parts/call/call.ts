@@ -200,16 +200,14 @@ export class Call extends CommandCall {
     if (value >= 0) return value;
     const exact = parseInt64(this.arg(i));
     if (exact !== null && exact >= 0n) return Number.MAX_SAFE_INTEGER;
-    this.reply.error(error);
-    return NaN;
+    return this.failWith(NaN, error);
   }
 
   /** The same for an integer of at least 1. */
   positive(i: number, error: string): number {
     const value = this.natural(i, error);
     if (value !== 0) return value;
-    this.reply.error(error);
-    return NaN;
+    return this.failWith(NaN, error);
   }
 
   /** The record of the key in argument i, for reading; 0 if there is none. Counts as a hit or miss. */
@@ -291,10 +289,7 @@ export class Call extends CommandCall {
   }
 
   private open<T extends Collection>(collection: T, i: number, record: Address): T | null {
-    if (record !== 0 && this.keyspace.records.type(record) !== collection.type) {
-      this.reply.error(WRONG_TYPE);
-      return null;
-    }
+    if (record !== 0 && this.keyspace.records.type(record) !== collection.type) return this.failWith(null, WRONG_TYPE);
     collection.open(this.database, this.arg(i), record);
     return collection;
   }
@@ -318,8 +313,7 @@ export class Call extends CommandCall {
 
   private requireString(record: Address): Address {
     if (record === 0 || this.keyspace.records.type(record) === TYPE_STRING) return record;
-    this.reply.error(WRONG_TYPE);
-    return WRONG;
+    return this.failWith(WRONG, WRONG_TYPE);
   }
 
   /** The value of a string's record, valid until the next write to the keyspace. Overwrites `this.value`. */
@@ -350,8 +344,7 @@ export class Call extends CommandCall {
 
   private waitable(timeout: number | string): number {
     if (typeof timeout === 'number') return timeout;
-    this.reply.error(timeout);
-    return NaN;
+    return this.failWith(NaN, timeout);
   }
 
   // ── propagation to the journal ───────────────────────────────────────────────────────────────────────────────

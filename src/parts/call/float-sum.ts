@@ -33,6 +33,5 @@ export function floatSum(call: Call, value: Bytes | null, increment: Bytes, notA
   const second = first === null ? null : parseLongDouble(increment);
   const sum = first === null || second === null ? null : addLongDoubles(first, second);
   if (sum !== null && isFiniteLongDouble(sum)) return Bytes.of(formatLongDouble(sum));
-  call.reply.error(sum === null ? notAFloat : NOT_FINITE);
-  return null;
+  return call.failWith(null, sum === null ? notAFloat : NOT_FINITE);
 }

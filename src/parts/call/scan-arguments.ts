@@ -3,7 +3,7 @@
  */
 import { globMatch, parseInt64, parseInteger, Bytes } from '../../base';
 import { fixedTagEnd } from '../../slots';
-import { NOT_AN_INTEGER } from '../../commands';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../commands';
 import type { Call } from './call';
 
 const NOVALUES_NEEDS_HSCAN = 'ERR NOVALUES option can only be used in HSCAN';
@@ -57,10 +57,8 @@ export class ScanOptions {
     for (let i = first; i < call.argc; i += 2) {
       const isOfHash = call.is(i, 'novalues');
       if (isOfHash || call.is(i, 'noscores')) {
-        if (command !== (isOfHash ? 'HSCAN' : 'ZSCAN')) {
-          call.reply.error(isOfHash ? NOVALUES_NEEDS_HSCAN : NOSCORES_NEEDS_ZSCAN);
-          return false;
-        }
+        if (command !== (isOfHash ? 'HSCAN' : 'ZSCAN'))
+          return call.fail(isOfHash ? NOVALUES_NEEDS_HSCAN : NOSCORES_NEEDS_ZSCAN);
         this.hasNoValues = true;
         i--;
         continue;
@@ -76,8 +74,7 @@ export class ScanOptions {
         this.typeAt = i + 1;
         continue;
       }
-      call.syntaxError();
-      return false;
+      return call.fail(SYNTAX_ERROR);
     }
     return true;
   }
@@ -94,10 +91,7 @@ export function parseCursor(call: Call, i: number): number {
   if (cursor >= 0) return cursor;
   const digits = /^([+-]?)0*([1-9][0-9]{0,19}|0)$|^$/.exec(call.arg(i).toLatin1());
   const value = BigInt(digits?.[2] ?? 0);
-  if (digits === null || value > UINT64_MAX) {
-    call.reply.error(INVALID_CURSOR);
-    return NaN;
-  }
+  if (digits === null || value > UINT64_MAX) return call.failWith(NaN, INVALID_CURSOR);
   return Number(digits[1] === '-' ? BigInt.asUintN(64, -value) : value);
 }
 
@@ -107,6 +101,5 @@ function parseCount(call: Call, i: number): number {
   if (!Number.isNaN(count)) return count;
   const exact = parseInt64(call.arg(i));
   if (exact !== null) return Number(exact);
-  call.reply.error(NOT_AN_INTEGER);
-  return NaN;
+  return call.failWith(NaN, NOT_AN_INTEGER);
 }

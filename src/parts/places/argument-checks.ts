@@ -7,13 +7,12 @@
  *
  * XREAD and XREADGROUP block only if they have the option BLOCK. MOVE and COPY may name a second database.
  */
-import { Bytes, parseIntegerAt } from '../../base';
+import { Bytes, parseIntegerAt, STAR } from '../../base';
 import type { CommandArguments, CommandSpec } from '../../commands';
 import type { SlotRules } from '../../slots';
 
 const OPEN = 123;
 const CLOSE = 125;
-const STAR = 42;
 
 const option = new Bytes();
 

@@ -9,7 +9,7 @@
  * bytes that were already received are kept. If the connection closes meanwhile, this is reported after `release`,
  * because the bytes that came before are still useful.
  */
-import { asBuffer, type Output, type Timers } from '../../base';
+import { asBuffer, LF, type Output, type Timers } from '../../base';
 import type { Address, Connection, ConnectionHandler } from '../../net';
 import { encodeCommand } from '../../resp';
 import type { Handshake, HandshakeEnd } from './handshake';
@@ -216,7 +216,6 @@ export class LinkAttempt implements ConnectionHandler {
   }
 }
 
-const LF = 10;
 const LINE_BYTES_MAX = 1024;
 
 /**

@@ -19,7 +19,7 @@
  * Nothing is allocated per entry while no key is stale.
  */
 import Denque from 'denque';
-import { assert, Bytes, Output, parseIntegerAt, type ByteSink } from '../../base';
+import { assert, Bytes, Output, parseIntegerAt, STAR, type ByteSink } from '../../base';
 import { commands, findKeys, KeyPositions, resolve, type CommandSpec } from '../../commands';
 import {
   NO_LIMITS,
@@ -40,7 +40,6 @@ import { StaleKeys } from './stale-keys';
 /** Bytes that are sent at once. Larger pieces cost the receiver up to four times as much CPU (measured). */
 export const PORTION_BYTES = 256 * 1024;
 
-const STAR = 42;
 const MULTI: Uint8Array = encodeCommand(['MULTI']);
 const EXEC: Uint8Array = encodeCommand(['EXEC']);
 const DEL = fixedWord('DEL');

@@ -83,10 +83,7 @@ export class SlowCommands<Command extends StartedCommand = StartedCommand> {
 
 /** How many entries SLOWLOG GET asks for; NaN after the error reply. */
 export function slowEntryCount(call: CommandCall): number {
-  if (call.argc > 3) {
-    call.reply.error(unknownSubcommandOrArity(call.args, call.spec.name.split(' ')[0]));
-    return NaN;
-  }
+  if (call.argc > 3) return call.failWith(NaN, unknownSubcommandOrArity(call.args, call.spec.name.split(' ')[0]));
   const count = call.argc === 3 ? call.clampedInteger(2, BAD_COUNT) : ENTRIES_DEFAULT;
   if (count < -1) call.reply.error(BAD_COUNT);
   return count < -1 ? NaN : count === -1 ? ENTRIES_MAX : count;

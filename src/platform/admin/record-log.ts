@@ -6,10 +6,9 @@
  * writes fail too.
  */
 import { dirname } from 'node:path';
-import { CacheError, KIB, replaceFile, type Files, type ReadableFile, type WritableFile } from '../../base';
+import { CacheError, KIB, LF, replaceFile, type Files, type ReadableFile, type WritableFile } from '../../base';
 import { crc32 } from '../../slots';
 
-const NEWLINE = 10;
 const CRC_DIGITS = 8;
 const READ_BYTES = 256 * KIB;
 
@@ -134,7 +133,7 @@ function* linesOf(file: ReadableFile, from: number, to: number): Generator<Buffe
     if (count === 0) return;
     position += count;
     rest = room.subarray(0, rest.length + count);
-    for (let end; (end = rest.indexOf(NEWLINE)) >= 0; rest = rest.subarray(end + 1)) yield rest.subarray(0, end);
+    for (let end; (end = rest.indexOf(LF)) >= 0; rest = rest.subarray(end + 1)) yield rest.subarray(0, end);
   }
 }
 

@@ -2,14 +2,13 @@
  * Writes the parts of RESP commands for snapshots: the head, constant words (`fixedWord`), keys, texts and
  * numbers.
  */
-import { cutToInt64, type Bytes, type Output } from '../../base';
+import { cutToInt64, STAR, type Bytes, type Output } from '../../base';
 import { HEAD_BYTES_MAX, writeBulk, writeHead } from '../../resp';
 import { fixedWord } from '../journal';
 import { writeIntegerBulk } from '../structures/intset-bulks';
 
 /** A command adds at most this many elements. */
 export const ELEMENTS_MAX = 64;
-const STAR = 42;
 const SET = fixedWord('SET');
 
 /** Begins a command of `words` words, including its name. */

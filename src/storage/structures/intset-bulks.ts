@@ -2,16 +2,12 @@
  * Writes the integers of an intset as bulk strings, directly into the output. SMEMBERS of many integers takes half
  * as long as with `Intset.at` and `writeBulk` (measured, Node 20).
  */
-import { Bytes, integerLength, writeInteger, type Output } from '../../base';
+import { Bytes, CR, DOLLAR, integerLength, LF, writeInteger, ZERO, type Output } from '../../base';
 import { writeBulk } from '../../resp';
 import type { Intset } from './intset';
 
 /** "$16\r\n", a safe integer, "\r\n". */
 const BULK_BYTES_MAX = 5 + 17 + 2;
-const DOLLAR = 36;
-const ZERO = 48;
-const CR = 13;
-const LF = 10;
 
 /** Integers below this have at most nine digits, so their length has one. */
 const ONE_DIGIT_LENGTH_LIMIT = 1e9;

@@ -6,14 +6,13 @@
  * short strings. They are copied by words, and so are their headers: "$14\r" is one word. Longer
  * strings and integers use the normal functions.
  */
-import { Bytes, copyShort, wordsOf, type Output } from '../../base';
+import { Bytes, copyShort, LF, wordsOf, type Output } from '../../base';
 import { writeBulk } from '../../resp';
 import { writeIntegerBulk } from './intset-bulks';
 import { Listpack, LISTPACK_HEADER_BYTES } from './listpack';
 import { elementBytes, END, integerAt, isString, SHORT_STRING, SHORT_STRING_LIMIT } from './listpack-elements';
 
 const CR_LF = 0x0d0a;
-const LF = 0x0a;
 /** Shorter lengths have one digit. */
 const TWO_DIGITS_FROM = 10;
 /** "$63\r\n", 63 bytes, "\r\n". */

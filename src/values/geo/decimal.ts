@@ -5,10 +5,7 @@
  * `toFixed` chooses the larger one and C the even one. And for numbers from 10^21 on, and for negative zero,
  * `toFixed` has another format.
  */
-import { writeInteger } from '../../base';
-
-const ZERO = 48;
-const POINT = 46;
+import { POINT, writeInteger, ZERO } from '../../base';
 
 const DISTANCE_PLACES = 4;
 const DISTANCE_SCALE = 10 ** DISTANCE_PLACES;

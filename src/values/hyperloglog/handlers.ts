@@ -127,8 +127,7 @@ function store(call: Call, i: number, record: Address): void {
 /** Replies an error and returns WRONG if the record does not hold a HyperLogLog. */
 function check(call: Call, record: Address): Address {
   if (record === WRONG || record === 0 || isHyperLogLog(call.stringOf(record))) return record;
-  call.reply.error(NOT_A_HYPERLOGLOG);
-  return WRONG;
+  return call.failWith(WRONG, NOT_A_HYPERLOGLOG);
 }
 
 /** Merges the values of all keys, from argument 1 on, into `kernelRegisters`. WRONG after the error reply. */
@@ -141,10 +140,7 @@ function mergeKeys(call: Call): number {
     if (record === 0) continue;
     sketch.open(call.stringOf(record));
     if (!sketch.isSparse) seen = DENSE_SEEN;
-    if (!sketch.mergeInto(union)) {
-      call.reply.error(CORRUPT_HYPERLOGLOG);
-      return WRONG;
-    }
+    if (!sketch.mergeInto(union)) return call.failWith(WRONG, CORRUPT_HYPERLOGLOG);
   }
   return seen;
 }
@@ -165,10 +161,7 @@ function replyCount(call: Call, count: number | bigint): void {
 /** Converts the open HyperLogLog to dense; false after the error reply if it is corrupt. */
 function makeDense(call: Call, record: Address): boolean {
   if (!sketch.isSparse) return true;
-  if (!sketch.toDense()) {
-    call.reply.error(CORRUPT_HYPERLOGLOG);
-    return false;
-  }
+  if (!sketch.toDense()) return call.fail(CORRUPT_HYPERLOGLOG);
   store(call, 2, record);
   call.changed();
   return true;

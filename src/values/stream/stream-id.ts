@@ -10,7 +10,7 @@
  * double that contains the milliseconds and most sequence numbers, so that names are rarely compared. If the score is
  * rounded, or the sequence numbers are large, scores can be equal. Then the names decide the order.
  */
-import { Bytes, widen, writeInteger } from '../../base';
+import { Bytes, MINUS, widen, writeInteger, ZERO } from '../../base';
 import type { Int64 } from '../../storage/int64';
 
 /** Number of bytes of an ID as a name. */
@@ -21,8 +21,6 @@ const SCORED_SEQUENCES = 4096;
 /** Two numbers of 20 digits and a dash. */
 const SPELLING_BYTES_MAX = 41;
 const HALF = 0x1_0000_0000;
-const DASH = 45;
-const ZERO = 48;
 /** Longer texts are never IDs: Redis copies them into a buffer of this size. */
 const TEXT_BYTES_MAX = 127;
 /** Any number with this many digits is a safe integer. */
@@ -209,7 +207,7 @@ export class StreamId {
   parse({ buffer, start, end }: Bytes, isLast = false): boolean {
     if (end - start > TEXT_BYTES_MAX) return false;
     let dash = start;
-    while (dash < end && buffer[dash] !== DASH) dash++;
+    while (dash < end && buffer[dash] !== MINUS) dash++;
     if (!parseUnsigned(buffer, start, dash)) return false;
     this.msHigh = parsedHigh;
     this.msLow = parsedLow;
@@ -309,7 +307,7 @@ function spellMs(high: number, low: number): void {
   spelledLow = low;
   if (isNear && addToDigits(spelledBytes - 2, step)) return;
   const end = spellUnsigned(spelled, 0, high, low);
-  spelled[end] = DASH;
+  spelled[end] = MINUS;
   spelledBytes = end + 1;
 }
 

@@ -5,13 +5,9 @@
  * close the connection, which all clients share. So the proxy checks first, which takes about 5 ns for a SET, and
  * encodes sloppy commands again.
  */
-import { copyBytes } from '../../../base';
+import { copyBytes, CR, DOLLAR, LF } from '../../../base';
 import { endLine, type CommandArguments } from '../../../commands';
 import { BatchedCommand, headLength, replyTypes, writeHead } from '../../../resp';
-
-const CR = 13;
-const LF = 10;
-const DOLLAR = 36;
 
 export function isWellFormed(args: CommandArguments): boolean {
   const { buffer, starts, ends, argc } = args;

@@ -8,7 +8,7 @@
  *
  * Before the first byte of any part is written, each server is asked whether it takes commands.
  */
-import { copyBytes, widen } from '../../../base';
+import { copyBytes, STAR, widen } from '../../../base';
 import type { CommandArguments, CommandSpec, Merge } from '../../../commands';
 import { writeBulk, writeHead, type ReceivedCommand, type ReplyWriter } from '../../../resp';
 import type { Session } from '../clients/session';
@@ -24,7 +24,6 @@ import { sharedArgumentCount } from '../routing/command-facts';
 import type { Route } from '../routing/route';
 import { releaseTicket, type ReplyReceiver, type Ticket } from '../clients/ticket';
 
-const STAR = 42;
 /** "*", any count, CR LF. */
 const HEAD_BYTES_MAX = 16;
 export const NO_OWNERS = new Int16Array(0);

@@ -5,7 +5,7 @@
  * does not fit its form, such as an error or a null, is copied. So each form reads one value and writes one, whatever a
  * server sends. The depth of calls depends on the form, and not on the reply.
  */
-import { ascii, Bytes, EMPTY_BUFFER, Output } from '../../../base';
+import { ascii, Bytes, CR, EMPTY_BUFFER, LF, MINUS, Output, ZERO } from '../../../base';
 import { AggregateHead, HEAD_BYTES_MAX, replyEnd, replyTypes, writeHead } from '../../../resp';
 
 const { ARRAY, BULK, DOUBLE, ERROR, INTEGER, MAP, VERBATIM } = replyTypes;
@@ -14,10 +14,6 @@ const TRUE = ascii('#t\r\n');
 const FALSE = ascii('#f\r\n');
 const JSON_NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i;
 const TEXT_FORMAT = ascii('txt:');
-const LF = 10;
-const CR = 13;
-const MINUS = 45;
-const ZERO = 48;
 
 export type Form = (reply: ReplyConverter) => void;
 

@@ -5,7 +5,7 @@
  * is passed on, the proxy gives the *reply*, which the middleware gets.
  */
 import { AsyncResource } from 'node:async_hooks';
-import { asBuffer, Bytes, CacheError, decodeUtf8, HEAP, KIB, within } from '../../../base';
+import { asBuffer, Bytes, CacheError, decodeUtf8, HEAP, KIB, LF, MINUS, within } from '../../../base';
 import { FLAG_BLOCKING, type Credentials, READ_ONLY } from '../../../commands';
 import type { User } from '../../../parts/acl';
 import { isHarmless, scriptPauseIn, SWEEPS } from '../../../parts/tenants';
@@ -35,8 +35,6 @@ export const WORD_HEAP_BYTES = 200;
 export const EXCHANGE_HEAP_BYTES = 2 * KIB;
 export const AS_VALUES = { binary: true, statusAsText: true };
 const UNCHECKED_REPLY_BYTES_MAX = 64 * KIB;
-const LINE_FEED = 10;
-const MINUS = 45;
 const TIMED_OUT = "this command has exceeded 'middleware-timeout'";
 const REFUSAL_BYTES_MAX = 256;
 const CLEAN_CONTEXT = new AsyncResource('SlotcacheGateway');
@@ -361,7 +359,7 @@ export class Exchange implements ChainEnd, Request {
   /** The reply is copied when it is decoded, encoded and sent. */
   private hasRoomFor(reply: Buffer): boolean {
     let lines = 0;
-    if (reply[0] !== replyTypes.BULK) for (const byte of reply) if (byte === LINE_FEED) lines++;
+    if (reply[0] !== replyTypes.BULK) for (const byte of reply) if (byte === LF) lines++;
     return HEAP.hasRoom((lines / 2) * WORD_HEAP_BYTES) && this.node.memory.account.hasRoom(3 * reply.length);
   }
 
@@ -412,6 +410,6 @@ function headOf(error: Buffer): string {
 function contentOfBulk(reply: Buffer): Buffer | null {
   if (reply[1] === MINUS) return null;
   let at = 1;
-  while (reply[at] !== LINE_FEED) at++;
+  while (reply[at] !== LF) at++;
   return reply.subarray(at + 1, reply.length - 2);
 }

@@ -8,6 +8,7 @@
  * The guard is one line and leaves no block open. So the lines of the script keep their numbers, and no text can end its scope.
  * If commands are denied, it also hides all that leads to the global table.
  */
+import { HASH, LF } from '../../../base';
 import { NON_LOCAL_KEY } from '../../../parts/places';
 import { plainRule } from '../../../slots';
 
@@ -86,9 +87,6 @@ const BODY = String.raw`
   return guarded, guarded
 `.replaceAll(/\s+/g, ' ');
 
-const HASH = 35;
-const LINE_FEED = 10;
-
 export function guardOf({ denied, keys, slotRules, spanning }: GuardRules): Buffer {
   const setOf = (names: readonly string[]): string => `{${names.map((name) => `['${name}']=1`).join()}}`;
   const rules = slotRules.flatMap((rule) => {
@@ -102,7 +100,7 @@ export function guardOf({ denied, keys, slotRules, spanning }: GuardRules): Buff
 
 /** Returns the script itself if it has the guard, as one has that is sent again. A shebang stays the first line. */
 export function withGuard(script: Buffer, guard: Buffer): Buffer {
-  const at = script[0] === HASH ? script.indexOf(LINE_FEED) + 1 : 0;
+  const at = script[0] === HASH ? script.indexOf(LF) + 1 : 0;
   if (guard.equals(script.subarray(at, at + guard.length))) return script;
   return Buffer.concat([script.subarray(0, at), guard, script.subarray(at)]);
 }

@@ -168,8 +168,7 @@ function acceptReplica({ reply, session }: NodeCall, isOn: boolean): void {
 function namedMember(call: NodeCall, { view }: ClusterClients): [Group, Member] | null {
   const id = call.shortText(2);
   for (const group of view.groups) for (const member of group.members) if (idOf(member) === id) return [group, member];
-  call.reply.error(`ERR Unknown node ${id}`);
-  return null;
+  return call.failWith(null, `ERR Unknown node ${id}`);
 }
 
 function listReplicas(call: NodeCall, clusterClients: ClusterClients): void {

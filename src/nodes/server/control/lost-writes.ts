@@ -15,7 +15,7 @@
  *
  * A file with writes that no client was told of says so at its beginning, and a restore then refuses it.
  */
-import { asBuffer, CacheError, copyBytes, replaceFile, type Files, type World } from '../../../base';
+import { asBuffer, CacheError, copyBytes, LF, replaceFile, STAR, type Files, type World } from '../../../base';
 import type { Feeds, History } from '../../../parts/replication';
 import {
   COMMAND,
@@ -69,8 +69,6 @@ const UNKNOWN: Demotion = { discardedBytes: -1, file: '', isComplete: false, suc
 /** Commands in a stream have already passed the limits for clients. */
 const LIMITS: ProtocolLimits = { ...defaultProtocolLimits(), bulkBytesMax: 2 ** 32 - 1, queryBytesMax: Infinity };
 
-const LF = 10;
-const STAR = 42;
 const SELECT = '*2\r\n$6\r\nSELECT\r\n';
 /** Commands in a stream that change no data. */
 const NOT_CHANGES: ReadonlySet<string> = new Set(['ECHO', 'PING', 'PUBLISH', 'REPLCONF', 'SELECT', 'SPUBLISH']);

@@ -137,13 +137,13 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
   if (call.is(i, 'listening-port')) {
     const port = call.int64(value);
     if (port === null) return false;
-    if (port < 0n || port > PORT_MAX) return refuse(call, BAD_PORT);
+    if (port < 0n || port > PORT_MAX) return call.fail(BAD_PORT);
     feed.listeningPort = Number(port);
   } else if (call.is(i, 'ip-address')) {
     const { length } = call.arg(value);
-    if (length > ADDRESS_BYTES_MAX) return refuse(call, tooLongAddress(length));
+    if (length > ADDRESS_BYTES_MAX) return call.fail(tooLongAddress(length));
     const address = call.shortText(value);
-    if (!isPrintable(address)) return refuse(call, BAD_ADDRESS);
+    if (!isPrintable(address)) return call.fail(BAD_ADDRESS);
     feed.announcedAddress = address;
   } else if (call.is(i, 'capa')) {
     // Other capabilities, of later Redis versions, are ignored.
@@ -159,23 +159,18 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     feed.release ??= releaseOfVersion(feed.version);
   } else if (call.is(i, 'rdb-only')) {
     const flag = parseInt64(call.arg(value));
-    if (flag !== 0n && flag !== 1n) return refuse(call, 'ERR value is out of range, must between 0 and 1');
+    if (flag !== 0n && flag !== 1n) return call.fail('ERR value is out of range, must between 0 and 1');
     feed.wantsOnlySnapshot = flag === 1n;
   } else if (call.is(i, 'rdb-filter-only')) {
     const filters = call.shortText(value).split(' ').filter(Boolean);
     const unknown = filters.find((filter) => filter.toLowerCase() !== 'functions');
-    if (unknown !== undefined) return refuse(call, cannotFilterBy(unknown));
+    if (unknown !== undefined) return call.fail(cannotFilterBy(unknown));
     feed.wantsKeys = false;
     feed.wantsFunctions = filters.length > 0;
   } else {
-    return refuse(call, unknownReplicaOption(call.shortText(i)));
+    return call.fail(unknownReplicaOption(call.shortText(i)));
   }
   return true;
-}
-
-function refuse(call: NodeCall, error: string): false {
-  call.reply.error(error);
-  return false;
 }
 
 /** For an unknown option of REPLCONF. */

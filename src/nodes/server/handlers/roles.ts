@@ -10,6 +10,7 @@ import {
   FLAG_RUNS_SCRIPT,
   FLAG_WRITE,
   NOT_AN_INTEGER,
+  SYNTAX_ERROR,
   type Handlers,
   type server,
 } from '../../../commands';
@@ -118,10 +119,7 @@ function parseFailover(call: NodeCall): ManualFailoverRequest | null {
     if (call.is(i, 'timeout') && i + 1 < call.argc && timeoutMs === null) {
       timeoutMs = call.clampedInteger(++i, NOT_AN_INTEGER);
       if (Number.isNaN(timeoutMs)) return null;
-      if (timeoutMs <= 0) {
-        call.reply.error(TIMEOUT_NOT_POSITIVE);
-        return null;
-      }
+      if (timeoutMs <= 0) return call.failWith(null, TIMEOUT_NOT_POSITIVE);
     } else if (call.is(i, 'to') && i + 2 < call.argc && target === null) {
       const port = call.clampedInteger(i + 2, NOT_AN_INTEGER);
       if (Number.isNaN(port)) return null;
@@ -130,8 +128,7 @@ function parseFailover(call: NodeCall): ManualFailoverRequest | null {
     } else if (call.is(i, 'force') && !isForced) {
       isForced = true;
     } else {
-      call.syntaxError();
-      return null;
+      return call.failWith(null, SYNTAX_ERROR);
     }
   }
   return { target, timeoutMs, isForced };

@@ -4,7 +4,7 @@
  * Besides its keys, these are the second database of MOVE, COPY and SWAPDB, the keys that SORT looks up, and the keys
  * that KEYS, FLUSHDB and the like reach without naming them. Nothing is allocated, except for patterns.
  */
-import { ascii, Bytes, parseIntegerAt, sameBytes } from '../../../base';
+import { ascii, BACKSLASH, Bytes, parseIntegerAt, sameBytes, STAR } from '../../../base';
 import {
   commands,
   findKeys,
@@ -57,8 +57,6 @@ export const REACHES: readonly Reach[] = commands.all.map((spec) => {
 
 const OWN_KEY = ascii(WAIT_KEY);
 const WILDCARDS = ascii('*?[');
-const STAR = 42;
-const BACKSLASH = 92;
 const argument = new Bytes();
 
 export class CommandSlots {

@@ -15,7 +15,7 @@
  * - No command of a connection runs after an answer about it. A master closes the connection before it answers, and a
  *   node that becomes a master again closes those of its earlier term.
  */
-import { ascii, copyBytes, EMPTY_BUFFER, isFailpointOn, readInt32, widen } from '../../../base';
+import { ascii, copyBytes, CR, DOLLAR, EMPTY_BUFFER, isFailpointOn, LF, readInt32, widen } from '../../../base';
 import { FLAG_READONLY, type CommandSpec } from '../../../commands';
 import type { Feeds } from '../../../parts/replication';
 import { HEAD_BYTES_MAX, writeHead } from '../../../resp';
@@ -30,9 +30,6 @@ const FRAME_BYTES_MAX = PING.length + HEAD_BYTES_MAX + TERM_BYTES + 2;
 const REPLY_BYTES_MAX = 4096;
 const REPLY_BYTES_PER_COMMAND = 16;
 const CONNECTIONS_PER_TERM_MAX = 2 ** 31 - 1;
-const CR = 13;
-const LF = 10;
-const DOLLAR = 36;
 
 /** One period of one process as a master. */
 class Term {

@@ -11,7 +11,7 @@
  * replica is at a wrong position in the stream: `received` returns false, and only a full sync helps. If a command
  * fails, `received` returns false too (`failure`), because the data would have a gap otherwise.
  */
-import { asBuffer, EMPTY_BUFFER, stringOfBytes } from '../../../base';
+import { asBuffer, CR, EMPTY_BUFFER, LF, stringOfBytes } from '../../../base';
 import { COMMAND, CommandParser, NEED_MORE, type ReceivedCommand } from '../../../resp';
 import { isNamed, isNotUnderstood, Replayer, type ReplayHost } from '../replay';
 import { CAUGHT_UP, STREAM_LIMITS } from '../../../parts/replication';
@@ -22,8 +22,6 @@ import { mayDifferFromValkey, VALKEY_DIFFERS } from './valkey-json';
 const SHOWN_BYTES = 128;
 /** Value of `relayEnd` if there is nothing to relay. */
 const NOTHING_TO_RELAY = -1;
-const CR = 13;
-const LF = 10;
 
 /** Receives what the stream contains for others than the keyspace. */
 export interface StreamListener {

@@ -4,13 +4,11 @@
  * A library from a file or a master is stored without being compiled: the server that accepted it has done that. So it
  * is not lost even if it cannot run here. FunctionRegistry compiles the code when it is needed.
  */
-import { stringOfBytes } from '../../../base';
+import { LF, stringOfBytes } from '../../../base';
 import { libraryHeaderOf } from './shebang';
 
 /** A change makes a new list, so a running snapshot keeps the one with which it began. */
 export type Libraries = readonly Uint8Array[];
-
-const LF = 10;
 
 /** Returns the name in `#!lua name=…`; null if there is none. */
 export function libraryName(code: Uint8Array): string | null {

@@ -2,16 +2,13 @@
  * ReplyDecoder: turns the reply to a `redis.call` into a value of Lua, directly from the bytes that the handler has
  * written. These are our own, so they are not checked.
  */
-import { EMPTY_BUFFER, readDouble, stringOfBytes, type Output } from '../../../base';
+import { CR, EMPTY_BUFFER, MINUS, readDouble, stringOfBytes, ZERO, type Output } from '../../../base';
 import { reserve, Table, type LuaValue } from '../../../lua';
 import { replyTypes } from '../../../resp';
 import { countedErrorTable } from './error-tables';
 
 const { ARRAY, ATTRIBUTE, BIG_NUMBER, BOOLEAN, BULK, DOUBLE, ERROR, INTEGER, MAP, SET, SIMPLE, VERBATIM } = replyTypes;
 
-const CR = 13;
-const MINUS = 45;
-const ZERO = 48;
 const BYTES_PER_ELEMENT = 32;
 const EXACT_DIGITS = 15;
 

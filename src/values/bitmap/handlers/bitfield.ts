@@ -5,7 +5,7 @@
  * are executed. Fields of up to 53 bits are computed with numbers as long as these are exact. Wider fields, and sums
  * outside that range, take the slow path with BigInt. Both give the same results.
  */
-import { Bytes, parseInt64, parseIntegerAt, readBits, writeBits } from '../../../base';
+import { Bytes, HASH, parseInt64, parseIntegerAt, readBits, writeBits } from '../../../base';
 import { BIT_OFFSET_OUT_OF_RANGE, BRIEF_BYTES_MAX, WRONG, type Call, type Handler } from '../../../parts/call';
 import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import type { Address } from '../../../storage';
@@ -35,7 +35,6 @@ const UNSIGNED_BITS_MAX = 63;
 
 const LETTER_I = 105;
 const LETTER_U = 117;
-const HASH = 35;
 
 /** 2^n by n. V8 computes `2 ** n` with a call of pow, which takes longer than a whole operation. */
 const POWERS_OF_TWO = Float64Array.from({ length: SIGNED_BITS_MAX + 1 }, (_, n) => 2 ** n);
@@ -82,13 +81,13 @@ class Operation {
   /** Parses the arguments from `at` on, which follow the word of the kind; false after the error reply. */
   parse(call: Call, at: number): boolean {
     const { buffer, starts, ends } = call.args;
-    if (!this.readType(buffer, starts[at], ends[at])) return fail(call, BAD_BITFIELD_TYPE);
+    if (!this.readType(buffer, starts[at], ends[at])) return call.fail(BAD_BITFIELD_TYPE);
     // `#n` means the n-th field of this width.
     const start = starts[at + 1];
     const end = ends[at + 1];
     const inFields = start < end && buffer[start] === HASH;
     const offset = parseIntegerAt(buffer, inFields ? start + 1 : start, end) * (inFields ? this.bits : 1);
-    if (!(offset >= 0 && offset < call.stringBytesMax * 8)) return fail(call, BIT_OFFSET_OUT_OF_RANGE);
+    if (!(offset >= 0 && offset < call.stringBytesMax * 8)) return call.fail(BIT_OFFSET_OUT_OF_RANGE);
     this.offset = offset;
     if (this.kind === GET) return true;
     this.operandAt = at + 2;
@@ -151,7 +150,7 @@ class Operations {
   private parseOverflows(call: Call): boolean {
     for (; this.at + 1 < call.argc && call.is(this.at, 'overflow'); this.at += 2) {
       this.overflow = overflowOf(call.arg(this.at + 1));
-      if (this.overflow === NONE) return fail(call, BAD_OVERFLOW_TYPE);
+      if (this.overflow === NONE) return call.fail(BAD_OVERFLOW_TYPE);
     }
     return true;
   }
@@ -161,16 +160,11 @@ class Operations {
     operation.kind = kindOf(call.arg(at));
     operation.overflow = this.overflow;
     this.at += operation.kind === GET ? 3 : 4;
-    return operation.kind === NONE || this.at > call.argc ? fail(call, SYNTAX_ERROR) : operation.parse(call, at + 1);
+    return operation.kind === NONE || this.at > call.argc ? call.fail(SYNTAX_ERROR) : operation.parse(call, at + 1);
   }
 }
 
 const operations = new Operations();
-
-function fail(call: Call, error: string): false {
-  call.reply.error(error);
-  return false;
-}
 
 function kindOf(word: Bytes): number {
   if (word.is('get')) return GET;

@@ -15,7 +15,7 @@ import {
   type Call,
   type Handler,
 } from '../../../parts/call';
-import type { Handlers } from '../../../commands';
+import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import { NO_EXPIRY, TYPE_STRING } from '../../../storage';
 import {
   BIT_BLOCK_BYTES,
@@ -155,8 +155,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
 function bitOffset(call: Call, i: number): number {
   const offset = parseInteger(call.arg(i));
   if (offset >= 0 && offset < call.stringBytesMax * 8) return offset;
-  call.reply.error(BIT_OFFSET_OUT_OF_RANGE);
-  return NaN;
+  return call.failWith(NaN, BIT_OFFSET_OUT_OF_RANGE);
 }
 
 /** Argument i as the unit of a range, in bits; 0 after the error reply. */
@@ -164,8 +163,7 @@ function rangeUnit(call: Call, i: number): number {
   const word = call.arg(i);
   if (word.is('bit')) return 1;
   if (word.is('byte')) return 8;
-  call.syntaxError();
-  return 0;
+  return call.failWith(0, SYNTAX_ERROR);
 }
 
 /**

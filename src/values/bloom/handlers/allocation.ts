@@ -29,19 +29,14 @@ const UNCHECKED_BYTES_MAX = 4096;
  * those after a restart, may be others.
  */
 export function create(call: Call, filter: BloomFilter, shape: FilterShape | null): boolean {
-  if (shape === null) return refuse(call, CANNOT_CREATE);
-  if (!isWithinLimit(shape)) return refuse(call, TOO_LARGE_TO_CREATE);
+  if (shape === null) return call.fail(CANNOT_CREATE);
+  if (!isWithinLimit(shape)) return call.fail(TOO_LARGE_TO_CREATE);
   const refusal = refusalOf(call, filter, shape);
-  if (refusal !== null) return refuse(call, refusal);
+  if (refusal !== null) return call.fail(refusal);
   filter.create(shape);
   if (call.isPropagating)
     call.propagate(4).fixed(LOADCHUNK).word(call.arg(1)).integer(HEADER_ITERATOR).word(encodeHeader(shape));
   return true;
-}
-
-function refuse(call: Call, error: string): false {
-  call.reply.error(error);
-  return false;
 }
 
 /** Appends a layer to a full filter. Returns the text of the error, or null if it has grown. */

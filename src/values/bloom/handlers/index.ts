@@ -143,6 +143,5 @@ export const bloomHandlers: Handlers<typeof bloom, Handler> = {
 function existingFilter(call: Call): BloomFilter | null {
   const filter = call.readable(call.cursorOf(bloomType), 1);
   if (filter === null || filter.exists) return filter;
-  call.reply.error(NOT_FOUND);
-  return null;
+  return call.failWith(null, NOT_FOUND);
 }

@@ -14,6 +14,7 @@ import { quotedDegrees } from '../decimal';
 import { decode, isEncodable, Place } from '../geohash';
 import { ASCENDING, DESCENDING, UNSORTED } from '../matches';
 import { Polygon } from '../polygon';
+import { SYNTAX_ERROR } from '../../../commands';
 
 const UNSUPPORTED_UNIT = 'ERR unsupported unit provided. please use M, KM, FT, MI';
 const RADIUS_IS_NOT_NUMERIC = 'ERR need numeric radius';
@@ -86,8 +87,7 @@ export function readUnit(call: Call, i: number): number {
   if (unit.is('km')) return 1000;
   if (unit.is('ft')) return 0.3048;
   if (unit.is('mi')) return 1609.34;
-  call.reply.error(UNSUPPORTED_UNIT);
-  return NaN;
+  return call.failWith(NaN, UNSUPPORTED_UNIT);
 }
 
 /** Argument i as a double; NaN after the error reply. */
@@ -101,10 +101,7 @@ function readLength(call: Call, i: number, error: string): number {
 function readCircle(call: Call, i: number, area: Area): boolean {
   const radius = readLength(call, i, RADIUS_IS_NOT_NUMERIC);
   if (Number.isNaN(radius)) return false;
-  if (radius < 0) {
-    call.reply.error(RADIUS_IS_NEGATIVE);
-    return false;
-  }
+  if (radius < 0) return call.fail(RADIUS_IS_NEGATIVE);
   const unit = readUnit(call, i + 1);
   area.setCircle(radius, unit);
   return !Number.isNaN(unit);
@@ -116,10 +113,7 @@ function readBox(call: Call, i: number, area: Area): boolean {
   if (Number.isNaN(width)) return false;
   const height = readLength(call, i + 1, HEIGHT_IS_NOT_NUMERIC);
   if (Number.isNaN(height)) return false;
-  if (width < 0 || height < 0) {
-    call.reply.error(BOX_IS_NEGATIVE);
-    return false;
-  }
+  if (width < 0 || height < 0) return call.fail(BOX_IS_NEGATIVE);
   const unit = readUnit(call, i + 2);
   area.setBox(width, height, unit);
   return !Number.isNaN(unit);
@@ -129,10 +123,7 @@ function readBox(call: Call, i: number, area: Area): boolean {
 function readPolygon(call: Call, i: number, area: Area): number {
   const count = call.int32(i, CORNERS_ARE_NOT_NUMERIC, CORNERS_ARE_NOT_NUMERIC);
   if (Number.isNaN(count)) return 0;
-  if (count < 3 || i + 2 * count >= call.argc) {
-    call.reply.error(TOO_FEW_CORNERS);
-    return 0;
-  }
+  if (count < 3 || i + 2 * count >= call.argc) return call.failWith(0, TOO_FEW_CORNERS);
   const longitudes = new Float64Array(count);
   const latitudes = new Float64Array(count);
   for (let corner = 0; corner < count; corner++) {
@@ -147,10 +138,7 @@ function readPolygon(call: Call, i: number, area: Area): number {
 /** Makes the member in argument i the center; false after the error reply. */
 function centerOnMember(call: Call, set: SortedSet, i: number, area: Area): boolean {
   const score = set.scoreOf(call.arg(i));
-  if (Number.isNaN(score)) {
-    call.reply.error(NO_SUCH_PLACE);
-    return false;
-  }
+  if (Number.isNaN(score)) return call.fail(NO_SUCH_PLACE);
   area.setCenter(decode(score, place));
   return true;
 }
@@ -210,7 +198,7 @@ function readOptions(
     if (option.is('count') && following >= 1) {
       query.count = call.clampedInteger(++i);
       if (Number.isNaN(query.count)) return false;
-      if (query.count <= 0) return refuse(call, COUNT_IS_NOT_ABOVE_0);
+      if (query.count <= 0) return call.fail(COUNT_IS_NOT_ABOVE_0);
     } else if (mayStore && isSearch && option.is('storedist')) {
       query.storesDistances = true;
     } else if (mayStore && !isSearch && following >= 1 && (option.is('store') || option.is('storedist'))) {
@@ -238,16 +226,15 @@ function readOptions(
       if (corners === 0) return false;
       i += 1 + 2 * corners;
     } else {
-      call.syntaxError();
-      return false;
+      return call.fail(SYNTAX_ERROR);
     }
   }
   if (query.storeAt !== 0 && query.hasDetails)
-    return refuse(call, notStorable(isSearch ? 'GEOSEARCHSTORE' : 'STORE option in GEORADIUS'));
+    return call.fail(notStorable(isSearch ? 'GEOSEARCHSTORE' : 'STORE option in GEORADIUS'));
   const needsShape = isSearch && area.polygon === null;
-  if (needsShape && !hasMember && !hasPlace) return refuse(call, oneCenterNeeded(call.shortText(0)));
-  if (needsShape && !hasCircle && !hasBox) return refuse(call, oneShapeNeeded(call.shortText(0)));
-  if (query.isAny && query.count === 0) return refuse(call, ANY_NEEDS_COUNT);
+  if (needsShape && !hasMember && !hasPlace) return call.fail(oneCenterNeeded(call.shortText(0)));
+  if (needsShape && !hasCircle && !hasBox) return call.fail(oneShapeNeeded(call.shortText(0)));
+  if (query.isAny && query.count === 0) return call.fail(ANY_NEEDS_COUNT);
   return true;
 }
 
@@ -261,11 +248,6 @@ function readFlag(option: Bytes, query: GeoQuery): boolean {
   else if (option.is('desc')) query.order = DESCENDING;
   else return false;
   return true;
-}
-
-function refuse(call: Call, error: string): false {
-  call.reply.error(error);
-  return false;
 }
 
 function placeOutOfRange(longitude: string, latitude: string): string {

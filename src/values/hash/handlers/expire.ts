@@ -197,15 +197,11 @@ function replyExpiries(call: Call, unitMs: number, fromMs: number): void {
 /** Checks `FIELDS numfields field…` at argument `at`. Returns the position of the first field; 0 after the error reply. */
 export function firstField(call: Call, at: number): number {
   // Valkey takes any word for FIELDS here, and propagates it.
-  if (!call.is(at, 'fields') && !call.isReplay) {
-    call.reply.error(FIELDS_MISSING);
-    return 0;
-  }
+  if (!call.is(at, 'fields') && !call.isReplay) return call.failWith(0, FIELDS_MISSING);
   const count = call.positive(at + 1, NUMFIELDS_NOT_POSITIVE);
   if (Number.isNaN(count)) return 0;
   if (count === call.argc - at - 2) return at + 2;
-  call.reply.error(NUMFIELDS_MISMATCH);
-  return 0;
+  return call.failWith(0, NUMFIELDS_MISMATCH);
 }
 
 // ── propagation ──────────────────────────────────────────────────────────────────────────────────────────────────

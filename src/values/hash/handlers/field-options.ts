@@ -53,7 +53,7 @@ export class FieldOptions {
     if (!this.readTime(call, 2, unitMs, fromMs)) return false;
     for (let i = 3; i < call.argc; i++) {
       if (call.is(i, 'fields')) {
-        if (this.first === 0 && i + 2 >= call.argc) return refuse(call, FIELDS_EMPTY);
+        if (this.first === 0 && i + 2 >= call.argc) return call.fail(FIELDS_EMPTY);
         if (!this.readFields(call, i, 1, NUMFIELDS_NOT_POSITIVE)) return false;
         i = this.end - 1;
         continue;
@@ -62,9 +62,9 @@ export class FieldOptions {
       if (condition === 0) return refuseUnknown(call, i);
       this.conditions |= condition;
     }
-    if (this.first === 0) return refuse(call, FIELDS_MISSING);
+    if (this.first === 0) return call.fail(FIELDS_MISSING);
     const hasSeveral = (this.conditions & (this.conditions - 1)) !== 0;
-    return !hasSeveral || call.isReplay || refuse(call, TWO_CONDITIONS);
+    return !hasSeveral || call.isReplay || call.fail(TWO_CONDITIONS);
   }
 
   readFor(call: Call, command: 'HGETEX' | 'HSETEX'): boolean {
@@ -80,7 +80,7 @@ export class FieldOptions {
         if (!this.readFields(call, i, isSet ? 2 : 1, NUMFIELDS_INVALID)) return false;
         i = this.end - 1;
       } else if (isTimeOption(word) || word.is(withoutTime)) {
-        if (hasExpiry && !call.isReplay) return refuse(call, twoExpiries(withoutTime));
+        if (hasExpiry && !call.isReplay) return call.fail(twoExpiries(withoutTime));
         hasExpiry = true;
         if (word.is(withoutTime)) this.whenMs = isSet ? KEEP_EXPIRY : NO_EXPIRY;
         else timeAt = ++i;
@@ -93,29 +93,29 @@ export class FieldOptions {
     }
     // Of several times, Valkey has checked only the last.
     if (timeAt !== 0 && call.isReplay && !this.readTimeOption(call, timeAt)) return false;
-    return this.first !== 0 || refuse(call, FIELDS_MISSING);
+    return this.first !== 0 || call.fail(FIELDS_MISSING);
   }
 
   private readConditionOfSet(call: Call, i: number): boolean {
     const condition = conditionAt(call, i) & (NX | XX | FNX | FXX);
     if (condition === 0) return refuseUnknown(call, i);
-    if ((condition & (FNX | FXX)) !== 0 && this.has(FNX | FXX) && !call.isReplay) return refuse(call, FXX_AND_FNX);
+    if ((condition & (FNX | FXX)) !== 0 && this.has(FNX | FXX) && !call.isReplay) return call.fail(FXX_AND_FNX);
     this.conditions |= condition;
-    return !(this.has(NX) && this.has(XX)) || refuse(call, SYNTAX_ERROR);
+    return !(this.has(NX) && this.has(XX)) || call.fail(SYNTAX_ERROR);
   }
 
   /** Reads `FIELDS numfields …` at argument i. Each field takes `step` arguments. */
   private readFields(call: Call, i: number, step: number, invalidCount: string): boolean {
-    if (this.first !== 0) return refuse(call, FIELDS_TWICE);
+    if (this.first !== 0) return call.fail(FIELDS_TWICE);
     if (i + 1 === call.argc) {
       call.wrongArity();
       return false;
     }
     const count = parseInteger(call.arg(i + 1));
-    if (!(count >= 1 && count <= NUMFIELDS_MAX)) return refuse(call, invalidCount);
+    if (!(count >= 1 && count <= NUMFIELDS_MAX)) return call.fail(invalidCount);
     this.first = i + 2;
     this.end = this.first + count * step;
-    return this.end <= call.argc || refuse(call, TOO_FEW_FIELDS);
+    return this.end <= call.argc || call.fail(TOO_FEW_FIELDS);
   }
 
   /** Reads the time in argument i, which follows EX, PX, EXAT or PXAT. */
@@ -126,12 +126,12 @@ export class FieldOptions {
   }
 
   private readTime(call: Call, i: number, unitMs: number, fromMs: number): boolean {
-    if (i === call.argc) return refuse(call, TIME_MISSING);
+    if (i === call.argc) return call.fail(TIME_MISSING);
     const units = call.clampedInteger(i);
     if (Number.isNaN(units)) return false;
-    if (units < 0) return refuse(call, TIME_IS_NEGATIVE);
+    if (units < 0) return call.fail(TIME_IS_NEGATIVE);
     const whenMs = units * unitMs + fromMs;
-    if (whenMs > FIELD_EXPIRY_MAX_MS && !call.isReplay) return refuse(call, invalidExpireTime(replyName(call.spec)));
+    if (whenMs > FIELD_EXPIRY_MAX_MS && !call.isReplay) return call.fail(invalidExpireTime(replyName(call.spec)));
     // The first millisecond of 1970 stands for no expiry in storage.
     this.whenMs = Math.max(1, Math.min(FIELD_EXPIRY_MAX_MS, whenMs));
     return true;
@@ -144,13 +144,8 @@ function conditionAt(call: Call, i: number): number {
   return 0;
 }
 
-function refuse(call: Call, error: string): false {
-  call.reply.error(error);
-  return false;
-}
-
 function refuseUnknown(call: Call, i: number): false {
-  return refuse(call, `ERR unknown argument: ${call.shortText(i)}`);
+  return call.fail(`ERR unknown argument: ${call.shortText(i)}`);
 }
 
 function twoExpiries(withoutTime: string): string {

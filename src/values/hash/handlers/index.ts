@@ -226,10 +226,7 @@ const digits = new Bytes(new Uint8Array(24), 0, 0);
 
 /** Sets the fields that the arguments name. Returns how many are new, or -1 after the error reply. */
 function setFields(call: Call): number {
-  if (call.argc % 2 !== 0) {
-    call.reply.error(wrongArity(replyName(call.spec)));
-    return -1;
-  }
+  if (call.argc % 2 !== 0) return call.failWith(-1, wrongArity(replyName(call.spec)));
   const hash = call.writable(call.hash, 1);
   if (hash === null) return -1;
   let added = 0;

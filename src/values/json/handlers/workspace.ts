@@ -100,8 +100,7 @@ export class Workspace {
   }
 
   fail(error: string): false {
-    this.call.reply.error(error);
-    return false;
+    return this.call.fail(error);
   }
 
   /** Lets the slow log see a command that is otherwise taken to be short. */

@@ -5,15 +5,13 @@
  * `$.` in front. Blanks may stand between tokens. An error has Redis' words, and counts positions as if that prefix were
  * there.
  */
-import { EMPTY_BUFFER, type Bytes } from '../../../base';
+import { DOLLAR, EMPTY_BUFFER, isDigit, STAR, type Bytes } from '../../../base';
 import { afterCharacter, writeCodePoint } from '../text/strings';
 import { BACKSLASH, CLOSE_ARRAY, COLON, COMMA, MINUS, OPEN_ARRAY, POINT, QUOTE, SPACE, ZERO } from '../text/syntax';
 import { NESTING_MAX, PATH_BYTES_MAX, PATH_TOO_DEEP, PATH_TOO_LONG, type Budget } from './limits';
 import { OPERATORS, type Condition, type Operand, type Path, type Step } from './path';
 
-const DOLLAR = 0x24;
 const APOSTROPHE = 0x27;
-const STAR = 0x2a;
 const END = -1;
 /** No array is so long, so larger indexes are cut to this small integer. */
 const INDEX_MAX = 2 ** 30 - 1;
@@ -279,8 +277,4 @@ export class PathParser {
     this.at = this.end;
     return null;
   }
-}
-
-function isDigit(byte: number): boolean {
-  return byte >= ZERO && byte <= ZERO + 9;
 }

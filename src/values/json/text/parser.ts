@@ -8,7 +8,7 @@
  * with their lines and columns, are those of Redis.
  */
 import { isUtf8 } from 'node:buffer';
-import { EMPTY_BUFFER, Bytes, readDouble } from '../../../base';
+import { EMPTY_BUFFER, Bytes, isDigit, LF, PLUS, readDouble } from '../../../base';
 import type { KeyHash } from '../../../storage/tables/key-hash';
 import { FLOAT_TYPES, shortestFloat, type FloatType } from './float-arrays';
 import { doubleText, isCanonicalDecimal, isCanonicalInteger } from './numbers';
@@ -43,9 +43,7 @@ const FAILED = -1;
 /** It stands for the byte after the input. */
 const END = 256;
 const TAB = 0x09;
-const NEWLINE = 0x0a;
 const RETURN = 0x0d;
-const PLUS = 0x2b;
 const SLASH = 0x2f;
 const SURROGATE_MASK = 0xfc00;
 const LEADING_SURROGATE = 0xd800;
@@ -326,7 +324,7 @@ export class JsonParser {
     let line = 1;
     let lineStart = start;
     for (let i = start; i <= at; i++) {
-      if (buffer[i] !== NEWLINE) continue;
+      if (buffer[i] !== LF) continue;
       line++;
       lineStart = i + 1;
     }
@@ -343,14 +341,10 @@ export class JsonParser {
   }
 }
 
-function isDigit(byte: number): boolean {
-  return byte >= ZERO && byte <= ZERO + 9;
-}
-
 function beginsNumber(byte: number): boolean {
   return isDigit(byte) || byte === MINUS;
 }
 
 function isSpace(byte: number): boolean {
-  return byte === SPACE || byte === NEWLINE || byte === TAB || byte === RETURN;
+  return byte === SPACE || byte === LF || byte === TAB || byte === RETURN;
 }

@@ -4,7 +4,7 @@
  * It has no white space, no name twice in an object, only the necessary escapes (strings.ts) and the shortest numbers
  * (numbers.ts). The functions here step over such text without checking it.
  */
-import { MIB } from '../../../base';
+import { BACKSLASH, MIB, QUOTE } from '../../../base';
 
 /** The number of arrays and objects that may be nested. As in Redis, the 128th is refused. */
 export const DEPTH_MAX = 127;
@@ -12,15 +12,10 @@ export const DEPTH_MAX = 127;
 export const DOCUMENT_BYTES_MAX = 256 * MIB;
 export const TOO_LARGE = 'ERR a JSON document cannot be larger than 256 MiB';
 
-export const SPACE = 0x20;
-export const QUOTE = 0x22;
+export { BACKSLASH, MINUS, POINT, QUOTE, SPACE, ZERO } from '../../../base';
 export const COMMA = 0x2c;
-export const MINUS = 0x2d;
-export const POINT = 0x2e;
-export const ZERO = 0x30;
 export const COLON = 0x3a;
 export const OPEN_ARRAY = 0x5b;
-export const BACKSLASH = 0x5c;
 export const CLOSE_ARRAY = 0x5d;
 export const LETTER_E = 0x65;
 export const LETTER_F = 0x66;

@@ -5,7 +5,7 @@
  * they keep their order. The move is propagated as pushes and a pop, which Redis 6.2 knows.
  */
 import { COUNT_NOT_POSITIVE, propagateInParts, propagatePop, type Call, type Handler } from '../../../parts/call';
-import type { Handlers } from '../../../commands';
+import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import { fixedWord, TYPE_LIST } from '../../../storage';
 import type { list } from '../commands';
 import type { List } from '../list';
@@ -47,8 +47,7 @@ function readBlock(call: Call, i: number): boolean {
     block.keepsOrder = call.is(i + 2, 'bulk');
     if (block.keepsOrder || call.is(i + 2, 'obo')) return true;
   }
-  call.syntaxError();
-  return false;
+  return call.fail(SYNTAX_ERROR);
 }
 
 /** Returns false, without a reply, if the source has too few elements. */

@@ -12,7 +12,7 @@ import {
   type Call,
   type Handler,
 } from '../../../parts/call';
-import type { Handlers } from '../../../commands';
+import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import { fixedWord } from '../../../storage';
 import type { list } from '../commands';
 import type { List } from '../list';
@@ -153,16 +153,14 @@ export const ends = new Ends();
 function headOrTail(call: Call, i: number): boolean | null {
   if (call.is(i, 'left')) return true;
   if (call.is(i, 'right')) return false;
-  call.syntaxError();
-  return null;
+  return call.failWith(null, SYNTAX_ERROR);
 }
 
 /** Argument i as an integer of at least 1; NaN after the error reply. */
 function positive(call: Call, i: number, error: string): number {
   const value = call.natural(i, error);
   if (value !== 0) return value;
-  call.reply.error(error);
-  return NaN;
+  return call.failWith(NaN, error);
 }
 
 /** The arguments of LMPOP and BLMPOP: keys, the end of the list, number of elements. */
@@ -177,10 +175,7 @@ class MultiPopOptions {
     const keyCount = positive(call, i, NUMKEYS_NOT_POSITIVE);
     if (Number.isNaN(keyCount)) return false;
     const at = i + 1 + keyCount;
-    if (at >= call.argc) {
-      call.syntaxError();
-      return false;
-    }
+    if (at >= call.argc) return call.fail(SYNTAX_ERROR);
     const fromHead = headOrTail(call, at);
     if (fromHead === null) return false;
     this.firstKey = i + 1;
@@ -188,15 +183,11 @@ class MultiPopOptions {
     this.fromHead = fromHead;
     this.count = 1;
     if (at + 1 === call.argc) return true;
-    if (!call.is(at + 1, 'count') || at + 2 === call.argc) {
-      call.syntaxError();
-      return false;
-    }
+    if (!call.is(at + 1, 'count') || at + 2 === call.argc) return call.fail(SYNTAX_ERROR);
     this.count = positive(call, at + 2, COUNT_NOT_POSITIVE);
     if (Number.isNaN(this.count)) return false;
     if (at + 3 === call.argc) return true;
-    call.syntaxError();
-    return false;
+    return call.fail(SYNTAX_ERROR);
   }
 }
 

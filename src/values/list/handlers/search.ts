@@ -3,7 +3,7 @@
  */
 import { INT64_MIN } from '../../../base';
 import { NOT_A_COUNT, type Call, type Handler } from '../../../parts/call';
-import type { Handlers } from '../../../commands';
+import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import { NumberList } from '../../../storage';
 import type { list } from '../commands';
 
@@ -106,10 +106,7 @@ class Search {
     this.count = -1;
     this.lengthMax = Infinity;
     for (let i = 3; i < call.argc; i += 2) {
-      if (i + 1 === call.argc || !this.isOption(call, i)) {
-        call.syntaxError();
-        return false;
-      }
+      if (i + 1 === call.argc || !this.isOption(call, i)) return call.fail(SYNTAX_ERROR);
       if (!this.readOption(call, i)) return false;
     }
     return true;
@@ -142,11 +139,7 @@ const search = new Search();
  */
 function readRank(call: Call, i: number): number {
   const rank = call.clampedInteger(i);
-  if (rank === 0) {
-    call.reply.error(RANK_ZERO);
-    return NaN;
-  }
+  if (rank === 0) return call.failWith(NaN, RANK_ZERO);
   if (rank !== Number.MIN_SAFE_INTEGER || call.int64(i) !== INT64_MIN) return rank;
-  call.reply.error(NOT_A_COUNT);
-  return NaN;
+  return call.failWith(NaN, NOT_A_COUNT);
 }

@@ -107,8 +107,7 @@ function openMany(call: Call, first: number, count: number): Operands<MemberSet>
   for (let key = 0; key < count; key++) {
     records[key] = call.lookup(first + key);
     if (records[key] === 0 || keyspace.records.type(records[key]) === TYPE_SET) continue;
-    call.reply.error(WRONG_TYPE);
-    return null;
+    return call.failWith(null, WRONG_TYPE);
   }
   while (sets.length < 2) sets.push(new MemberSet(keyspace));
   return new ManyOperands(count, (key, cursor) => {

@@ -6,7 +6,7 @@
  * A score is excluded by a "(" before it. It is parsed like C's strtod, so leading blanks and an empty text are
  * valid. A name has the prefix "[", or "(" if it is excluded; "-" is before all names and "+" after all names.
  */
-import { Bytes, readDouble } from '../../../base';
+import { Bytes, MINUS, PLUS, readDouble } from '../../../base';
 import type { Call } from '../../../parts/call';
 import type { SortedSet } from '../sorted-set';
 
@@ -24,8 +24,6 @@ export interface Bounds {
 }
 
 const OPEN = 40;
-const PLUS = 43;
-const MINUS = 45;
 const BRACKET = 91;
 
 class ScoreBound {
@@ -60,8 +58,7 @@ class ScoreBounds implements Bounds {
 
   parse(call: Call, minAt: number, maxAt: number): boolean {
     if (this.min.parse(call.arg(minAt)) && this.max.parse(call.arg(maxAt))) return true;
-    call.reply.error(BAD_SCORE_RANGE);
-    return false;
+    return call.fail(BAD_SCORE_RANGE);
   }
 
   firstRank(set: SortedSet): number {
@@ -104,8 +101,7 @@ class NameBounds implements Bounds {
 
   parse(call: Call, minAt: number, maxAt: number): boolean {
     if (this.min.parse(call.arg(minAt)) && this.max.parse(call.arg(maxAt))) return true;
-    call.reply.error(BAD_NAME_RANGE);
-    return false;
+    return call.fail(BAD_NAME_RANGE);
   }
 
   firstRank(set: SortedSet): number {

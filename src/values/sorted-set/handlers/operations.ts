@@ -12,7 +12,7 @@
  */
 import { Bytes, parseDouble } from '../../../base';
 import { BRIEF_ELEMENTS_MAX, LIMIT_NEGATIVE, WRONG_TYPE, type Call, type Handler } from '../../../parts/call';
-import { replyName, type Handlers } from '../../../commands';
+import { replyName, SYNTAX_ERROR, type Handlers } from '../../../commands';
 import { TYPE_SET, TYPE_SORTED_SET } from '../../../storage';
 import { bySize, CURSORS_MAX, ManyOperands, type Operands } from '../../set/operands';
 import { MemberSet } from '../../set/set';
@@ -218,14 +218,8 @@ function storeResult(call: Call, options: Options, make: Make): void {
 function parse(call: Call, i: number, options: Options): Combination | null {
   const count = call.clampedInteger(i);
   if (Number.isNaN(count)) return null;
-  if (count < 1) {
-    call.reply.error(noInputKey(replyName(call.spec)));
-    return null;
-  }
-  if (count > call.argc - i - 1) {
-    call.syntaxError();
-    return null;
-  }
+  if (count < 1) return call.failWith(null, noInputKey(replyName(call.spec)));
+  if (count > call.argc - i - 1) return call.failWith(null, SYNTAX_ERROR);
   const sources = openAll(call, i + 1, count);
   if (sources === null) return null;
   const combination: Combination = {
@@ -254,8 +248,7 @@ function parseOption(call: Call, i: number, options: Options, combination: Combi
     for (let index = 0; index < weights.length; index++) {
       weights[index] = parseDouble(call.arg(i + 1 + index));
       if (!Number.isNaN(weights[index])) continue;
-      call.reply.error(BAD_WEIGHT);
-      return 0;
+      return call.failWith(0, BAD_WEIGHT);
     }
     return 1 + sources.length;
   }
@@ -275,16 +268,14 @@ function parseOption(call: Call, i: number, options: Options, combination: Combi
     combination.limit = call.natural(i + 1, LIMIT_NEGATIVE);
     return Number.isNaN(combination.limit) ? 0 : 2;
   }
-  call.syntaxError();
-  return 0;
+  return call.failWith(0, SYNTAX_ERROR);
 }
 
 function aggregateAt(call: Call, i: number): Aggregate | null {
   if (call.is(i, 'sum') || call.is(i, 'count')) return sum;
   if (call.is(i, 'min')) return least;
   if (call.is(i, 'max')) return greatest;
-  call.syntaxError();
-  return null;
+  return call.failWith(null, SYNTAX_ERROR);
 }
 
 /** Opens the sources under `count` keys, beginning with argument `first`; null after the error reply. */
@@ -296,10 +287,7 @@ function openAll(call: Call, first: number, count: number): Operands<Source> | n
   for (let i = first; i < first + count; i++) {
     const record = call.lookup(i);
     const type = record === 0 ? TYPE_SORTED_SET : keyspace.records.type(record);
-    if (type !== TYPE_SORTED_SET && type !== TYPE_SET) {
-      call.reply.error(WRONG_TYPE);
-      return null;
-    }
+    if (type !== TYPE_SORTED_SET && type !== TYPE_SET) return call.failWith(null, WRONG_TYPE);
     if (records !== null) {
       records[i - first] = record;
       continue;

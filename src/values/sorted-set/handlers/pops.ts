@@ -14,7 +14,7 @@ import {
   type Call,
   type Handler,
 } from '../../../parts/call';
-import type { Handlers } from '../../../commands';
+import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import { fixedWord, TYPE_SORTED_SET } from '../../../storage';
 import type { sortedSet } from '../commands';
 import type { SortedSet } from '../sorted-set';
@@ -97,8 +97,7 @@ class MultiPopOptions {
   }
 
   private refuse(call: Call): boolean {
-    call.syntaxError();
-    return false;
+    return call.fail(SYNTAX_ERROR);
   }
 }
 

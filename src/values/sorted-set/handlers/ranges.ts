@@ -7,7 +7,7 @@
  * the reply.
  */
 import type { Call, Handler } from '../../../parts/call';
-import type { Handlers } from '../../../commands';
+import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import type { sortedSet } from '../commands';
 import type { SortedSet } from '../sorted-set';
 import { nameBounds, rankBounds, scoreBounds, type Bounds } from './bounds';
@@ -87,20 +87,13 @@ class Range {
       } else if (bounds === null && call.is(i, 'byscore')) {
         bounds = scoreBounds;
       } else {
-        call.syntaxError();
-        return false;
+        return call.fail(SYNTAX_ERROR);
       }
     }
     this.isReversed = isReversed ?? false;
     this.bounds = bounds ?? rankBounds;
-    if (this.limit !== UNLIMITED && this.bounds === rankBounds) {
-      call.reply.error(LIMIT_NEEDS_BOUNDS);
-      return false;
-    }
-    if (this.withScores && this.bounds === nameBounds) {
-      call.reply.error(SCORES_WITHOUT_ORDER);
-      return false;
-    }
+    if (this.limit !== UNLIMITED && this.bounds === rankBounds) return call.fail(LIMIT_NEEDS_BOUNDS);
+    if (this.withScores && this.bounds === nameBounds) return call.fail(SCORES_WITHOUT_ORDER);
     // In reverse order, the higher bound of scores and names comes first. Ranks count from the other end instead.
     const isSwapped = this.isReversed && this.bounds !== rankBounds;
     return this.bounds.parse(call, key + (isSwapped ? 2 : 1), key + (isSwapped ? 1 : 2));

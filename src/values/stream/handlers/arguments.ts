@@ -2,11 +2,12 @@
  * Parses arguments of stream commands: ids, bounds of ranges, and the options that XADD and XTRIM share. All
  * functions write the error reply themselves, in Redis' words, and return whether they succeeded.
  */
-import { Bytes } from '../../../base';
+import { Bytes, MINUS, PLUS, STAR } from '../../../base';
 import type { Call } from '../../../parts/call';
 import { narrowDeliveries, PLAIN_DELIVERIES_MAX } from '../deliveries';
 import type { Trim } from '../stream';
 import { StreamId } from '../stream-id';
+import { SYNTAX_ERROR } from '../../../commands';
 
 const BAD_STREAM_ID = 'ERR Invalid stream ID specified as stream command argument';
 const INVALID_START_ID = 'ERR invalid start ID for the interval';
@@ -22,9 +23,6 @@ const PRODUCER_WITH_ID = 'ERR syntax error, IDMP/IDMPAUTO can be used only with 
 const MESSAGE_NAME_IS_EMPTY = 'ERR syntax error, IDMP requires a non-empty idempotent ID';
 
 const OPENING = 40;
-const MINUS = 45;
-const PLUS = 43;
-const STAR = 42;
 
 /** The client gives the id of the XADD. */
 export const ID_GIVEN = 0;
@@ -42,11 +40,6 @@ const LIMIT_MAX = 1_000_000;
 
 const view = new Bytes();
 
-export function fail(call: Call, error: string): false {
-  call.reply.error(error);
-  return false;
-}
-
 /** Parses argument i as a number of deliveries, which may be negative; NaN after the error reply. */
 export function parseDeliveries(call: Call, i: number, error?: string): number {
   const count = call.clampedInteger(i, error);
@@ -56,8 +49,7 @@ export function parseDeliveries(call: Call, i: number, error?: string): number {
 /** Parses argument i as an id; without a sequence number it is the first id of its millisecond. */
 export function parseId(call: Call, i: number, into: StreamId): boolean {
   if (into.parse(call.arg(i))) return true;
-  call.reply.error(BAD_STREAM_ID);
-  return false;
+  return call.fail(BAD_STREAM_ID);
 }
 
 /** The same, but also accepts "-" and "+", the smallest and the largest id. */
@@ -70,8 +62,7 @@ export function parseStart(call: Call, i: number, into: StreamId): boolean {
   if (!isExclusive(call.arg(i))) return parseIdOrExtreme(call, i, into);
   if (!parseExclusive(call, i, into, false)) return false;
   if (into.increment()) return true;
-  call.reply.error(INVALID_START_ID);
-  return false;
+  return call.fail(INVALID_START_ID);
 }
 
 /** Parses argument i as the end of a range; without a sequence number it is the last id of its millisecond. */
@@ -79,13 +70,11 @@ export function parseEnd(call: Call, i: number, into: StreamId): boolean {
   const argument = call.arg(i);
   if (!isExclusive(argument)) {
     if (setExtreme(argument, into) || into.parse(argument, true)) return true;
-    call.reply.error(BAD_STREAM_ID);
-    return false;
+    return call.fail(BAD_STREAM_ID);
   }
   if (!parseExclusive(call, i, into, true)) return false;
   if (into.decrement()) return true;
-  call.reply.error(INVALID_END_ID);
-  return false;
+  return call.fail(INVALID_END_ID);
 }
 
 /** Whether argument i consists of this single character. */
@@ -101,8 +90,7 @@ function isExclusive(argument: Bytes): boolean {
 function parseExclusive(call: Call, i: number, into: StreamId, isLast: boolean): boolean {
   const { buffer, start, end } = call.arg(i);
   if (into.parse(view.set(buffer, start + 1, end), isLast)) return true;
-  call.reply.error(BAD_STREAM_ID);
-  return false;
+  return call.fail(BAD_STREAM_ID);
 }
 
 function setExtreme(argument: Bytes, into: StreamId): boolean {
@@ -174,10 +162,7 @@ export class StreamOptions implements Trim {
     for (let i = 2; i < call.argc;) {
       const taken = this.takeOption(call, i);
       if (taken < 0) return false;
-      if (taken === 0) {
-        call.syntaxError();
-        return false;
-      }
+      if (taken === 0) return call.fail(SYNTAX_ERROR);
       i += taken;
     }
     return this.isConsistent(call, true);
@@ -219,10 +204,9 @@ export class StreamOptions implements Trim {
     this.idKind = isOpen ? ID_SEQUENCE_AUTOMATIC : ID_GIVEN;
     if (isOpen ? this.id.parseMs(view.set(buffer, start, end - 2)) : this.id.parse(view.set(buffer, start, end))) {
       // Redis propagates the producer together with the id that it chose.
-      return this.producerAt === 0 || call.isReplay || fail(call, PRODUCER_WITH_ID);
+      return this.producerAt === 0 || call.isReplay || call.fail(PRODUCER_WITH_ID);
     }
-    call.reply.error(BAD_STREAM_ID);
-    return false;
+    return call.fail(BAD_STREAM_ID);
   }
 
   /**
@@ -241,10 +225,7 @@ export class StreamOptions implements Trim {
     if (call.is(i, 'limit')) return this.takeLimit(call, i + 1) ? 2 : -1;
     const isByLength = call.is(i, 'maxlen');
     if (!isByLength && !call.is(i, 'minid')) return 0;
-    if (this.isTrimming) {
-      call.reply.error(MAXLEN_AND_MINID);
-      return -1;
-    }
+    if (this.isTrimming) return call.failWith(-1, MAXLEN_AND_MINID);
     this.isAbout = more >= 2 && isSign(call, i + 1, '~');
     const hasSign = this.isAbout || (more >= 2 && isSign(call, i + 1, '='));
     const at = hasSign ? i + 2 : i + 1;
@@ -257,8 +238,7 @@ export class StreamOptions implements Trim {
     this.length = call.clampedInteger(i);
     if (Number.isNaN(this.length)) return false;
     if (this.length >= 0) return true;
-    call.reply.error(MAXLEN_IS_NEGATIVE);
-    return false;
+    return call.fail(MAXLEN_IS_NEGATIVE);
   }
 
   private takeLimit(call: Call, i: number): boolean {
@@ -266,8 +246,7 @@ export class StreamOptions implements Trim {
     if (Number.isNaN(this.limit)) return false;
     this.isLimitGiven = true;
     if (this.limit >= 0) return true;
-    call.reply.error(LIMIT_IS_NEGATIVE);
-    return false;
+    return call.fail(LIMIT_IS_NEGATIVE);
   }
 
   /** Checks that the options are compatible, and sets the default limit; false after the error reply. */

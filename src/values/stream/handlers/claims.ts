@@ -69,8 +69,7 @@ class ClaimOptions {
       else if (hasValue && call.is(i, 'lastid')) {
         if (!parseId(call, ++i, this.lastId)) return false;
       } else {
-        call.reply.error(`ERR Unrecognized XCLAIM option '${call.shortText(i)}'`);
-        return false;
+        return call.fail(`ERR Unrecognized XCLAIM option '${call.shortText(i)}'`);
       }
       if (Number.isNaN(deliveredMs) || Number.isNaN(this.deliveries)) return false;
     }

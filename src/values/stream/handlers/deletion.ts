@@ -11,7 +11,7 @@
  */
 import { Bytes } from '../../../base';
 import { EXACTLY, MAXLEN, type Call, type Handler } from '../../../parts/call';
-import type { Handlers } from '../../../commands';
+import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import { fixedWord, NumberList, type Address, type Numbers } from '../../../storage';
 import type { stream } from '../commands';
 import type { Stream } from '../stream';
@@ -125,19 +125,14 @@ class DeletionOptions {
         if (Number.isNaN(this.count)) return false;
         this.idsAt = i + 2;
         i = this.idsAt + this.count - 1;
-        if (i >= call.argc) {
-          call.reply.error(TOO_FEW_IDS);
-          return false;
-        }
+        if (i >= call.argc) return call.fail(TOO_FEW_IDS);
       } else {
-        call.syntaxError();
-        return false;
+        return call.fail(SYNTAX_ERROR);
       }
     }
     this.references = references ?? KEEP_REFERENCES;
     if (this.idsAt > 0) return true;
-    call.reply.error(IDS_MISSING);
-    return false;
+    return call.fail(IDS_MISSING);
   }
 
   /** Whether all ids are valid; false after the error reply. */

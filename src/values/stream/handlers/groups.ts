@@ -5,7 +5,7 @@
  */
 import { Bytes } from '../../../base';
 import type { Call, Handler } from '../../../parts/call';
-import { containerHelp, unknownSubcommandOrArity, type Handlers } from '../../../commands';
+import { containerHelp, SYNTAX_ERROR, unknownSubcommandOrArity, type Handlers } from '../../../commands';
 import { NumberList, type Address } from '../../../storage';
 import type { stream } from '../commands';
 import type { Stream } from '../stream';
@@ -134,8 +134,7 @@ export const streamGroupHandlers = {
 function existing(call: Call): Stream | null {
   const stream = call.writable(call.stream, 2);
   if (stream === null || stream.exists) return stream;
-  call.reply.error(GROUP_NEEDS_KEY);
-  return null;
+  return call.failWith(null, GROUP_NEEDS_KEY);
 }
 
 /** The group in argument 3, which must exist; 0 after the error reply. */
@@ -163,13 +162,9 @@ class GroupOptions {
       } else if (i + 1 < call.argc && call.is(i, 'entriesread')) {
         this.entriesRead = call.clampedInteger(++i);
         if (Number.isNaN(this.entriesRead)) return false;
-        if (this.entriesRead < 0 && this.entriesRead !== UNKNOWN) {
-          call.reply.error(ENTRIES_READ_IS_NEGATIVE);
-          return false;
-        }
+        if (this.entriesRead < 0 && this.entriesRead !== UNKNOWN) return call.fail(ENTRIES_READ_IS_NEGATIVE);
       } else {
-        call.reply.error(unknownSubcommandOrArity(call.args, 'XGROUP'));
-        return false;
+        return call.fail(unknownSubcommandOrArity(call.args, 'XGROUP'));
       }
     }
     return true;
@@ -207,13 +202,13 @@ class PendingRange {
   /** Parses the arguments from 3 on; false after the error reply. */
   parse(call: Call): boolean {
     const { argc } = call;
-    if (argc < 6 || argc > 9) return refuse(call);
+    if (argc < 6 || argc > 9) return call.fail(SYNTAX_ERROR);
     let at = 3;
     this.minIdleMs = 0;
     if (call.is(at, 'idle')) {
       this.minIdleMs = call.clampedInteger(at + 1);
       if (Number.isNaN(this.minIdleMs)) return false;
-      if (argc < 8) return refuse(call);
+      if (argc < 8) return call.fail(SYNTAX_ERROR);
       at += 2;
     }
     this.limit = Math.max(0, call.clampedInteger(at + 2));
@@ -225,11 +220,6 @@ class PendingRange {
 }
 
 const range = new PendingRange();
-
-function refuse(call: Call): false {
-  call.syntaxError();
-  return false;
-}
 
 /** The group in argument 2, which must exist; 0 after the error reply. */
 export function pendingGroup(call: Call, stream: Stream): Address {

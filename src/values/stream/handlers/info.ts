@@ -78,8 +78,7 @@ export const streamInfoHandlers = {
 function existing(call: Call): Stream | null {
   const stream = call.readable(call.stream, 2);
   if (stream === null || stream.exists) return stream;
-  call.reply.error(NO_SUCH_KEY);
-  return null;
+  return call.failWith(null, NO_SUCH_KEY);
 }
 
 function replyInfo(call: Call, stream: Stream): void {

@@ -1,6 +1,6 @@
 /** Parses the options of XREAD and XREADGROUP. */
 import type { Call } from '../../../parts/call';
-import { fail } from './arguments';
+import { SYNTAX_ERROR } from '../../../commands';
 
 const GROUP_NOT_FOR_XREAD = 'ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.';
 const NOACK_NOT_FOR_XREAD = 'ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.';
@@ -52,20 +52,20 @@ export class ReadOptions {
       } else if (more > 0 && call.is(i, 'streams')) {
         this.keysAt = i + 1;
         this.keyCount = more / 2;
-        if (more % 2 !== 0) return fail(call, unbalanced(isForGroup));
+        if (more % 2 !== 0) return call.fail(unbalanced(isForGroup));
       } else if (more > 1 && call.is(i, 'group')) {
-        if (!isForGroup) return fail(call, GROUP_NOT_FOR_XREAD);
+        if (!isForGroup) return call.fail(GROUP_NOT_FOR_XREAD);
         this.groupAt = i + 1;
         this.consumerAt = i + 2;
         i += 2;
       } else if (call.is(i, 'noack')) {
-        if (!isForGroup) return fail(call, NOACK_NOT_FOR_XREAD);
+        if (!isForGroup) return call.fail(NOACK_NOT_FOR_XREAD);
         this.isUnacknowledged = true;
       } else if (more > 0 && call.is(i, 'claim')) {
-        if (!isForGroup) return fail(call, CLAIM_NOT_FOR_XREAD);
+        if (!isForGroup) return call.fail(CLAIM_NOT_FOR_XREAD);
         this.minIdleMs = call.clampedInteger(++i, BAD_MIN_IDLE);
         if (Number.isNaN(this.minIdleMs)) return false;
-        if (this.minIdleMs < 0) return fail(call, MIN_IDLE_IS_NEGATIVE);
+        if (this.minIdleMs < 0) return call.fail(MIN_IDLE_IS_NEGATIVE);
       } else if (more > 0 && call.is(i, 'maxcount')) {
         this.entriesMax = call.positive(++i, BAD_MAXCOUNT);
         if (Number.isNaN(this.entriesMax)) return false;
@@ -73,16 +73,12 @@ export class ReadOptions {
         this.bytesMax = call.positive(++i, BAD_MAXSIZE);
         if (Number.isNaN(this.bytesMax)) return false;
       } else {
-        call.syntaxError();
-        return false;
+        return call.fail(SYNTAX_ERROR);
       }
     }
-    if (this.keysAt === 0) {
-      call.syntaxError();
-      return false;
-    }
-    if (isForGroup && this.groupAt === 0) return fail(call, GROUP_MISSING);
-    return this.entriesMax === 0 || this.entriesMax >= this.limit || fail(call, MAXCOUNT_BELOW_COUNT);
+    if (this.keysAt === 0) return call.fail(SYNTAX_ERROR);
+    if (isForGroup && this.groupAt === 0) return call.fail(GROUP_MISSING);
+    return this.entriesMax === 0 || this.entriesMax >= this.limit || call.fail(MAXCOUNT_BELOW_COUNT);
   }
 }
 

@@ -17,7 +17,7 @@ import { TYPE_STREAM, type Address } from '../../../storage';
 import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
-import { fail, isSign, parseId } from './arguments';
+import { isSign, parseId } from './arguments';
 import { ConsumerArguments } from './effects';
 import { NO_CLAIM, NO_WAIT, ReadOptions } from './read-options';
 import {
@@ -109,14 +109,13 @@ function checkKeys(call: Call): boolean {
   for (let i = keysAt; i < keysAt + keyCount; i++) {
     const stream = call.readable(call.stream, i);
     if (stream === null) return false;
-    if (groupAt !== 0 && stream.findGroup(call.arg(groupAt)) === 0) {
-      return fail(call, noGroup(call.shortText(i), call.shortText(groupAt)));
-    }
+    if (groupAt !== 0 && stream.findGroup(call.arg(groupAt)) === 0)
+      return call.fail(noGroup(call.shortText(i), call.shortText(groupAt)));
     const idAt = i + keyCount;
     if (isSign(call, idAt, '$') || isSign(call, idAt, '+')) {
-      if (groupAt !== 0) return fail(call, notForGroups(call.shortText(idAt)));
+      if (groupAt !== 0) return call.fail(notForGroups(call.shortText(idAt)));
     } else if (isSign(call, idAt, '>')) {
-      if (groupAt === 0) return fail(call, NEW_NOT_FOR_XREAD);
+      if (groupAt === 0) return call.fail(NEW_NOT_FOR_XREAD);
     } else if (!parseId(call, idAt, after)) {
       return false;
     }

@@ -9,7 +9,7 @@ import type { Handlers } from '../../../commands';
 import type { stream } from '../commands';
 import { DELIVERIES_MAX } from '../deliveries';
 import { StreamId } from '../stream-id';
-import { fail, parseDeliveries, parseId } from './arguments';
+import { parseDeliveries, parseId } from './arguments';
 import { pendingGroup } from './groups';
 
 const BAD_MODE = 'ERR mode must be SILENT, FAIL, or FATAL';
@@ -36,7 +36,7 @@ class ReleaseOptions {
     this.isForced = false;
     this.isSilent = call.is(3, 'silent');
     this.deliveries = call.is(3, 'fatal') ? DELIVERIES_MAX : -1;
-    if (!this.isSilent && this.deliveries < 0 && !call.is(3, 'fail')) return fail(call, BAD_MODE);
+    if (!this.isSilent && this.deliveries < 0 && !call.is(3, 'fail')) return call.fail(BAD_MODE);
     for (let i = 4; i < call.argc; i++) {
       const hasValue = i + 1 < call.argc;
       if (call.is(i, 'force')) {
@@ -44,15 +44,15 @@ class ReleaseOptions {
       } else if (hasValue && call.is(i, 'retrycount')) {
         this.deliveries = parseDeliveries(call, ++i);
         if (Number.isNaN(this.deliveries)) return false;
-        if (this.deliveries < 0) return fail(call, RETRYCOUNT_IS_NEGATIVE);
+        if (this.deliveries < 0) return call.fail(RETRYCOUNT_IS_NEGATIVE);
       } else if (hasValue && call.is(i, 'ids')) {
         if (!this.takeIds(call, i + 1)) return false;
         i = this.idsEnd - 1;
       } else {
-        return fail(call, `ERR Unrecognized XNACK option '${call.shortText(i)}'`);
+        return call.fail(`ERR Unrecognized XNACK option '${call.shortText(i)}'`);
       }
     }
-    if (this.idsAt === 0) return fail(call, IDS_MISSING);
+    if (this.idsAt === 0) return call.fail(IDS_MISSING);
     for (let i = this.idsAt; i < this.idsEnd; i++) if (!parseId(call, i, id)) return false;
     return true;
   }
@@ -65,10 +65,10 @@ class ReleaseOptions {
   private takeIds(call: Call, countAt: number): boolean {
     const count = call.positive(countAt, BAD_NUMIDS);
     if (Number.isNaN(count)) return false;
-    if (count > NUMIDS_MAX) return fail(call, BAD_NUMIDS);
+    if (count > NUMIDS_MAX) return call.fail(BAD_NUMIDS);
     this.idsAt = countAt + 1;
     this.idsEnd = this.idsAt + count;
-    return this.idsEnd <= call.argc || fail(call, TOO_FEW_IDS);
+    return this.idsEnd <= call.argc || call.fail(TOO_FEW_IDS);
   }
 }
 

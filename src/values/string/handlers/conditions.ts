@@ -75,8 +75,7 @@ export function comparisonOf(word: Bytes): number {
 /** Whether argument i can be compared with the string `record` (0: none); false after the error reply. */
 export function isComparable(call: Call, record: Address, comparison: number, i: number): boolean {
   if (record === 0 || comparison < DIGEST_EQUAL || call.arg(i).length === DIGEST_LENGTH) return true;
-  call.reply.error(BAD_DIGEST);
-  return false;
+  return call.fail(BAD_DIGEST);
 }
 
 /** Whether the string `record` (0: none) meets the condition with argument i. A missing key differs from everything. */

@@ -338,8 +338,7 @@ function replyRange(call: Call): void {
 /** Whether a string of `length` bytes can grow by `more` bytes; false after the error reply. */
 function fits(call: Call, length: number, more: number): boolean {
   if (length + more <= call.stringBytesMax) return true;
-  call.reply.error(STRING_TOO_LONG);
-  return false;
+  return call.fail(STRING_TOO_LONG);
 }
 
 function reportSet(call: Call, i: number, expiryAtMs: number, isExpired: boolean): void {

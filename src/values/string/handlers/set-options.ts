@@ -7,7 +7,7 @@
  */
 import { INT64_MAX, parseInt64, parseInteger, SECOND_MS, type Bytes } from '../../../base';
 import { invalidExpireTime, type Call } from '../../../parts/call';
-import { NOT_AN_INTEGER, replyName } from '../../../commands';
+import { NOT_AN_INTEGER, replyName, SYNTAX_ERROR } from '../../../commands';
 import { KEEP_EXPIRY, NO_EXPIRY } from '../../../storage';
 import { comparisonOf, NO_COMPARISON } from './conditions';
 
@@ -109,10 +109,7 @@ export class SetOptions {
   private readExpiry(call: Call, i: number, option: number): number {
     const takesTime = option >= EX && option <= PXAT;
     const isExcluded = this.expiry !== NOT_GIVEN && this.expiry !== option;
-    if (option === NOT_GIVEN || isExcluded || (takesTime && i + 1 === call.argc)) {
-      call.syntaxError();
-      return 0;
-    }
+    if (option === NOT_GIVEN || isExcluded || (takesTime && i + 1 === call.argc)) return call.failWith(0, SYNTAX_ERROR);
     this.expiry = option;
     if (!takesTime) return i;
     this.timeAt = i + 1;
@@ -152,15 +149,9 @@ export function readExpiryAt(call: Call, i: number, unitMs: number, baseMs: numb
   const count = parseInteger(text);
   if (count > 0 && count <= SURE_COUNT_MAX) return count * unitMs + baseMs;
   const exact = parseInt64(text);
-  if (exact === null) {
-    call.reply.error(NOT_AN_INTEGER);
-    return NaN;
-  }
+  if (exact === null) return call.failWith(NaN, NOT_AN_INTEGER);
   const atMs = exact * BigInt(unitMs) + BigInt(baseMs);
-  if (exact <= 0n || atMs > INT64_MAX) {
-    call.reply.error(invalidExpireTime(replyName(call.spec)));
-    return NaN;
-  }
+  if (exact <= 0n || atMs > INT64_MAX) return call.failWith(NaN, invalidExpireTime(replyName(call.spec)));
   return Number(atMs);
 }
 

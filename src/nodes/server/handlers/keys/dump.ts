@@ -6,7 +6,7 @@
  */
 import { Bytes, parseInteger } from '../../../../base';
 import { BRIEF_BYTES_MAX, propagateDeletion, writeTime, WRONG, type Call, type Handler } from '../../../../parts/call';
-import type { generic, Handlers } from '../../../../commands';
+import { SYNTAX_ERROR, type generic, type Handlers } from '../../../../commands';
 import { fixedWord, NO_EXPIRY, payloadVersion, RDB_VERSION_PACKED_SETS } from '../../../../storage';
 import { BAD_PAYLOAD } from '../../error-replies';
 
@@ -111,8 +111,7 @@ function parseOptions(call: Call): boolean {
       options.frequency = parseNatural(call, ++i, FREQUENCY_MAX, BAD_FREQUENCY);
       if (options.frequency < 0) return false;
     } else {
-      call.syntaxError();
-      return false;
+      return call.fail(SYNTAX_ERROR);
     }
   }
   return true;
@@ -123,8 +122,7 @@ function parseNatural(call: Call, i: number, max: number, error: string): number
   const value = call.clampedInteger(i);
   if (Number.isNaN(value)) return WRONG;
   if (value >= 0 && value <= max) return value;
-  call.reply.error(error);
-  return WRONG;
+  return call.failWith(WRONG, error);
 }
 
 /** The time of expiry in ms since the epoch, or NO_EXPIRY; WRONG after the error reply. */
@@ -135,10 +133,7 @@ function parseExpiry(call: Call, isAbsolute: boolean): number {
   if (small > 0 && Number.isSafeInteger(small + fromMs)) return small + fromMs;
   const ttl = Number.isNaN(small) ? call.int64(2) : BigInt(small);
   if (ttl === null) return WRONG;
-  if (ttl < 0n) {
-    call.reply.error(BAD_TTL);
-    return WRONG;
-  }
+  if (ttl < 0n) return call.failWith(WRONG, BAD_TTL);
   // Redis adds in 64 bits, so a sum that overflows is a time in the past.
   return Math.max(1, Number(BigInt.asIntN(64, ttl + BigInt(fromMs))));
 }

@@ -85,18 +85,11 @@ function parseConditions(call: Call): number {
     else if (call.is(i, 'gt')) conditions |= IF_LATER;
     else if (call.is(i, 'lt')) conditions |= IF_SOONER;
     else {
-      call.reply.error(`ERR Unsupported option ${call.shortText(i)}`);
-      return WRONG;
+      return call.failWith(WRONG, `ERR Unsupported option ${call.shortText(i)}`);
     }
   }
-  if ((conditions & IF_NONE) !== 0 && conditions !== IF_NONE) {
-    call.reply.error(NX_CONFLICT);
-    return WRONG;
-  }
-  if ((conditions & IF_LATER) !== 0 && (conditions & IF_SOONER) !== 0) {
-    call.reply.error(GT_LT_CONFLICT);
-    return WRONG;
-  }
+  if ((conditions & IF_NONE) !== 0 && conditions !== IF_NONE) return call.failWith(WRONG, NX_CONFLICT);
+  if ((conditions & IF_LATER) !== 0 && (conditions & IF_SOONER) !== 0) return call.failWith(WRONG, GT_LT_CONFLICT);
   return conditions;
 }
 
@@ -120,10 +113,8 @@ function parseTime(call: Call, unitMs: number, fromMs: number): number {
   const exact = call.int64(2);
   if (exact === null) return NaN;
   const whenMs = exact * BigInt(unitMs) + BigInt(fromMs);
-  if (exact * BigInt(unitMs) < INT64_MIN || whenMs > INT64_MAX) {
-    call.reply.error(invalidExpireTime(replyName(call.spec)));
-    return NaN;
-  }
+  if (exact * BigInt(unitMs) < INT64_MIN || whenMs > INT64_MAX)
+    return call.failWith(NaN, invalidExpireTime(replyName(call.spec)));
   return Number(whenMs);
 }
 

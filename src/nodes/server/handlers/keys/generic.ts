@@ -123,10 +123,7 @@ function rename(call: Call, mayReplace: boolean): number {
   const from = call.arg(1);
   const to = call.arg(2);
   const record = database.find(from);
-  if (record === 0) {
-    call.reply.error(NO_SUCH_KEY);
-    return WRONG;
-  }
+  if (record === 0) return call.failWith(WRONG, NO_SUCH_KEY);
   if (from.equals(to) || (!mayReplace && database.peek(to) !== 0)) return 0;
   const oldType = call.node.keyEvents.typeToReplace(database, to);
   database.putMoved(to, database, from, record);
@@ -141,6 +138,5 @@ function databaseOf(call: Call, i: number): Database | null {
   const index = call.int32(i);
   if (Number.isNaN(index)) return null;
   if (call.keyspace.isDatabaseIndex(index)) return call.keyspace.database(index);
-  call.reply.error(DB_OUT_OF_RANGE);
-  return null;
+  return call.failWith(null, DB_OUT_OF_RANGE);
 }

@@ -8,13 +8,11 @@
  * A pattern without a star has no value; after BY it means: do not sort. Redis searches for these characters as in
  * C strings, so a byte of 0 hides everything after it.
  */
-import { Bytes, copyBytes, widen } from '../../../../base';
+import { Bytes, copyBytes, MINUS, STAR, widen } from '../../../../base';
 import type { Call } from '../../../../parts/call';
 import { NumberList, TYPE_HASH, TYPE_STRING } from '../../../../storage';
 
 const NUL = 0;
-const STAR = 42; // *
-const MINUS = 45; // -
 const GREATER = 62; // >
 
 /** All patterns build their short keys here. A key is needed only for its lookup. */

@@ -12,7 +12,7 @@
  */
 import { Bytes, EMPTY_BUFFER, parseDouble } from '../../../../base';
 import { propagateDeletion, WRONG_TYPE, type Call, type Handler } from '../../../../parts/call';
-import type { generic, Handlers } from '../../../../commands';
+import { SYNTAX_ERROR, type generic, type Handlers } from '../../../../commands';
 import { fixedWord, TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from '../../../../storage';
 import { List, SortedSet, type MemberSet } from '../../../../values';
 import { SortOrder } from './sort-order';
@@ -123,8 +123,7 @@ function readOptions(call: Call, mayStore: boolean): Options | null {
       if (!call.is(i + 1, '#') && !permits('GET')) return null;
       options.gets.addArgument(++i);
     } else {
-      call.syntaxError();
-      return null;
+      return call.failWith(null, SYNTAX_ERROR);
     }
   }
   return options;
