@@ -101,7 +101,8 @@ export { LocalHealth } from './system/local-health';
 export { everyUnlessCalm, nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
-export { isTuning, ofCluster, ofNode, ofSetup, ofSupervisor, whyNotShared, type ScopedTable } from './settings/scopes';
+export { allOfCluster, isTuning, ofCluster, ofNode, ofSetup, ofSupervisor, whyNotShared } from './settings/scopes';
+export type { ScopedTable } from './settings/scopes';
 export {
   BLOOM_CAPACITY_MAX,
   BLOOM_EXPANSION_MAX,

@@ -18,6 +18,12 @@ export function ofCluster<Row extends Setting<unknown>>(row: Row): Scoped<Row> {
   return { ...row, scope: 'cluster' };
 }
 
+/** Declares that scope for each of these rows. */
+export function allOfCluster<Rows extends Record<string, Setting<unknown>>>(rows: Rows) {
+  const scoped = Object.entries(rows).map(([name, row]) => [name, ofCluster(row)]);
+  return Object.fromEntries(scoped) as { [Name in keyof Rows]: Scoped<Rows[Name]> };
+}
+
 /** The right value depends on the machine or the data of one daemon. It is harmless to show. */
 export function ofNode<Row extends Setting<unknown>>(row: Row): Scoped<Row> {
   assert(row.traits.sensitive !== true, 'a secret is not harmless to show');

@@ -3,6 +3,7 @@
  */
 import { ACCESS_SETTINGS } from '../acl';
 import {
+  allOfCluster,
   commaList,
   daemonSettings,
   integer,
@@ -30,48 +31,36 @@ const SERVER_SETTINGS =
 
 /** What a proxy does besides forwarding: reads from replicas, the local cache, discovery, workers and logs. */
 const FEATURE_SETTINGS = {
-  'read-from': ofCluster(
-    oneOf('master', ['master', 'nearest'], { does: 'Where reads go; nearest prefers a replica in `zone`.' }),
-  ),
-  'read-nearest-keys': ofCluster(words([], { does: 'Patterns of keys that are read as with `read-from nearest`.' })),
-  'read-lag-max': ofCluster(
-    integer(3000, {
+  ...allOfCluster({
+    'read-from': oneOf('master', ['master', 'nearest'], {
+      does: 'Where reads go; nearest prefers a replica in `zone`.',
+    }),
+    'read-nearest-keys': words([], { does: 'Patterns of keys that are read as with `read-from nearest`.' }),
+    'read-lag-max': integer(3000, {
       min: 250,
       max: 60_000,
       does: 'Milliseconds by which a replica that is read may be behind.',
     }),
-  ),
-  'read-your-writes': ofCluster(
-    yesNo(false, { does: 'Reads from a replica only if it has the writes of that client.' }),
-  ),
-  'hot-key-rate': ofCluster(integer(1000, { min: 1, does: 'Requests per second from which a key is hot.' })),
-  'local-cache': ofCluster(
-    oneOf('off', ['off', 'bounded', 'strict'], {
+    'read-your-writes': yesNo(false, { does: 'Reads from a replica only if it has the writes of that client.' }),
+    'hot-key-rate': integer(1000, { min: 1, does: 'Requests per second from which a key is hot.' }),
+    'local-cache': oneOf('off', ['off', 'bounded', 'strict'], {
       does: 'Answers GET of hot keys in the proxy. bounded: values are at most 100 ms old; strict: they are current.',
     }),
-  ),
-  'local-cache-bytes': ofCluster(
-    memory(16 * MIB, {
+    'local-cache-bytes': memory(16 * MIB, {
       does: 'Most bytes of values that the local cache holds. Near `memory-limit` it holds none.',
     }),
-  ),
-  'metrics-show-keys': ofCluster(
-    yesNo(false, {
+    'metrics-show-keys': yesNo(false, {
       does: 'Shows the names of hot keys at `metrics-port`, instead of their CRC-32.',
     }),
-  ),
-  'pubsub-copied-max': ofCluster(
-    integer(10_000, {
+    'pubsub-copied-max': integer(10_000, {
       does: 'How many channels are subscribed to at every master. With five groups or more, further ones go only to the owner of their slot.',
     }),
-  ),
-  'cluster-protocol': ofCluster(yesNo(false, { does: 'Answers as a node of a Redis Cluster.' })),
-  siblings: ofCluster(
-    commaList([], {
+    'cluster-protocol': yesNo(false, { does: 'Answers as a node of a Redis Cluster.' }),
+    siblings: commaList([], {
       check: checkAddresses,
       does: 'Other proxies for clients of Cluster and Sentinel, besides those that the config servers know.',
     }),
-  ),
+  }),
   'announce-balancers': ofSetup(
     commaList([], {
       check: checkAddresses,
@@ -115,52 +104,42 @@ const FEATURE_SETTINGS = {
       does: 'JavaScript file whose default export is a middleware, or an array of them; empty for none.',
     }),
   ),
-  'middleware-timeout': ofCluster(
-    integer(10_000, {
+  ...allOfCluster({
+    'middleware-timeout': integer(10_000, {
       min: 1,
       does: 'Milliseconds that middleware may take before it passes a command on, and again after the reply.',
     }),
-  ),
-  'trust-scripts': ofCluster(
-    yesNo(false, {
+    'trust-scripts': yesNo(false, {
       does: 'Runs the scripts and functions whose calls cannot be checked, as those of restricted users at stock servers.',
     }),
-  ),
+  }),
   'enable-debug-command': ofSetup(
     oneOf('no', ['no', 'yes', 'local'], {
       immutable: true,
       does: 'Lets clients send DEBUG to the servers; local: only from this host.',
     }),
   ),
-  workers: ofCluster(
-    integer(0, {
+  ...allOfCluster({
+    workers: integer(0, {
       max: 256,
       does: 'Processes that share the port; 0 for a single process without a supervisor.',
     }),
-  ),
-  'drain-timeout': ofCluster(
-    integer(10_000, {
+    'drain-timeout': integer(10_000, {
       min: 1,
       does: 'Milliseconds over which a proxy or a worker that ends closes its clients.',
     }),
-  ),
-  'shutdown-timeout': ofCluster(
-    integer(10, {
+    'shutdown-timeout': integer(10, {
       max: 86_400,
       does: 'Seconds that commands in flight may take after SIGTERM; 0 closes all clients at once.',
     }),
-  ),
-  'slowlog-log-slower-than': ofCluster(
-    integer(10_000, {
+    'slowlog-log-slower-than': integer(10_000, {
       min: -1,
       max: LONG_MAX,
       does: 'Microseconds from which a command enters the slow log; -1 for never.',
     }),
-  ),
-  'slowlog-max-len': ofCluster(integer(128, { max: LONG_MAX, does: 'How many entries the slow log keeps.' })),
-  'tracking-table-max-keys': ofCluster(
-    integer(1_000_000, { max: LONG_MAX, does: 'Most keys that CLIENT TRACKING remembers.' }),
-  ),
+    'slowlog-max-len': integer(128, { max: LONG_MAX, does: 'How many entries the slow log keeps.' }),
+    'tracking-table-max-keys': integer(1_000_000, { max: LONG_MAX, does: 'Most keys that CLIENT TRACKING remembers.' }),
+  }),
 };
 
 const table = {
@@ -173,21 +152,19 @@ const table = {
     }),
   ),
   ...FEATURE_SETTINGS,
-  // With 511, a storm of connections loses SYN packets, which are repeated only after a second.
-  'tcp-backlog': ofCluster(integer(4096, { immutable: true, does: 'How many connections may wait to be accepted.' })),
-  'accept-rate-max': ofCluster(integer(0, { does: 'New clients per second; further ones wait. 0 for no limit.' })),
-  'subscriber-output-limit': ofCluster(
-    memory(32 * MIB, {
+  ...allOfCluster({
+    // With 511, a storm of connections loses SYN packets, which are repeated only after a second.
+    'tcp-backlog': integer(4096, { immutable: true, does: 'How many connections may wait to be accepted.' }),
+    'accept-rate-max': integer(0, { does: 'New clients per second; further ones wait. 0 for no limit.' }),
+    'subscriber-output-limit': memory(32 * MIB, {
       min: MIB,
       does: 'As `client-output-limit`, for subscribers and monitors.',
     }),
-  ),
-  'client-output-limit': ofCluster(
-    memory(256 * MIB, {
+    'client-output-limit': memory(256 * MIB, {
       min: MIB,
       does: 'Bytes of replies that may wait for a client before it is closed. Large values get more room while it reads.',
     }),
-  ),
+  }),
   'memory-limit': ofNode(
     memory(0, {
       immutable: true,
@@ -210,27 +187,21 @@ const table = {
   ),
   zone: ofSupervisor(text('', { does: 'Zone (data center or rack) of this proxy, for `read-from nearest`.' })),
   ...serverAccessSettings(),
-  'server-timeout': ofCluster(
-    integer(5000, {
+  ...allOfCluster({
+    'server-timeout': integer(5000, {
       does: 'Milliseconds of silence after which a server that owes replies is given up; 0 for never.',
     }),
-  ),
-  'in-flight-max': ofCluster(
-    integer(20_000, {
+    'in-flight-max': integer(20_000, {
       min: 1,
       does: 'How many replies one server connection may owe before further commands for it wait, and then are refused.',
     }),
-  ),
-  'breaker-timeout': ofCluster(
-    integer(250, {
+    'breaker-timeout': integer(250, {
       does: 'Milliseconds of silence after which new commands for a server wait in the proxy; 0 for never.',
     }),
-  ),
-  'pinned-max': ofCluster(
-    integer(0, {
+    'pinned-max': integer(0, {
       does: 'Most connections to one server for clients that block or WATCH; 0 for as many as the clients need.',
     }),
-  ),
+  }),
   'slot-rules': ofSetup(
     words([], {
       immutable: true,
@@ -238,27 +209,21 @@ const table = {
       does: 'With `group`: prefixes whose keys stay together, such as `bull:*:`.',
     }),
   ),
-  'hold-timeout': ofCluster(
-    integer(5000, {
+  ...allOfCluster({
+    'hold-timeout': integer(5000, {
       min: 1,
       does: 'Milliseconds that a command waits for a server that is not ready for commands, before it is refused.',
     }),
-  ),
-  'hold-bytes': ofCluster(
-    memory(64 * MIB, {
+    'hold-bytes': memory(64 * MIB, {
       does: 'Bytes of commands of all clients that may wait for servers; further ones are refused.',
     }),
-  ),
-  'hold-when-broken': ofCluster(
-    yesNo(true, {
+    'hold-when-broken': yesNo(true, {
       does: 'Whether commands for an unreachable server wait for a new view. Applies only with `config-servers`.',
     }),
-  ),
-  'unknown-outcome': ofCluster(
-    oneOf('error', ['error', 'close'], {
+    'unknown-outcome': oneOf('error', ['error', 'close'], {
       does: 'What a client gets if its write may or may not have run: `-UNKNOWNOUTCOME`, or a closed connection, as always in a whole database. `close` also replaces `-CLUSTERDOWN`.',
     }),
-  ),
+  }),
   'pubsub-gap': REMOVED_SETTING,
   'serve-without-lease': REMOVED_SETTING,
   'view-file': ofSetup(

@@ -6,12 +6,12 @@
  * waits until replicas have acknowledged it.
  */
 import {
+  allOfCluster,
   GIB,
   integer,
   LONG_MAX,
   memory,
   MIB,
-  ofCluster,
   ofSetup,
   ofSupervisor,
   oneOf,
@@ -66,29 +66,23 @@ export const REPLICATION_SETTINGS = {
       does: 'User name for logging in at the master.',
     }),
   ),
-  'replica-serve-stale-data': ofCluster(
-    yesNo(true, {
+  ...allOfCluster({
+    'replica-serve-stale-data': yesNo(true, {
       alias: 'slave-serve-stale-data',
       does: 'Lets a replica answer while the link to its master is down.',
     }),
-  ),
-  'replica-read-only': ofCluster(
-    yesNo(true, {
+    'replica-read-only': yesNo(true, {
       alias: 'slave-read-only',
       does: 'Refuses writes of clients on a replica.',
     }),
-  ),
-  'replica-ignore-maxmemory': ofCluster(
-    yesNo(true, {
+    'replica-ignore-maxmemory': yesNo(true, {
       alias: 'slave-ignore-maxmemory',
       does: 'Makes a replica leave eviction to its master.',
     }),
-  ),
-  'replica-ignore-disk-write-errors': ofCluster(
-    yesNo(false, {
+    'replica-ignore-disk-write-errors': yesNo(false, {
       does: 'Lets a replica keep applying changes after a write to disk has failed.',
     }),
-  ),
+  }),
   'replica-priority': ofSetup(
     integer(100, {
       alias: 'slave-priority',
@@ -109,69 +103,49 @@ export const REPLICATION_SETTINGS = {
       does: 'Port that a replica reports to its master; 0 for the one that it listens on.',
     }),
   ),
-  'repl-ping-replica-period': ofCluster(
-    integer(10, {
+  ...allOfCluster({
+    'repl-ping-replica-period': integer(10, {
       min: 1,
       alias: 'repl-ping-slave-period',
       does: 'Seconds between pings to replicas.',
     }),
-  ),
-  'repl-timeout': ofCluster(
-    integer(60, { min: 1, does: 'Seconds of silence after which a replication link is closed.' }),
-  ),
-  'repl-backlog-size': ofCluster(
-    memory(MIB, {
+    'repl-timeout': integer(60, { min: 1, does: 'Seconds of silence after which a replication link is closed.' }),
+    'repl-backlog-size': memory(MIB, {
       min: 1,
       adjust: (bytes: number) => Math.max(BACKLOG_BYTES_MIN, bytes),
       does: 'Bytes of recent changes that are kept, so that a replica can reconnect without a full sync.',
     }),
-  ),
-  'repl-backlog-disk-size': ofCluster(
-    memory(32 * GIB, {
+    'repl-backlog-disk-size': memory(32 * GIB, {
       does: 'The most bytes of changes that wait in `dir` for a replica that is away or synchronises; 0 for none. They take at most half of the free space.',
     }),
-  ),
-  'repl-backlog-ttl': ofCluster(
-    integer(3600, {
+    'repl-backlog-ttl': integer(3600, {
       max: LONG_MAX,
       does: 'Seconds without replicas after which the backlog is freed, and for which changes wait on disk for an absent one; 0 for never.',
     }),
-  ),
-  'repl-diskless-sync': ofCluster(yesNo(true, { does: 'Sends a full sync to replicas without writing a file first.' })),
-  'repl-diskless-sync-delay': ofCluster(integer(5, { does: 'Seconds to wait for more replicas before a sync.' })),
-  'repl-diskless-sync-max-replicas': ofCluster(
-    integer(0, {
+    'repl-diskless-sync': yesNo(true, { does: 'Sends a full sync to replicas without writing a file first.' }),
+    'repl-diskless-sync-delay': integer(5, { does: 'Seconds to wait for more replicas before a sync.' }),
+    'repl-diskless-sync-max-replicas': integer(0, {
       does: 'Starts a diskless sync early when so many replicas wait; 0 always waits for the whole delay.',
     }),
-  ),
-  'repl-diskless-load': ofCluster(
-    oneOf('disabled', ['disabled', 'on-empty-db', 'swapdb'], {
+    'repl-diskless-load': oneOf('disabled', ['disabled', 'on-empty-db', 'swapdb'], {
       does: 'When a replica loads a full sync directly from the network; swapdb keeps the old data until it is complete.',
     }),
-  ),
-  'lost-snapshots-max': ofCluster(
-    integer(2, {
+    'lost-snapshots-max': integer(2, {
       does: 'How many files `lost-*.rdb` a member keeps. It writes one before it gives up data that its master lacks.',
     }),
-  ),
-  'min-replicas-to-write': ofCluster(
-    integer(0, {
+    'min-replicas-to-write': integer(0, {
       alias: 'min-slaves-to-write',
       does: 'Refuses writes while fewer replicas than this are connected; 0 never does.',
     }),
-  ),
-  'min-replicas-max-lag': ofCluster(
-    integer(10, {
+    'min-replicas-max-lag': integer(10, {
       alias: 'min-slaves-max-lag',
       does: 'Seconds of lag up to which a replica counts for `min-replicas-to-write`.',
     }),
-  ),
-  'write-quorum': ofCluster(WRITE_QUORUM),
-  // On a loaded machine, a healthy replica can be silent for over a second. The config servers allow it as long as this.
-  'write-quorum-timeout': ofCluster(
-    integer(3000, {
+    'write-quorum': WRITE_QUORUM,
+    // On a loaded machine, a healthy replica can be silent for over a second. The config servers allow it as long as this.
+    'write-quorum-timeout': integer(3000, {
       min: 1,
       does: 'Milliseconds that a reply waits for silent replicas. Then it is an error, or with `write-quorum auto` the master goes on alone, at the latest after `down-after-ms`. With `cluster-clients`, the default is 1500.',
     }),
-  ),
+  }),
 };

@@ -6,6 +6,7 @@
  * its promise is refused (server/settings/directives.ts), and not silently accepted.
  */
 import {
+  allOfCluster,
   daemonSettings,
   EVICTION_POLICIES,
   INT32_MAX,
@@ -53,37 +54,31 @@ const WORKING_SETTINGS = {
   ),
   databases: ofNode(integer(16, { min: 1, immutable: true, does: 'How many databases SELECT can choose from.' })),
   ...MEMORY_SETTINGS,
-  'maxmemory-clients': ofCluster(
-    memory(0, {
+  ...allOfCluster({
+    'maxmemory-clients': memory(0, {
       percent: true,
       does: 'Bytes, or percent of maxmemory, for the buffers of all clients together; 0 for no limit.',
     }),
-  ),
-  // Large values are always freed in the background here. These matter to a Redis that is a replica.
-  'lazyfree-lazy-eviction': ofCluster(yesNo(false, { does: 'Propagates evictions as UNLINK instead of DEL.' })),
-  'lazyfree-lazy-expire': ofCluster(yesNo(false, { does: 'Propagates expiries as UNLINK instead of DEL.' })),
-  activedefrag: ofCluster(
-    yesNo(true, {
+    // Large values are always freed in the background here. These matter to a Redis that is a replica.
+    'lazyfree-lazy-eviction': yesNo(false, { does: 'Propagates evictions as UNLINK instead of DEL.' }),
+    'lazyfree-lazy-expire': yesNo(false, { does: 'Propagates expiries as UNLINK instead of DEL.' }),
+    activedefrag: yesNo(true, {
       does: 'Moves keys together after many deletions, so that memory returns to the system.',
     }),
-  ),
-  'maxmemory-policy': ofCluster(
-    oneOf('noeviction', EVICTION_POLICIES, {
+    'maxmemory-policy': oneOf('noeviction', EVICTION_POLICIES, {
       does: 'Which keys make room when `maxmemory` is reached; noeviction refuses writes instead.',
     }),
-  ),
-  'maxmemory-samples': ofCluster(integer(5, { min: 1, does: 'How many keys are sampled to choose one for eviction.' })),
-  'lfu-log-factor': ofCluster(integer(10, { does: 'For LFU eviction: how slowly the access counter of a key grows.' })),
-  'lfu-decay-time': ofCluster(
-    integer(1, { does: 'For LFU eviction: minutes after which a counter drops by one; 0 for never.' }),
-  ),
-  'active-expire-effort': ofCluster(
-    integer(1, {
+    'maxmemory-samples': integer(5, { min: 1, does: 'How many keys are sampled to choose one for eviction.' }),
+    'lfu-log-factor': integer(10, { does: 'For LFU eviction: how slowly the access counter of a key grows.' }),
+    'lfu-decay-time': integer(1, {
+      does: 'For LFU eviction: minutes after which a counter drops by one; 0 for never.',
+    }),
+    'active-expire-effort': integer(1, {
       min: 1,
       max: 10,
       does: 'A higher effort, from 1 to 10, uses more CPU to remove expired keys sooner.',
     }),
-  ),
+  }),
   ...ACCESS_SETTINGS,
   ...PACKING_SETTINGS,
   ...PERSISTENCE_SETTINGS,
@@ -91,68 +86,54 @@ const WORKING_SETTINGS = {
   ...MEMBERSHIP_SETTINGS,
   ...ANNOUNCEMENT_SETTINGS,
   ...followerSettings(),
-  'report-busy': ofCluster(
-    yesNo(true, {
+  ...allOfCluster({
+    'report-busy': yesNo(true, {
       does: 'A second thread tells the config servers that this node is alive while a long command runs.',
     }),
-  ),
-  'shutdown-handover-timeout': ofCluster(
-    integer(5, {
+    'shutdown-handover-timeout': integer(5, {
       does: 'Seconds that a shutdown waits for the config servers to make a replica the master; 0 for not at all.',
     }),
-  ),
-  'hll-sparse-max-bytes': ofCluster(memory(3000, { does: 'Bytes up to which a HyperLogLog is sparse.' })),
+    'hll-sparse-max-bytes': memory(3000, { does: 'Bytes up to which a HyperLogLog is sparse.' }),
+  }),
   ...BLOOM_SETTINGS,
   ...STREAM_SETTINGS,
-  'busy-reply-threshold': ofCluster(
-    integer(5000, {
+  ...allOfCluster({
+    'busy-reply-threshold': integer(5000, {
       max: LONG_MAX,
       alias: 'lua-time-limit',
       does: 'Milliseconds of a script after which other clients get -BUSY and may kill it; 0 for never.',
     }),
-  ),
-  // Our own. Redis has no limit, but here a large heap means long garbage collections.
-  'lua-memory-limit': ofCluster(
-    memory(256 * MIB, {
+    // Our own. Redis has no limit, but here a large heap means long garbage collections.
+    'lua-memory-limit': memory(256 * MIB, {
       does: 'Bytes that one call of a script or function may hold; 0 for half of the JavaScript heap.',
     }),
-  ),
-  'notify-keyspace-events': ofCluster(keyspaceEvents({ does: 'Classes of keyspace events that are published.' })),
-  'tracking-table-max-keys': ofCluster(
-    integer(1_000_000, { max: LONG_MAX, does: 'Most keys that CLIENT TRACKING remembers.' }),
-  ),
-  'slowlog-log-slower-than': ofCluster(
-    integer(10_000, {
+    'notify-keyspace-events': keyspaceEvents({ does: 'Classes of keyspace events that are published.' }),
+    'tracking-table-max-keys': integer(1_000_000, { max: LONG_MAX, does: 'Most keys that CLIENT TRACKING remembers.' }),
+    'slowlog-log-slower-than': integer(10_000, {
       min: -1,
       max: LONG_MAX,
       newerNames: ['commandlog-execution-slower-than'],
       does: 'Microseconds from which a command enters the slow log; -1 for never.',
     }),
-  ),
-  'slowlog-max-len': ofCluster(
-    integer(128, {
+    'slowlog-max-len': integer(128, {
       max: LONG_MAX,
       newerNames: ['commandlog-slow-execution-max-len'],
       does: 'How many entries the slow log keeps.',
     }),
-  ),
-  'latency-monitor-threshold': ofCluster(
-    integer(0, {
+    'latency-monitor-threshold': integer(0, {
       max: LONG_MAX,
       does: 'Milliseconds from which the latency monitor records an event; 0 for never.',
     }),
-  ),
-  'latency-tracking': ofCluster(yesNo(true, { does: 'Keeps a histogram of latency per command.' })),
-  'latency-tracking-info-percentiles': ofCluster(
-    percentiles([50, 99, 99.9], { does: 'Percentiles of latency that INFO shows.' }),
-  ),
-  hz: ofCluster(
-    integer(10, {
+    'latency-tracking': yesNo(true, { does: 'Keeps a histogram of latency per command.' }),
+    'latency-tracking-info-percentiles': percentiles([50, 99, 99.9], {
+      does: 'Percentiles of latency that INFO shows.',
+    }),
+    hz: integer(10, {
       max: INT32_MAX,
       adjust: (value) => Math.min(500, Math.max(1, value)),
       does: 'How often per second expiry and timeouts are checked; a value outside 1 to 500 becomes the nearest of these.',
     }),
-  ),
+  }),
   ...daemonSettings(),
   'enable-debug-command': ofSetup(
     oneOf('no', PERMISSION, {
