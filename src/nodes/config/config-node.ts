@@ -39,7 +39,6 @@ import { NOBODY } from '../../raft';
 import { defaultProtocolLimits, type ProtocolLimits } from '../../resp';
 import type { ClusterView } from '../../slots';
 import { ConfigSession } from './api/config-session';
-import { controlParts } from './control-parts';
 import { ControlPlane } from './control-plane';
 import { admissionHostOf } from './peers/admission-host';
 import { readViewFile, retireViewFile, ownIdentity, type OwnIdentity } from './peers/own-identity';
@@ -232,7 +231,7 @@ export class ConfigNode extends EventEmitter<ConfigNodeEvents> {
     const plane = new ControlPlane(
       world,
       identity,
-      { storage, peers: this.mesh!, dial, makeParts: controlParts, logins: values, ownFacts },
+      { storage, peers: this.mesh!, dial, logins: values, ownFacts },
       {
         ...times,
         initialCluster: initial,

@@ -5,17 +5,11 @@
  * part can be tested with a fake host, and the simulator runs all of them with ports of its own.
  */
 import type { World } from '../../base';
-import type { Opinions, PeerMessage } from '../../parts/peers';
-import type { SettingFault } from '../../parts/views';
+import type { PeerMessage } from '../../parts/peers';
 import type { NodeId } from '../../raft';
-import type { ClusterView, CommonEntry } from '../../slots';
-import type { GroupProblem } from './api/reply-types';
-import type { ModeDriver } from './databases/driver';
-import type { Clocks } from './health/clocks';
-import type { DualWriteDriver } from './dual-write/driver';
+import type { ClusterView } from '../../slots';
 import type { NodeInfo } from './failover/info-reader';
-import type { MoveDriver } from './moves/driver';
-import type { ConfigCommand, FailoverKind } from './state/records';
+import type { ConfigCommand } from './state/records';
 import type { Acceptance, ConfigState, Refusal } from './state/state';
 
 /** A connection to a data node, in RESP. Replies come in the order of the commands. */
@@ -108,75 +102,3 @@ export interface Observation {
   /** How far it is with a load or a synchronisation; empty if it does neither. */
   readonly progress?: string;
 }
-
-/** Watches the data nodes. It works on every config server. */
-export interface MonitorPart extends ControlPart {
-  /** @internal */ readonly clocks: Clocks;
-  opinionsCame(from: NodeId, opinions: Opinions): void;
-  /** An agent reports that the process with this run id has ended. Run ids that are not in the state are ignored. */
-  attested(runId: string): void;
-  /** The watchdog of a data node reports that its main thread has been in one command for so long. */
-  busy(runId: string, busyMs: number): void;
-  /** @internal Another process than the accepted one says that it has the address of this member. */
-  addressClaimed(memberId: string): void;
-  /** @internal The newest INFO of a member; null before the first. */
-  info(memberId: string): NodeInfo | null;
-  /** @internal */
-  observation(memberId: string): Observation;
-  /** Whether a data node that is too old for this cluster runs at the address of this member. */
-  isOutdated(memberId: string): boolean;
-  /** The same for a process, by its run id. */
-  isOutdatedRun(runId: string): boolean;
-  /** The health and last report of a member; '' and −1 for unknown values. */
-  describe(memberId: string): Figures;
-}
-
-/** Grants leases. It is only called on the leader, after a majority has confirmed that it leads. */
-export interface LeaseManagerPart extends ControlPart {
-  renewServer(runId: string, version: number): LeaseAnswer;
-  renewProxy(runId: string, version: number): LeaseAnswer;
-  /** @internal Whether this renewal may be answered a heartbeat later, without delaying any write or failover. */
-  isRoutine(runId: string, version: number): boolean;
-  /** The lease and view version of a proxy or data node. */
-  describe(runId: string): Figures;
-}
-
-/** Changes masters. It works on the leader only. */
-export interface FailoverDriverPart extends ControlPart {
-  /**
-   * Begins a change of master that an operator requests. `done` is called once, when it has ended.
-   * @param target the member that is to be master; '' for the best one
-   * @param refusesLoss a failover waits for newer data as an automatic one does
-   */
-  request(
-    kind: Exclude<FailoverKind, 'automatic'>,
-    group: number,
-    target: string,
-    by: string,
-    done: (outcome: SwitchOutcome) => void,
-    refusesLoss?: boolean,
-  ): void;
-  /** @internal Why a group takes no writes; else null. `spare` is a node that asks to join it. */
-  problemOf(group: number, spare?: string): GroupProblem | null;
-  /** The phase of the change of master in a group; '' if none runs here. */
-  phase(group: number): string;
-}
-
-export interface ControlParts {
-  readonly monitor: MonitorPart;
-  readonly leases: LeaseManagerPart;
-  readonly driver: FailoverDriverPart;
-  readonly dualWrite: DualWriteDriver;
-  readonly moves: MoveDriver;
-  readonly modes: ModeDriver;
-  readonly common: {
-    awaitSupply(memberId: string | null, done: () => void): void;
-    /** @internal */ faultOf(memberId: string): SettingFault | null;
-    /** @internal */ lackOf(memberId: string, entry: CommonEntry): string | null;
-  };
-  /** All parts, in the order in which they are started and notified. */
-  readonly all: readonly ControlPart[];
-}
-
-/** Creates the parts for a host, which starts them later. */
-export type PartsMaker = (host: ControlHost) => ControlParts;

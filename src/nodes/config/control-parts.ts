@@ -5,7 +5,7 @@
  * and the reconciler, which rely on them.
  */
 import { CommonKeeper } from './common/keeper';
-import type { ControlHost, ControlParts } from './control-host';
+import type { ControlHost, ControlPart } from './control-host';
 import { ModeDriver } from './databases/driver';
 import { DualWriteDriver } from './dual-write/driver';
 import { FailoverDriver } from './failover/failover-driver';
@@ -15,8 +15,10 @@ import { Monitor } from './failover/monitor';
 import { MoveDriver } from './moves/driver';
 import { Reconciler } from './failover/reconciler';
 
+export type ControlParts = Readonly<ReturnType<typeof controlParts>>;
+
 /** Creates the parts; the host starts them later. */
-export function controlParts(host: ControlHost): ControlParts {
+export function controlParts(host: ControlHost) {
   const monitor = new Monitor(host);
   const leases = new LeaseManager(host, monitor);
   const watch = new GroupWatch(host, monitor);
@@ -26,14 +28,6 @@ export function controlParts(host: ControlHost): ControlParts {
   const moves = new MoveDriver(host, monitor, leases);
   const modes = new ModeDriver(moves.context);
   const common = new CommonKeeper(host, monitor);
-  return {
-    monitor,
-    leases,
-    driver,
-    dualWrite,
-    moves,
-    modes,
-    common,
-    all: [monitor, leases, watch, driver, reconciler, dualWrite, moves, modes, common],
-  };
+  const all: readonly ControlPart[] = [monitor, leases, watch, driver, reconciler, dualWrite, moves, modes, common];
+  return { monitor, leases, driver, dualWrite, moves, modes, common, all };
 }

@@ -43,7 +43,7 @@ import { PeerDirectory, announcementOf, foundingState, type ControlIdentity } fr
 import { perform, treatmentOf } from './api/commands';
 import { ConfigMachine, encodeCommand, type Applied } from './state/config-machine';
 import { printable } from './api/config-reply';
-import type { ControlHost, ControlPart, ControlParts, PartsMaker, ServerDialer } from './control-host';
+import type { ControlHost, ControlPart, ServerDialer } from './control-host';
 import { handOver } from './peers/hand-over';
 import { KNOWS_LEVEL, LevelKeeper } from './peers/level-keeper';
 import { KNOWS_PROGRESS, Readiness } from './peers/readiness';
@@ -59,12 +59,12 @@ import type { ConfigCommand } from './state/records';
 import type { Follower, ClusterStatus } from './api/cluster-status';
 import { ConfigState, type Acceptance, type Refusal } from './state/state';
 import type { ConfigEvent } from './state/state-parts';
+import { controlParts, type ControlParts } from './control-parts';
 
 export interface ControlPorts {
   readonly storage: LogStorage;
   readonly peers: PeerNetwork;
   readonly dial: ServerDialer;
-  readonly makeParts: PartsMaker;
   /** @internal */ readonly logins?: Logins;
   /** @internal */ readonly ownFacts?: () => Partial<SelfReport>;
 }
@@ -172,7 +172,7 @@ export class ControlPlane implements ControlHost {
       (id) => this.levelKeeper.mayJoin(id),
       'Config servers',
     );
-    this.parts = ports.makeParts(this);
+    this.parts = controlParts(this);
     this.proxyWatch = new ProxyWatch(this, this.parts.leases, (runId) => this.reports.ofProxy(runId));
     this.readiness = new Readiness(this, this.forwarder);
     this.reports = new Reports(this, ports.ownFacts);

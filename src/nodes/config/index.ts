@@ -26,7 +26,6 @@ export { treatmentOf } from './api/commands';
 export { ConfigNode } from './config-node';
 export { type LinkReply, type ServerDialer } from './control-host';
 export type { PeerMessage, PeerNetwork } from '../../parts/peers';
-export { controlParts } from './control-parts';
 export { ControlPlane } from './control-plane';
 export { type ControlAnswer } from './api/request-forwarder';
 export { type CandidateVerdict, type ConfigMember, type FailoverKind } from './state/records';

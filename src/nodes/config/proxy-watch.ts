@@ -10,7 +10,8 @@
  */
 import type { SelfReport } from '../../parts/views';
 import { TOO_OLD } from '../../slots';
-import type { ControlHost, ControlPart, LeaseManagerPart } from './control-host';
+import type { ControlHost, ControlPart } from './control-host';
+import type { LeaseManager } from './leases/lease-manager';
 
 const CHECK_MS = 10_000;
 const MISSES_MAX = 60;
@@ -29,7 +30,7 @@ export class ProxyWatch implements ControlPart {
 
   constructor(
     private readonly host: ControlHost,
-    private readonly leases: LeaseManagerPart,
+    private readonly leases: LeaseManager,
     private readonly reportOf: (runId: string) => SelfReport | null,
   ) {}
 

@@ -75,7 +75,6 @@ export class Agreement {
     this.ticks++;
     if (refusals.through === this.sentThrough && this.ticks % TICKS_PER_REPETITION !== 0) return;
     this.sentThrough = refusals.through;
-    // Version 0.3.0 ignores messages of this kind.
     const message = { kind: 'answer', number: 0, answer: JSON.stringify(refusals) } as const;
     for (const peer of this.mesh.connected) this.mesh.send(peer, message);
     this.compare();

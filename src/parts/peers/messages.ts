@@ -1,29 +1,33 @@
 /**
  * What the members of a Raft cluster send to each other, and the network that carries it.
  */
+import * as v from 'valibot';
+import type { Parsed } from '../../base';
 import type { Message, NodeId } from '../../raft';
 
 /**
  * The opinion of one config server on the health of the data nodes. It is sent to all others regularly, and when it
  * changes.
  */
-export interface Opinions {
+export type Opinions = Parsed<typeof OPINIONS>;
+export const OPINIONS = v.object({
   /** This opinion does not count now, because the config server noticed that its own process had stalled. */
-  readonly isWithdrawn: boolean;
+  isWithdrawn: v.boolean(),
   /** Members that it considers down: `host:port`, for how many ms (on its own clock, when sent), and the reason. */
-  readonly down: readonly { readonly memberId: string; readonly forMs: number; readonly why: 'silent' | 'refused' }[];
-}
+  down: v.array(v.object({ memberId: v.string(), forMs: v.number(), why: v.picklist(['silent', 'refused']) })),
+});
 
 /**
  * A request that a config server forwards to the leader: the words of a command (commands.ts), and the client that sent
  * it.
  */
-export interface ForwardedRequest {
-  readonly words: readonly string[];
-  readonly by: string;
+export type ForwardedRequest = Parsed<typeof FORWARDED_REQUEST>;
+export const FORWARDED_REQUEST = v.object({
+  words: v.array(v.string()),
+  by: v.string(),
   /** Identifies the request, so that it is carried out only once, however often it is sent. */
-  readonly requestId: string;
-}
+  requestId: v.string(),
+});
 
 /** A message between config servers. All kinds use the same connection. */
 export type PeerMessage =

@@ -6,27 +6,12 @@
  * BAD_MESSAGE and ends the connection. Unknown fields are ignored, so a newer version may add some.
  */
 import * as v from 'valibot';
-import { asBuffer, objectOf, readJson } from '../../base';
+import { asBuffer, readJson } from '../../base';
 import { decodeMessage, encodeMessage } from '../../raft';
-import type { Opinions, ForwardedRequest, PeerMessage } from './messages';
+import { FORWARDED_REQUEST, OPINIONS, type PeerMessage } from './messages';
 import type { FrameKind } from './frames';
 
-const OPINIONS = objectOf<Opinions>({
-  isWithdrawn: v.boolean(),
-  down: v.array(
-    objectOf<Opinions['down'][number]>({
-      memberId: v.string(),
-      forMs: v.number(),
-      why: v.picklist(['silent', 'refused']),
-    }),
-  ),
-});
-const REQUEST = objectOf<ForwardedRequest & { number: number }>({
-  number: v.number(),
-  words: v.array(v.string()),
-  by: v.string(),
-  requestId: v.string(),
-});
+const REQUEST = v.object({ number: v.number(), ...FORWARDED_REQUEST.entries });
 const ANSWER = v.object({ number: v.number(), answer: v.string() });
 
 /** The kinds of frames that contain messages. */

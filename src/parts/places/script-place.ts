@@ -2,17 +2,12 @@
  * ScriptPlace: the keys that a server of fixed groups has. No config server tells it, so a proxy does, before its scripts.
  */
 import * as v from 'valibot';
-import { isPlainObject, objectOf, readJson } from '../../base';
+import { isPlainObject, readJson, type Parsed } from '../../base';
 import type { DatabaseEntry } from '../../slots';
 
-export interface ScriptPlace {
+export type ScriptPlace = Parsed<typeof PLACE>;
+const PLACE = v.object({
   /** The first and the last slot of each range. Null if a program routes the keys, so that only declared ones are known to be here. */
-  readonly slots: readonly (readonly [from: number, to: number])[] | null;
-  readonly rules: readonly string[];
-  readonly databases: readonly DatabaseEntry[];
-}
-
-const PLACE = objectOf<ScriptPlace>({
   slots: v.nullable(v.array(v.tuple([v.number(), v.number()]))),
   rules: v.array(v.string()),
   // `DatabaseModes` checks the entries.

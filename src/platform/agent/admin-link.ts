@@ -5,38 +5,21 @@
  * so that the former admin cannot command it if that comes back.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import * as v from 'valibot';
-import { assert, CacheError, objectOf, pause, readJson, type World, withoutCredentials } from '../../base';
+import { assert, CacheError, pause, readJson, type World, withoutCredentials } from '../../base';
 import { AdminRefusal, type AdminClient } from './admin-client';
 import type { ClusterCopies } from './cluster-copies';
 import {
   AGENT_PATHS,
-  NAME_PATTERN,
+  HOST_IDENTITY,
+  POLL_ANSWER,
   type AgentCommand,
-  type ClusterCopy,
   type CommandOutcome,
   type HostIdentity,
   type HostReport,
   type JoinRequest,
-  type PollAnswer,
   type PollRequest,
 } from './protocol';
 import { readState, writeState } from './state-files';
-
-const IDENTITY = objectOf<HostIdentity>({ name: v.string(), zone: v.string(), business: v.string() });
-const COPY = objectOf<ClusterCopy>({
-  cluster: v.pipe(v.string(), v.regex(NAME_PATTERN)),
-  revision: v.object({ epoch: v.number(), number: v.number() }),
-  contents: v.nullable(v.string()),
-});
-const POLL_ANSWER = objectOf<PollAnswer>({
-  epoch: v.pipe(v.number(), v.safeInteger()),
-  host: IDENTITY,
-  // Each command is checked when it runs, so that a wrong one fails alone.
-  commands: v.array(v.object({ id: v.string(), command: v.any() })),
-  auditHead: v.string(),
-  copies: v.array(COPY),
-});
 
 export interface LinkHost {
   readonly copies: ClusterCopies;
@@ -129,7 +112,7 @@ export class AdminLink {
   }
 
   private async join(request: JoinRequest): Promise<void> {
-    const identity = readJson(IDENTITY, await this.client.post(AGENT_PATHS.join, null, request), 'the answer');
+    const identity = readJson(HOST_IDENTITY, await this.client.post(AGENT_PATHS.join, null, request), 'the answer');
     this.update({ identity, key: request.key, tokenHash: hashOf(request.token) });
     this.world.log('notice', `Joined as host ${identity.name} in zone ${identity.zone}`);
   }

@@ -9,6 +9,8 @@
  *
  * Except for joining, requests have the header `Authorization: Bearer <key>`.
  */
+import * as v from 'valibot';
+import type { Parsed } from '../../base';
 import type { FormerFolder } from './former-folders';
 import type { ProcessEnd } from './process-end';
 
@@ -41,11 +43,12 @@ export interface Revision {
 }
 
 /** What a host keeps of a cluster, so that another admin can take it over. Only some hosts get the contents. */
-export interface ClusterCopy {
-  readonly cluster: string;
-  readonly revision: Revision;
-  readonly contents: string | null;
-}
+export type ClusterCopy = Parsed<typeof CLUSTER_COPY>;
+const CLUSTER_COPY = v.object({
+  cluster: v.pipe(v.string(), v.regex(NAME_PATTERN)),
+  revision: v.object({ epoch: v.number(), number: v.number() }),
+  contents: v.nullable(v.string()),
+});
 
 export interface CopyStatus extends Omit<ClusterCopy, 'contents'> {
   readonly hasContents: boolean;
@@ -193,11 +196,8 @@ export interface JoinRequest {
   readonly former?: { readonly host: HostIdentity | null; readonly epoch: number; readonly auditHead: string };
 }
 
-export interface HostIdentity {
-  readonly name: string;
-  readonly zone: string;
-  readonly business: string;
-}
+export type HostIdentity = Parsed<typeof HOST_IDENTITY>;
+export const HOST_IDENTITY = v.object({ name: v.string(), zone: v.string(), business: v.string() });
 
 export interface PollRequest {
   readonly report: HostReport;
@@ -210,16 +210,18 @@ export interface PollRequest {
   readonly copies: readonly CopyStatus[];
 }
 
-export interface PollAnswer {
+export type PollAnswer = Parsed<typeof POLL_ANSWER>;
+export const POLL_ANSWER = v.object({
   /** The epoch grows with each start of the admin. The agent refuses commands of any but the highest that it has seen. */
-  readonly epoch: number;
-  readonly host: HostIdentity;
-  readonly commands: readonly { readonly id: string; readonly command: AgentCommand }[];
+  epoch: v.pipe(v.number(), v.safeInteger()),
+  host: HOST_IDENTITY,
+  /** Each command is checked when it runs, so that a wrong one fails alone. */
+  commands: v.array(v.object({ id: v.string(), command: v.custom<AgentCommand>(() => true) })),
   /** The end of the audit log. Agents keep it, so that a log that was cut or rewritten is noticed. */
-  readonly auditHead: string;
+  auditHead: v.string(),
   /** The agent stores these before it runs the commands. */
-  readonly copies: readonly ClusterCopy[];
-}
+  copies: v.array(CLUSTER_COPY),
+});
 
 export type CommandOutcome =
   { readonly id: string; readonly result: unknown } | { readonly id: string; readonly error: string };

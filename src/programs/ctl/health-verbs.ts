@@ -10,7 +10,6 @@ import { factsText, machinesText, overviewOf } from './overview';
 import { textOf, wrapped } from './present';
 import { read, type Verb, type VerbContext } from './verb';
 
-const NO_VERDICT = 'unknown: the config servers are too old to give one';
 const INDENT = '    ';
 const NEWEST_LEVEL = Math.max(...Object.values(CAPABILITY_LEVELS));
 
@@ -38,7 +37,7 @@ export const STATUS_VERB: Verb = read(
 export const CHECK_VERB: Verb = read('check', '', 'the verdict as an exit code: 0 healthy, 5 degraded, 6 failing', {
   async steps({ control, login, show }) {
     const status = withLostCluster(await control.read('STATUS'), machineOf(login));
-    const { problems = [], verdict = 'unknown' } = status;
+    const { problems, verdict } = status;
     show({ verdict, problems }, healthText(status));
     if (verdict === 'healthy') return;
     throw new Failure(verdict === 'failing' ? EXIT.failing : EXIT.degraded, `the verdict is ${verdict}`);
@@ -66,18 +65,18 @@ export function withLostCluster(status: StatusReply, machine: MachineLogin | nul
 
 /** A leader of an older version knows no higher level, so it names nothing that the level waits for. */
 function withOldLeader(status: StatusReply): StatusReply {
-  if (status['level-waits-for']?.length !== 0 || (status.level ?? 0) >= NEWEST_LEVEL) return status;
+  if (status['level-waits-for'].length !== 0 || status.level >= NEWEST_LEVEL) return status;
   const obstacle = `config server ${status.leader} has an older version (upgrade it), or no data node has answered it yet`;
   return { ...status, 'level-waits-for': [obstacle] };
 }
 
-export function healthText({ problems = [], verdict }: StatusReply): string {
-  const head = `verdict  ${verdict ?? NO_VERDICT}`;
+export function healthText({ problems, verdict }: StatusReply): string {
+  const head = `verdict  ${verdict}`;
   return problems.length === 0 ? head : [head, '', 'problems', ...problems.map(problemText)].join('\n');
 }
 
-export function problemText(row: NonNullable<StatusReply['problems']>[number]): string {
-  const { group, health, id, problem, remedy = '', role, severity = 'problem' } = row;
+export function problemText(row: StatusReply['problems'][number]): string {
+  const { group, health, id, problem, remedy, role, severity } = row;
   const subject = [role === 'none' ? 'node' : role, id, group === null ? '' : `of group ${group}`];
   // Some texts have their remedy, because older versions of cachectl show no other field.
   const lines = problem.includes(remedy.slice(0, -1)) ? [problem] : [problem, `Remedy: ${remedy}`];

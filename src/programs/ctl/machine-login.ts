@@ -16,47 +16,42 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
-import { isPlainObject, objectOf, readJson, replaceFile, systemReason, TRUE_OR_MISSING, type Files } from '../../base';
+import {
+  isPlainObject,
+  readJson,
+  replaceFile,
+  systemReason,
+  TRUE_OR_MISSING,
+  type Files,
+  type Parsed,
+} from '../../base';
 import { addressText } from '../../net';
 import { EXIT, Failure } from './failure';
-import type { ConfigLogin, TcpAddress } from './login';
-
-type Access = TcpAddress & { readonly password: string };
-
-export interface MachineLogin extends Pick<ConfigLogin, 'backups' | 'schedule'> {
-  readonly servers: readonly TcpAddress[];
-  readonly password: string;
-  /** The file of the authorities, relative to the directory. */
-  readonly authorities: string;
-  /** The proxy of this machine, with the password of its admin user, and as applications see it. */
-  readonly proxy: Access & { readonly path?: string };
-  /** `port` equals `tlsPort` if there is no plain one. */
-  readonly application: Access & { readonly tlsPort?: number };
-  /** All machines, and what opens their cards. Version 0.3.0 lacks it. */
-  readonly machines?: Readonly<{ hosts: readonly string[]; cardPort: number; firstGroupPort: number; token: string }>;
-  /** What the machine knows while the config servers do not answer. */
-  readonly outage?: string;
-  /** Whether they answer, but have another cluster or none. Then there is an `outage` too. */
-  readonly isClusterLost?: true;
-  /** The problem and its remedy while the cluster is split. */
-  readonly split?: string;
-  readonly isRecovering?: true;
-}
+import type { ConfigLogin } from './login';
 
 const ACCESS = { host: v.string(), port: v.number(), password: v.string() };
-const LOGIN = objectOf<MachineLogin>({
+
+export type MachineLogin = Parsed<typeof LOGIN>;
+const LOGIN = v.object({
   servers: v.array(v.object({ host: v.string(), port: v.number() })),
   password: v.string(),
+  /** The file of the authorities, relative to the directory. */
   authorities: v.string(),
-  proxy: objectOf<MachineLogin['proxy']>({ ...ACCESS, path: v.exactOptional(v.string()) }),
-  application: objectOf<MachineLogin['application']>({ ...ACCESS, tlsPort: v.exactOptional(v.number()) }),
+  /** The proxy of this machine, with the password of its admin user, and as applications see it. */
+  proxy: v.object({ ...ACCESS, path: v.exactOptional(v.string()) }),
+  /** `port` equals `tlsPort` if there is no plain one. */
+  application: v.object({ ...ACCESS, tlsPort: v.exactOptional(v.number()) }),
+  /** All machines, and what opens their cards. Version 0.3.0 lacks it. */
   machines: v.exactOptional(
     v.object({ hosts: v.array(v.string()), cardPort: v.number(), firstGroupPort: v.number(), token: v.string() }),
   ),
-  backups: v.exactOptional(v.custom<Required<MachineLogin>['backups']>(isPlainObject)),
+  backups: v.exactOptional(v.custom<Required<ConfigLogin>['backups']>(isPlainObject)),
   schedule: v.exactOptional(v.object({ 'backup-every': v.string(), 'backup-keep': v.string() })),
+  /** What the machine knows while the config servers do not answer. */
   outage: v.exactOptional(v.string()),
+  /** Whether they answer, but have another cluster or none. Then there is an `outage` too. */
   isClusterLost: TRUE_OR_MISSING,
+  /** The problem and its remedy while the cluster is split. */
   split: v.exactOptional(v.string()),
   isRecovering: TRUE_OR_MISSING,
 });

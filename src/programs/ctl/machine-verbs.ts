@@ -163,7 +163,7 @@ async function untilEmpty(context: VerbContext, host: string): Promise<void> {
       const row = rowOf(await context.control.read('MACHINE LIST'), host);
       if (isEmpty(row)) return;
       if (row.state !== 'draining') refuse(`${host} is ${row.state} now`);
-      const { id = '', problem = '' } = (await context.control.read('STATUS')).problems?.at(0) ?? {};
+      const { id = '', problem = '' } = (await context.control.read('STATUS')).problems.at(0) ?? {};
       sayProgress(`waiting: ${row.groups.length} data nodes are left. ${problem && `${id}: ${problem}`}`);
     } catch (error) {
       // The leader may be the config server that leaves.

@@ -36,7 +36,7 @@ export class MasterSpread {
     const heir = layout.restoresPlacement === true && nowMs - this.calmSinceMs >= CALM_MS ? nextMasterOf(layout) : null;
     if (heir === null) return null;
     // An operator who pauses the failovers wants the masters to stay, and a switch would make a restore start over.
-    const { problems = [] } = await control.read('STATUS');
+    const { problems } = await control.read('STATUS');
     if (problems.some(({ health }) => health === 'failover-paused' || health === 'restore-unfinished')) return null;
     this.switchedMs = nowMs;
     return ['GROUP SWITCH', heir.group, 'TO', heir.id];

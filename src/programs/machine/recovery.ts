@@ -185,7 +185,7 @@ export async function recoverySteps(
   if (silent.length > 0) return silent.map((host) => ['MACHINE SET', host, 'STATE', 'replaced']);
   const survivors = members.filter(({ id }) => seeds.includes(id));
   if (survivors.every(({ group }) => sizes.has(group))) return null;
-  const { problems = [] } = await control.read('STATUS');
+  const { problems } = await control.read('STATUS');
   return problems.flatMap(({ command = '', 'waits-for': awaited = [] }): ChangeRequest[] => {
     const best = survivors.find(({ id }) => command.split(' ').includes(id));
     if (best === undefined || awaited.some((id) => seeds.includes(id))) return [];

@@ -6,7 +6,6 @@
  */
 import { Random, silentLog, type World } from '../../../src/base';
 import {
-  controlParts,
   ControlPlane,
   type ConfigMember,
   type ControlAnswer,
@@ -73,7 +72,7 @@ export class PlaneCluster {
         })),
         isJoining: !this.founders.includes(id),
       },
-      { storage: log, peers, dial: (...dialed) => this.dial(...dialed), makeParts: controlParts },
+      { storage: log, peers, dial: (...dialed) => this.dial(...dialed) },
     );
     plane.start();
     this.planes.set(id, plane);

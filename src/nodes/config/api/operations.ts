@@ -12,7 +12,7 @@ import { TOO_OLD } from '../../../slots';
 import { isFulfilledBy } from '../failover/failover-requests';
 import { refusalText, type Operation } from './config-reply';
 import type { Applied } from '../state/config-machine';
-import type { ControlParts, LeaseAnswer, ServerDialer, SwitchOutcome } from '../control-host';
+import type { LeaseAnswer, ServerDialer, SwitchOutcome } from '../control-host';
 import { listDatabases, modeVerdict } from '../databases/replies';
 import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '../dual-write/commands';
 import { checkNewMember } from '../failover/new-member-check';
@@ -29,6 +29,7 @@ import { isRepetition } from './repetition';
 import type { Verdict } from './request-forwarder';
 import type { ConfigCommand, ConfigMember } from '../state/records';
 import type { ConfigState } from '../state/state';
+import type { ControlParts } from '../control-parts';
 
 /** The config server that runs these operations. */
 export interface OperationsHost {

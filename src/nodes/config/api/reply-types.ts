@@ -14,11 +14,10 @@ export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'member
   Numbers<'groups' | 'serving' | 'switching' | 'failing-over'> &
   Readonly<{
     'cluster-id': string;
-    /** These four are missing from older versions. */
-    verdict?: Verdict;
-    level?: number;
-    'level-waits-for'?: readonly string[];
-    problems?: readonly (GroupProblem & Partial<Finding>)[];
+    verdict: Verdict;
+    level: number;
+    'level-waits-for': readonly string[];
+    problems: readonly Finding[];
     /** Advice that does not change the verdict. It is missing if there is none. */
     notes?: readonly string[];
     voters: readonly number[];
@@ -34,7 +33,7 @@ export type GroupProblem = Readonly<{ group: number | null; 'waits-for'?: readon
 /** `failing`: a finding is critical. `degraded`: all findings are warnings. */
 export type Verdict = 'healthy' | 'degraded' | 'failing';
 
-/** A row of `problems` in the versions that give a verdict. `health` is the kind of problem, and `id` is '' for the cluster. */
+/** A row of `problems`. `health` is the kind of problem, and `id` is '' for the cluster. */
 export type Finding = GroupProblem & Readonly<{ severity: 'critical' | 'warning'; remedy: string }>;
 
 /** A row of TOP. `counters` are those of the master since its start; null if it does not answer. */
@@ -51,7 +50,7 @@ export type TopRow = Readonly<{
   'slow-commands': readonly (Numbers<'at-ms' | 'duration-us'> & Texts<'command' | 'key'>)[];
 }>;
 
-/** A row of CONFIG LIST. `health` is `up` or `down`, and is missing from older versions. */
+/** A row of CONFIG LIST. `health` is `up` or `down`, and is missing if there is no live status. */
 export type ConfigListRow = Texts<'address' | 'peer-address' | 'zone'> &
   Partial<Texts<'health'>> &
   Readonly<{ id: number; role: 'leader' | 'voter' | 'learner' | 'outsider' }>;
@@ -200,11 +199,9 @@ export type MoveListRow = MoveRow &
 
 /** MOVE LIST. The totals count from the move `first-id` on. */
 export type MoveListReply = Numbers<'first-id' | 'done' | 'failed' | 'cancelled' | 'left' | 'percent'> &
-  Numbers<'keys' | 'bytes' | 'bytes-total' | 'keys-per-second'> &
+  Numbers<'keys' | 'bytes' | 'bytes-total' | 'keys-per-second' | 'bytes-per-second'> &
   Readonly<{
     state: 'paused' | 'moving' | 'removing' | 'idle';
-    /** Missing from older versions. */
-    'bytes-per-second'?: number;
     'eta-ms': number | null;
     moves: readonly MoveListRow[];
     leftovers: readonly (Numbers<'group' | 'keys'> & Texts<'slots' | 'why'>)[];

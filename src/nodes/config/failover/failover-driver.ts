@@ -35,7 +35,7 @@ import {
 } from '../../../failover';
 import type { Group } from '../../../slots';
 import type { GroupProblem } from '../api/reply-types';
-import type { ControlHost, FailoverDriverPart, SwitchOutcome } from '../control-host';
+import type { ControlHost, ControlPart, SwitchOutcome } from '../control-host';
 import type { LeaseManager } from '../leases/lease-manager';
 import { floorOf } from '../moves/records';
 import type { FailoverKind, RunningFailover, Takeover } from '../state/records';
@@ -89,7 +89,7 @@ interface Running {
   isAttested: boolean;
 }
 
-export class FailoverDriver implements FailoverDriverPart {
+export class FailoverDriver implements ControlPart {
   private readonly running = new Map<number, Running>();
   private readonly requests: FailoverRequests;
   /** The failovers that operators wait for, by group. */
@@ -190,6 +190,11 @@ export class FailoverDriver implements FailoverDriverPart {
     else if (group.master?.id === memberId) this.checkMaster(group);
   }
 
+  /**
+   * Begins a change of master that an operator requests. `done` is called once, when it has ended.
+   * @param target the member that is to be master; '' for the best one
+   * @param refusesLoss a failover waits for newer data as an automatic one does
+   */
   request(
     kind: Exclude<FailoverKind, 'automatic'>,
     group: number,

@@ -37,7 +37,7 @@ import { isDeathConfirmed } from './attestation';
 import { INFO_INTERVAL_MS, MemberConnection } from './member-connection';
 import { Clocks } from '../health/clocks';
 import { MemberIndex, type IndexedMember } from '../leases/member-index';
-import type { ControlHost, Figures, LinkReply, MonitorPart, Observation } from '../control-host';
+import type { ControlHost, ControlPart, Figures, LinkReply, Observation } from '../control-host';
 import type { NodeInfo } from './info-reader';
 import { whyWrong } from './wrong-node';
 
@@ -84,7 +84,7 @@ const INFO_AGE_MS_MAX = 3000;
 const MEMBERS_AT_FULL_PACE = 48;
 const STRETCH_MAX = 3;
 
-export class Monitor implements MonitorPart {
+export class Monitor implements ControlPart {
   /** Called in order when a member's report or health has changed. */
   readonly listeners: ((memberId: string) => void)[] = [];
   /** @internal */ readonly memberIndex = new MemberIndex();
@@ -162,6 +162,7 @@ export class Monitor implements MonitorPart {
     this.notifyOfDown(opinions.down);
   }
 
+  /** An agent reports that the process with this run id has ended. Run ids that are not in the state are ignored. */
   attested(runId: string): void {
     const connection = this.connections.get(this.memberIndex.of(this.host.state, runId)?.id ?? '');
     if (connection === undefined) return;
@@ -169,6 +170,7 @@ export class Monitor implements MonitorPart {
     connection.check();
   }
 
+  /** The watchdog of a data node reports that its main thread has been in one command for so long. */
   busy(runId: string, busyMs: number): void {
     const { state } = this.host;
     const connection = this.connections.get(this.memberIndex.of(state, runId)?.id ?? '');
@@ -183,6 +185,7 @@ export class Monitor implements MonitorPart {
     this.alive(connection);
   }
 
+  /** Another process than the accepted one says that it has the address of this member. */
   addressClaimed(memberId: string): void {
     this.connections.get(memberId)?.redialIfSilent();
   }
@@ -360,6 +363,7 @@ export class Monitor implements MonitorPart {
     };
   }
 
+  /** The health and last report of a member; '' and −1 for unknown values. */
   describe(memberId: string): Figures {
     const info = this.info(memberId);
     const report = info?.report;
@@ -407,10 +411,12 @@ export class Monitor implements MonitorPart {
     return impairment === null || impairment === NO_QUORUM ? { health: 'up', problem: '' } : impairment;
   }
 
+  /** Whether a data node that is too old for this cluster runs at the address of this member. */
   isOutdated(memberId: string): boolean {
     return this.outdatedRuns.has(memberId) && typeof this.connections.get(memberId)?.wrongNode === 'string';
   }
 
+  /** The same for a process, by its run id. */
   isOutdatedRun(runId: string): boolean {
     return this.outdatedRuns.size > 0 && [...this.outdatedRuns.values()].includes(runId);
   }

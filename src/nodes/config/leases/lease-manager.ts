@@ -23,7 +23,7 @@ import { isFailpointOn } from '../../../base';
 import { CLOCK_RATE_MARGIN, isBefore, LeaseTable } from '../../../failover';
 import { clusterCan, serverCan, type Group } from '../../../slots';
 import { writeProxyAnswer, writeServerAnswer, type Duty, type ServerLeaseAnswer } from '../../../parts/views';
-import type { ControlHost, Figures, LeaseAnswer, LeaseManagerPart } from '../control-host';
+import type { ControlHost, ControlPart, Figures, LeaseAnswer } from '../control-host';
 import { DEFAULT_PRIORITY } from '../failover/info-reader';
 import type { Monitor } from '../failover/monitor';
 import type { ForkPoint } from '../state/records';
@@ -55,7 +55,8 @@ function barriersOf({ failovers, view }: ConfigState): Barrier[] {
   ].filter(({ version }) => version > 0);
 }
 
-export class LeaseManager implements LeaseManagerPart {
+/** It is only called on the leader, after a majority has confirmed that it leads. */
+export class LeaseManager implements ControlPart {
   /** A proxy has reported that a newer view is in force there. */
   onCaughtUp: () => void = () => undefined;
 
@@ -272,6 +273,7 @@ export class LeaseManager implements LeaseManagerPart {
     return isFailpointOn('wall-clock-lease') ? clock.wallMs() : clock.monotonicMs();
   }
 
+  /** The lease and view version of a proxy or data node. */
   describe(runId: string): Figures {
     const member = this.memberIndex.of(this.host.state, runId);
     const table = member === null ? this.proxies : this.servers;

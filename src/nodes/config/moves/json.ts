@@ -52,8 +52,7 @@ export const readStraysReport = readerOf(STRAYS_REPORT);
 
 function readerOf<Report>(schema: v.GenericSchema<unknown, Report>): (reply: LinkReply | Error) => Report | string {
   return (reply) => {
-    if (reply instanceof Error)
-      return reply.message.includes('unknown') ? 'it is too old to move slots; update it' : printable(reply.message);
+    if (reply instanceof Error) return printable(reply.message);
     try {
       return readJson(schema, String(reply), 'its report');
     } catch (error) {

@@ -16,11 +16,12 @@ import { CacheError } from '../../../base';
 import type { NodeId } from '../../../raft';
 import { CLUSTER_CLIENTS_RULE, JOB_QUEUE_RULES, OLDEST_LEVEL, TOO_OLD } from '../../../slots';
 import type { RequestForwarder } from '../api/request-forwarder';
-import type { ControlHost, ControlPart, ControlParts } from '../control-host';
+import type { ControlHost, ControlPart } from '../control-host';
 import { whyRulesStay } from '../state/cluster-clients';
 import { renewedDefaults, type ClusterSettings } from '../state/cluster-settings';
 import { FOUNDERS, LEVEL } from '../state/levels';
 import type { ConfigCommand } from '../state/records';
+import type { ControlParts } from '../control-parts';
 
 /** The question between config servers. Clients cannot send it, because it is not in the table of commands. */
 export const KNOWS_LEVEL = 'CONFIG KNOWS level';

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import * as v from 'valibot';
-import { FLAG, jsonOrNull, objectOf, type Parsed } from '../../../base';
+import { FLAG, jsonOrNull, type Parsed } from '../../../base';
 import { addressOf } from '../../../net';
 import type { ProxyNode } from '../proxy-node';
 
@@ -31,12 +31,6 @@ export const GONE = -1;
 const INTEGER = v.pipe(v.number(), v.safeInteger());
 const WORD = v.custom<string>(isWord);
 
-/** The proxy that is named as the master. Each change has a higher term. */
-export interface Choice {
-  readonly term: number;
-  readonly id: string;
-}
-
 /** What proxies, and the workers of one, must agree on. */
 export interface Opinion {
   readonly choice: Choice | null;
@@ -44,9 +38,12 @@ export interface Opinion {
   readonly names: readonly string[];
 }
 
+/** The proxy that is named as the master. Each change has a higher term. */
+export type Choice = NonNullable<Card['choice']>;
+
 export type Card = Parsed<typeof CARD>;
 const CARD = v.object({
-  choice: v.nullable(objectOf<Choice>({ term: INTEGER, id: WORD })),
+  choice: v.nullable(v.object({ term: INTEGER, id: WORD })),
   names: v.pipe(
     v.array(v.unknown()),
     v.transform((names) => names.filter(isWord)),

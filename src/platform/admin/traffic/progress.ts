@@ -70,7 +70,6 @@ export class Progress {
 
     const { reason, state } = stateOf(facts, nowMs - changedMs);
     const bytesMoved = Math.round(sum(counted, (move) => move.bytes * move.share));
-    const meanKeyBytes = bytesMoved / Math.max(1, keysMoved);
     return {
       state,
       reason,
@@ -81,7 +80,7 @@ export class Progress {
       bytesMoved,
       bytesTotal: sum(counted, ({ bytes }) => bytes),
       keysPerSecond: list['keys-per-second'],
-      bytesPerSecond: list['bytes-per-second'] ?? Math.round(list['keys-per-second'] * meanKeyBytes),
+      bytesPerSecond: list['bytes-per-second'],
       leftMs: state === 'running' && slotsQueued === slotsTotal ? list['eta-ms'] : null,
       moves: moves.map(({ bytes: _bytes, keys: _keys, ...move }) => move),
       limits,

@@ -22,7 +22,7 @@ function ended(id: number, slots: string, more: Partial<MoveReportRow> = {}): Mo
 /** Group 1 owns all slots of these tests. */
 function facts(list: Partial<MoveListReply>, more: Partial<MoveFacts> = {}): MoveFacts {
   const totals = { done: 0, failed: 0, cancelled: 0, left: 0, percent: 0, keys: 0, bytes: 0, 'bytes-total': 0 };
-  const rates = { 'keys-per-second': 5, 'eta-ms': 700 };
+  const rates = { 'keys-per-second': 5, 'bytes-per-second': 500, 'eta-ms': 700 };
   return {
     list: { state: 'moving', 'first-id': 1, ...totals, ...rates, moves: [], leftovers: [], ...list },
     reports: [],

@@ -7,7 +7,6 @@
  */
 import { Random, silentLog, type World } from '../../../../src/base';
 import {
-  controlParts,
   ControlPlane,
   type ConfigMember as ConfigRecord,
   type ConfigState,
@@ -113,7 +112,7 @@ export class ConfigMember implements SocketHost {
     const plane = new ControlPlane(
       world,
       { id, zone: '', address, peerAddress, incarnation, initialConfigs, isJoining: !isFounder },
-      { storage, peers: this.peers, dial: environment.dialer(this), makeParts: controlParts },
+      { storage, peers: this.peers, dial: environment.dialer(this) },
       { initialState },
     );
     this.plane = plane;
