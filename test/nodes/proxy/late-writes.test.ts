@@ -182,3 +182,19 @@ test.each([true, false])(
     expect(writes().length).toBe(hasLeft ? 0 : 1);
   },
 );
+
+test('a read that is repeated after the wait for another client is not overtaken by the next write of its own', () => {
+  const cluster = new FakeCluster();
+  cluster.push({ epoch: 1, master: 'a' });
+  const [writer, reader] = [cluster.client(), cluster.client()];
+  cluster.ask(reader, `GET ${LOWER}\r\n`);
+  cluster.a.isHeld = true;
+  cluster.ask(writer, `SET ${LOWER} other\r\n`);
+  cluster.ask(reader, `GET ${LOWER}\r\n`);
+  cluster.a.isHeld = false;
+  [...cluster.proxy.sessions.values()][0].presence.doubt(Infinity);
+  cluster.a.sessions.at(-1)!.close();
+  cluster.pass(1);
+  cluster.ask(reader, `SET ${LOWER} own\r\n`, 500);
+  expect(cluster.a.commands.slice(3)).toEqual([`GET ${LOWER}`, `SET ${LOWER} own`]);
+});

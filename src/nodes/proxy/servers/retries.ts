@@ -139,7 +139,8 @@ function lossesOf({ receiver }: Ticket): number {
 interface Loss {
   readonly from: Pick<Backend, 'group' | 'lane'>;
   readonly layout: number;
-  /** The clients whose writes may be sent again. */
+  /** The clients whose commands may be sent again, and those of them that have written. */
+  readonly clients: readonly Session[];
   readonly writers: readonly Session[];
   /** The first command about which the master is asked; null if there is no question. */
   readonly place: CommandPlace | null;
@@ -168,12 +169,12 @@ export class Retries {
     const orphans = all.filter(({ ticket }) => ticket.client !== null);
     const own = all.filter(({ ticket }) => ticket.client === null);
     const writes = orphans.filter(({ command }) => mayWrite(resolve(commands, command)!));
-    const writers = [...new Set(writes.map(({ ticket }) => ticket.client!))];
-    for (const { ticket } of orphans) ticket.client!.presence.noteDelay();
+    const [clients, writers] = [orphans, writes].map((each) => [...new Set(each.map(({ ticket }) => ticket.client!))]);
+    for (const client of clients) client.presence.noteDelay();
     if (connection !== null && orphans.some(({ command }) => !isPlainRead(resolve(commands, command)!))) {
       const { number } = orphans[0];
-      for (const { ticket } of orphans) ticket.client!.raiseBarrier();
-      this.awaitMaster(from, { connection, number }, writers, (master, answer) => {
+      for (const client of clients) client.raiseBarrier();
+      this.awaitMaster({ from, place: { connection, number }, clients, writers }, (master, answer) => {
         const outcomes = outcomesOf(answer, number, orphans.at(-1)!.number + 1 - number);
         const retries = this.decide(orphans, errors, mayRetry, outcomes);
         for (const retry of retries) retry.sendTo(node, master);
@@ -183,7 +184,9 @@ export class Retries {
     }
     const retries = this.decide(all, errors, mayRetry, null);
     if (retries.length > 0)
-      this.awaitMaster(from, null, writers, (master) => retries.forEach((retry) => retry.sendTo(node, master)));
+      this.awaitMaster({ from, place: null, clients, writers }, (master) =>
+        retries.forEach((retry) => retry.sendTo(node, master)),
+      );
   }
 
   /**
@@ -208,7 +211,7 @@ export class Retries {
         done(typeof outcome === 'string' ? reply : asBuffer(outcome), outcome === 'no effect' ? master!.group : null);
       };
       if (place === null) return settle(null, null);
-      this.awaitMaster(link, place, [], settle);
+      this.awaitMaster({ from: link, place, clients: [], writers: [] }, settle);
       this.review();
     });
   }
@@ -230,9 +233,9 @@ export class Retries {
     }
   }
 
-  private awaitMaster(from: Loss['from'], place: Loss['place'], writers: Loss['writers'], done: Loss['done']): void {
+  private awaitMaster(loss: Pick<Loss, 'from' | 'place' | 'clients' | 'writers'>, done: Loss['done']): void {
     const { layout } = this.node.backends;
-    this.waiting.add({ from, layout, place, writers, done, isAsking: false, refusals: 0, lostQuestions: 0 });
+    this.waiting.add({ ...loss, layout, done, isAsking: false, refusals: 0, lostQuestions: 0 });
   }
 
   private masterFor({ from, layout }: Loss): Backend | null {
@@ -260,7 +263,8 @@ export class Retries {
 
   private askLater(loss: Loss): void {
     loss.isAsking = true;
-    for (const writer of loss.writers) writer.raiseBarrier();
+    // The master takes new commands meanwhile. A client that has only read waits too, or its read would see its next write.
+    for (const client of loss.clients) client.raiseBarrier();
     this.node.world.timers.after(RETRY_AFTER_MS, () => {
       loss.isAsking = false;
       this.review();
