@@ -71,6 +71,8 @@ slowTest('failover-wait-ms ends the wait, and the report has the loss', () =>
 slowTest('the report on a silent master claims no upper limit of the loss', () =>
   play(PAIR, async (stage) => {
     const [master] = stage.servers;
+    // By default, a master that is cut off acknowledges no write that could be lost.
+    await stage.tell(master, 'CONFIG SET write-quorum 0');
     await stage.runFor(1000);
     master.cutFrom(stage.all);
     expect(await stage.tell(master, 'SET lost 1')).toEqual(['OK']);
