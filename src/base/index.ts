@@ -98,7 +98,7 @@ export { collect, removeFileLater, replaceFile, replaceFileLater, type Pieces, t
 export { DAY_MS, ENDLESS_MINUTES, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, periodMs, periodRule, SECOND_MS } from './units';
 export { alignedTimers } from './system/aligned-timers';
 export { LocalHealth } from './system/local-health';
-export { everyUnlessCalm, nextTurn, pause, sleep, within } from './wait';
+export { completion, everyUnlessCalm, ignore, nextTurn, pause, sleep, within } from './wait';
 export { COLLECT_FACTOR, HEAP, noHeapRoomFor } from './heap';
 export { NameMap, NameSet } from './name-map';
 export { allOfCluster, isTuning, ofCluster, ofNode, ofSetup, ofSupervisor, whyNotShared } from './settings/scopes';

@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { CacheError } from './errors';
 import type { Files, WritableFile } from './files';
+import { completion } from './wait';
 
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 export type Saved = { bytes: number; sha256: string };
@@ -41,8 +42,8 @@ export async function replaceFileLater(
   signal?.throwIfAborted();
   try {
     const result = await save(pieces, files.create(temporary));
-    await later((done) => files.renameLater(temporary, path, done));
-    await later((done) => files.syncDirectoryLater(dirname(path), done));
+    await completion((done) => files.renameLater(temporary, path, done));
+    await completion((done) => files.syncDirectoryLater(dirname(path), done));
     return result;
   } catch (error) {
     await new Promise((done) => files.removeLater(temporary, done));
@@ -53,8 +54,8 @@ export async function replaceFileLater(
 
 /** The file stays removed after a crash of the machine. */
 export async function removeFileLater(files: Files, path: string): Promise<void> {
-  await later((done) => files.removeLater(path, done));
-  await later((done) => files.syncDirectoryLater(dirname(path), done));
+  await completion((done) => files.removeLater(path, done));
+  await completion((done) => files.syncDirectoryLater(dirname(path), done));
 }
 
 async function save(pieces: Pieces, file: WritableFile): Promise<Saved> {
@@ -62,17 +63,13 @@ async function save(pieces: Pieces, file: WritableFile): Promise<Saved> {
   try {
     for await (const piece of pieces) {
       hash.update(piece);
-      await later((done) => file.writeLater(piece, done));
+      await completion((done) => file.writeLater(piece, done));
     }
-    await later((done) => file.syncLater(done));
+    await completion((done) => file.syncLater(done));
     return { bytes: file.size, sha256: hash.digest('hex') };
   } finally {
     file.close();
   }
-}
-
-function later(start: (done: (error: Error | null) => void) => void): Promise<void> {
-  return new Promise((resolve, reject) => start((error) => (error === null ? resolve() : reject(error))));
 }
 
 /** Reads a small file into memory. */

@@ -75,3 +75,11 @@ export function everyUnlessCalm(
     cancelFast?.();
   };
 }
+
+/** Runs an operation that ends by a callback. */
+export function completion(start: (done: (error: Error | null) => void) => unknown): Promise<void> {
+  return new Promise((resolve, reject) => start((error) => (error === null ? resolve() : reject(error))));
+}
+
+/** A callback for an outcome that does not matter. */
+export function ignore(): undefined {}

@@ -4,13 +4,11 @@
  *
  * The package cluster-key-slot is not used, because it differs from Redis for a key with an empty tag, such as `a{}{b}`.
  */
-import { SLOT_COUNT, type SlotId } from './slot-of';
+import { CLOSING_BRACE, OPENING_BRACE, SLOT_COUNT, type SlotId } from './slot-of';
 
 export const CLUSTER_SLOT_COUNT = 16_384;
 export const CLUSTER_SLOTS_PER_SLOT = CLUSTER_SLOT_COUNT / SLOT_COUNT;
 
-const OPENING_BRACE = 123;
-const CLOSING_BRACE = 125;
 const POLYNOMIAL = 0x1021;
 /** The second half has the CRC of a byte that is followed by another, so that two bytes take one step. */
 const CRC_TABLE = Uint16Array.from({ length: 512 }, (_, i) => {

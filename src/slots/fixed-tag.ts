@@ -1,5 +1,5 @@
-const OPENING_BRACE = 123;
-const CLOSING_BRACE = 125;
+import { CLOSING_BRACE, OPENING_BRACE } from './slot-of';
+
 /** These have a meaning in a pattern: `*`, `?`, `[` and the backslash. */
 const SPECIAL = [42, 63, 91, 92];
 

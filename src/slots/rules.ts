@@ -13,7 +13,7 @@
 import { ascii, sameBytes } from '../base';
 import { clusterSlotOf, slotContaining } from './cluster-slot';
 import { refuse } from './groups';
-import type { SlotId } from './slot-of';
+import { OPENING_BRACE, type SlotId } from './slot-of';
 import { slotOfBytes } from './slot-of-bytes';
 
 /** The default prefixes of Bull and BullMQ, and of Bee-Queue. */
@@ -24,7 +24,6 @@ export const CLUSTER_CLIENTS_RULE = 'redis-cluster';
 const BRACES_MARK = '{}';
 const RULE = /^[!-)+-z]{1,64}\*[!-)+-z]$/;
 const RULES_MAX = 32;
-const OPENING_BRACE = 123;
 
 export const NEW_CLUSTER_RULES: readonly string[] = JOB_QUEUE_RULES.map(coveringBraces);
 

@@ -4,7 +4,7 @@
  * A member without a disk is admitted as a config server is (parts/peers/admission). When it takes or gives up a number, its
  * Raft node is replaced. It has applied nothing by then, so the machine and the waiting proposals stay.
  */
-import { CacheError, isFailpointOn, type World } from '../../base';
+import { CacheError, ignore, isFailpointOn, type World } from '../../base';
 import type { TcpAddress } from '../../net';
 import {
   Admission,
@@ -334,5 +334,3 @@ export class Member {
     this.world.timers.endOfTurn(() => this.options.onError?.(error));
   }
 }
-
-function ignore(): void {}

@@ -34,5 +34,5 @@ export { floatSum } from './float-sum';
 export { KeyEvents, type KeyOrder } from './key-events';
 export { KeyQueues, type KeyOwner } from './key-queues';
 export { FETCHED_KEYS_MIN, memberAt, visitKeys } from './many-keys';
-export { replyRandomElements, sample } from './sampling';
+export { replyRandomElements, replyRandomName, replyRandomPairs, sample } from './sampling';
 export { NamePattern, parseCursor, ScanOptions } from './scan-arguments';

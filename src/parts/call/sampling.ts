@@ -2,10 +2,11 @@
  * Chooses random elements of a collection, for HRANDFIELD, SRANDMEMBER, SPOP and ZRANDMEMBER. The choice is uniform
  * for collections of any size.
  */
-import { requireScratch, type Random } from '../../base';
+import { INT64_MAX, INT64_MIN, requireScratch, type Random } from '../../base';
 import { NumberList, type Numbers } from '../../storage';
 import type { Call } from './call';
 import type { Scannable } from './collection-scan';
+import { NOT_A_COUNT, OUT_OF_RANGE } from './error-replies';
 
 /** A collection that can be iterated, and whose position can be set to a random element. */
 export interface Samplable {
@@ -26,6 +27,7 @@ const WALK_FROM_SHARE = 1 / 3;
 const SET_SIZE_MAX = 1024;
 /** The size of an empty bulk string. */
 const ELEMENT_BYTES_MIN = 6;
+const PAIRS_MAX = INT64_MAX / 2n;
 
 /**
  * Positions of `count` different elements, or of all if there are fewer. Every subset is equally likely. The order
@@ -71,6 +73,34 @@ function drawMany(collection: Samplable, count: number, random: Random): Numbers
     cells[at] = found;
   }
   return drawn;
+}
+
+/** Replies the name of one random element of the collection whose key is argument 1. */
+export function replyRandomName(call: Call, type: Samplable & Scannable): void {
+  const collection = call.readable(type, 1);
+  if (collection === null) return;
+  if (!collection.exists) return call.reply.null();
+  collection.pick(call.keyspace.random);
+  call.reply.bulk(collection.name(call.value));
+}
+
+/** HRANDFIELD and ZRANDMEMBER. With `option` after the count, `replyTail` writes the value or score after each name. */
+export function replyRandomPairs<T extends Samplable & Scannable>(
+  call: Call,
+  type: T,
+  option: string,
+  replyTail: (call: Call, collection: T) => void,
+): void {
+  if (call.argc === 2) return replyRandomName(call, type);
+  const exact = call.int64(2);
+  if (exact === null) return;
+  if (exact === INT64_MIN) return call.reply.error(NOT_A_COUNT);
+  const hasTails = call.argc > 3;
+  if (hasTails && (call.argc > 4 || !call.is(3, option))) return call.syntaxError();
+  if (hasTails && (exact < -PAIRS_MAX || exact > PAIRS_MAX)) return call.reply.error(OUT_OF_RANGE);
+  const collection = call.readable(type, 1);
+  if (collection !== null)
+    replyRandomElements(call, collection, Number(exact), hasTails ? () => replyTail(call, collection) : null);
 }
 
 /**

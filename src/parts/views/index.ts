@@ -31,7 +31,6 @@ export {
 } from './lease-answer';
 export {
   EXPORT_PHASES,
-  EXTERNAL_REACHABLE,
   HOLDS_SLOTS,
   MIRROR_STATES,
   MONITOR_CLIENT_NAME,

@@ -109,7 +109,7 @@ export interface WritersReport {
 export const MIRROR_STATES = ['checking', 'checked', 'refused', 'connecting', 'copying', 'following'] as const;
 
 /** The report of a proxy whose connection to the external server works. Any other text is the reason why not. */
-export const EXTERNAL_REACHABLE = 'reachable';
+const EXTERNAL_REACHABLE = 'reachable';
 
 /** The same for this dual write. An older proxy ignores some of its fields, so its report must not count then. */
 export function reachableReport({ access, kind }: DualWrite): string {

@@ -29,19 +29,19 @@ import { StreamId } from './stream-id';
 import { StreamNode } from './stream-node';
 import { beginCommand, beginPart, writeText, writeNumber } from '../../storage/snapshot/command-words';
 
-const XADD = fixedWord('XADD');
-const XSETID = fixedWord('XSETID');
+export const XADD = fixedWord('XADD');
+export const XSETID = fixedWord('XSETID');
 const ENTRIESADDED = fixedWord('ENTRIESADDED');
-const MAXDELETEDID = fixedWord('MAXDELETEDID');
+export const MAXDELETEDID = fixedWord('MAXDELETEDID');
 /** Arguments of an XADD that creates the stream but keeps no entry. */
 const DISCARDED_ENTRY = ['MAXLEN', '0', '0-1', 'x', 'y'].map(fixedWord);
-const XCLAIM = fixedWord('XCLAIM');
-const XTRIM = fixedWord('XTRIM');
+export const XCLAIM = fixedWord('XCLAIM');
+export const XTRIM = fixedWord('XTRIM');
 const MAXLEN = fixedWord('MAXLEN');
-const TIME = fixedWord('TIME');
-const RETRYCOUNT = fixedWord('RETRYCOUNT');
-const FORCE = fixedWord('FORCE');
-const JUSTID = fixedWord('JUSTID');
+export const TIME = fixedWord('TIME');
+export const RETRYCOUNT = fixedWord('RETRYCOUNT');
+export const FORCE = fixedWord('FORCE');
+export const JUSTID = fixedWord('JUSTID');
 const ZERO = fixedWord('0');
 /** A note is a string on the V8 heap, here and where it is read. Longer names get none. */
 const NOTED_NAMES_BYTES_MAX = 1024 * 1024;

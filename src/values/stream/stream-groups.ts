@@ -14,7 +14,7 @@
  * Invariant: the stream is notified (`changing`) before anything in its groups is changed, so that a snapshot can
  * save the old state.
  */
-import { Bytes } from '../../base';
+import { Bytes, ignore } from '../../base';
 import { NumberList, type Numbers } from '../../storage';
 import { SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
 import { Members } from '../../storage/structures/members';
@@ -420,8 +420,6 @@ function members(tree: OrderedTree, words: Uint32Array, at: number, cursor: Tree
   for (tree.seekFirst(words, at, cursor); cursor.isAtElement; cursor.next()) found.push(cursor.member);
   return found.all;
 }
-
-function ignore(): void {}
 
 function never(): boolean {
   return false;

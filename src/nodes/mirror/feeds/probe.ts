@@ -1,7 +1,7 @@
 /**
  * Tries the feeds at an external server, without a mirror. It changes no setting there, and leaves no key.
  */
-import { sleep, type World } from '../../../base';
+import { ignore, sleep, type World } from '../../../base';
 import type { Endpoint, Topology } from '../../../parts/external';
 import type { FeedName } from '../../../slots';
 import { slotsOfMaster } from '../servers/cluster-node';
@@ -68,5 +68,3 @@ async function failureOf(site: FeedSite, feed: FeedName): Promise<FeedProbe | nu
     choice.close();
   }
 }
-
-function ignore(): void {}

@@ -1,6 +1,7 @@
 /**
  * Calls the middleware of a gateway for one command, each from the `next` of the one before it.
  */
+import { ignore } from '../../../base';
 import type { CommandArgument, Reply } from '../../../resp';
 import type { Caller, Message } from './message';
 import type { Command, Middleware } from './middleware';
@@ -65,5 +66,3 @@ export class Chain {
     return passed;
   }
 }
-
-function ignore(): void {}

@@ -3,6 +3,7 @@
  * questions. Each request has a callback, which is called exactly once. If the connection is lost, it gets an error
  * reply, and `isClosed` is true by then. A link never reconnects.
  */
+import { ignore } from '../../../base';
 import { Requests, type Flushable } from '../../../net';
 import { replyTypes, type CommandArgument, type ReplyParser } from '../../../resp';
 import { hasMasterRestarted, type ClusterView, type Member } from '../../../slots';
@@ -128,8 +129,6 @@ export class SideLink extends Requests<Answered> implements LinkOwner, Flushable
     while (this.owed > 0) this.removeOldest()!(error);
   }
 }
-
-function ignore(): void {}
 
 /**
  * All side links of a proxy, and among them one *control link* for each server that needs one. That carries

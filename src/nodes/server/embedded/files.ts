@@ -2,7 +2,7 @@
  * CacheFiles: saves an embedded cache to an RDB file of the program's choice, and loads one.
  */
 import { dirname } from 'node:path';
-import { CacheError, demand } from '../../../base';
+import { CacheError, completion, demand } from '../../../base';
 import { RdbLoader, SnapshotFile } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { rdbOptions } from '../persistence/snapshot-options';
@@ -56,16 +56,12 @@ export class CacheFiles {
     const begin = (done: Done): SnapshotFile =>
       new SnapshotFile(node.keyspace, files, draft, rdbOptions(node, 'rdb', false), done);
     try {
-      await finished((done) => new SnapshotRun(node, begin, done));
-      await finished((done) => files.renameLater(draft, path, done));
-      await finished((done) => files.syncDirectoryLater(dirname(path), done));
+      await completion((done) => new SnapshotRun(node, begin, done));
+      await completion((done) => files.renameLater(draft, path, done));
+      await completion((done) => files.syncDirectoryLater(dirname(path), done));
     } catch (error) {
-      await finished((done) => files.removeLater(draft, () => done(null)));
+      await completion((done) => files.removeLater(draft, () => done(null)));
       throw error;
     }
   }
-}
-
-function finished(begin: (done: Done) => unknown): Promise<void> {
-  return new Promise((resolve, reject) => begin((error) => (error === null ? resolve() : reject(error))));
 }

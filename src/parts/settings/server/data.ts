@@ -2,6 +2,7 @@
  * Settings of the data in memory: how many fit, and how values are encoded. Names, defaults and bounds are Redis'.
  */
 import {
+  allOfCluster,
   DEFAULT_LIMITS,
   IDMP_DURATION_SECONDS,
   IDMP_MAXSIZE,
@@ -83,19 +84,15 @@ export const PACKING_SETTINGS = {
 };
 
 /** The settings of idempotent producers. A stream takes their values when it is created. */
-export const STREAM_SETTINGS = {
-  'stream-idmp-duration': ofCluster(
-    integer(IDMP_DURATION_SECONDS.usual, {
-      min: 1,
-      max: IDMP_DURATION_SECONDS.max,
-      does: 'Seconds for which a new stream remembers an id of XADD IDMP.',
-    }),
-  ),
-  'stream-idmp-maxsize': ofCluster(
-    integer(IDMP_MAXSIZE.usual, {
-      min: 1,
-      max: IDMP_MAXSIZE.max,
-      does: 'Ids of XADD IDMP that a new stream remembers for each producer.',
-    }),
-  ),
-};
+export const STREAM_SETTINGS = allOfCluster({
+  'stream-idmp-duration': integer(IDMP_DURATION_SECONDS.usual, {
+    min: 1,
+    max: IDMP_DURATION_SECONDS.max,
+    does: 'Seconds for which a new stream remembers an id of XADD IDMP.',
+  }),
+  'stream-idmp-maxsize': integer(IDMP_MAXSIZE.usual, {
+    min: 1,
+    max: IDMP_MAXSIZE.max,
+    does: 'Ids of XADD IDMP that a new stream remembers for each producer.',
+  }),
+});

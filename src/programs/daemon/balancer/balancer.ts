@@ -8,7 +8,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import type { Backend } from '../../../platform/agent';
-import { objectOf, readJson, realWorld, type Log, type Parsed } from '../../../base';
+import { ignore, objectOf, readJson, realWorld, type Log, type Parsed } from '../../../base';
 import type { Sample } from '../../../parts/prometheus';
 import { serveMetrics } from '../metrics-server';
 import { CheckedBackend } from './checked-backend';
@@ -30,7 +30,6 @@ const CONFIGURATION = v.object({
 
 const log: Log = (_, message) => console.log(`${new Date().toISOString()} ${message}`);
 const read = (): Configuration => readJson(CONFIGURATION, readFileSync(process.argv[2], 'utf8'), process.argv[2]);
-const ignore = (): void => {};
 
 /** The one that was chosen last is last, so that equally busy backends take turns. */
 const backends = new Set<CheckedBackend>();

@@ -15,10 +15,8 @@ import {
 import {
   memberAt,
   floatSum,
-  NOT_A_COUNT,
   NOT_A_FLOAT,
-  OUT_OF_RANGE,
-  replyRandomElements,
+  replyRandomPairs,
   replyScan,
   WOULD_OVERFLOW,
   type Call,
@@ -37,7 +35,6 @@ const HASH_VALUE_IS_NOT_A_FLOAT = 'ERR hash value is not a float';
  * The largest count of HRANDFIELD with WITHVALUES: half of the largest int64, because each field takes two
  * elements.
  */
-const COUNT_WITH_VALUES_MAX = (2n ** 63n - 1n) / 2n;
 
 export const hashHandlers: Handlers<typeof hash, Handler> = {
   ...hashExpireHandlers,
@@ -169,27 +166,7 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     if (setFields(call) >= 0) call.reply.ok();
   },
 
-  HRANDFIELD(call) {
-    if (call.argc === 2) {
-      const hash = call.readable(call.hash, 1);
-      if (hash === null) return;
-      if (!hash.exists) return call.reply.null();
-      hash.pick(call.keyspace.random);
-      call.reply.bulk(hash.name(call.value));
-      return;
-    }
-    const exact = call.int64(2);
-    if (exact === null) return;
-    if (exact === INT64_MIN) return call.reply.error(NOT_A_COUNT);
-    const withValues = call.argc > 3;
-    if (withValues) {
-      if (call.argc > 4 || !call.is(3, 'withvalues')) return call.syntaxError();
-      if (exact < -COUNT_WITH_VALUES_MAX || exact > COUNT_WITH_VALUES_MAX) return call.reply.error(OUT_OF_RANGE);
-    }
-    const hash = call.readable(call.hash, 1);
-    if (hash === null) return;
-    replyRandomElements(call, hash, Number(exact), withValues ? () => call.reply.bulk(hash.value(call.value)) : null);
-  },
+  HRANDFIELD: (call) => replyRandomPairs(call, call.hash, 'withvalues', replyValue),
 
   HSCAN: (call) => replyScan(call, call.hash, (hash) => call.reply.bulk(hash.value(call.value))),
 
@@ -220,6 +197,8 @@ export const hashHandlers: Handlers<typeof hash, Handler> = {
     for (hash.start(); hash.next();) call.reply.bulk(hash.value(call.value));
   },
 };
+
+const replyValue = (call: Call, hash: Call['hash']): void => call.reply.bulk(hash.value(call.value));
 
 /** Buffer for the text of an integer. */
 const digits = new Bytes(new Uint8Array(24), 0, 0);

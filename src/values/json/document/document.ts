@@ -26,8 +26,8 @@ export const TYPE_JSON = TYPE_FIRST_MODULE + 1;
 
 /** Eviction and snapshots judge a value by its number of elements. So much text counts as one. */
 const ELEMENT_BYTES = 40;
-const EMPTY_ARRAY = Bytes.of('[]');
-const EMPTY_OBJECT = Bytes.of('{}');
+export const EMPTY_ARRAY = Bytes.of('[]');
+export const EMPTY_OBJECT = Bytes.of('{}');
 
 export class JsonDocument extends Collection {
   /** It reads the document, if that exists. */

@@ -7,14 +7,13 @@ import { isNumeric } from '../path/comparer';
 import { QUOTE } from '../text/syntax';
 import { EXPECTED_STRING, NO_BOOLEAN, NO_STRING } from './errors';
 import { anyValue, ofKind, type Choice, type Workspace } from './workspace';
+import { EMPTY_ARRAY, EMPTY_OBJECT } from '../document/document';
 
 const JSON_SET = fixedWord('JSON.SET');
 const ROOT_PATH = fixedWord('$');
 const TRUE = Bytes.of('true');
 const FALSE = Bytes.of('false');
 const ZERO = Bytes.of('0');
-const EMPTY_ARRAY = Bytes.of('[]');
-const EMPTY_OBJECT = Bytes.of('{}');
 const isBoolean = ofKind('boolean');
 const isString = ofKind('string');
 

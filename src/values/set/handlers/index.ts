@@ -8,6 +8,7 @@ import {
   NOT_POSITIVE,
   propagateDeletion,
   replyRandomElements,
+  replyRandomName,
   replyScan,
   sample,
   type Call,
@@ -94,11 +95,7 @@ export const setHandlers: Handlers<typeof set, Handler> = {
   SRANDMEMBER(call) {
     if (call.argc > 3) return call.syntaxError();
     if (call.argc === 3) return replyRandom(call);
-    const set = call.readable(call.set, 1);
-    if (set === null) return;
-    if (!set.exists) return call.reply.null();
-    set.pick(call.keyspace.random);
-    call.reply.bulk(set.name(call.value));
+    replyRandomName(call, call.set);
   },
 
   SREM(call) {

@@ -3,17 +3,8 @@
  * ranges.ts, removal from an end in pops.ts, and combinations of sets in
  * operations.ts.
  */
-import { INT64_MAX, INT64_MIN, parseDouble } from '../../../base';
-import {
-  memberAt,
-  NOT_A_COUNT,
-  NOT_A_FLOAT,
-  OUT_OF_RANGE,
-  replyRandomElements,
-  replyScan,
-  type Call,
-  type Handler,
-} from '../../../parts/call';
+import { parseDouble } from '../../../base';
+import { memberAt, NOT_A_FLOAT, replyRandomPairs, replyScan, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
 import type { sortedSet } from '../commands';
 import {
@@ -47,7 +38,6 @@ const COUNT_CHANGED = 32;
  * The largest count of ZRANDMEMBER with WITHSCORES: half of the largest int64, because each member takes two
  * elements.
  */
-const COUNT_WITH_SCORES_MAX = INT64_MAX / 2n;
 
 export const sortedSetHandlers: Handlers<typeof sortedSet, Handler> = {
   ZADD: (call) => add(call, 0),
@@ -66,27 +56,7 @@ export const sortedSetHandlers: Handlers<typeof sortedSet, Handler> = {
     for (let i = 2; i < call.argc; i++) replyScore(call, set, i);
   },
 
-  ZRANDMEMBER(call) {
-    if (call.argc === 2) {
-      const set = call.readable(call.sortedSet, 1);
-      if (set === null) return;
-      if (!set.exists) return call.reply.null();
-      set.pick(call.keyspace.random);
-      call.reply.bulk(set.name(call.value));
-      return;
-    }
-    const exact = call.int64(2);
-    if (exact === null) return;
-    if (exact === INT64_MIN) return call.reply.error(NOT_A_COUNT);
-    const withScores = call.argc > 3;
-    if (withScores) {
-      if (call.argc > 4 || !call.is(3, 'withscores')) return call.syntaxError();
-      if (exact < -COUNT_WITH_SCORES_MAX || exact > COUNT_WITH_SCORES_MAX) return call.reply.error(OUT_OF_RANGE);
-    }
-    const set = call.readable(call.sortedSet, 1);
-    if (set !== null)
-      replyRandomElements(call, set, Number(exact), withScores ? () => call.reply.double(set.score) : null);
-  },
+  ZRANDMEMBER: (call) => replyRandomPairs(call, call.sortedSet, 'withscores', replyOwnScore),
 
   ZRANK: (call) => replyRank(call, false),
 
@@ -182,3 +152,5 @@ function replyRank(call: Call, isReversed: boolean): void {
   reply.integer(isReversed ? set.length - 1 - rank : rank);
   if (withScore) reply.double(set.scoreOf(call.arg(2)));
 }
+
+const replyOwnScore = (call: Call, set: Call['sortedSet']): void => call.reply.double(set.score);

@@ -26,6 +26,7 @@ import {
 } from './arguments';
 import { IdList } from './id-list';
 import { LARGEST_ID, SMALLEST_ID } from './replies';
+import { MAXDELETEDID, XSETID, XTRIM } from '../command-streams';
 
 const NUMIDS_NOT_POSITIVE = 'ERR Number of IDs must be a positive integer';
 const TOO_FEW_IDS = 'ERR The `numids` parameter must match the number of arguments';
@@ -33,9 +34,6 @@ const IDS_MISSING = 'ERR IDS option is required';
 
 const XACK = fixedWord('XACK');
 const XDEL = fixedWord('XDEL');
-const XSETID = fixedWord('XSETID');
-const XTRIM = fixedWord('XTRIM');
-const MAXDELETEDID = fixedWord('MAXDELETEDID');
 
 /** The most IDs in one XDEL that stands for trimming. */
 const NAMED_IDS_MAX = 1024;

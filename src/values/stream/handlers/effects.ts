@@ -13,16 +13,12 @@ import { fixedWord, type Address } from '../../../storage';
 import { PLAIN_DELIVERIES_MAX, widenDeliveries } from '../deliveries';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
+import { FORCE, JUSTID, RETRYCOUNT, TIME, XCLAIM } from '../command-streams';
 
-const XCLAIM = fixedWord('XCLAIM');
 const XGROUP = fixedWord('XGROUP');
 const SETID = fixedWord('SETID');
 const CREATECONSUMER = fixedWord('CREATECONSUMER');
 const ENTRIESREAD = fixedWord('ENTRIESREAD');
-const TIME = fixedWord('TIME');
-const RETRYCOUNT = fixedWord('RETRYCOUNT');
-const FORCE = fixedWord('FORCE');
-const JUSTID = fixedWord('JUSTID');
 const LASTID = fixedWord('LASTID');
 
 const text = new Bytes();

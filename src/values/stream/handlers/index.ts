@@ -6,7 +6,6 @@
 import { Bytes } from '../../../base';
 import { EXACTLY, MAXLEN, NO_SUCH_KEY, type Call, type Handler } from '../../../parts/call';
 import type { Handlers } from '../../../commands';
-import { fixedWord } from '../../../storage';
 import type { stream } from '../commands';
 import type { Stream } from '../stream';
 import { StreamId } from '../stream-id';
@@ -28,6 +27,7 @@ import { messageName, recordAdded, replyDuplicate, streamProducerHandlers } from
 import { streamReadHandlers } from './read';
 import { streamReleaseHandlers } from './release';
 import { replyId, replyRange } from './replies';
+import { XADD, XTRIM } from '../command-streams';
 
 const ID_IS_ZERO = 'ERR The ID specified in XADD must be greater than 0-0';
 const ID_NOT_ABOVE_TOP = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
@@ -38,9 +38,6 @@ const ENTRIES_ADDED_BELOW_LENGTH = 'ERR The entries_added specified in XSETID is
 const ID_BELOW_GIVEN_DELETED = 'ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id';
 const ID_BELOW_DELETED = 'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id';
 const ID_BELOW_TOP = 'ERR The ID specified in XSETID is smaller than the target stream top item';
-
-const XADD = fixedWord('XADD');
-const XTRIM = fixedWord('XTRIM');
 
 const options = new StreamOptions();
 const first = new StreamId();

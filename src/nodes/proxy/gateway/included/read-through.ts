@@ -3,7 +3,7 @@
  *
  * Several gateways and workers may serve one cluster, so they agree through leases in it (parts/loading). Clients do not see those.
  */
-import { CacheError } from '../../../../base';
+import { CacheError, ignore } from '../../../../base';
 import { commands } from '../../../../commands';
 import { isLease, leaseOf, Miss, withoutLeases, type Loader } from '../../../../parts/loading';
 import type { Reply } from '../../../../resp';
@@ -176,5 +176,3 @@ function hideEvents(push: readonly Reply[]): readonly Reply[] | null {
   const isEvent = Buffer.isBuffer(channel) && Buffer.isBuffer(message) && channel.toString('latin1', 0, 5) === '__key';
   return isEvent && (isLease(channel) || isLease(message)) ? null : push;
 }
-
-function ignore(): undefined {}
