@@ -7,29 +7,16 @@ import type { Session } from './session';
  * `nowMs` is a time of the monotonic clock.
  */
 export function clientListLine(session: Session, nowMs: number): string {
-  const { connection, isReplica, out, unsentBytes } = session;
-  return clientLine({
-    id: session.id,
-    connection,
-    name: session.name,
+  const { connection, isReplica, unsentBytes } = session;
+  return clientLine(session, {
     nowMs,
-    createdMs: session.createdMs,
-    lastActiveMs: session.lastActiveMs,
     flags: flagsOf(session),
     followsRedirects: session.followsRedirects,
     database: session.database.index,
-    parser: session.parser,
-    replyBytes: out.length,
     waitingCount: 0,
     waitingBytes: isReplica ? unsentBytes : connection.unsentBytes,
-    transaction: session.transaction,
-    subscriptions: session.subscriptions,
     redirect: session.tracker?.redirect ?? -1,
     user: decodeUtf8(session.user.name),
-    lastSpec: session.lastSpec,
-    protocol: session.reply.protocol,
-    libraryName: session.libraryName,
-    libraryVersion: session.libraryVersion,
   });
 }
 

@@ -11,13 +11,9 @@ import { basename, join } from 'node:path';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SPARED_MS, sum, surplusOf, type World } from '../../base';
 import { bytesText, shellWord } from '../../parts/documents';
 import { readState, writeState } from './state-files';
+import type { HostReport } from './protocol';
 
-export interface FormerFolder {
-  readonly node: string;
-  readonly path: string;
-  readonly bytes: number;
-  readonly ageMs: number;
-}
+export type FormerFolder = HostReport['former'][number];
 
 const NAME = /^former-(.+)-(\d{13,})$/;
 const DATA_FILE = /\.(rdb|aof)$/;

@@ -4,18 +4,9 @@
  * The system tells the signal or the exit code only to the parent. So both are null for a process that an earlier agent
  * has started.
  */
+import type { ProcessEnd } from './protocol';
 
-export interface ExitStatus {
-  readonly signal: string | null;
-  readonly exitCode: number | null;
-}
-
-export interface ProcessEnd extends ExitStatus {
-  /** When the agent noticed the end. */
-  readonly atMs: number;
-  /** A `crash` is any end that the platform has not asked for. */
-  readonly cause: 'crash' | 'command' | 'drill';
-}
+export type ExitStatus = Pick<ProcessEnd, 'signal' | 'exitCode'>;
 
 export const UNKNOWN_STATUS: ExitStatus = { signal: null, exitCode: null };
 

@@ -9,10 +9,9 @@
  *
  * Except for joining, requests have the header `Authorization: Bearer <key>`.
  */
+import { isIP } from 'node:net';
 import * as v from 'valibot';
 import type { Parsed } from '../../base';
-import type { FormerFolder } from './former-folders';
-import type { ProcessEnd } from './process-end';
 
 export const AGENT_PATHS = { join: '/agent/join', poll: '/agent/poll', outcome: '/agent/outcome' } as const;
 export const POLL_MS = 2000;
@@ -20,6 +19,19 @@ export const POLL_MS = 2000;
 export const TLS_RELOAD_SECONDS = 1;
 /** Names of hosts, zones, businesses, clusters and nodes. They become parts of paths and of configuration files. */
 export const NAME_PATTERN = /^[a-z0-9][a-z0-9-]{0,62}$/;
+/** Short enough that the id of a node, which begins with the name of its cluster, is a valid name too. */
+export const NAME = v.pipe(
+  v.string('must be text'),
+  v.regex(NAME_PATTERN, 'must have only small letters, digits and hyphens'),
+  v.maxLength(40, 'must have at most 40 characters'),
+);
+
+const TEXT = v.pipe(v.string(), v.maxLength(200));
+const AMOUNT = v.pipe(v.number(), v.finite(), v.minValue(0));
+const PORT = v.pipe(AMOUNT, v.integer(), v.maxValue(65_535));
+const COUNTER = v.pipe(AMOUNT, v.safeInteger());
+/** A later time cannot be shown as a date. */
+const TIME_MS_MAX = 8e15;
 
 /** The oldest version that an agent or an installed release may have. */
 export const OLDEST_VERSION = '0.5.0';
@@ -37,10 +49,7 @@ export function clusterOfNode(id: string): string | null {
 }
 
 /** One state of the admin's record of a cluster. Revisions are ordered by the admin's epoch, and then by number. */
-export interface Revision {
-  readonly epoch: number;
-  readonly number: number;
-}
+export type Revision = ClusterCopy['revision'];
 
 /** What a host keeps of a cluster, so that another admin can take it over. Only some hosts get the contents. */
 export type ClusterCopy = Parsed<typeof CLUSTER_COPY>;
@@ -50,9 +59,12 @@ const CLUSTER_COPY = v.object({
   contents: v.nullable(v.string()),
 });
 
-export interface CopyStatus extends Omit<ClusterCopy, 'contents'> {
-  readonly hasContents: boolean;
-}
+export type CopyStatus = Parsed<typeof COPY_STATUS>;
+const COPY_STATUS = v.object({
+  cluster: NAME,
+  revision: v.object({ epoch: COUNTER, number: COUNTER }),
+  hasContents: v.boolean(),
+});
 
 /** A proxy behind a load balancer. */
 export interface Backend {
@@ -150,65 +162,83 @@ export type AgentCommand<Does extends keyof AgentCommands = keyof AgentCommands>
 /** `restarting`: it has ended and waits for its next start. `crashloop`: it has ended too often, and needs `ensure`. */
 export const NODE_STATES = ['starting', 'running', 'restarting', 'crashloop', 'stopped'] as const;
 
-export interface NodeStatus {
-  readonly id: string;
-  readonly state: (typeof NODE_STATES)[number];
-  /** The id of the process, or 0 if there is none. */
-  readonly pid: number;
-  /** How often the node was started after an end that no command caused. */
-  readonly restarts: number;
-  /** How its last processes have ended, oldest first. */
-  readonly ends: readonly ProcessEnd[];
-  readonly residentBytes: number;
-}
+export type ProcessEnd = Parsed<typeof PROCESS_END>;
+const PROCESS_END = v.object({
+  /** When the agent noticed the end. */
+  atMs: v.pipe(AMOUNT, v.maxValue(TIME_MS_MAX)),
+  signal: v.nullable(v.pipe(TEXT, v.regex(/^\w*$/))),
+  exitCode: v.nullable(v.number()),
+  /** A `crash` is any end that the platform has not asked for. */
+  cause: v.picklist(['crash', 'command', 'drill']),
+});
 
-export interface HostReport {
+export type NodeStatus = Parsed<typeof NODE_STATUS>;
+const NODE_STATUS = v.object({
+  id: TEXT,
+  state: v.picklist(NODE_STATES),
+  /** The id of the process, or 0 if there is none. */
+  pid: AMOUNT,
+  /** How often the node was started after an end that no command caused. */
+  restarts: AMOUNT,
+  /** How its last processes have ended, oldest first. */
+  ends: v.pipe(v.array(PROCESS_END), v.maxLength(100)),
+  residentBytes: AMOUNT,
+});
+
+/** Only an admin of 0.5.0 reads the two further fields. For the first, an agent of 0.5.0 needs `managedTls` in our package.json. */
+export type HostReport = Parsed<typeof HOST_REPORT> & Readonly<{ tlsReleases?: readonly string[]; runsMirrors?: true }>;
+const HOST_REPORT = v.object({
   /** Where the nodes listen, and the agent's own HTTP port there. */
-  readonly address: string;
-  readonly port: number;
-  readonly version: string;
+  address: v.pipe(
+    TEXT,
+    v.check((text) => isIP(text) === 4, 'must be an IPv4 address'),
+  ),
+  port: PORT,
+  version: TEXT,
   /** Other installed versions of slotcache, without those that are older than `OLDEST_VERSION`. */
-  readonly releases: readonly string[];
-  /** Only an admin of 0.5.0 reads these two. For the first, an agent of 0.5.0 needs `managedTls` in our package.json. */
-  readonly tlsReleases?: readonly string[];
-  readonly runsMirrors?: true;
-  readonly hasHaproxy: boolean;
+  releases: v.array(TEXT),
+  hasHaproxy: v.boolean(),
   /** Whether the capacity is declared, and only the agent's nodes count as load. */
-  readonly isSimulated: boolean;
-  readonly memoryBytes: number;
-  readonly usedBytes: number;
-  readonly cores: number;
+  isSimulated: v.boolean(),
+  memoryBytes: AMOUNT,
+  usedBytes: AMOUNT,
+  cores: AMOUNT,
   /** The utilization of the CPU and of the busiest network link, from 0 to 1. */
-  readonly cpuBusy: number;
-  readonly networkBusy: number;
+  cpuBusy: AMOUNT,
+  networkBusy: AMOUNT,
   /** The lowest port that the system gives to outgoing connections. */
-  readonly firstEphemeralPort: number;
-  readonly nodes: readonly NodeStatus[];
+  firstEphemeralPort: PORT,
   /** The folders of removed nodes that have data. */
-  readonly former: readonly FormerFolder[];
-}
+  former: v.array(v.object({ node: v.string(), path: v.string(), bytes: AMOUNT, ageMs: AMOUNT })),
+  nodes: v.array(NODE_STATUS),
+});
+
+/** What an agent that joins again has from its former admin. `host` is null if it has no nodes. */
+const FORMER = v.object({
+  host: v.nullable(v.object({ name: NAME, zone: NAME, business: NAME })),
+  // The limit leaves room for later epochs.
+  epoch: v.pipe(COUNTER, v.maxValue(2 ** 48)),
+  auditHead: TEXT,
+});
 
 /** The agent makes the key, and stores it before it sends it. So a join can be repeated. */
-export interface JoinRequest {
-  readonly token: string;
-  readonly key: string;
-  /** What an agent that joins again has from its former admin. `host` is null if it has no nodes. */
-  readonly former?: { readonly host: HostIdentity | null; readonly epoch: number; readonly auditHead: string };
-}
+export type JoinRequest = Parsed<typeof JOIN>;
+export const JOIN = v.object({ token: TEXT, key: v.pipe(TEXT, v.minLength(32)), former: v.optional(FORMER) });
 
 export type HostIdentity = Parsed<typeof HOST_IDENTITY>;
 export const HOST_IDENTITY = v.object({ name: v.string(), zone: v.string(), business: v.string() });
 
-export interface PollRequest {
-  readonly report: HostReport;
+export type PollRequest = Parsed<typeof POLL>;
+export const POLL = v.object({
+  report: HOST_REPORT,
   /** Ids of commands that have arrived, and whose outcomes the admin has not accepted yet. */
-  readonly working: readonly string[];
+  working: v.array(TEXT),
   /** The last `auditHead` that the agent has stored; '' at first. */
-  readonly auditHead: string;
+  auditHead: TEXT,
   /** The highest epoch that it has seen. */
-  readonly epoch: number;
-  readonly copies: readonly CopyStatus[];
-}
+  epoch: COUNTER,
+  copies: v.array(COPY_STATUS),
+});
 
 export type PollAnswer = Parsed<typeof POLL_ANSWER>;
 export const POLL_ANSWER = v.object({
@@ -223,5 +253,8 @@ export const POLL_ANSWER = v.object({
   copies: v.array(CLUSTER_COPY),
 });
 
-export type CommandOutcome =
-  { readonly id: string; readonly result: unknown } | { readonly id: string; readonly error: string };
+export type CommandOutcome = Readonly<v.InferOutput<typeof OUTCOME>>;
+export const OUTCOME = v.union([
+  v.object({ id: TEXT, error: v.string() }),
+  v.object({ id: TEXT, result: v.unknown() }),
+]);

@@ -14,9 +14,9 @@ import { NodeProcess, type ProcessRecord } from './node-process';
 import { acceptsConnections, attestEnd, changeSettings, withoutShared } from './node-requests';
 import { changedSettings, haveSameEndpoints, settingOf } from './node-settings';
 import { writeTlsFiles } from './node-tls';
-import { endText, UNKNOWN_STATUS, type ExitStatus, type ProcessEnd } from './process-end';
+import { endText, UNKNOWN_STATUS, type ExitStatus } from './process-end';
 import { findProcess, hasEnded, startDetached } from './processes';
-import type { NodeSpec, NodeStatus, NodeTls } from './protocol';
+import { type NodeSpec, type NodeStatus, type NodeTls, type ProcessEnd } from './protocol';
 import type { Queues } from './queues';
 import { readState, writeState } from './state-files';
 

@@ -12,18 +12,12 @@ import type { Facts } from '../../operations/machines/facts';
 import { durationText, timeText } from '../../parts/documents';
 import type { Trouble } from '../../parts/views';
 import type { BackupJob, BackupOutcome } from './backup-job';
-import type { Card } from './cards';
+import { type Card } from './cards';
 import { hasWrongClock } from './self-check';
 import type { Site } from './site';
 import type { Troubles } from './troubles';
 
-export interface BackupState {
-  /** The wall time of the newest backup in the destination; 0 if there is none. */
-  readonly lastMs: number;
-  /** 0 unless the last job has failed. */
-  readonly failedAtMs: number;
-  readonly isTaking: boolean;
-}
+export type BackupState = NonNullable<Card['backup']>;
 
 const LOOK_EVERY_MS = HOUR_MS;
 /** An operator who has accepted a drop, or deleted the newest backup, waits for the end of a finding. */

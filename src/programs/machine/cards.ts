@@ -14,7 +14,6 @@ import { httpRequest, lookUpAny, rememberName } from '../../net';
 import type { ConfigSeat } from '../../operations/machines/layout';
 import type { NodeTls } from '../../platform/agent';
 import { RELAY_HEADER } from '../ctl/machine-login';
-import type { BackupState } from './backups';
 import { acceptedOf, cardTokenOf, tlsOf, type Keys } from './credentials';
 
 export type Card = Parsed<typeof CARD>;
@@ -47,8 +46,11 @@ const CARD = v.object({
   run: v.exactOptional(v.string()),
   /** It has reached another process under the name of the machine that asks, which must therefore be a copy. */
   seesTwin: v.exactOptional(v.boolean()),
-  /** It is missing if the machine takes no backups. */
-  backup: v.exactOptional(objectOf<BackupState>({ lastMs: v.number(), failedAtMs: v.number(), isTaking: FLAG })),
+  /**
+   * It is missing if the machine takes no backups. `lastMs` is the wall time of the newest backup in the destination, or 0
+   * if there is none. `failedAtMs` is 0 unless the last job has failed.
+   */
+  backup: v.exactOptional(v.object({ lastMs: v.number(), failedAtMs: v.number(), isTaking: FLAG })),
 });
 
 /** A machine that has given no card. `isForeign`: it has answered, but with other credentials or under another name. */

@@ -153,27 +153,14 @@ export abstract class ClientState extends ReplyQueue {
 /** Returns a session's reply to CLIENT INFO. It has only Redis' fields, because go-redis refuses any other. */
 export function clientInfoLine(session: Session, nowMs: number): string {
   const { connection } = session;
-  return clientLine({
-    id: session.id,
-    connection,
-    name: session.name,
+  return clientLine(session, {
     nowMs,
-    createdMs: session.createdMs,
-    lastActiveMs: session.lastActiveMs,
     flags: flagsOf(session),
     database: session.database,
-    parser: session.parser,
-    replyBytes: session.out.length,
     waitingCount: session.tickets.length,
     waitingBytes: session.keptBytes + connection.unsentBytes,
-    transaction: session.transaction,
-    subscriptions: session.subscriptions,
     redirect: session.tracker?.redirect ?? -1,
     user: session.user.name,
-    lastSpec: session.lastSpec,
-    protocol: session.reply.protocol,
-    libraryName: session.libraryName,
-    libraryVersion: session.libraryVersion,
   });
 }
 

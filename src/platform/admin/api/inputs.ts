@@ -3,14 +3,8 @@
  */
 import * as v from 'valibot';
 import { Problem } from '../../../operations';
-import { NAME_PATTERN } from '../../agent';
 
-/** Short enough that the id of a node, which begins with the name of its cluster, is a valid name too. */
-export const NAME = v.pipe(
-  v.string('must be text'),
-  v.regex(NAME_PATTERN, 'must have only small letters, digits and hyphens'),
-  v.maxLength(40, 'must have at most 40 characters'),
-);
+export { NAME } from '../../agent';
 
 /** Also accepts digits as text, as queries and command lines have them. */
 export function wholeNumber(least: number, most: number): v.GenericSchema<number | string, number> {

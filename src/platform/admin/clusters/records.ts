@@ -7,60 +7,18 @@
  * runs a node. control.ts sends commands to the running nodes, and readiness.ts tells a task when they work.
  */
 import type { NodeKind } from '../../agent';
-import type { DatabaseMode } from '../../../slots';
 import type { ClusterCertificates } from '../certificates/records';
 import type { Credentials } from '../credentials/records';
 import { Table } from '../store';
+import type { SpecInput } from './spec';
 
 /** Every cluster has at least so many databases. */
 export const DATABASE_COUNT = 16;
 
 /** The contents of a cluster's YAML file. */
-export interface ClusterSpec {
-  readonly name: string;
-  /** Its nodes run only on hosts with this label. */
-  readonly business: string;
-  readonly groups: number;
-  /** The number of replicas in each group. */
-  readonly replicas: number;
-  /** The memory limit of each data node, in bytes. */
-  readonly maxmemory: number;
-  readonly proxies: number;
-  /** Processes of each proxy; 0 for one without a supervisor. */
-  readonly workers: number;
-  readonly configs: number;
-  readonly balancer: 'builtin' | 'haproxy';
-  readonly balancers: number;
-  /** The name under which clients reach it, as `host` or `host:port`; '' for none. */
-  readonly 'dns-name'?: string;
-  /** Which URLs `clusters url` prints; by default all. */
-  readonly urls?: 'first' | 'all';
-  /** Whether the admin replaces its nodes on a lost host by itself. */
-  readonly 'auto-replace'?: boolean;
-  /** '' for the installation of each agent. */
-  readonly release: string;
-  /** Whether drills may run. */
-  readonly drills: boolean;
-  /** Whether clients and all links between the nodes use TLS. */
-  readonly tls?: boolean;
-  /** DNS names and further IP addresses under which clients reach the cluster. Its certificate has them. */
-  readonly 'tls-names'?: readonly string[];
-  /** It is missing if nobody was asked. `evicts` tells what the cluster does. */
-  readonly 'when-full'?: 'evict' | 'refuse';
-  /** The time between scheduled backups, such as `6h`. There are none with `never`, or without this field. */
-  readonly 'backup-every'?: string;
-  /** How long they are kept, such as `7d`. They stay with `forever`, or without this field. */
-  readonly 'backup-keep'?: string;
-  /** Further directives of the data nodes. */
-  readonly settings: Readonly<Record<string, string>>;
-  /** Further directives of the proxies. */
-  readonly 'proxy-settings'?: Readonly<Record<string, string>>;
-  /** Whether clients of Redis Cluster can go straight to the data nodes. */
-  readonly 'cluster-clients'?: boolean;
-  readonly 'database-count'?: number;
-  /** The modes that were last asked for, by the number of the database. The config servers have the present ones. */
-  readonly databases?: Readonly<Record<string, DatabaseMode>>;
-}
+export type ClusterSpec = SpecInput &
+  Required<Pick<SpecInput, 'business' | 'groups' | 'replicas' | 'maxmemory' | 'proxies' | 'workers' | 'configs'>> &
+  Required<Pick<SpecInput, 'balancer' | 'balancers' | 'release' | 'drills' | 'settings'>>;
 
 export interface NodeRecord {
   /** `<cluster>-<kind>-<number>` */

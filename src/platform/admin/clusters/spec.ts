@@ -2,7 +2,7 @@
  * The spec of a cluster as users write it, in a YAML file or as flags: its fields, limits and defaults.
  */
 import * as v from 'valibot';
-import { formatMemory, GIB, inRedisUnits, MIB, parseMemory } from '../../../base';
+import { formatMemory, GIB, inRedisUnits, MIB, parseMemory, type Parsed } from '../../../base';
 import { Problem } from '../../../operations';
 import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX } from '../../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
@@ -91,40 +91,58 @@ const MODES = v.pipe(
 /** Every field but the name may be left out. */
 export const SPEC_FIELDS = {
   name: NAME,
+  /** Its nodes run only on hosts with this label. */
   business: v.exactOptional(NAME),
   groups: v.exactOptional(wholeNumber(1, 128)),
+  /** The number of replicas in each group. */
   replicas: v.exactOptional(wholeNumber(0, Math.min(5, GROUP_MEMBERS_MAX - 2))),
+  /** The memory limit of each data node, in bytes. */
   maxmemory: v.exactOptional(MEMORY),
+  /** It is missing if nobody was asked. `evicts` tells what the cluster does. */
   'when-full': v.exactOptional(
     v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(['evict', 'refuse'], 'must be evict or refuse')),
   ),
   proxies: v.exactOptional(wholeNumber(1, 64)),
+  /** Processes of each proxy; 0 for one without a supervisor. */
   workers: v.exactOptional(wholeNumber(0, 64)),
   configs: v.exactOptional(v.pipe(wholeNumber(1, 5), v.values([1, 3, 5], 'must be 1, 3 or 5'))),
   balancer: v.exactOptional(
     v.pipe(v.unknown(), v.transform(lowerCase), v.picklist(['builtin', 'haproxy'], 'must be builtin or haproxy')),
   ),
   balancers: v.exactOptional(wholeNumber(0, 8)),
+  /** The name under which clients reach it, as `host` or `host:port`; '' for none. */
   'dns-name': v.exactOptional(DNS_NAME),
+  /** Which URLs `clusters url` prints; by default all. */
   urls: v.exactOptional(v.picklist(['first', 'all'], 'must be first or all')),
+  /** Whether the admin replaces its nodes on a lost host by itself. */
   'auto-replace': v.exactOptional(YES_OR_NO),
+  /** '' for the installation of each agent. */
   release: v.exactOptional(
     v.pipe(v.string('must be text'), v.regex(/^[\w.+-]{0,64}$/, 'is not the name of a release')),
   ),
+  /** Whether drills may run. */
   drills: v.exactOptional(YES_OR_NO),
+  /** The time between scheduled backups, such as `6h`. There are none with `never`, or without this field. */
   'backup-every': v.exactOptional(period('never')),
+  /** How long they are kept, such as `7d`. They stay with `forever`, or without this field. */
   'backup-keep': v.exactOptional(period('forever')),
+  /** Whether clients of Redis Cluster can go straight to the data nodes. */
   'cluster-clients': v.exactOptional(YES_OR_NO),
+  /** Whether clients and all links between the nodes use TLS. */
   tls: v.exactOptional(YES_OR_NO),
+  /** DNS names and further IP addresses under which clients reach the cluster. Its certificate has them. */
   'tls-names': v.exactOptional(TLS_NAMES),
+  /** Further directives of the data nodes. */
   settings: v.exactOptional(SETTINGS),
+  /** Further directives of the proxies. */
   'proxy-settings': v.exactOptional(SETTINGS),
   'database-count': v.exactOptional(wholeNumber(DATABASE_COUNT, DATABASES_WITH_MODE_MAX)),
+  /** The modes that were last asked for, by the number of the database. The config servers have the present ones. */
   databases: v.exactOptional(MODES),
 };
 export const SPEC = fields(SPEC_FIELDS);
 
-export type SpecInput = Pick<ClusterSpec, 'name'> & Partial<ClusterSpec>;
+export type SpecInput = Parsed<v.ObjectSchema<typeof SPEC_FIELDS, undefined>>;
 
 /**
  * Completes what a user has given.

@@ -1,88 +1,30 @@
 /**
  * AgentService: answers the requests of agents (src/platform/agent/protocol.ts). An agent is trusted for its own host only.
  */
-import { isIP } from 'node:net';
 import * as v from 'valibot';
 import { notFound, Problem } from '../../../operations';
 import {
   AGENT_PATHS,
   clusterOfNode,
   isSupported,
-  NODE_STATES,
+  JOIN,
   OLDEST_VERSION,
+  OUTCOME,
+  POLL,
   type HostIdentity,
+  type JoinRequest,
   type PollAnswer,
   type PollRequest,
 } from '../../agent';
 import { Attempts } from '../access/attempts';
 import type { Audit } from '../access/audit';
 import { hashOf } from '../access/secrets';
-import { checked, NAME } from '../api/inputs';
+import { checked } from '../api/inputs';
 import type { Request } from '../api/router';
 import type { Platform } from '../platform';
 import type { Copies } from '../recovery/copies';
 import { beginEpoch, EPOCH } from '../recovery/records';
 import { HOSTS, type HostRecord } from './records';
-
-const TEXT = v.pipe(v.string(), v.maxLength(200));
-const AMOUNT = v.pipe(v.number(), v.finite(), v.minValue(0));
-const PORT = v.pipe(AMOUNT, v.integer(), v.maxValue(65_535));
-const COUNTER = v.pipe(AMOUNT, v.safeInteger());
-const FORMER = v.object({
-  host: v.nullable(v.object({ name: NAME, zone: NAME, business: NAME })),
-  // The limit leaves room for later epochs.
-  epoch: v.pipe(COUNTER, v.maxValue(2 ** 48)),
-  auditHead: TEXT,
-});
-const JOIN = v.object({ token: TEXT, key: v.pipe(TEXT, v.minLength(32)), former: v.optional(FORMER) });
-const COPY = v.object({
-  cluster: NAME,
-  revision: v.object({ epoch: COUNTER, number: COUNTER }),
-  hasContents: v.boolean(),
-});
-const OUTCOME = v.union([v.object({ id: TEXT, error: v.string() }), v.object({ id: TEXT, result: v.unknown() })]);
-/** A later time cannot be shown as a date. */
-const TIME_MS_MAX = 8e15;
-const END = v.object({
-  atMs: v.pipe(AMOUNT, v.maxValue(TIME_MS_MAX)),
-  signal: v.nullable(v.pipe(TEXT, v.regex(/^\w*$/))),
-  exitCode: v.nullable(v.number()),
-  cause: v.picklist(['crash', 'command', 'drill']),
-});
-const POLL: v.GenericSchema<unknown, PollRequest> = v.object({
-  report: v.object({
-    address: v.pipe(
-      TEXT,
-      v.check((text) => isIP(text) === 4, 'must be an IPv4 address'),
-    ),
-    port: PORT,
-    version: TEXT,
-    releases: v.array(TEXT),
-    hasHaproxy: v.boolean(),
-    isSimulated: v.boolean(),
-    memoryBytes: AMOUNT,
-    usedBytes: AMOUNT,
-    cores: AMOUNT,
-    cpuBusy: AMOUNT,
-    networkBusy: AMOUNT,
-    firstEphemeralPort: PORT,
-    former: v.array(v.object({ node: v.string(), path: v.string(), bytes: AMOUNT, ageMs: AMOUNT })),
-    nodes: v.array(
-      v.object({
-        id: TEXT,
-        state: v.picklist(NODE_STATES),
-        pid: AMOUNT,
-        restarts: AMOUNT,
-        ends: v.pipe(v.array(END), v.maxLength(100)),
-        residentBytes: AMOUNT,
-      }),
-    ),
-  }),
-  working: v.array(TEXT),
-  auditHead: TEXT,
-  epoch: COUNTER,
-  copies: v.array(COPY),
-});
 
 export class AgentService {
   private readonly attempts: Attempts;
@@ -133,7 +75,7 @@ export class AgentService {
   }
 
   /** Only a token, which an administrator has made, lets this admin overrule the epoch and the audit log of another. */
-  private takeOver(host: HostRecord, former: v.InferOutput<typeof FORMER>, from: string): void {
+  private takeOver(host: HostRecord, former: NonNullable<JoinRequest['former']>, from: string): void {
     const { business, name, zone } = former.host ?? host;
     if (name !== host.name || zone !== host.zone || business !== host.business) {
       const command = `hosts add ${name} ${zone} --business ${business}`;
@@ -182,7 +124,7 @@ export class AgentService {
 
 /** The version is checked first, because the poll of an older agent lacks fields. @throws Problem refused, invalid */
 function pollOf(input: unknown): PollRequest {
-  const { version } = checked(v.object({ report: v.object({ version: TEXT }) }), input).report;
+  const { version } = checked(v.object({ report: v.pick(POLL.entries.report, ['version']) }), input).report;
   if (isSupported(version)) return checked(POLL, input);
   throw new Problem(
     'refused',
