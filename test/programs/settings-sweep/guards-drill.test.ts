@@ -68,9 +68,9 @@ test('done means that each running member has the value, and has stored it', asy
   expect(await run('settings set hz 8')).toMatch(/^0 done/);
   const admin = await first.connect();
   await admin.command('ACL', 'SETUSER', 'default', '-config|set');
-  expect(await run('settings set hz 9 --timeout 2')).toMatch(
-    new RegExp(`^1 .*lack it:\\n  ${first.address}: NOPERM`, 's'),
-  );
+  // A data node takes the value from its view, so the rights of its users do not matter.
+  expect(await run('settings set hz 9 --timeout 2')).toMatch(/^0 done/);
+  expect(await askOf(first, ['CONFIG', 'GET', 'hz'])).toEqual(new Map([['hz', '9']]));
   await admin.close();
   await first.kill();
   expect(await run('settings set hz 11 --timeout 30')).toContain(`${first.address} is down, and gets the value`);
