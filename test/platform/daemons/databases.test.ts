@@ -83,7 +83,9 @@ test('a backup is loaded into its own cluster, which keeps its URL', async () =>
   const before = (await testbed.call('GET /backups')).at(-1)!.id;
   await testbed.cachectl(`clusters restore shop ${before} --flush --no-backup --yes`);
   writeFileSync(join(testbed.directory, 'admin/backups', id, 'group-2.rdb'), 'REDIS0011');
-  await expect(testbed.cachectl(`clusters restore shop ${id} --flush --yes`)).rejects.toThrow('check the files');
+  await expect(testbed.cachectl(`clusters restore shop ${id} --flush --yes`)).rejects.toThrow(
+    /group-2\.rdb.*ends too early/,
+  );
   expect(await ask('shop', 'MGET a d new')).toEqual(['changed', null, '3']);
   expect(await testbed.cachectl('clusters url shop')).toBe(url);
 });

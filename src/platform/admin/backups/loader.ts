@@ -113,13 +113,15 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
   let told = -1;
   let keys = 0;
   let done = 0;
+  let current = '';
+  const files = filesOf(world, job, signal, (name) => (current = name));
   try {
     if (check !== undefined) {
       const control = new Control(world.timers, cluster);
       const context = { connect, control, signal, world, patienceMs: MINUTE_MS, report: () => undefined };
-      return tell({ keys, shortage: await findShortage(context, filesOf(world, job, signal), check.flushes) });
+      return tell({ keys, shortage: await findShortage(context, files, check.flushes) });
     }
-    for await (const file of filesOf(world, job, signal)) {
+    for await (const file of files) {
       const loaded = await loadRdb(world, file, connect, signal, (share) => {
         const percent = Math.floor((100 * (done + share)) / backup.files.length);
         if (percent !== told) tell({ percent });
@@ -133,16 +135,24 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
     // A check gets an error reply if the cluster lacks a database.
     const lasting = ['BAD_RDB', check === undefined ? 'OUT_OF_MEMORY' : 'REPLY'];
     const isLasting = error instanceof CacheError && lasting.includes(error.code);
-    tell({ failure: (error as Error).message, isLasting });
+    const isOfFile = error instanceof CacheError && error.code === 'BAD_RDB';
+    const subject = isOfFile ? `${current} of backup ${backup.id} cannot be loaded: ` : '';
+    tell({ failure: subject + (error as Error).message, isLasting });
   }
 }
 
 /** A file is there only until the next is asked for. */
-async function* filesOf(world: World, job: LoadJob, signal: AbortSignal): AsyncIterable<RdbFile> {
+async function* filesOf(
+  world: World,
+  job: LoadJob,
+  signal: AbortSignal,
+  begin: (name: string) => void,
+): AsyncIterable<RdbFile> {
   const { backup, cluster, scratch, settings } = job;
   const skipsUnknownKeys = /^yes$/i.test(cluster.spec.settings['skip-unknown-keys'] ?? '');
   const place = placeOf({ settings, world }, backup);
   for (const { name, sha256 } of backup.files) {
+    begin(name);
     const isOnDisk = place instanceof DirectoryDestination;
     const path = isOnDisk ? join(place.name, pathOf(backup, name)) : join(scratch, name);
     if (!isOnDisk) {
