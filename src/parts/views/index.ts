@@ -30,9 +30,14 @@ export {
   type ServerLeaseAnswer,
 } from './lease-answer';
 export {
-  EXPORT_PHASES,
+  EXPORT_REPORT,
+  LEFTOVERS_REPORT,
   HOLDS_SLOTS,
-  MIRROR_STATES,
+  MIRROR_REPORT,
+  printable,
+  printableUpTo,
+  STRAYS_REPORT,
+  type StraysReport,
   MONITOR_CLIENT_NAME,
   WAIT_KEY,
   type ExportReport,

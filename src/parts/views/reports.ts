@@ -1,7 +1,20 @@
 /**
  * What data nodes, proxies and mirrors tell the config servers besides the renewal of a lease. Reports are JSON.
  */
-import type { DualWrite, ExternalTarget } from '../../slots';
+import * as v from 'valibot';
+import { FLAG, isPlainObject, type Parsed } from '../../base';
+import { EXTERNAL_KINDS, parseSlots, type DualWrite, type ExternalTarget } from '../../slots';
+import { isAddress } from './settings';
+
+const ERROR_CHARS_MAX = 256;
+
+/** Some of these numbers go into the log, where JSON would turn an infinite one into null. */
+const COUNT = v.pipe(
+  v.number(),
+  v.transform((count) => Math.max(-1, Math.min(Number.MAX_SAFE_INTEGER, Math.round(count)))),
+);
+const INTEGER = v.pipe(v.number(), v.safeInteger());
+const SHOWN = v.pipe(v.string(), v.transform(printable));
 
 /** While its view has a move, a proxy says in each renewal that it can hold slots back. Older proxies do not. */
 export const HOLDS_SLOTS = 'holds-slots';
@@ -30,83 +43,142 @@ export const EXPORT_PHASES = [
 ] as const;
 
 /** The reply to SLOTCACHE EXPORT and SLOTCACHE SEAL. */
-export interface ExportReport {
-  readonly phase: (typeof EXPORT_PHASES)[number];
-  readonly keys: number;
-  readonly keysTotal: number;
-  readonly bytes: number;
+export type ExportReport = Parsed<typeof EXPORT_REPORT>;
+export const EXPORT_REPORT = v.object({
+  phase: v.picklist(EXPORT_PHASES),
+  keys: COUNT,
+  keysTotal: COUNT,
+  bytes: COUNT,
   /** The bytes that are not sent yet, or not acknowledged. */
-  readonly lagBytes: number;
+  lagBytes: COUNT,
   /** How long the target and its replicas took to confirm the last changes; -1 before the first time. */
-  readonly lagMs: number;
+  lagMs: COUNT,
   /** Why it waits or has failed; else ''. */
-  readonly problem: string;
-}
+  problem: SHOWN,
+});
 
 /** The reply to SLOTCACHE LEFTOVERS. */
-export interface LeftoversReport {
+export type LeftoversReport = Parsed<typeof LEFTOVERS_REPORT>;
+export const LEFTOVERS_REPORT = v.object({
+  // `parseSlots` throws the reason itself.
   /** The slots that have no keys any more; '' for none. */
-  readonly cleared: string;
+  cleared: v.pipe(
+    v.string(),
+    v.check((slots) => slots === '' || parseSlots(slots).length > 0),
+  ),
   /** Keys that are still to be removed; -1 if unknown. */
-  readonly keys: number;
-  readonly problem: string;
-}
+  keys: COUNT,
+  problem: SHOWN,
+});
 
-/** The result of a verification, or its progress. */
-export interface Verification {
-  /** `DualWrite.verification` of its request; 0 if there was none. */
-  readonly number: number;
-  readonly isComplete: boolean;
-  readonly checked: number;
-  /** Keys that were unequal because a change was on its way. */
-  readonly changing: number;
-  readonly differing: number;
-  /** The first of them, quoted, each with its database and the kind of difference. */
-  readonly keys: readonly string[];
-}
-
-/** What a mirror tells the leader of the config servers with each renewal of its lease, as JSON. */
-export interface MirrorReport {
-  /** `DualWrite.version` as the mirror knows it. */
-  readonly version: number;
-  /** `copying`: it compares all keys. `following`: the sides differ only in the keys that are queued. */
-  readonly state: (typeof MIRROR_STATES)[number];
-  /** The current error; '' for none. */
-  readonly problem: string;
-  /** How it learns of changes at the primary. */
-  readonly feed: string;
-  /** The version of the view in which both sides are equal and the mirror does not write; else -1. */
-  readonly drained: number;
-  readonly lagMs: number;
-  readonly queued: number;
-  readonly spooledBytes: number;
-  /** Keys that the running full copy has seen. */
-  readonly scanned: number;
-  readonly copied: number;
-  readonly failed: number;
-  readonly dropped: number;
-  readonly verification: Verification;
-  /** The number of keys at the primary. Older mirrors report neither this nor the fields after it. */
-  readonly total?: number;
-  /** Which large key keeps the mirror behind, and the remedy; else ''. */
-  readonly delay?: string;
-  /** The keys that are left out because the secondary lacks their type, counted by that type. */
-  readonly skipped?: Readonly<Record<string, number>>;
-  readonly writers?: WritersReport;
-  /** What the external server has turned out to be. */
-  readonly topology?: Omit<ExternalTarget, 'host' | 'port'>;
-}
+/** The stray keys of a group, and what the last request to move them has done. */
+export type StraysReport = Parsed<typeof STRAYS_REPORT>;
+export const STRAYS_REPORT = v.object({
+  keys: COUNT,
+  slots: SHOWN,
+  state: v.picklist<string[]>(['idle', 'moving']),
+  moved: COUNT,
+  conflicts: COUNT,
+  problem: SHOWN,
+});
 
 /** The clients that have lately written to the source of an import without the proxies. */
-export interface WritersReport {
+export type WritersReport = Parsed<typeof WRITERS_REPORT>;
+const WRITERS_REPORT = v.object({
   /** False until the mirror has looked once. */
-  readonly isKnown: boolean;
-  readonly clients: readonly string[];
+  isKnown: FLAG,
+  clients: v.array(SHOWN),
   /** The time since the last of their writes. */
-  readonly quietMs: number;
-}
+  quietMs: INTEGER,
+});
 
-export const MIRROR_STATES = ['checking', 'checked', 'refused', 'connecting', 'copying', 'following'] as const;
+const MIRROR_STATES = ['checking', 'checked', 'refused', 'connecting', 'copying', 'following'] as const;
+
+/** A problem comes with its remedy. */
+const PROBLEM_CHARS_MAX = 1000;
+const SEEDS_MAX = 32;
+const SKIPPED_TYPES_MAX = 32;
+
+const PROBLEM = v.pipe(
+  v.string(),
+  v.transform((text) => printableUpTo(text, PROBLEM_CHARS_MAX)),
+);
+
+/** The external server names these types, and `v.record` would drop some names. */
+const SKIPPED = v.pipe(
+  v.custom<object>(isPlainObject),
+  v.transform((counts) => Object.entries(counts).slice(0, SKIPPED_TYPES_MAX)),
+  v.array(v.tuple([SHOWN, INTEGER])),
+  v.transform((counts) => Object.fromEntries(counts)),
+);
+
+/** The external server has supplied these texts. The seeds are sorted, so that another order is no change. */
+const SEEDS = v.pipe(
+  v.exactOptional(v.array(v.string()), []),
+  v.transform((seeds) =>
+    seeds
+      .filter((seed) => isAddress(seed) && printable(seed) === seed)
+      .sort()
+      .slice(0, SEEDS_MAX),
+  ),
+);
+const TOPOLOGY = v.union([
+  v.object({ kind: v.literal('sentinel'), masterName: SHOWN, seeds: SEEDS }),
+  v.object({ kind: v.picklist(EXTERNAL_KINDS.filter((kind) => kind !== 'sentinel')), seeds: SEEDS }),
+  // A single server has no kind, and that of a newer mirror is ignored.
+  v.pipe(
+    v.looseObject({}),
+    v.check(({ kind }) => !EXTERNAL_KINDS.some((each) => each === kind)),
+    v.object({}),
+  ),
+]);
+
+/** The result of a verification, or its progress. */
+export type Verification = Parsed<typeof VERIFICATION>;
+const VERIFICATION = v.object({
+  /** `DualWrite.verification` of its request; 0 if there was none. */
+  number: INTEGER,
+  isComplete: FLAG,
+  checked: INTEGER,
+  /** Keys that were unequal because a change was on its way. */
+  changing: INTEGER,
+  differing: INTEGER,
+  /** The first of them, quoted, each with its database and the kind of difference. */
+  keys: v.array(SHOWN),
+});
+
+/** What a mirror tells the leader of the config servers with each renewal of its lease, as JSON. */
+export type MirrorReport = Parsed<typeof MIRROR_REPORT>;
+export const MIRROR_REPORT = v.object({
+  /** `DualWrite.version` as the mirror knows it. */
+  version: INTEGER,
+  /** `copying`: it compares all keys. `following`: the sides differ only in the keys that are queued. */
+  state: v.picklist(MIRROR_STATES),
+  /** The current error; '' for none. */
+  problem: PROBLEM,
+  /** How it learns of changes at the primary. */
+  feed: SHOWN,
+  /** The version of the view in which both sides are equal and the mirror does not write; else -1. */
+  drained: INTEGER,
+  lagMs: INTEGER,
+  queued: INTEGER,
+  spooledBytes: INTEGER,
+  /** Keys that the running full copy has seen. */
+  scanned: INTEGER,
+  copied: INTEGER,
+  failed: INTEGER,
+  dropped: INTEGER,
+  verification: VERIFICATION,
+  /** The number of keys at the primary. Older mirrors report neither this nor the fields after it. */
+  total: v.exactOptional(INTEGER),
+  /** Which large key keeps the mirror behind, and the remedy; else ''. */
+  delay: v.exactOptional(PROBLEM),
+  /** The keys that are left out because the secondary lacks their type, counted by that type. */
+  skipped: v.exactOptional(SKIPPED),
+  writers: v.exactOptional(WRITERS_REPORT),
+  /** What the external server has turned out to be. */
+  topology: v.exactOptional<v.GenericSchema<unknown, Omit<ExternalTarget, 'host' | 'port'>>>(TOPOLOGY),
+});
 
 /** The report of a proxy whose connection to the external server works. Any other text is the reason why not. */
 const EXTERNAL_REACHABLE = 'reachable';
@@ -114,4 +186,13 @@ const EXTERNAL_REACHABLE = 'reachable';
 /** The same for this dual write. An older proxy ignores some of its fields, so its report must not count then. */
 export function reachableReport({ access, kind }: DualWrite): string {
   return access === undefined && kind === undefined ? EXTERNAL_REACHABLE : `${EXTERNAL_REACHABLE} ${kind ?? 'single'}`;
+}
+
+/** Makes text from a client safe for an error line: printable ASCII of bounded length. */
+export function printable(text: string): string {
+  return printableUpTo(text, ERROR_CHARS_MAX);
+}
+
+export function printableUpTo(text: string, charsMax: number): string {
+  return text.slice(0, charsMax).replaceAll(/[^ -~]/g, '.');
 }

@@ -5,7 +5,7 @@
  * It is plain data, created by `perform` (commands.ts). Error texts contain only printable ASCII, so no client input
  * can end a RESP line early.
  */
-import type { SelfReport } from '../../../parts/views';
+import { printable, printableUpTo, type SelfReport } from '../../../parts/views';
 import type { Engine, MemberParts } from '../../../slots';
 import type { DatabaseCommand } from '../databases/records';
 import type { DualWriteRequest } from '../dual-write/commands';
@@ -17,7 +17,8 @@ import type { ConfigCommand, ConfigMember, FailoverKind } from '../state/records
 import type { ReplyValue } from './cluster-status';
 import type { Refusal } from '../state/state';
 
-const ERROR_CHARS_MAX = 256;
+export { printable, printableUpTo };
+
 /** A refusal may show examples, and list the commands that lead on. */
 const REFUSAL_CHARS_MAX = 2000;
 
@@ -86,15 +87,6 @@ export type ConfigReply =
 /** The error reply for a proposal that was refused. */
 export function refusalText({ code, message }: Pick<Refusal, 'message'> & { readonly code: string }): string {
   return `${code} ${printableUpTo(message, REFUSAL_CHARS_MAX)}`;
-}
-
-/** Makes text from a client safe for an error line: printable ASCII of bounded length. */
-export function printable(text: string): string {
-  return printableUpTo(text, ERROR_CHARS_MAX);
-}
-
-export function printableUpTo(text: string, charsMax: number): string {
-  return text.slice(0, charsMax).replaceAll(/[^ -~]/g, '.');
 }
 
 export function value(value: ReplyValue): ConfigReply {

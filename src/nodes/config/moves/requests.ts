@@ -8,9 +8,10 @@ import type { ConfigCommand } from '../state/records';
 import { basisOf } from './changes';
 import type { MoveRequest } from './commands';
 import type { MoveContext } from './context';
-import { readStraysReport, type StraysReport } from './json';
+import { readStraysReport } from './json';
 import { describePlan, measureSlots, planDrain, planMove, planShares, type SlotMeasures } from './planning';
 import { planShape } from './shape-plan';
+import type { StraysReport } from '../../../parts/views';
 
 export interface MoveRequestPorts {
   readonly propose: (command: ConfigCommand) => void;
