@@ -124,4 +124,4 @@ export { checkOptions, demand, isPlainObject } from './settings/options';
 export { FLAG, jsonOrNull, objectOf, readJson, TRUE_OR_MISSING, type Parsed } from './json';
 export { openAddon } from './system/addon';
 export { packagePath } from './system/package-path';
-export { SPARED_MS, surplusOf, type SetAsideData } from './system/surplus';
+export { DISK_SHARE_MAX, SPARED_MS, surplusOf, type SetAsideData } from './system/surplus';

@@ -36,7 +36,7 @@ export {
   type Retained,
 } from './backup/retention';
 export { findShortage, FULL_CACHE_FACTOR, Room, type Shortage } from './backup/room';
-export { evictedKeysOf, hasKeys, restore, type RestoreContext } from './backup/restore';
+export { completeInfo, evictedKeysOf, hasKeys, restore, type RestoreContext } from './backup/restore';
 export { restoreControlSettings, setupIn, type Setup } from './backup/setup';
 export { seriesShelf } from './backup/shelves';
 export { findSurvivors } from './backup/survivors';
@@ -47,6 +47,9 @@ export { isRefusal, Refusal, refusalOf } from './control/refusal';
 export type { ChangeRequest } from './control/requests';
 export { refuseStrays } from './control/strays';
 export { awaitDaemons, whyNoRoom, type SettingChanges } from './control/setting-checks';
+export { deleteMatching, Preview } from './history/preview';
+export { rebuild, type RebuildOptions, type Source } from './history/rebuild';
+export { readHistories, secondText, sourcesAt, type HistoryContext } from './history/sources';
 export { accessFinding, isObstacle, leftToMirror, LOGIN_REFUSED, survey, tryAccess } from './import/check';
 export {
   asRunning,

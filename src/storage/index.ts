@@ -1,5 +1,21 @@
 export { AofDirectory, type AofPart, type RewritePaths } from './aof/directory';
 export type { FileOperation } from './aof/file-operations';
+export { isCrcLine, readReplicationLine, readTimeLine } from './aof/format';
+export { AofInspection } from './aof/inspection';
+export { ANNOTATION, AofReader, COMMAND } from './aof/reader';
+export {
+  firstSecondOf,
+  HISTORY_FOLDER,
+  HISTORY_LISTING,
+  HISTORY_READ_BYTES,
+  placementOf,
+  readTimeNote,
+  timeNoteText,
+  type HistoryListing,
+  type HistorySet,
+  type KeyPlacement,
+  type TimeNote,
+} from './aof/times';
 export { AofLoader } from './aof/loader';
 export { readAofTail } from './aof/tail';
 export { AofWriter } from './aof/writer';
@@ -11,7 +27,15 @@ export { Digests } from './digest';
 export { Draft } from './draft';
 export { DEFAULT_LIMITS, EVICTION_POLICIES, type EvictionPolicy } from '../base';
 export { ExpiryCycle } from './expiry-cycle';
-export { fixedWord, Journal, type JournalSink, type StreamPosition, type UnitPart, type UnitPosition } from './journal';
+export {
+  fixedWord,
+  Journal,
+  type JournalPreface,
+  type JournalSink,
+  type StreamPosition,
+  type UnitPart,
+  type UnitPosition,
+} from './journal';
 export type { KeyProbe } from './key-probe';
 export { Keyspace, type KeyspaceObserver, type RemovalListener } from './keyspace';
 export { memoryUsage, plainMemoryUsage, TABLE_ENTRY_BYTES, ValueSizes } from './memory-usage';
@@ -75,7 +99,8 @@ export { payloadVersion, sealPayload } from './rdb/payload';
 export { RdbWriter } from './rdb/writer';
 export type { LargeValue } from './snapshot/format';
 export { ARRAY_ELEMENTS, ARRAY_NAME, countSkipped } from './rdb/skipping';
-export { isNewerVersion, parseHeader, refusalOfOpcode, typeIn } from './rdb/versions';
+export { splitRdb } from './rdb/split';
+export { hasRdbMagic, isNewerVersion, parseHeader, refusalOfOpcode, typeIn } from './rdb/versions';
 export { ShadowDatabases } from './shadow';
 export { SnapshotFile } from './snapshot/file';
 export type { SnapshotOptions, SnapshotSink } from './snapshot/packing';
@@ -102,7 +127,16 @@ export {
   USE_CREDIT,
 } from './victims/s3fifo';
 export { forEachKey, scan } from './walk';
-export { CHANGES_MARK, CONSUMER_ACTIVE, CONSUMER_SEEN, noteOf, STREAM_NOTE, SWEEP_MARK, VIEW_NOTE } from './notes';
+export {
+  CHANGES_MARK,
+  CONSUMER_ACTIVE,
+  CONSUMER_SEEN,
+  noteOf,
+  STREAM_NOTE,
+  SWEEP_MARK,
+  TIME_NOTE,
+  VIEW_NOTE,
+} from './notes';
 export { NumberList, type Numbers } from './number-list';
 export { BlockQueue } from './jobs/block-queue';
 export { JobStatus, type Job, type JobData, type JobThread, type JobThreads } from './jobs/job';

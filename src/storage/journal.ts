@@ -35,6 +35,14 @@ export interface JournalSink {
   write(buffer: Uint8Array, start: number, end: number): void;
 }
 
+/** Gives a command that must stand before a unit, and outside of it. */
+export interface JournalPreface {
+  /** Returns the command if one is due now, and takes it for written. */
+  due(): Uint8Array | null;
+  /** The last such command was dropped again. */
+  forget(): void;
+}
+
 /** A position in a replication stream, with everything that a reader needs to continue from there. */
 export interface StreamPosition {
   /** The replication ID of the stream: forty hexadecimal digits. */
@@ -107,6 +115,10 @@ export class Journal implements RemovalListener {
    * @internal
    */
   trailer: { prepare(): number; write(length: number): void } | null = null;
+
+  /** @internal */ preface: JournalPreface | null = null;
+  /** The end of the last preface among the pending bytes; 0 if there is none. */
+  private prefaceEnd = 0;
 
   private file: JournalSink | null = null;
   private readonly readers: JournalSink[] = [];
@@ -243,6 +255,10 @@ export class Journal implements RemovalListener {
 
   /** Drops the entries of this unit that follow a position. */
   returnTo({ position, unitStart, entries, database }: UnitPosition): void {
+    if (position < this.prefaceEnd) {
+      this.preface!.forget();
+      this.prefaceEnd = 0;
+    }
     this.position = position;
     this.unitStart = unitStart;
     this.entriesOfUnit = entries;
@@ -265,6 +281,7 @@ export class Journal implements RemovalListener {
     this.reserve(parts.reduce((sum, { bytes }) => sum + bytes.length + 4 * INTEGER_WORD_BYTES_MAX, 0));
     for (const { bytes, entries, firstDatabase, lastDatabase } of parts) {
       this.open(firstDatabase);
+      this.reserve(bytes.length);
       this.position = copyBytes(bytes, 0, bytes.length, this.buffer, this.position);
       this.entriesOfUnit += entries - 1;
       this.databaseIndex = lastDatabase;
@@ -357,9 +374,19 @@ export class Journal implements RemovalListener {
   /** Begins an entry. Selects its database first if necessary. */
   private open(databaseIndex: number): void {
     assert(this.wordsMissing === 0, 'an entry of the journal is not complete');
+    if (this.preface !== null && (this.entriesOfUnit === 0 || this.depth === 0)) this.writePreface();
     if (this.databaseIndex !== databaseIndex) this.select(databaseIndex);
     this.entryStart = this.position;
     if (this.entriesOfUnit++ === 0) this.unitDatabase = databaseIndex;
+  }
+
+  /** @internal Appends the preface if one is due. No unit may have begun to write. */
+  writePreface(): void {
+    const bytes = this.preface!.due();
+    if (bytes === null) return;
+    this.reserve(bytes.length);
+    this.position = copyBytes(bytes, 0, bytes.length, this.buffer, this.position);
+    this.unitStart = this.prefaceEnd = this.position;
   }
 
   private select(databaseIndex: number): void {
@@ -409,7 +436,7 @@ export class Journal implements RemovalListener {
     }
     this.hasFailed = false;
     this.committedBytes += position;
-    this.position = 0;
+    this.position = this.prefaceEnd = 0;
     for (let i = 0; i < readers.length; i++) readers[i].write(buffer, 0, position);
     if (trailerBytes > 0) this.trailer!.write(trailerBytes);
     if (buffer.length > BUFFER_BYTES_KEPT) {

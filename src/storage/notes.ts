@@ -11,6 +11,8 @@ export const SWEEP_MARK = 'slotcache:swept';
 export const CHANGES_MARK = 'slotcache:changed';
 /** The master has a view in which its group does not keep all keys; see server/direct/direct-port.ts. */
 export const VIEW_NOTE = 'slotcache:view';
+/** The second in which the following writes were made; see aof/times.ts. */
+export const TIME_NOTE = 'slotcache:time';
 /** When a consumer of a stream was last active, and last seen: key, group and consumer in hexadecimal, and the time. */
 export const CONSUMER_ACTIVE = 'slotcache:active';
 export const CONSUMER_SEEN = 'slotcache:seen';

@@ -22,7 +22,7 @@ export interface SetAsideData {
 }
 
 export const SPARED_MS = 30 * DAY_MS;
-const DISK_SHARE_MAX = 1 / 4;
+export const DISK_SHARE_MAX = 1 / 4;
 
 /**
  * Returns those that must be deleted.

@@ -87,6 +87,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE HISTORY': {
+    usage: '[set name offset]',
+    flags: 'admin noscript no_multi stale',
+    reply: 'any',
+    does: 'Lists the append-only files from which past seconds can be restored, as JSON; or returns a piece of one.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) in the files',
+  },
   'SLOTCACHE HOLD': {
     usage: 'epoch milliseconds',
     flags: 'admin noscript no_multi',

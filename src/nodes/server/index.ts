@@ -1,4 +1,5 @@
 export { DataNode } from './data-node';
+export { Loading } from './persistence/loading';
 export { attachWatchdog } from './watchdog/watchdog';
 export { warmUp } from './warm-up';
 export { serverSettings, SERVER_DIRECTIVES, type ServerSettings } from './settings';

@@ -154,6 +154,15 @@ export class Dumps {
     return history.filter((dump) => !expired.includes(dump));
   }
 
+  /** Stores a dump beside those of the schedule, which may be writing one too. So it deletes nothing. Returns its name. */
+  async addExtra(cluster: string, machine: string, open: OpenDump): Promise<string> {
+    const name = this.shelf.nameOf(this.context.world.clock.wallMs(), cluster, machine);
+    const attempts = await this.attempts(cluster);
+    if (attempts.some((dump) => dump.name === name)) throw new Problem('conflict', `${name} exists already`);
+    await this.write(name, nextSequence(attempts), open);
+    return name;
+  }
+
   /** Lets the dumps before sharp drops expire like any others. Returns their names. */
   async acceptDrops(cluster: string): Promise<string[]> {
     const names = beforeDrops(await this.history(cluster)).map(({ name }) => name);

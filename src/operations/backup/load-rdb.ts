@@ -36,7 +36,8 @@ const END_MARK_BYTES = 40;
 
 export interface RdbFile {
   readonly path: string;
-  readonly sha256: string;
+  /** A file that this process has just written needs none. */
+  readonly sha256?: string;
   readonly skipsUnknownKeys?: boolean;
 }
 
@@ -62,7 +63,7 @@ export async function loadRdb(
     signal.throwIfAborted();
   };
   try {
-    if ((await sha256Of(file, (share) => reach(share * CHECKSUM_SHARE))) !== sha256) {
+    if (sha256 !== undefined && (await sha256Of(file, (share) => reach(share * CHECKSUM_SHARE))) !== sha256) {
       throw new CacheError('BAD_RDB', `'${path}' is damaged: its SHA-256 differs from that of the backup`);
     }
     const loader = new RdbLoader(keyspace, file, { keepsExpired: true, skipsUnknownKeys });

@@ -19,7 +19,7 @@ export interface RestoreContext extends OperationContext {
   /** It is null for a single server. */
   readonly control: ConfigClient | null;
   /** Opens a connection in RESP2 to a proxy, or to the single server. */
-  readonly connect: () => Promise<Client>;
+  readonly connect: (options?: { binary: boolean }) => Promise<Client>;
 }
 
 export interface RestorePlan {

@@ -99,20 +99,27 @@ export class Sender {
     return (await this.answered())[0];
   }
 
-  /** Returns what these keys take in the target, with 0 for a missing one. The database must exist, also if no key is given. */
-  async sizesOf(database: number, keys: readonly Uint8Array[], samples: number): Promise<number[]> {
-    let sizes: number[] = [];
+  /** Sends commands that may be repeated, and returns their replies or errors. The database must exist, also if there are none. */
+  async ask(database: number, commands: readonly (readonly CommandArgument[])[]): Promise<(Reply | CacheError)[]> {
+    let replies: (Reply | CacheError)[] = [];
     await this.repeating(async () => {
       await this.select(String(database));
-      if (keys.length === 0) return;
-      const commands = keys.map((key) => ['MEMORY', 'USAGE', key, 'SAMPLES', samples]);
-      const replies = await within(this.world.timers, ANSWER_MS_MAX, 'the cluster', this.client!.pipeline(commands));
+      if (commands.length === 0) return;
+      replies = await within(this.world.timers, ANSWER_MS_MAX, 'the cluster', this.client!.pipeline(commands));
       const passing = replies.find((reply) => reply instanceof CacheError && errorCodeOf(reply) === 'UNKNOWN_OUTCOME');
       if (passing instanceof CacheError) throw new CacheError('UNKNOWN_OUTCOME', passing.message);
-      // If the command is denied, all present keys are taken to stay.
-      sizes = replies.map((reply) => (typeof reply === 'number' ? reply : 0));
     });
-    return sizes;
+    return replies;
+  }
+
+  /** Returns what these keys take in the target, with 0 for a missing one. */
+  async sizesOf(database: number, keys: readonly Uint8Array[], samples: number): Promise<number[]> {
+    const replies = await this.ask(
+      database,
+      keys.map((key) => ['MEMORY', 'USAGE', key, 'SAMPLES', samples]),
+    );
+    // If the command is denied, all present keys are taken to stay.
+    return replies.map((reply) => (typeof reply === 'number' ? reply : 0));
   }
 
   /** Closes only a connection that it has opened. */

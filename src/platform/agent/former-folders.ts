@@ -17,6 +17,7 @@ export type FormerFolder = HostReport['former'][number];
 
 const NAME = /^former-(.+)-(\d{13,})$/;
 const DATA_FILE = /\.(rdb|aof)$/;
+const HISTORY_FILE = /^\d+\..*\.(aof|rdb)$/;
 const FILE = 'former.json';
 const LOOK_EVERY_MS = MINUTE_MS;
 
@@ -92,7 +93,7 @@ export class FormerFolders {
         bytes: sum(sizes, ([, bytes]) => bytes),
       };
     });
-    const liveBytes = all.length === 0 ? 0 : sum(this.sizesIn(join(directory, 'nodes')), ([, bytes]) => bytes);
+    const liveBytes = all.length === 0 ? 0 : this.liveBytesIn(join(directory, 'nodes'));
     const surplus = surplusOf(all, world.files, directory, liveBytes);
     for (const { path } of surplus) {
       world.log('warning', `Deleting ${path}: the disk is short`);
@@ -105,6 +106,11 @@ export class FormerFolders {
     this.storeAtMs = nowMs + HOUR_MS;
     const agesMs = Object.fromEntries(all.map(({ ageMs, path }) => [basename(path), ageMs]));
     writeState(world.files, join(directory, FILE), agesMs);
+  }
+
+  /** The history of a node gives way to its other files, so it needs no room. */
+  private liveBytesIn(folder: string): number {
+    return sum(this.sizesIn(folder), ([name, bytes]) => (HISTORY_FILE.test(name) ? 0 : bytes));
   }
 
   private sizesIn(folder: string): [name: string, bytes: number][] {

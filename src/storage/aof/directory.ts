@@ -21,6 +21,7 @@
  * manifest was lost. Such a directory is refused; otherwise its files would be ignored and overwritten. A single
  * append-only file of an older Redis is adopted as Redis does it.
  */
+import { dirname } from 'node:path';
 import { assert, CacheError, EMPTY_BUFFER, type Files, type Log } from '../../base';
 import { RDB_HEADER_BYTES } from '../rdb/format';
 import { hasRdbMagic } from '../rdb/versions';
@@ -57,6 +58,12 @@ export interface AofDirectoryOptions {
   readonly log: Log;
   /** Runs the given function at once: all work on this thread that follows the work of another thread. */
   readonly run?: (task: () => void) => void;
+  /** @internal Keeps the files that a rewrite has replaced. */
+  readonly keeper?: {
+    /** Returns the text with which their new paths begin; null if they are to be deleted. */
+    prefixFor(paths: readonly string[]): string | null;
+    changed(): void;
+  };
 }
 
 /** The files that a rewrite writes to. */
@@ -207,6 +214,11 @@ export class AofDirectory {
     this.tasks.close();
   }
 
+  /** @internal Whether files of the former set are still in this directory. */
+  get hasReplacedFiles(): boolean {
+    return this.manifest.history.length > 0;
+  }
+
   /** Whether this is the last file of the set. */
   endsWith(path: string): boolean {
     return this.parts.at(-1)?.path === path;
@@ -344,6 +356,7 @@ export class AofDirectory {
     const { history } = this.manifest;
     if (history.length === 0) return;
     try {
+      yield* this.keepHistory();
       for (const { name } of history) yield removing(this.files, this.pathOf(name));
       yield* this.replaceManifest({ ...this.manifest, history: [] });
     } catch (error) {
@@ -351,6 +364,23 @@ export class AofDirectory {
         'warning',
         `Old append-only files could not be removed and will be tried again later: ${(error as Error).message}`,
       );
+    }
+  }
+
+  /** Moves history to its keeper. What cannot be moved is removed like any other history, so that it cannot fill the disk. */
+  private *keepHistory(): OperationSequence {
+    const { files, manifest, options } = this;
+    try {
+      const prefix = options.keeper?.prefixFor(manifest.history.map(({ name }) => this.pathOf(name))) ?? null;
+      if (prefix === null) return;
+      for (const { name } of manifest.history)
+        if (files.size(this.pathOf(name)) !== null) yield renaming(files, this.pathOf(name), prefix + name);
+      yield syncingDirectory(files, dirname(prefix));
+      yield syncingDirectory(files, options.directory);
+    } catch (error) {
+      options.log('warning', `Old append-only files cannot be kept for a restore: ${(error as Error).message}`);
+    } finally {
+      options.keeper?.changed();
     }
   }
 

@@ -28,6 +28,8 @@ export const IMPOSSIBLE = -2;
 export class ItemScanner {
   /** Valid after `isComplete` has returned false: the minimum length of the item. */
   neededBytes = 0;
+  /** Valid after it has returned true: the position after the item, or IMPOSSIBLE. */
+  itemEnd = 0;
   /** Longer strings are invalid. */
   stringBytesMax = Infinity;
 
@@ -75,6 +77,7 @@ export class ItemScanner {
       if (next === MISSING || next > end) return this.stop(start, at, next);
       at = next;
     }
+    this.itemEnd = at;
     this.layout = '';
     this.part = this.measured = 0;
     return true;
@@ -84,12 +87,13 @@ export class ItemScanner {
   private isCompleteString(at: number): boolean {
     const valueAt = this.endOfString(at);
     if (valueAt < 0 || valueAt >= this.end) return false;
-    const next = this.endOfString(valueAt);
-    return next >= 0 && next <= this.end;
+    this.itemEnd = this.endOfString(valueAt);
+    return this.itemEnd >= 0 && this.itemEnd <= this.end;
   }
 
   /** Reports invalid data as complete. */
   private giveUp(): true {
+    this.itemEnd = IMPOSSIBLE;
     this.layout = '';
     this.part = this.measured = this.loops.length = this.left.length = 0;
     return true;

@@ -128,9 +128,8 @@ export function writeLostWrites(
 ): Demotion {
   const { replication, world } = node;
   const { history } = replication;
-  if ((replicationId !== history.id && replicationId !== history.formerId) || forkOffset < 0) return UNKNOWN;
-  // This node may have left that stream even earlier.
-  const offset = replicationId === history.id ? forkOffset : Math.min(forkOffset, history.formerEnd);
+  const offset = keptOffsetOf(history, replicationId, forkOffset);
+  if (offset === null) return UNKNOWN;
   const end = replication.offset;
   if (end <= offset) return NOTHING;
   try {
@@ -141,6 +140,13 @@ export function writeLostWrites(
     world.log('warning', `${loss}, and cannot be saved: ${reasonOf(error)}`);
     return { ...UNKNOWN, discardedBytes: end - offset };
   }
+}
+
+/** Up to which offset the successor has the stream of this node; null if that is unknown. */
+export function keptOffsetOf(history: History, replicationId: string, forkOffset: number): number | null {
+  if ((replicationId !== history.id && replicationId !== history.formerId) || forkOffset < 0) return null;
+  // This node may have left that stream even earlier.
+  return replicationId === history.id ? forkOffset : Math.min(forkOffset, history.formerEnd);
 }
 
 /** @throws CacheError FILE_FAILED */

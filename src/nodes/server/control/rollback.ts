@@ -19,7 +19,7 @@ import type { DataNode } from '../data-node';
 import { failureOf, pathIn, reasonOf } from '../persistence/paths';
 import { rdbOptions } from '../persistence/snapshot-options';
 import { SnapshotRun } from '../persistence/snapshot-run';
-import { freeName, writeLostWrites, type Demotion } from './lost-writes';
+import { freeName, keptOffsetOf, writeLostWrites, type Demotion } from './lost-writes';
 
 const MUCH_LARGER_FACTOR = 2;
 
@@ -60,6 +60,7 @@ export class Rollback {
     // A server that has never had a replica has no stream, so its offset says nothing about its data.
     const isComparable = id === replication.history.id || (controlPlane === null && replication.offset > 0);
     const isMasterAhead = isComparable && offset >= replication.offset;
+    if (!isMasterAhead && controlPlane !== null) this.markDropped();
     if (isMasterAhead || keyspace.usedDatabases().every(({ size }) => size === 0)) return true;
     if (controlPlane === null && !persistence.keepsFiles) return true;
     // If nothing was saved so far, a newer fork may give another result.
@@ -81,6 +82,14 @@ export class Rollback {
 
   stop(): void {
     this.run?.abandon();
+  }
+
+  /** No restore may bring these writes back. If the fork is unknown, any write may be among them. */
+  private markDropped(): void {
+    const { history, offset } = this.node.replication;
+    const keptOffset = keptOffsetOf(history, this.fork.forkStream, this.fork.forkOffset) ?? 0;
+    const streams = [history.id, ...history.forks.flatMap(({ end, id }) => (end > keptOffset ? id : []))];
+    if (offset > keptOffset) this.node.persistence.history.noteDropped(streams, keptOffset);
   }
 
   private beginSnapshot(): void {

@@ -20,6 +20,7 @@ import type { NodeCall, NodeHandler } from '../node-call';
 import { configHandlers } from './config';
 import { controlHandlers } from './control';
 import { debugHandlers } from './debug';
+import { historyHandlers } from './history';
 import { hotKeysHandlers } from './hot-keys';
 import { databaseHandlers } from './keys/keyspace-wide';
 import { latencyHandlers } from './latency';
@@ -38,6 +39,7 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...introspectionHandlers,
   ...aclHandlers,
   ...configHandlers,
+  ...historyHandlers,
   ...controlHandlers,
   ...databaseHandlers,
   ...debugHandlers,

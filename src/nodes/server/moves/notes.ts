@@ -9,6 +9,7 @@ import {
   CONSUMER_SEEN,
   noteOf,
   SWEEP_MARK,
+  TIME_NOTE,
   TYPE_STREAM,
   VIEW_NOTE,
   type Journal,
@@ -29,6 +30,7 @@ export function takeNote(call: NodeCall): void {
   call.reply.ok();
   if (name === VIEW_NOTE && call.session.isFromMaster) node.directPort?.doubtView();
   if (name === SWEEP_MARK) node.persistence.sweepMark = words.join(' ');
+  else if (name === TIME_NOTE && node.persistence.times !== null) node.persistence.times.take(words);
   else if (name === CHANGES_MARK) node.persistence.changesMark = words.join(' ');
   else if (name === COMPRESSED_FIELD) node.keyspace.compression.inherit(words[0] === '1');
   else if (name === CONSUMER_ACTIVE && words.length === 4) setTime(call, words, 'setActive');

@@ -220,6 +220,7 @@ export class SlotMoves implements StockTargetHost {
     const { placement } = node.keyspace;
     if (placement.modes.signature !== view.databases.signature) this.surveys.clear();
     if (!isFailpointOn('whole-moves-by-key')) placement.modes = view.databases;
+    node.persistence.times?.follow(view, group);
     node.persistence.tail.want(view.moves.some(({ target }) => target === group));
     if (view.moves.some(({ source }) => source === group)) node.persistence.saveWithMark();
     this.followExport(view.moves.find(({ exporter }) => exporter === node.runId));

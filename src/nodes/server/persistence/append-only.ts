@@ -17,11 +17,11 @@
  * durable again before it appends (`AofDirectory.renewLast`).
  */
 import { assert, AwakeClock, CacheError, EMPTY_BUFFER, type LogLevel } from '../../../base';
-import { AofDirectory, AofWriter, type FileOperation, type JournalSink } from '../../../storage';
+import { AofDirectory, AofWriter, firstSecondOf, type FileOperation, type JournalSink } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { AppendHealth } from './append-health';
 import { LogFile } from './log-file';
-import { failureOf, reasonOf } from './paths';
+import { failureOf, isDiskFull, reasonOf } from './paths';
 
 /** Under `everysec`, older bytes at risk are synced on another thread, and still older ones make replies wait. */
 const SYNC_AT_RISK_MS = 800;
@@ -75,6 +75,7 @@ export class AppendOnly implements JournalSink {
   private writtenStreamOffset = NO_OFFSET;
   /** The next increment, during the change to it; see `beginSwitch`. */
   private next: LogFile | null = null;
+  private writeHead: (() => void) | null = null;
 
   constructor(private readonly node: DataNode) {
     this.health = new AppendHealth(node.settings, node.world.log, (error) => node.emit('failed', error));
@@ -91,6 +92,7 @@ export class AppendOnly implements JournalSink {
       filename: settings.values['appendfilename'],
       log: world.log,
       run: (task) => this.node.tasks.timed(task),
+      keeper: this.node.persistence.history,
     });
     directory.open();
     return (this.openDirectory = directory);
@@ -171,6 +173,7 @@ export class AppendOnly implements JournalSink {
     const last = directory.parts.at(-1);
     if (last?.kind === 'incremental' && endsWithBatch) {
       this.resumeIn(last.path, sealStart);
+      this.beginTimes();
     } else {
       // The process that wrote it may have died before the sync.
       if (last !== undefined) this.syncFile(last.path);
@@ -187,9 +190,33 @@ export class AppendOnly implements JournalSink {
    */
   private resumeIn(path: string, sealStart: number | null): void {
     let doubt = failureOf(() => this.directory.renewLast(sealStart));
-    this.appendTo(path, 'on');
+    this.appendTo(path, 'on', false);
     doubt ??= failureOf(() => this.current?.seal());
     if (doubt !== null) this.health.doubt(doubt);
+  }
+
+  /** Files without times, as of 0.5.0, get an increment with a head. Otherwise their history would begin with the next rewrite. */
+  private beginTimes(): void {
+    const { directory, node } = this;
+    const paths = directory.parts.map(({ path }) => path);
+    if (this.health.syncFailure !== null) return;
+    failureOf(() => {
+      if (firstSecondOf(node.world.files, paths) !== null) return;
+      this.current!.sync();
+      this.appendTo(directory.startIncrement(), 'on');
+    });
+  }
+
+  /**
+   * Returns a function that writes the present time of the data to the current file; see storage/aof/times.ts. Each increment begins
+   * with it. That of a single server also ends with it, as a proof that no write is missing. If that fails, the history has a gap.
+   */
+  private timeWriter(): () => void {
+    const { clock, persistence, replication } = this.node;
+    const { streamPosition } = replication;
+    const note = persistence.times?.head() ?? EMPTY_BUFFER;
+    const second = persistence.times === null ? Math.floor(clock.wallMs() / 1000) : null;
+    return () => void failureOf(() => this.current!.write(note, 0, note.length, second, streamPosition));
   }
 
   private syncFile(path: string): void {
@@ -205,7 +232,7 @@ export class AppendOnly implements JournalSink {
    * Writes the journal to this increment from now on. The files before it must be durable, or no longer needed.
    * @throws CacheError FILE_FAILED
    */
-  appendTo(increment: string, state: 'starting' | 'on'): void {
+  appendTo(increment: string, state: 'starting' | 'on', isNew = true): void {
     const { journal } = this.node;
     const file = this.openFile(increment);
     this.current?.close();
@@ -217,6 +244,8 @@ export class AppendOnly implements JournalSink {
     journal.commit();
     journal.setFile(this);
     journal.forgetDatabase();
+    if (isNew) this.timeWriter()();
+    this.node.persistence.history.changed();
   }
 
   private openFile(increment: string): LogFile {
@@ -259,6 +288,8 @@ export class AppendOnly implements JournalSink {
     if (this.health.syncFailure !== null || !this.tryCommit()) {
       throw new CacheError('FILE_FAILED', this.health.failure ?? 'the append-only file has failed');
     }
+    this.writeHead = this.timeWriter();
+    if (this.node.persistence.times === null) this.writeHead();
     this.next = this.openFile(increment);
     journal.isHeld = true;
     journal.forgetDatabase();
@@ -287,6 +318,7 @@ export class AppendOnly implements JournalSink {
       current?.close();
       this.current = next;
       this.measure(increment);
+      this.writeHead!();
     }
     this.commit();
   }
@@ -332,6 +364,7 @@ export class AppendOnly implements JournalSink {
     this.measure(null);
     this.baseBytes = this.currentBytes;
     this.health.renewed(syncFailuresBefore);
+    this.node.persistence.history.changed();
     this.onSynced();
   }
 
@@ -362,15 +395,14 @@ export class AppendOnly implements JournalSink {
 
   /** Called by the journal, whose sink this is. */
   write(buffer: Uint8Array, start: number, end: number): void {
-    const { settings, world } = this.node;
+    const { keyspace, persistence, settings } = this.node;
     const { values } = settings;
-    let stamp: number | null = null;
-    if (values['aof-timestamp-enabled']) {
-      const seconds = Math.floor(world.clock.wallMs() / 1000);
-      if (seconds !== this.stampedSeconds) stamp = this.stampedSeconds = seconds;
-    }
+    const second = Math.floor(keyspace.nowMs / 1000);
+    const hasStamps = persistence.times === null || values['aof-timestamp-enabled'];
+    const stamp = hasStamps && second !== this.stampedSeconds ? second : null;
     const { streamPosition } = this.node.replication;
     this.current!.write(buffer, start, end, stamp, streamPosition);
+    this.stampedSeconds = second;
     this.writtenStreamOffset = streamPosition?.offset ?? NO_OFFSET;
     this.current!.writtenOffset = this.node.journal.offset;
     this.needsSync ||= values['appendfsync'] === 'always';
@@ -408,6 +440,7 @@ export class AppendOnly implements JournalSink {
     try {
       journal.commit();
     } catch (error) {
+      if (isDiskFull(error) && this.node.persistence.history.giveWay()) return this.tryCommit();
       this.health.writeFailed(error);
       diskHold.closeAll();
       return false;
@@ -507,6 +540,7 @@ export class AppendOnly implements JournalSink {
     if (current === null) return;
     try {
       node.journal.commit();
+      if (node.persistence.times === null) this.timeWriter()();
       if (this.health.syncFailure === null) current.seal(node.replication.streamPosition);
       node.diskHold.release();
     } finally {

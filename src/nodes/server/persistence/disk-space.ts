@@ -11,6 +11,11 @@ const RESERVE_BYTES_MAX = GIB;
 
 type Space = Readonly<Record<'freeBytes' | 'totalBytes', number>> | null;
 
+/** The bytes that should stay free on a disk of this size. */
+export function reserveOf(totalBytes: number): number {
+  return Math.min(RESERVE_BYTES_MAX, RESERVE_SHARE * totalBytes);
+}
+
 export class DiskSpace {
   private space: Space = null;
   private measuredMs = -Infinity;
@@ -22,9 +27,8 @@ export class DiskSpace {
     const { memory, persistence } = this.node;
     const space = this.recent();
     if (space === null) return null;
-    const reserveBytes = Math.min(RESERVE_BYTES_MAX, RESERVE_SHARE * space.totalBytes);
     const snapshotBytes = persistence.isSnapshotRunning ? 0 : memory.usedBytes();
-    return space.freeBytes < reserveBytes + snapshotBytes ? space.freeBytes : null;
+    return space.freeBytes < reserveOf(space.totalBytes) + snapshotBytes ? space.freeBytes : null;
   }
 
   *samples(): Iterable<Sample> {

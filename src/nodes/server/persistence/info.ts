@@ -20,6 +20,7 @@ export function fileStateFields({ persistence, states }: DataNode) {
     aof_enabled: Number(appendOnly.state !== 'off'),
     aof_last_bgrewrite_status: status(!rewrites.hasFailed),
     aof_last_write_status: status(appendOnly.health.failure === null),
+    slotcache_history_since: persistence.history.since,
   };
 }
 
@@ -62,6 +63,7 @@ export function persistenceFields(node: DataNode): Fields {
     module_fork_in_progress: 0,
     module_fork_last_cow_size: 0,
     ...(state.slotcache_set_aside !== undefined && { slotcache_set_aside: state.slotcache_set_aside }),
+    slotcache_history_since: state.slotcache_history_since,
     ...(appendOnly.state === 'off' ? {} : appendOnlyFields(node)),
     ...loadingFields(node),
   };

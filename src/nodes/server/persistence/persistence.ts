@@ -15,6 +15,7 @@ import { AppendOnly } from './append-only';
 import { BackgroundSave } from './background-save';
 import { DirectoryLock } from './directory-lock';
 import { FileChoice } from './file-choice';
+import { HistoryFiles } from './history-files';
 import { LoadPeak } from './load-peak';
 import { LoadRoom } from './load-room';
 import { Loading, type LoadingProgress } from './loading';
@@ -22,6 +23,7 @@ import { failureOf, pathIn, reasonOf } from './paths';
 import { Rewrite } from './rewrite';
 import { SaveTail } from './save-tail';
 import { SetAside } from './set-aside';
+import { TimeNotes } from './time-notes';
 
 /** How often save points, the growth of the append-only file, failures and the age of unsynced bytes are checked. */
 const TICK_MS = 100;
@@ -36,6 +38,9 @@ export class Persistence {
   /** @internal */ readonly loadPeak: LoadPeak;
   /** @internal */ readonly choice: FileChoice;
   /** @internal */ readonly setAside: SetAside;
+  readonly history: HistoryFiles;
+  /** It is null for a single server. */
+  readonly times: TimeNotes | null;
   /** Progress of loading; null if nothing is being loaded. */
   loading: LoadingProgress | null = null;
   /** Numbers of the last RDB that was loaded. */
@@ -74,6 +79,8 @@ export class Persistence {
     this.loadPeak = new LoadPeak(node);
     this.choice = new FileChoice(node);
     this.setAside = new SetAside(node);
+    this.history = new HistoryFiles(node);
+    this.times = node.journal.preface = settings.values['config-servers'].length > 0 ? new TimeNotes(node) : null;
     this.saves = new BackgroundSave(node, lockDirectory, ended);
     this.rewrites = new Rewrite(node, this.appendOnly, lockDirectory, ended);
     this.appendOnly.health.onChange = () => this.updateGate();
@@ -329,7 +336,9 @@ export class Persistence {
     this.tail.tick();
     this.loadPeak.note();
     this.choice.tick();
+    this.history.tick();
     this.setAside.tick();
+    if (this.times !== null) this.node.tasks.outsideScripts(this.times.tellPlacement);
     this.node.tasks.outsideScripts(this.beginDueSnapshot);
   }
 
@@ -427,6 +436,7 @@ export class Persistence {
     this.saves.abandon();
     this.rewrites.abandon();
     this.closeAppendOnly();
+    this.times?.forget();
   }
 
   /** The data are complete again, or count as complete. From now on they are written to disk again. */
@@ -511,7 +521,9 @@ export class Persistence {
     settings.onChange('dir', () => {
       this.appendOnly.forgetDirectory();
       this.choice.forgetLog();
+      this.history.changed();
     });
+    settings.onChange('history-keep', () => this.history.changed());
     for (const name of ['dir', 'dbfilename'] as const) settings.onChange(name, () => this.tail.end());
     settings.onChange('appendonly', (isOn) => this.node.tasks.betweenCommands(() => this.switchAppendOnly(isOn)));
     settings.onChange('save', () => {
@@ -529,6 +541,7 @@ export class Persistence {
     rewrites.abandon();
     if (!isOn) {
       this.closeAppendOnly();
+      this.times?.forget();
       return;
     }
     appendOnly.state = 'starting';
@@ -544,6 +557,7 @@ export class Persistence {
       this.node.world.log('warning', `The append-only file could not be written completely: ${reasonOf(error)}`);
     }
     if (wasOn) this.choice.noteLog();
+    this.history.changed();
   }
 
   // ── refusals ─────────────────────────────────────────────────────────────────────────────────────────────────

@@ -12,7 +12,7 @@ import { CacheError } from '../../../base';
 import { SnapshotFile, type FileOperation, type RewritePaths } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { AppendOnly } from './append-only';
-import { reasonOf } from './paths';
+import { isDiskFull, reasonOf } from './paths';
 import { rdbOptions } from './snapshot-options';
 import { SnapshotRun } from './snapshot-run';
 
@@ -251,6 +251,7 @@ export class Rewrite {
 
   private failed(error: unknown): void {
     const { world } = this.node;
+    if (isDiskFull(error)) this.node.persistence.history.giveWay();
     this.hasFailed = true;
     this.consecutiveFailures++;
     const delayMinutes = Math.min(DELAY_MINUTES_MAX, 2 ** (this.consecutiveFailures - FAILURES_FREE));

@@ -75,7 +75,17 @@ export const PERSISTENCE_SETTINGS = {
   ),
   'aof-load-truncated': ofCluster(yesNo(true, { does: 'Starts even if the end of the append-only file is missing.' })),
   'aof-use-rdb-preamble': ofCluster(yesNo(true, { does: 'Begins a rewritten append-only file with an RDB.' })),
-  'aof-timestamp-enabled': ofCluster(yesNo(false, { does: 'Records times in the append-only file.' })),
+  'aof-timestamp-enabled': ofCluster(
+    yesNo(false, {
+      does: 'Lets a member of a group record times in the append-only file as Redis does. A single server always does.',
+    }),
+  ),
+  'history-keep': ofCluster(
+    text('1d', {
+      check: (value) => (/^(0|\d{1,4}[mhd])$/i.test(value) ? null : 'must be a time such as 30m, 6h or 7d, or 0'),
+      does: 'How long replaced append-only files stay for `slotcache backups restore --at`, as in `6h` or `7d`; 0 deletes them.',
+    }),
+  ),
   'shutdown-on-sigint': ofCluster(shutdownOptions({ does: 'Options of the SHUTDOWN that SIGINT causes.' })),
   'shutdown-on-sigterm': ofCluster(shutdownOptions({ does: 'Options of the SHUTDOWN that SIGTERM causes.' })),
   'shutdown-timeout': ofCluster(

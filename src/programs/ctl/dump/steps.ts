@@ -1,37 +1,30 @@
 /**
- * `slotcache backups create` and `slotcache backups restore`: their files and logins. A restore checks all its input before it sends a key.
+ * `slotcache backups restore`: its files and logins. A restore checks all its input before it sends a key.
  */
 import { createReadStream, mkdtempSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { CacheError, replaceFileLater, type Pieces, type World } from '../../../base';
 import {
-  backUp,
   badInput,
   checkRdb,
-  contentText,
   destinationOf,
-  DirectoryDestination,
-  dumpOf,
   Dumps,
+  deleteMatching,
   evictedKeysOf,
+  secondText,
+  type HistoryContext,
   findShortage,
-  findSurvivors,
   hasKeys,
-  KEPT_COUNT_MIN,
-  lastDropOf,
   loadRdb,
   logIn,
   Problem,
   readManifest,
   restore,
-  seriesShelf,
   setupIn,
-  snapshotOf,
   STANDALONE_LAYOUT,
   unpack,
   type Layout,
   type NodeLogin,
-  type OpenDump,
   type RdbFile,
   type RestoreContext,
   type Setup,
@@ -47,7 +40,7 @@ import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../ve
 import { hasLostWrites, isUnacknowledged, replayLostWrites } from './lost-writes';
 import { isFolder, snapshotOfFolder } from './set-aside';
 import { restoreLayout, restoreSettings, restoreUsers } from './setup';
-import { sparingLarger } from './spare';
+import { awaitUndoPoint, keepsHistory, pastOf, previewed } from './undo';
 
 interface Input {
   readonly name: string;
@@ -66,78 +59,15 @@ interface Unpacked {
 const RDB_MAGIC = /^(REDIS|VALKEY)/;
 const MAGIC_BYTES = 6;
 
-export async function dump(context: VerbContext, path: string | undefined, options: VerbOptions): Promise<void> {
-  const operation = operationOf(context);
-  const { signal, world } = operation;
-  const save =
-    path === undefined
-      ? context.pipes?.write
-      : (all: Pieces) => replaceFileLater(world.files, path, sparingLarger(world, path, all, context.say));
-  if (save === undefined)
-    throw new Failure(EXIT.usage, 'name a file, or redirect the output (kubectl exec: without -t)');
-  const { keep, standalone, survivor } = valuesOf(options);
-  if (keep !== undefined && (path === undefined || !/^[1-9]\d*$/.test(keep)))
-    throw new Failure(EXIT.usage, '--keep needs a number above 0, and a path with which the names of the files begin');
-  const own = loginOf(context);
-  const facts = (standalone ?? survivor) === undefined ? await context.control.read('DUALWRITE FACTS') : null;
-  const login = serverAccessOf(own, options, facts);
-  const loginAt = (member: string): NodeLogin => ({ ...checkedAddress(member), ...login });
-  const withoutConfigs = async () => {
-    const { members, view } =
-      survivor === undefined
-        ? { members: [standalone!], view: null }
-        : await findSurvivors({ ...operation, loginAt }, survivor);
-    const snapshots = members.map((member) => ({
-      member,
-      pieces: snapshotOf(world, loginAt(member), signal, view !== null),
-    }));
-    return { snapshots, view, keys: undefined };
-  };
-  const open = async () => {
-    const sources =
-      (standalone ?? survivor) === undefined
-        ? await backUp({ ...operation, loginAt, prefersReplicas: false })
-        : await withoutConfigs();
-    return { pieces: dumpOf(sources, context.say), keys: sources.keys };
-  };
-  const saving =
-    keep === undefined
-      ? open().then(async ({ keys, pieces }) => {
-          await save(pieces);
-          if (keys !== undefined) context.say(`${countText(keys())} keys are saved`);
-        })
-      : addToSeries(context, resolve(path!), Number(keep), open);
-  await saving.catch(askForPassword(options, 'the data nodes', '--server-password-file'));
-  context.say('the dump is complete');
-}
-
-/** Only the run that finds a sharp drop fails, because a schedule such as cron has no other way to report it. */
-async function addToSeries(context: VerbContext, prefix: string, count: number, open: OpenDump): Promise<void> {
-  const operation = operationOf(context);
-  const folder = new DirectoryDestination(operation.world.files, dirname(prefix));
-  const dumps = new Dumps(folder, operation, seriesShelf(basename(prefix)));
-  const history = await dumps.add('', '', open, { keepMs: 0, count, countMin: Math.min(count, KEPT_COUNT_MIN) });
-  context.say(`${history[0].name}.dump has ${contentText(history[0])}`);
-  context.say(
-    `kept: ${history
-      .map(({ name }) => `${name}.dump`)
-      .reverse()
-      .join(' ')}`,
-  );
-  const drop = lastDropOf(history);
-  if (drop === null) return;
-  if (drop.before === history[1]) throw new Failure(EXIT.degraded, `the dump is complete. ${drop.text}`);
-  context.say(`warning: ${drop.text}`);
-}
-
 export async function restoreFiles(
   context: VerbContext,
   paths: readonly string[],
   options: VerbOptions,
 ): Promise<void> {
+  if ((options.at ?? options.match) !== undefined) return restoreChosen(context, paths, options);
   const inputs = await inputsOf(context, paths, options);
   const target = await targetOf(context, options);
-  const { connect, report, signal, world } = target;
+  const { world } = target;
   const flushes = options.flush === true;
   const isFilled = await hasKeys(target).catch(askForPassword(options, 'the proxy', '--proxy-password-file'));
   if (paths.some(hasLostWrites)) return replay(context, target, paths, options, isFilled);
@@ -166,14 +96,7 @@ export async function restoreFiles(
     const refused = withSettings ? await restoreSettings(context.control, setup!) : [];
     if (options.force !== true)
       refuseShortage(target, await findShortage(target, files, flushes), !paths.some(isFolder));
-    const load = async (): Promise<number> => {
-      let keys = 0;
-      for (const [i, file] of files.entries()) {
-        const progress = (share: number): void => report(`${Math.floor((100 * (i + share)) / files.length)} %`);
-        keys += (await loadRdb(world, file, connect, signal, progress)).keys;
-      }
-      return keys;
-    };
+    const load = (): Promise<number> => loadAll(target, files);
     const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
     if (withSettings) await restoreUsers(context.control, setup!);
     else if (options.backup !== undefined) context.say('users and settings stay as they are; see --with-settings');
@@ -183,6 +106,75 @@ export async function restoreFiles(
   } finally {
     folder.remove();
   }
+}
+
+/** With `--at` or `--match`, a restore shows first what it would do. */
+async function restoreChosen(context: VerbContext, paths: readonly string[], options: VerbOptions): Promise<void> {
+  const { at, backup, match } = valuesOf(options);
+  if (
+    options.withSettings === true ||
+    paths.some(hasLostWrites) ||
+    (at !== undefined && (paths[0] ?? backup) !== undefined)
+  )
+    throw new Failure(
+      EXIT.usage,
+      '--at takes no backup, and neither it nor --match goes with --with-settings or lost writes',
+    );
+  const inputs = at === undefined ? await inputsOf(context, paths, options) : [];
+  const target = await targetOf(context, options);
+  await hasKeys(target).catch(askForPassword(options, 'the proxy', '--proxy-password-file'));
+  const folder = makeRestoreFolder();
+  try {
+    const unpacked = await unpackInto(target.world, folder.path, inputs, options.skipUnknownKeys === true);
+    const past =
+      at === undefined
+        ? null
+        : await pastOf(await membersOf(context, options), at, folder.path).catch(
+            askForPassword(options, 'the data nodes', '--server-password-file'),
+          );
+    const origin = past === null ? inputs.map(({ name }) => name).join(' ') : secondText(past.second);
+    const sources =
+      past?.sources ??
+      unpacked.files.map(({ path, skipsUnknownKeys }) => ({
+        name: origin,
+        base: path,
+        logs: [],
+        owns: null,
+        skipsUnknownKeys,
+      }));
+    const { counts, files, text } = await previewed(target, sources, folder.path, options);
+    context.say(`back to ${origin}:\n${text}`);
+    const flushesAll = options.flush === true && match === undefined;
+    if (options.force !== true) refuseShortage(target, await findShortage(target, files, flushesAll), false);
+    await context.confirm(options, {
+      question: 'Restore them?',
+      yesDoes: 'restores them',
+      declined: 'nothing was restored',
+    });
+    const undo =
+      past === null && !(await keepsHistory(target)) ? null : await awaitUndoPoint(target, past?.aheadMs ?? 0, options);
+    if (undo !== null) context.say(`to undo this restore: ${undo}`);
+    const load = async (): Promise<number> => {
+      if (options.flush === true && match !== undefined) await deleteMatching(target, match);
+      return loadAll(target, files);
+    };
+    // The keys of a past second have been in this cluster, so they fit its layout.
+    const layout = past === null ? unpacked.layout : { rules: [] };
+    const restored = await restore(target, { layout, load, flushes: flushesAll, isForced: options.force === true });
+    const outcome = { ...restored, ...counts, undo };
+    showOutcome(context, outcome, `restored ${countText(restored.keys)} keys`, options);
+  } finally {
+    folder.remove();
+  }
+}
+
+async function loadAll({ connect, report, signal, world }: RestoreContext, files: readonly RdbFile[]): Promise<number> {
+  let keys = 0;
+  for (const [i, file] of files.entries()) {
+    const progress = (share: number): void => report(`${Math.floor((100 * (i + share)) / files.length)} %`);
+    keys += (await loadRdb(world, file, connect, signal, progress)).keys;
+  }
+  return keys;
 }
 
 /** @param mayFlush whether the input is a whole backup, so that `--flush` is a remedy */
@@ -308,6 +300,15 @@ export function dumpsOf(context: VerbContext): Dumps {
   return new Dumps(destinationOf({ settings, world: operation.world }), operation);
 }
 
+/** How the data nodes are reached. */
+export async function membersOf(context: VerbContext, options: VerbOptions): Promise<HistoryContext> {
+  const { standalone, survivor } = valuesOf(options);
+  const control = (standalone ?? survivor) === undefined ? context.control : null;
+  const login = serverAccessOf(loginOf(context), options, (await control?.read('DUALWRITE FACTS')) ?? null);
+  const loginAt = (member: string): NodeLogin => ({ ...checkedAddress(member), ...login });
+  return { ...operationOf(context), control, standalone, loginAt };
+}
+
 /** Stays with a proxy until it refuses a connection. */
 export async function targetOf(context: VerbContext, options: VerbOptions): Promise<RestoreContext> {
   const { proxy, standalone } = valuesOf(options);
@@ -317,13 +318,15 @@ export async function targetOf(context: VerbContext, options: VerbOptions): Prom
   const own = named === undefined ? login.proxy : checkedAddress(named);
   const addresses = own === undefined ? (await registeredProxies(context)).map(checkedAddress) : [own];
   const operation = operationOf(context);
-  const connect = () =>
-    logIn(operation.world.timers, { ...addresses[0], ...access }, { protocol: 2, limitMs: context.timeoutMs }).catch(
-      (error: unknown) => {
-        addresses.push(addresses.shift()!);
-        throw error;
-      },
-    );
+  const connect: RestoreContext['connect'] = (more) =>
+    logIn(
+      operation.world.timers,
+      { ...addresses[0], ...access },
+      { ...more, protocol: 2, limitMs: context.timeoutMs },
+    ).catch((error: unknown) => {
+      addresses.push(addresses.shift()!);
+      throw error;
+    });
   return { ...operation, connect, ...(standalone !== undefined && { control: null }) };
 }
 
@@ -397,7 +400,7 @@ export function askForPassword(options: VerbOptions, node: string, option: strin
   };
 }
 
-function loginOf({ login }: VerbContext): ConfigLogin {
+export function loginOf({ login }: VerbContext): ConfigLogin {
   if (login === null) throw new Failure(EXIT.usage, "for a cluster of cache-admin, use 'slotcache clusters backups'");
   return login;
 }

@@ -10,13 +10,18 @@ import type { Heading, Verb, VerbContext, VerbOptions } from '../verb';
 
 const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password-file'] as const;
 
+const SERVER_PASSWORD = [
+  '--server-password-file <file>',
+  'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
+] as const;
+
 const OF_PLATFORM = "the backups of the platform are under 'slotcache clusters backups'";
 
 export const DUMP_VERBS: readonly (Heading | Verb)[] = [
   {
     name: 'backups',
     description: 'backups of a cluster without an admin',
-    daily: ['change', 'list, create and restore backups'],
+    daily: ['change', 'list, create and restore backups; undo with restore --at 10m'],
     usageHint: OF_PLATFORM,
   },
   {
@@ -29,12 +34,12 @@ export const DUMP_VERBS: readonly (Heading | Verb)[] = [
     kind: 'read',
     name: 'backups create',
     syntax: '[file]',
-    description: 'back up the keys, functions, users and settings, to a file or standard output',
+    description:
+      "back up the keys, functions, users and settings: to a file, to the machine's destination, or with - to standard output",
     options: [
-      [
-        '--server-password-file <file>',
-        'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
-      ],
+      ['--at <time>', 'the keys as they were at that time, as for `backups restore`'],
+      ['--match <pattern>', 'with --at: only these keys'],
+      SERVER_PASSWORD,
       [
         '--survivor <address>',
         'without config servers: find the groups through this data node; the last writes may be missing',
@@ -42,28 +47,34 @@ export const DUMP_VERBS: readonly (Heading | Verb)[] = [
       ['--keep <count>', 'for cron: write FILE-TIME.dump, and keep so many; code 5 if it is far smaller than the last'],
       STANDALONE,
     ],
-    steps: async (context, _words, options) =>
-      (await stepsFor(context)).dump(context, context.args.at(0), options).catch(fail),
+    async steps(context, _words, options) {
+      await stepsFor(context);
+      return (await import('./create')).dump(context, context.args.at(0), options).catch(fail);
+    },
   },
   {
     kind: 'change',
     name: 'backups restore',
     syntax: '[backups...]',
     description:
-      "load a scheduled backup by its name or 'latest'; or files, standard input, or data that were set aside",
+      "go back to a time with --at; or load a scheduled backup by its name or 'latest', files, standard input, or data that were set aside",
     options: [
+      ['--at <time>', 'in place of a backup: the keys as they were at 14:20, at 2027-01-31T14:20:05Z, or 10m ago'],
+      ['--match <pattern>', "only the keys that match, as in 'cart:*'; all others stay"],
+      ['--yes', 'with --at or --match: do not ask'],
       ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
       ['--with-settings', 'also restore users, settings, slot rules and database modes'],
       ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
       ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
       ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
-      ['--flush', 'delete all keys of the cluster first'],
+      ['--flush', 'delete all keys of the cluster first; with --match, those that match'],
       ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
       [
         '--force',
         'even if keys of one group may be divided, the data may not fit, --flush leaves little, or lost writes were not acknowledged',
       ],
       ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
+      SERVER_PASSWORD,
       STANDALONE,
     ],
     steps: (context, _words, options) => (options.abandon === true ? abandon : restore)(context, options),

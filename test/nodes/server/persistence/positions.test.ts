@@ -34,7 +34,10 @@ async function startPair(settings: Settings): Promise<[OwnPeer, OwnPeer]> {
 
 /** Copies the files that a kill of this node would leave. */
 async function filesOf(peer: OwnPeer): Promise<string> {
-  await until(() => peer.node.persistence.appendOnly.state !== 'starting');
+  const { appendOnly } = peer.node.persistence;
+  await until(
+    () => appendOnly.state === 'off' || (appendOnly.state === 'on' && !appendOnly.directory.hasReplacedFiles),
+  );
   const copy = makeFolder();
   cpSync(peer.directory, copy, { recursive: true, filter: (path) => !path.includes('slotcache.lock') });
   return copy;

@@ -32,6 +32,10 @@ export class GetPatterns {
     return Math.max(1, this.positions.length);
   }
 
+  get nameKeys(): boolean {
+    return this.positions.all.some((_, i) => this.at(i).hasStar);
+  }
+
   addArgument(position: number): void {
     this.positions.push(position);
   }

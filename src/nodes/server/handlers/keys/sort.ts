@@ -235,9 +235,10 @@ function reply(call: Call, { gets }: Options, chosen: Chosen): void {
 
 /**
  * Stores what would be replied as a list; missing values become empty texts. `isOrderArbitrary` means that elements
- * with equal weights have the order of a set on this node, so the resulting list itself must be propagated.
+ * with equal weights have the order of a set on this node, so the resulting list itself must be propagated. So it must if
+ * a pattern names keys, because a restore from the history could not tell which keys the list depends on.
  */
-function store(call: Call, { gets, destination }: Options, chosen: Chosen, isOrderArbitrary: boolean): void {
+function store(call: Call, { by, gets, destination }: Options, chosen: Chosen, isOrderArbitrary: boolean): void {
   const stored = chosen.count * gets.length;
   const draft = call.listDraft;
   try {
@@ -255,7 +256,8 @@ function store(call: Call, { gets, destination }: Options, chosen: Chosen, isOrd
       }
     }
     if (stored > 0) {
-      if (isOrderArbitrary && call.isPropagating) propagateList(call, destination, list);
+      if ((isOrderArbitrary || by?.hasStar === true || gets.nameKeys) && call.isPropagating)
+        propagateList(call, destination, list);
       call.replacing(destination, TYPE_LIST);
       draft.moveTo(call.database, call.arg(destination));
       call.changed(stored, 'sortstore', destination);
