@@ -24,6 +24,8 @@ export const CAPABILITY_LEVELS = {
   'direct-ports': 4,
   /** The state says which replicas confirm the writes of a master. */
   confirmers: 5,
+  /** Mass deletions are events. */
+  deletions: 5,
   /** The leader alone judges the name of a setting, before it proposes it. COMMON SET has the option REPLACES. */
   scopes: 5,
 } as const;

@@ -70,7 +70,7 @@ test('status has each problem with its remedy, and no control characters', async
   const { stdout } = await run(withStatus({ leader: 1, verdict: 'failing', problems }), 'status', TERMINAL);
   expect(
     stdout
-      .replace(/^(memory|load|groups|backup) .*\n/gm, '')
+      .replace(/^(memory|load|groups|backup|history) .*\n/gm, '')
       .split('\n')
       .slice(0, 6),
   ).toEqual([
@@ -83,6 +83,15 @@ test('status has each problem with its remedy, and no control characters', async
   ]);
   expect(widthOf(stdout)).toBeLessThanOrEqual(120);
   expect(stdout).not.toContain('\x1b');
+});
+
+test.each([
+  [86_400, /^history +reaches back .*, to 1970-01-02 00:00:00 UTC$/m],
+  [0, /^history +none: a group keeps no history/m],
+  [null, /^history +unknown: a group does not answer$/m],
+])('status says how far back the history reaches: %s', async (since, line) => {
+  const { stdout } = await run(withStatus({ leader: 1, verdict: 'healthy', 'history-since': since }), 'status');
+  expect(stdout).toMatch(line);
 });
 
 test('a table fits a terminal, and is whole with --wide and in a pipe', async () => {

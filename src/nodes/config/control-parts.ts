@@ -10,6 +10,7 @@ import { ModeDriver } from './databases/driver';
 import { DualWriteDriver } from './dual-write/driver';
 import { FailoverDriver } from './failover/failover-driver';
 import { GroupWatch } from './failover/group-watch';
+import { DeletionEvents } from './health/deletion-events';
 import { LeaseManager } from './leases/lease-manager';
 import { Monitor } from './failover/monitor';
 import { MoveDriver } from './moves/driver';
@@ -28,6 +29,18 @@ export function controlParts(host: ControlHost) {
   const moves = new MoveDriver(host, monitor, leases);
   const modes = new ModeDriver(moves.context);
   const common = new CommonKeeper(host, monitor);
-  const all: readonly ControlPart[] = [monitor, leases, watch, driver, reconciler, dualWrite, moves, modes, common];
+  const deletions = new DeletionEvents(host, monitor);
+  const all: readonly ControlPart[] = [
+    monitor,
+    leases,
+    watch,
+    driver,
+    reconciler,
+    dualWrite,
+    moves,
+    modes,
+    common,
+    deletions,
+  ];
   return { monitor, leases, driver, dualWrite, moves, modes, common, all };
 }

@@ -43,6 +43,7 @@ import {
   WRONG_ARITY,
 } from './routing/route';
 import type { Backend } from './servers/backend';
+import { countDeletedKeys, DELETES_KEYS, nameIfFlushing } from './servers/senders';
 
 /** Commands that the proxy answers itself are limited, because their arguments become strings on the V8 heap. */
 const LOCAL_COMMAND_BYTES_MAX = 64 * 1024 * 1024;
@@ -119,6 +120,7 @@ export class Dispatch {
     if (backend === null || session.parkedCommand !== null) return;
     if ((route.spec.flags & FLAG_READONLY) === 0) session.writtenGroups.add(backend.group.id);
     if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, backend, command);
+    if (DELETES_KEYS[route.spec.id]) countDeletedKeys(this.node, backend, session, command.argc - 1);
   }
 
   /** Runs the handler of a command, which writes to `session.reply` or asks servers. */
@@ -227,7 +229,9 @@ export class Dispatch {
   private forwardByPlaces(session: Session, spec: CommandSpec): void {
     const { command, database, lane } = session;
     const places = placesOf(this.node.route.rules, database, spec, command);
-    this.forward(session, this.placement.serverOf(places, database, lane));
+    const server = this.placement.serverOf(places, database, lane);
+    if (server?.takesCommands === true) nameIfFlushing(this.node, server, session, spec, command);
+    this.forward(session, server);
   }
 
   private run(session: Session, spec: CommandSpec, decision: number): void {

@@ -34,6 +34,7 @@ import { ControlPlaneClient } from './control/control-plane-client';
 import { ProxySessions } from './control/proxy-sessions';
 import type { ClusterClients } from './cluster-clients/cluster-clients';
 import { DirectPort } from './direct/direct-port';
+import { DeletionWatch } from './deletion-watch';
 import { Dispatch } from './dispatch';
 import { Gate } from './gate';
 import { bindCompression } from './memory/compression';
@@ -119,6 +120,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
   readonly tasks: BackgroundTasks;
   /** Files on disk. */
   readonly persistence: Persistence;
+  /** @internal */ readonly deletions: DeletionWatch = new DeletionWatch(this);
   /** @internal */ readonly diskSpace: DiskSpace = new DiskSpace(this);
   /** @internal */ readonly skippedData: SkippedData = new SkippedData(this);
   /** The role of this node, and its replicas. */

@@ -64,6 +64,7 @@ export const MEMBER_SECTION = sectionInParts('Member', (node: DataNode) => [
     maxmemory: node.settings.values['maxmemory'],
     maxmemory_policy: node.settings.values['maxmemory-policy'],
     number_of_libraries: node.scripting.functions.libraries.length,
+    ...(node.deletions.infoText !== '' && { slotcache_deletions: node.deletions.infoText }),
   },
   compressionFields(node),
   fileStateFields(node),

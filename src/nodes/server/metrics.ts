@@ -125,6 +125,7 @@ function estimateSamples({ hitEstimator }: DataNode): Sample[] {
 
 function* labelledSamples({
   clusterClients,
+  deletions,
   directPort,
   keyspace,
   moves,
@@ -138,6 +139,7 @@ function* labelledSamples({
   yield ['slotcache_server_longest_turn_seconds', statistics.longestTurnMs / 1000];
   yield ['slotcache_server_script_refused_calls_total', moves?.scriptKeys.refusals ?? 0];
   yield ['slotcache_server_direct_commands_total', (clusterClients ?? directPort)?.commandCount ?? 0];
+  yield ['slotcache_server_key_drops_total', deletions.sharpDrops];
   yield ['slotcache_server_message_gaps_total', clusterClients?.messages.gaps ?? 0];
   for (const spec of commands.all.filter(({ id }) => statistics.calls[id] + statistics.rejectedCalls[id] > 0)) {
     const labels = { cmd: replyName(spec) };

@@ -19,6 +19,7 @@ const BETWEEN_SLICES_MS = 3;
 const CHECK_SESSIONS_EVERY_MS = 1000;
 const EVICT_CLIENTS_EVERY_MS = 100;
 const TRIM_EVERY_MS = 1000;
+const COUNT_KEYS_EVERY_MS = 1000;
 const LATE_MS = 150;
 
 export class PeriodicWork {
@@ -52,6 +53,7 @@ export class PeriodicWork {
       timers.every(EVICT_CLIENTS_EVERY_MS, () => this.limitClients()),
       timers.every(CHECK_SESSIONS_EVERY_MS, () => this.checkSessions()),
       timers.every(TRIM_EVERY_MS, () => this.returnMemory()),
+      timers.every(COUNT_KEYS_EVERY_MS, () => node.deletions.tick()),
     );
   }
 

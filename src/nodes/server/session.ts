@@ -27,6 +27,7 @@ import { clientListLine } from './client-list';
 import type { Numbering } from './replication/marks';
 import { closesSlowReaders } from './replies/output-limits';
 import { ALL_BYTES, ReplyHold } from './replies/reply-gate';
+import type { Sender } from '../../parts/views';
 import type { SessionHost } from './session-host';
 import type { Transaction } from './transaction';
 import type { Watcher } from './watch';
@@ -66,6 +67,10 @@ export class ClientState {
   isDismissed = false;
   /** @internal The user of the proxy's client, and the limits of middleware. All apply to the calls of scripts too. */
   callers: readonly User[] = [];
+  /** @internal The proxy's client that has sent the command, if that may be a flush. */
+  sender: Sender | null = null;
+  /** @internal The keys that it has deleted since DeletionWatch last credited it. */
+  uncreditedKeys = 0;
   /** The tenant of a gateway for which its scripts run. @internal */
   tenant: Tenant | null = null;
   /** @internal It is also set for a tenant whose scripts see the prefix. */

@@ -120,6 +120,10 @@ export const CATALOGUE = {
     compression_saved_bytes: gauge('bytes', 'What value-compression saves, after the memory of its dictionaries.'),
     compression_cpu_seconds_total: counter('seconds', 'The time spent on compressing values and on reading them.'),
     direct_commands_total: counter('count', 'Commands with data that clients have sent without a proxy.'),
+    key_drops_total: counter(
+      'count',
+      'Times that clients deleted a fifth of the keys, and at least 1,000, within minutes.',
+    ),
     message_gaps_total: counter('count', 'Times that published messages could not be passed on to another node.'),
     script_refused_calls_total: counter('count', 'Commands of scripts that were refused for keys of other groups.'),
   },

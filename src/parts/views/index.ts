@@ -17,6 +17,21 @@ export {
   type CommonValue,
 } from './common-values';
 export { ConfigConnection, type Connect, type Words } from './config-connection';
+export {
+  CREDIT_KEYS,
+  deletionText,
+  mergeDeletions,
+  noteLine,
+  readDeletions,
+  repetitionKey,
+  senderOf,
+  senderText,
+  splitNote,
+  writeDeletions,
+  type Deletion,
+  type Sender,
+  type SenderNote,
+} from './deletions';
 export { expectationOf } from './expectation';
 export { Lease } from './lease';
 export {

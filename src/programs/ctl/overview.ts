@@ -69,6 +69,7 @@ export function factsText({ groups, 'last-backup': backup }: Overview, status: S
     ['load', reason ?? loadText(answering) + silent],
     ['groups', `${status.groups}, of which ${status.serving} serve`],
     ['backup ', typeof backup === 'string' ? backup : backupText(backup)],
+    ['history', historyText(status['history-since'])],
   ]);
 }
 
@@ -116,6 +117,14 @@ function loadText(groups: readonly Rates[]): string {
   const hits = sum(reading, (group) => group['hit-ratio']! * weightOf(group)) / sum(reading, weightOf);
   const ofHits = Number.isFinite(hits) ? `, ${percentText(hits)} hits` : '';
   return `${total('requests-per-second')} requests/s${ofHits}, ${total('evictions-per-second')} evictions/s`;
+}
+
+function historyText(since: StatusReply['history-since']): string {
+  if (since === undefined) return 'unknown: the config servers do not say';
+  if (since === null) return 'unknown: a group does not answer';
+  if (since === 0) return 'none: a group keeps no history, so only a backup can be restored';
+  const age = durationText(Math.max(1000, realClock.wallMs() - 1000 * since));
+  return `reaches back ${age}, to ${cellText(1000 * since, 'time')}`;
 }
 
 function backupText({ 'at-ms': atMs, keys, name }: Backup): string {

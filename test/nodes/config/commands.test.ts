@@ -221,6 +221,7 @@ describe('the commands', () => {
     };
     expect(session.play('STATUS', status)).toEqual({
       'cluster-id': '',
+      'history-since': null,
       level: 0,
       'level-waits-for': [],
       verdict: 'degraded',

@@ -147,10 +147,20 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
     slots: view.ranges().reduce((count, [from, to]) => count + to - from + 1, 0),
     proxies: state.proxies.size,
     'automatic-failover': onOff(!state.isPaused(ALL_GROUPS)),
+    'history-since': historySince(state, status),
     problems,
     ...(notes.length > 0 && { notes }),
     followers: Array.from(status.followers, ({ name, version }) => [name, version]),
   };
+}
+
+/** A group can restore what one of its members can, and the cluster what all its groups can. */
+function historySince({ view }: ConfigState, status: ClusterStatus): number | null {
+  const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
+  const infos = owners.map(({ members }) => members.flatMap(({ id }) => status.observation?.(id)?.info ?? []));
+  if (infos.length === 0 || infos.some((ofGroup) => ofGroup.length === 0)) return null;
+  const since = Math.max(...infos.map((ofGroup) => Math.min(...ofGroup.map((info) => info.historySince ?? Infinity))));
+  return since === Infinity ? 0 : since;
 }
 
 function onOff(isOn: boolean): 'on' | 'off' {

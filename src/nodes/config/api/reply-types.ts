@@ -18,6 +18,8 @@ export type StatusReply = Numbers<'id' | 'leader' | 'term' | 'version' | 'member
     level: number;
     'level-waits-for': readonly string[];
     problems: readonly Finding[];
+    /** The earliest second that can be restored, as Unix time; 0 if a group keeps no history, and null if one is silent. */
+    'history-since'?: number | null;
     /** Advice that does not change the verdict. It is missing if there is none. */
     notes?: readonly string[];
     voters: readonly number[];

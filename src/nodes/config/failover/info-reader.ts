@@ -74,6 +74,10 @@ export interface NodeInfo {
   readonly overridden?: readonly string[];
   /** The time by which its keys expire, and what it has added to that of its machine for this. @internal */
   readonly clock?: { readonly wallMs: number; readonly correctionMs: number };
+  /** See views/deletions.ts. @internal */
+  readonly deletions?: string;
+  /** The earliest second that it can restore, as Unix time. It is missing if the node keeps no history. @internal */
+  readonly historySince?: number;
   /** See views/room.ts. @internal */
   readonly room?: string;
   /** The free bytes of its disk, if they are few. @internal */
@@ -167,6 +171,7 @@ export function readInfo(text: string): NodeInfo | null {
     evictsAnyKey,
     memory,
     work: workOf((name) => number(name, 0)),
+    ...historyOf(number('slotcache_history_since', 0), fields.get('slotcache_deletions')),
     ...faultsOf(word),
     ...settingsOf(word, fields.get('slotcache_announcement')),
   };
@@ -199,6 +204,10 @@ function workOf(number: (name: string) => number): NonNullable<NodeInfo['work']>
     checkedBytes: number('slotcache_sync_checked_bytes'),
     savedShare: keys === 0 ? 0 : number('current_save_keys_processed') / keys,
   };
+}
+
+function historyOf(historySince: number, deletions: string | undefined): Partial<NodeInfo> {
+  return { ...(historySince > 0 && { historySince }), ...(deletions !== undefined && { deletions }) };
 }
 
 function faultsOf(word: (name: string) => string): Partial<NodeInfo> {

@@ -38,6 +38,8 @@ export function commandText(command: ConfigCommand, before: ClusterView): string
       return memberNoteText(command);
     case 'note-confirmers':
       return confirmersText(command);
+    case 'note-deletion':
+      return command.text;
     case 'raise-level':
       return `CLUSTER LEVEL ${command.level}`;
     case 'recover':

@@ -66,6 +66,7 @@ export const COMMAND_LEVELS: Readonly<Record<ConfigCommand['does'], number>> = {
   'reserve-stop': 4,
   'rename-hosts': 4,
   'note-confirmers': 5,
+  'note-deletion': 5,
   ...MOVE_COMMAND_LEVELS,
   ...DATABASE_COMMAND_LEVELS,
   ...FORMING_COMMAND_LEVELS,

@@ -18,6 +18,7 @@ import type { SetMachine } from '../machines/records';
 import type { RenameHosts } from '../machines/renaming';
 import type { ReserveStop } from '../machines/stops';
 import type { NoteConfirmers } from './confirmers';
+import type { NoteDeletion } from './deletions';
 import type { MarkRestore } from './restores';
 import type { MoveCommand } from '../moves/records';
 
@@ -98,6 +99,8 @@ export const MEMBER_RECORD = v.object({
   isVolatile: TRUE_OR_MISSING,
   /** Its `write-quorum`, if that is above 0. */
   writeQuorum: v.exactOptional(v.number()),
+  /** The number of its last mass deletion that has an event. Level 5. */
+  lastDeletion: v.exactOptional(v.number()),
   /** Who confirms the writes of this master, and the number of its request for that. Level 5. */
   confirmers: v.exactOptional(
     objectOf<Confirmers & { readonly number: number }>({
@@ -376,6 +379,7 @@ export type ConfigCommand =
   | RenameHosts
   | MarkRestore
   | NoteConfirmers
+  | NoteDeletion
   /** Sets the id of the cluster, and its slot rules if no slot has an owner yet. Accepted only once. */
   | { readonly does: 'name-cluster'; readonly clusterId: string; readonly rules?: readonly string[] }
   /** Takes the id, settings, version and groups of a lost control plane. Refused if there are groups. Level 1. */

@@ -24,6 +24,7 @@ import { checkAgainstMoves, movesChangedBy, withoutDivisions, withoutStaleAttemp
 import { isMoveCommand, movesOf, type MoveCommand } from '../moves/records';
 import { isMoveSetting, withSetting } from './cluster-settings';
 import { noteConfirmers, type NoteConfirmers } from './confirmers';
+import { noteDeletion, type NoteDeletion } from './deletions';
 import { levelOf, withDefaults } from './levels';
 import {
   STREAM_CHARS_MAX,
@@ -40,6 +41,7 @@ import { noteMember, withForkOf, withGaps } from './sync-changes';
 
 type Changes = Partial<StateParts>;
 type Command<Does extends ConfigCommand['does']> = Extract<ConfigCommand, { does: Does }>;
+type Note = NoteConfirmers | NoteDeletion;
 type WantedCommand = Command<
   'set-common' | 'set-proxy-setting' | 'set-machine' | 'mark-restore' | 'reserve-stop' | 'rename-hosts'
 >;
@@ -61,6 +63,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
   if (command.does === 'rename-hosts') return renameHosts(state, command);
   if (command.does === 'mark-restore') return markRestore(state, command);
   if (command.does === 'note-confirmers') return noteConfirmers(state, command);
+  if (command.does === 'note-deletion') return noteDeletion(state, command);
   if (isFormingCommand(command)) return formingChangedBy(state, command, (each, step) => changedBy(each, step, atMs));
   if (isDatabaseCommand(command)) {
     const view = viewChangedBy(state, command);
@@ -82,7 +85,7 @@ export function changedBy(state: StateParts, command: ConfigCommand, atMs: numbe
 
 function ownChangesBy(
   state: StateParts,
-  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | FormingCommand | WantedCommand | NoteConfirmers>,
+  command: Exclude<ConfigCommand, MoveCommand | DatabaseCommand | FormingCommand | WantedCommand | Note>,
   atMs: number,
 ): Changes {
   const { view } = state;

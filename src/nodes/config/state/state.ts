@@ -8,7 +8,8 @@
  * What always holds:
  * - Each accepted command creates exactly one view and one event, both with the next version, even if routing did not
  *   change. So a client that follows versions misses nothing. Only a recovery skips versions.
- * - The events are the last {@link EVENTS_MAX} changes, oldest first, as text in the syntax of the commands.
+ * - The events are the last {@link EVENTS_MAX} changes, oldest first, as text in the syntax of the commands. Those of
+ *   mass deletions may leave earlier (deletions.ts).
  * - Requests with a request id are remembered with their outcomes, accepted or refused. A repeated request gets the
  *   former outcome, and is not carried out again (promise C2).
  *
@@ -121,7 +122,7 @@ export class ConfigState {
       };
     }
     const event: ConfigEvent = { version, atMs, by, text: commandText(command, this.view) };
-    const events = [...this.events.slice(-EVENTS_MAX + 1), event];
+    const events = [...next.events.slice(-EVENTS_MAX + 1), event];
     return { accepted: true, state: this.with({ ...changes, view, events }), event };
   }
 

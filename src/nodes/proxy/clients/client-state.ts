@@ -13,6 +13,7 @@ import { SHARED_PAIR, type Lane } from '../servers/lanes';
 import { GroupSet } from './group-set';
 import { ReplyQueue } from './reply-queue';
 import type { Session } from './session';
+import { CREDIT_KEYS } from '../../../parts/views';
 
 /** `skip`: the next command gets no reply. `skipped`: that command has begun. */
 export type ReplyMode = 'on' | 'off' | 'skip' | 'skipped';
@@ -43,6 +44,10 @@ export abstract class ClientState extends ReplyQueue {
   needsBarrier = false;
   /** Lines of ACL LIST by which middleware limits the present script. Each begins with a line feed. */
   scriptLimits = '';
+  /** @internal The client for which this session runs the commands that middleware adds. */
+  actsFor: Session | null = null;
+  /** @internal The keys of its DELs that no server has been told of; see servers/senders.ts. */
+  private uncreditedKeys = 0;
   /** The pair of lanes that its commands take. */
   pair = SHARED_PAIR;
 
@@ -93,6 +98,18 @@ export abstract class ClientState extends ReplyQueue {
   /** The command whose reply is skipped has begun. Its reply may still come, so the output stays. */
   noteSkipped(): void {
     if (this.replyMode === 'skip') this.replyMode = 'skipped';
+  }
+
+  /** @internal */
+  actFor(client: Session): void {
+    this.actsFor = client;
+  }
+
+  /** @internal Counts the keys of a DEL. Returns the count once it is worth a note to the servers, and else 0. */
+  countDeleted(keys: number): number {
+    const count = this.uncreditedKeys + keys;
+    this.uncreditedKeys = count < CREDIT_KEYS ? count : 0;
+    return count - this.uncreditedKeys;
   }
 
   admit(user: User | null): void {

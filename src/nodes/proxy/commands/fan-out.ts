@@ -11,13 +11,15 @@ import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 import { isError } from '../servers/replies';
+import { countDeletedKeys, DELETES_KEYS, nameIfFlushing } from '../servers/senders';
 import type { LocalCall, LocalCommand } from './local-call';
 import { Division, NO_OWNERS, Split, type Merger } from './split';
 
 const OVERDUE_MS = 100;
 
 /** Divides the session's command among the owners of its keys. */
-export function divide(session: Session, { hotKeys, noOwner, replicas, route }: ProxyNode): void {
+export function divide(session: Session, node: ProxyNode): void {
+  const { hotKeys, noOwner, replicas, route } = node;
   const division = new Division(route.keys.count);
   for (let i = 0; i < route.keys.count; i++) {
     const backend = replicas.serverFor(session, route.slots[i] as SlotId);
@@ -27,14 +29,18 @@ export function divide(session: Session, { hotKeys, noOwner, replicas, route }: 
   const { backends, owners } = division;
   if (!admitsAll(session, backends, route.spec)) return;
   if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, 0);
+  if (DELETES_KEYS[route.spec.id]) countDeletedKeys(node, backends, session, route.keys.count);
   if (backends.length === 1) return session.forward(backends[0], session.command);
   new Split(session.openParent(), route.spec.merge!, backends.length, owners, route.spec.isWrite).expectFrom(backends);
   division.write(route, session.command);
 }
 
 /** Sends the session's command to all groups. */
-export function askAll(session: Session, { backends }: ProxyNode, merge: Merge | Merger): void {
-  ask(session, backends.owners(session.lane), merge);
+export function askAll(session: Session, node: ProxyNode, merge: Merge | Merger): void {
+  const servers = node.backends.owners(session.lane);
+  if (!admitsAll(session, servers, session.lastSpec!)) return;
+  for (const server of servers) nameIfFlushing(node, server, session, session.lastSpec!, session.command);
+  ask(session, servers, merge);
 }
 
 /** Sends a command to these servers, and merges their replies. Returns null if it was parked or refused. */

@@ -13,6 +13,8 @@ const BYTES_MAX = 16 * 1024 * 1024;
 const BYTES_PER_SCRIPT = 1024;
 const DIGEST_LENGTH = 40;
 const LOADED_MAX = 10_000;
+const FLUSH = /flushall|flushdb|swapdb/i;
+const ZERO = 48;
 
 export function digestIn({ buffer, starts, ends }: CommandArguments, i: number): string {
   return ends[i] - starts[i] === DIGEST_LENGTH ? stringOfBytes(buffer, starts[i], ends[i]).toLowerCase() : '';
@@ -22,6 +24,8 @@ export class ScriptCache {
   private readonly bodies = new Map<string, Buffer>();
   /** The digest of each script with the guard that it has got last. */
   private readonly guarded = new WeakMap<Buffer, { readonly guard: Buffer; readonly digest: string }>();
+  /** The digests of the scripts whose text names a flush or a swap. */
+  private readonly flushing = new Set<string>();
   private bytes = 0;
 
   /** Learns the script of a command. Returns the script that it names by its digest, if that is known. */
@@ -42,6 +46,18 @@ export class ScriptCache {
     server.request(['SCRIPT', 'LOAD', body], (reply) => isError(reply) && server.scripts.delete(digest));
   }
 
+  /** A guess, which needs `bodyFor` before it. Without the text, only a call that has no keys is suspected. */
+  mayFlush({ name }: CommandSpec, args: CommandArguments): boolean {
+    const { buffer, ends, starts } = args;
+    const hasNoKeys = buffer[starts[2]] === ZERO;
+    if (name.startsWith('FCALL')) return hasNoKeys;
+    if (!name.startsWith('EVALSHA'))
+      return this.flushing.size > 0 && FLUSH.test(stringOfBytes(buffer, starts[1], ends[1]));
+    if (!hasNoKeys && this.flushing.size === 0) return false;
+    const digest = digestIn(args, 1);
+    return this.has(digest) ? this.flushing.has(digest) : hasNoKeys;
+  }
+
   has(digest: string): boolean {
     return this.bodies.has(digest);
   }
@@ -59,6 +75,7 @@ export class ScriptCache {
 
   clear(): void {
     this.bodies.clear();
+    this.flushing.clear();
     this.bytes = 0;
   }
 
@@ -75,10 +92,12 @@ export class ScriptCache {
     const digest = createHash('sha1').update(body).digest('hex');
     if (this.use(digest) !== undefined) return digest;
     this.bodies.set(digest, Buffer.from(new Uint8Array(body).buffer));
+    if (FLUSH.test(stringOfBytes(body, 0, body.length))) this.flushing.add(digest);
     this.bytes += body.length + BYTES_PER_SCRIPT;
     for (const [oldest, { length }] of this.bodies) {
       if (this.bytes <= BYTES_MAX) break;
       this.bodies.delete(oldest);
+      this.flushing.delete(oldest);
       this.bytes -= length + BYTES_PER_SCRIPT;
     }
     return digest;

@@ -7,6 +7,7 @@ import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import { admitScript, announceCaller, needsScriptText } from '../servers/caller';
 import { errorTextOf, integerOf, isError } from '../servers/replies';
+import { nameIfFlushing } from '../servers/senders';
 import { eachElement, elementCount } from './elements';
 import { admitsAll, ask, askAll, unlessError, whileOverdue } from './fan-out';
 import { functionCommands } from './functions';
@@ -22,6 +23,7 @@ export function runScript(call: LocalCall): void {
   if (typeof command === 'string') return session.refuse(command);
   if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(command, 1), master);
   else node.scripts.bodyFor(spec, args);
+  nameIfFlushing(node, master, session, spec, args);
   node.dispatch.forward(session, master, command);
   master.lastScript = master.answered + master.owed - 1;
 }

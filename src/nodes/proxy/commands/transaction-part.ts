@@ -24,6 +24,7 @@ import { isScript } from '../servers/outcomes';
 import type { PinnedLink } from '../servers/pinned-pool';
 import { elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { NOT_RUN } from '../servers/retries';
+import { nameIfFlushing } from '../servers/senders';
 import { eachElement } from './elements';
 import { failureOf, mergeReplies } from './merge';
 import { withUncounted } from './pubsub';
@@ -165,6 +166,7 @@ export class TransactionPart {
       return page?.message ?? message;
     });
     for (const body of bodies) if (body !== undefined) server.request(['SCRIPT', 'LOAD', body]);
+    for (const { args, spec } of steps) nameIfFlushing(node, server, session, spec, args);
     return messages;
   }
 

@@ -270,7 +270,8 @@ export class Exchange implements ChainEnd, Request {
     const pattern = spec!.name === 'KEYS' ? asBuffer(bytes.buffer).subarray(bytes.starts[1], bytes.ends[1]) : undefined;
     if (pattern !== undefined && !isQueued) return listKeys(pattern, database, send);
     const sweep = new Sweep(node, limits.tenant!, spec!.name, database);
-    return isQueued ? sweep.queue((words) => this.relay(Message.of(words)), pattern) : sweep.run(send);
+    if (isQueued) return sweep.queue((words) => this.relay(Message.of(words)), pattern);
+    return sweep.run(send).finally(() => sweep.reportFlush(gateway.session));
   }
 
   private async sendForSweep(database: number, words: readonly CommandArgument[]): Promise<Reply> {

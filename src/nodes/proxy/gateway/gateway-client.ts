@@ -103,6 +103,7 @@ export class GatewayClient {
   /** Takes the commands that middleware adds. */
   get side(): Relay {
     if (this.sideRelay?.session.closing !== false) this.sideRelay = Relay.aside(this.node);
+    this.sideRelay.session.actFor(this.session);
     return this.sideRelay;
   }
 

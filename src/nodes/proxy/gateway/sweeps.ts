@@ -9,7 +9,9 @@ import { User } from '../../../parts/acl';
 import { isLease } from '../../../parts/loading';
 import type { Tenant } from '../../../parts/tenants';
 import { ReplyError, type CommandArgument, type Reply } from '../../../resp';
+import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
+import { sendNote } from '../servers/senders';
 
 type Send = (database: number, words: readonly CommandArgument[]) => Promise<Reply>;
 
@@ -25,13 +27,16 @@ const DELETE_MATCHING =
 export class Sweep {
   /** The keys that `run` has found. */
   count = 0;
+  private readonly startMs: number;
 
   constructor(
     private readonly node: ProxyNode,
     private readonly tenant: Tenant,
     private readonly name: string,
     private readonly database: number,
-  ) {}
+  ) {
+    this.startMs = node.world.clock.monotonicMs();
+  }
 
   async run(send: Send): Promise<Reply> {
     const { name, node } = this;
@@ -47,6 +52,16 @@ export class Sweep {
       }
     }
     return name === 'DBSIZE' ? this.count : name === 'RANDOMKEY' ? chosen : 'OK';
+  }
+
+  /** The servers have seen only UNLINKs, so one of them is told that these were the flush of this client. */
+  reportFlush(session: Session): void {
+    const { count, database, name, node, tenant } = this;
+    if (!name.startsWith('FLUSH') || count === 0) return;
+    const server = node.backends.owners(2).find(({ takesCommands }) => takesCommands);
+    const command = name === 'FLUSHDB' ? `FLUSHDB ${database}` : name;
+    const sweep = { command, pattern: tenant.addToPattern().toString(), tookMs: node.beginTurn() - this.startMs };
+    if (server !== undefined) sendNote(node, server, session, { keys: count, sweep });
   }
 
   /** @param pattern given if the command is KEYS */

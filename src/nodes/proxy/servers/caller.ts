@@ -37,7 +37,7 @@ const lines = new WeakMap<User['selectors'], string>();
 const announced = new WeakMap<Link, string>();
 const limitsByNode = new WeakMap<ProxyNode, ProxyLimits>();
 
-interface Carrier {
+export interface Carrier {
   readonly link: Link | null;
   readonly group: Group;
   require(commands: Greeting): void;
@@ -75,15 +75,15 @@ export function needsScriptText(node: ProxyNode, { link }: Carrier, database: nu
   );
 }
 
-/** Tells the server whose scripts follow. Returns false if it cannot be told. */
-export function announceCaller(node: ProxyNode, server: Carrier, { scriptLimits, user }: Session): boolean {
+/** Tells the server whose scripts follow. Returns false if it cannot be told. @param note see senders.ts */
+export function announceCaller(node: ProxyNode, server: Carrier, { scriptLimits, user }: Session, note = ''): boolean {
   const { group, link } = server;
   if (link?.isLinked !== true) return false;
-  const limits = scriptLimits + limitsOf(node).linesFor(group);
+  const limits = scriptLimits + limitsOf(node).linesFor(group) + note;
   const own = user.isUnrestricted && scriptLimits === '' ? '' : lineOf(user);
   // The first line is always that of the client's user.
   const text = limits === '' ? own : (own || 'user default ~* &* +@all') + limits;
-  if (text === (announced.get(link) ?? '')) return true;
+  if (note === '' && text === (announced.get(link) ?? '')) return true;
   announced.set(link, text);
   server.require([['SLOTCACHE', 'CALLER', Buffer.from(text, 'latin1')]]);
   return true;

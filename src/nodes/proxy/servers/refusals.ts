@@ -27,6 +27,7 @@ import { isScript } from './outcomes';
 import { afterAwake } from './patience';
 import { errorLine, errorTextOf, isError } from './replies';
 import { NOT_RUN, NOT_RUN_OUTSIDE, RETRIES_MAX, RETRY_AFTER_MS } from './retries';
+import { nameIfFlushing } from './senders';
 
 /** Servers give these errors only before the first write of a script. Any other may be the script's own. */
 const SCRIPT_NOT_RUN = /^(?:READONLY (?:You can't write|Can not run)|CLUSTERDOWN The (?:lease|view) of this )/;
@@ -242,6 +243,7 @@ class Repetition {
     }
     if (spec.fanout === 'by key' && servers.some((other) => other !== server)) return this.divide(attempt);
     if (spec.name.startsWith('EVALSHA')) this.node.scripts.load(digestIn(sent, 1), server);
+    nameIfFlushing(this.node, server, this.session, spec, command);
     server.begin(ticket.database);
     server.expectFor(attempt, 0, RETRIES_MAX);
     server.out.constant(sent.buffer);

@@ -32,6 +32,7 @@ import { isScript, mayFunctionsPublish, mayPublish, outcomesOf, type CommandPlac
 import type { PinnedLink } from './pinned-pool';
 import type { Pipeline } from './pipeline';
 import { errorLine, errorTextOf } from './replies';
+import { nameIfFlushing } from './senders';
 
 /** A command that crashes servers must not be sent to all of them. */
 export const RETRIES_MAX = 2;
@@ -120,6 +121,7 @@ class Retry implements ReplyReceiver {
     const sent = isScript(spec) ? admitScript(node, backend, this.session, ticket.database, spec, command) : command;
     if (typeof sent === 'string') return this.take(0, this.error, 0, this.error.length);
     if (spec.name.startsWith('EVALSHA')) node.scripts.load(digestIn(sent, 1), backend);
+    nameIfFlushing(node, backend, this.session, spec, command);
     backend.begin(ticket.database);
     backend.expectFor(this, 0, ticket.retriesLeft - 1);
     backend.out.constant(sent.buffer);

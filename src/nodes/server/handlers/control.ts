@@ -31,6 +31,7 @@ import { NOT_MANAGED } from '../error-replies';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { FixedSlots } from '../scripts/fixed-slots';
 import type { Session } from '../session';
+import { splitNote } from '../../../parts/views';
 
 const NOT_A_MASTER = 'ERR This server is not a master.';
 const NOT_A_MEMBER = 'NOPERM Only a user that may run PSYNC can get a lease.';
@@ -75,7 +76,10 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     const bytes = args.ends[2] - args.starts[2];
     if (bytes > SHORT_RULES_BYTES_MAX && !node.users.hasRoomFor(args.buffer.subarray(args.starts[2], args.ends[2]), 1))
       return reply.error(noHeapRoomFor('these rules'));
-    const callers = bytes === 0 ? [] : node.proxySessions.callersOf(argumentString(args, 2));
+    const [rules, note] = splitNote(argumentString(args, 2));
+    session.sender = note?.sender ?? null;
+    if (note !== null) node.deletions.takeNote(note);
+    const callers = bytes === 0 ? [] : node.proxySessions.callersOf(rules);
     // The first is the client's user. A transaction with scripts of two tenants keeps the second, who has no rights.
     const tenants = callers.map(({ name }, i) => (i === 0 ? null : Tenant.ofCaller(name)));
     const tenant = (session.tenant = tenants.find((each) => each !== null) ?? null);

@@ -226,6 +226,11 @@ const FAILURES = {
     'increase(slotcache_node_restarts_total[10m]) > 0',
     '{pod} has ended unexpectedly in the last 10 minutes.',
   ),
+  SlotcacheKeysDropped: warning(
+    '0s',
+    'increase(slotcache_server_key_drops_total[10m]) > 0',
+    'Clients have deleted a fifth or more of the keys of {pod}; `slotcache events` says who, and how to undo it.',
+  ),
   SlotcacheGroupNoMaster: causedByTasks(
     critical(
       '15s',

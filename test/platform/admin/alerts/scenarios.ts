@@ -180,6 +180,7 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['redis_db_keys', gauge(10_000), { ...first, db: 'db0' }],
     ['redis_db_keys', gauge(9600, 9400), { ...second, db: 'db0' }],
   ],
+  KeysDropped: [['slotcache_server_key_drops_total', counter(0, 0.01)]],
   FullResyncs: [
     ['redis_replica_resyncs_full', counter(0.005, 0.02)],
     ['redis_connected_slaves', gauge(1)],

@@ -10,7 +10,7 @@ import { NO_SUCH_KEY, visitKeys, WRONG, type Call } from '../../../../parts/call
 import { DB_OUT_OF_RANGE, type generic, type Handlers } from '../../../../commands';
 import type { Database } from '../../../../storage';
 import { TYPE_NAMES } from '../../../../values';
-import type { NodeHandler } from '../../node-call';
+import type { NodeCall, NodeHandler } from '../../node-call';
 import { waitingHandlers } from '../waiting';
 import { dumpHandlers } from './dump';
 import { expireHandlers } from './expire';
@@ -107,8 +107,10 @@ function touch(call: Call, i: number): boolean {
   return call.touch(i) !== 0;
 }
 
-function remove(call: Call): void {
-  call.reply.integer(visitKeys(call, 1, removeKey));
+function remove(call: NodeCall): void {
+  const keys = visitKeys(call, 1, removeKey);
+  call.node.deletions.deleted(call, keys);
+  call.reply.integer(keys);
 }
 
 function removeKey(call: Call, i: number): boolean {

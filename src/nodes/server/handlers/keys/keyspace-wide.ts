@@ -6,6 +6,7 @@
  * or FLUSHALL does not block other clients. Only with SYNC is the memory freed before the reply, because SYNC
  * promises that.
  */
+import { sum } from '../../../../base';
 import { DB_OUT_OF_RANGE, type Handlers, type server } from '../../../../commands';
 import type { Database } from '../../../../storage';
 import type { NodeCall, NodeHandler } from '../../node-call';
@@ -22,9 +23,9 @@ export const databaseHandlers = {
   FLUSHALL(call) {
     if (!isFlushMode(call)) return call.syntaxError();
     const { keyspace } = call;
-    for (let i = 0; i < keyspace.databaseCount; i++) {
-      if (keyspace.hasDatabase(i)) call.changed(keyspace.database(i).size);
-    }
+    const keys = sum(keyspace.usedDatabases(), ({ size }) => size);
+    call.node.deletions.flushing(call, 'FLUSHALL', keys);
+    call.changed(keys);
     keyspace.flushAll();
     if (isSync(call)) keyspace.reclaim(never);
     // Propagated even if there was no key, because replicas may have some.
@@ -37,6 +38,7 @@ export const databaseHandlers = {
   FLUSHDB(call) {
     if (!isFlushMode(call)) return call.syntaxError();
     const { keyspace, database } = call;
+    call.node.deletions.flushing(call, `FLUSHDB ${database.index}`, database.size);
     call.changed(database.size);
     keyspace.flush(database.index);
     call.propagateUnchanged();
@@ -52,6 +54,7 @@ export const databaseHandlers = {
     const { keyspace, node } = call;
     if (!keyspace.isDatabaseIndex(first) || !keyspace.isDatabaseIndex(second)) return call.reply.error(DB_OUT_OF_RANGE);
     const [a, b] = [keyspace.database(first), keyspace.database(second)];
+    node.deletions.flushing(call, `SWAPDB ${first} ${second}`, a === b ? 0 : a.size + b.size);
     keyspace.swap(first, second);
     // A session keeps the database index that it selected. This also applies to a session that replays a journal
     // and is not among the node's clients.

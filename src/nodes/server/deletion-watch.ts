@@ -1,0 +1,205 @@
+/**
+ * DeletionWatch: notices flushes, swaps and sharp drops of keys. It logs each, and lists it in INFO MEMBER for a while, so
+ * that a later leader of the config servers finds it too.
+ *
+ * Only the commands of clients count. The count of keys may fall for other reasons (expiry, eviction, a move, a full
+ * synchronisation), so in each second a drop grows by no more than DEL and UNLINK have deleted. New keys reduce it, so a
+ * queue that is filled as fast as it is emptied has none.
+ *
+ * Some applications flush in a loop. So each period lists only a few deletions at once, and sums up the others at its
+ * end. The periods follow the time of day, so all masters end them together, and their sums become one event.
+ */
+import { MINUTE_MS, sum } from '../../base';
+import { addressText } from '../../net';
+import { eventSentence, printable } from '../../parts/documents';
+import {
+  CREDIT_KEYS,
+  deletionText,
+  mergeDeletions,
+  repetitionKey,
+  senderOf,
+  senderText,
+  writeDeletions,
+  type Deletion,
+  type Sender,
+  type SenderNote,
+} from '../../parts/views';
+import type { DataNode } from './data-node';
+import type { NodeCall } from './node-call';
+
+/** A drop is sharp if it takes this share of the keys within `withinMs`, and at least `keysMin` keys. */
+const SHARP = { share: 0.2, withinMs: 5 * MINUTE_MS, keysMin: 1000 };
+/**
+ * A drop that is not sharp yet is forgotten if it is too slow, or stands still, for longer than `patience`. A sharp one is
+ * listed after a `pause`, or when it has lasted for `max`.
+ */
+const DROP_MS = { patience: 10_000, pause: 2500, max: MINUTE_MS };
+const PERIOD_MS = 15 * MINUTE_MS;
+/** Small deletions may use only a part of a period's places, so that they cannot delay a large one. */
+const AT_ONCE_MAX = { ofSender: 5, beforeSmall: 15, beforeLarge: 30 };
+/** The limit for the sums of a period, and for the clients that a drop is credited to. */
+const SENDERS_MAX = 16;
+const LISTED_MS = 10 * MINUTE_MS;
+
+type Facts = Pick<Deletion, 'command' | 'pattern' | 'sender' | 'keys' | 'atMs'>;
+
+export class DeletionWatch {
+  /** The sharp drops since the start, including those by a flush. */
+  sharpDrops = 0;
+  infoText = '';
+  private listed: Deletion[] = [];
+  private lastNumber = 0;
+  private period = 0;
+  /** The repetition keys of what this period has listed at once. */
+  private listedAtOnce: string[] = [];
+  private readonly sums = new Map<string, Deletion>();
+  /** The keys that clients have deleted since the last tick, and when they began. */
+  private deletedKeys = 0;
+  private firstDeleteMs = Infinity;
+  private before = { keys: 0, removedKeys: 0, firstDeleteMs: Infinity };
+  private drop: { keys: number; readonly ofKeys: number; readonly atMs: number; grownMs: number } | null = null;
+  private readonly credits = new Map<string, { readonly sender: Sender; keys: number }>();
+
+  constructor(private readonly node: DataNode) {}
+
+  /** Must be called before a flush or a swap of so many keys. */
+  flushing({ isReplay, keyspace, session }: NodeCall, command: string, keys: number): void {
+    if (isReplay || keys === 0) return;
+    if (!command.startsWith('SWAPDB') && isSharp(keys, this.keyCount)) this.sharpDrops++;
+    const own = senderOf(session);
+    const sender = session.isLink ? (session.sender ?? { ...own, user: '' }) : own;
+    this.add({ command, sender, keys, atMs: keyspace.nowMs });
+  }
+
+  /** Must be called after DEL and UNLINK. */
+  deleted({ isReplay, keyspace, session }: NodeCall, keys: number): void {
+    if (isReplay || keys === 0) return;
+    if (this.deletedKeys === 0) this.firstDeleteMs = keyspace.nowMs;
+    this.deletedKeys += keys;
+    if (session.isLink) return;
+    session.uncreditedKeys += keys;
+    if (session.uncreditedKeys < CREDIT_KEYS) return;
+    this.credit(senderOf(session), session.uncreditedKeys);
+    session.uncreditedKeys = 0;
+  }
+
+  takeNote({ keys, sender, sweep }: SenderNote): void {
+    if (keys === undefined) return;
+    if (sweep === undefined) return this.credit(sender, keys);
+    const { command, pattern, tookMs } = sweep;
+    this.add({ command, pattern, sender, keys, atMs: this.node.clock.wallMs() - tookMs });
+  }
+
+  /** Must be called once a second. */
+  tick(): void {
+    const nowMs = this.node.clock.wallMs();
+    this.followKeys(nowMs);
+    this.followPeriod(nowMs);
+    if (this.listed.length > 0 && this.listed[0].number < nowMs - LISTED_MS) this.setListed(this.listed.slice(1));
+  }
+
+  private get keyCount(): number {
+    return sum(this.node.keyspace.usedDatabases(), ({ size }) => size);
+  }
+
+  private followKeys(nowMs: number): void {
+    const { before, deletedKeys, firstDeleteMs, keyCount: keys } = this;
+    const removedKeys = this.node.keyspace.expiredKeys + this.node.keyspace.eviction.evictedKeys;
+    const unexplained = Math.max(0, before.keys - keys - (removedKeys - before.removedKeys));
+    const fall = keys > before.keys ? before.keys - keys : Math.min(deletedKeys, unexplained);
+    this.before = { keys, removedKeys, firstDeleteMs };
+    this.deletedKeys = 0;
+    this.firstDeleteMs = Infinity;
+    // New keys may have hidden the beginning of the drop at the last tick.
+    const atMs = Math.min(firstDeleteMs, before.firstDeleteMs);
+    if (fall > 0) this.drop ??= { keys: 0, ofKeys: before.keys, atMs, grownMs: nowMs };
+    const { drop } = this;
+    if (drop === null) return this.credits.clear();
+    drop.keys += fall;
+    if (fall > 0) drop.grownMs = nowMs;
+    const ageMs = nowMs - drop.atMs;
+    if (!isSharp(drop.keys, drop.ofKeys)) {
+      const keysDue = (SHARP.share * drop.ofKeys * Math.max(0, ageMs - DROP_MS.patience)) / SHARP.withinMs;
+      if (drop.keys <= keysDue || nowMs - drop.grownMs > DROP_MS.patience) this.drop = null;
+    } else if (nowMs - drop.grownMs >= DROP_MS.pause || ageMs >= DROP_MS.max) {
+      const [most] = [...this.credits.values()].sort((a, b) => b.keys - a.keys);
+      this.drop = null;
+      this.sharpDrops++;
+      this.add({ command: 'DEL', sender: most?.keys > drop.keys / 2 ? most.sender : null, ...drop });
+    }
+    if (this.drop === null) this.credits.clear();
+  }
+
+  private credit(sender: Sender, keys: number): void {
+    const key = `${sender.user} ${sender.address.replace(/:\d+$/, '')} ${sender.name}`;
+    const known = this.credits.get(key);
+    if (known !== undefined) known.keys += keys;
+    else if (this.credits.size < SENDERS_MAX) this.credits.set(key, { sender, keys });
+  }
+
+  private add({ atMs, command, keys, pattern, sender }: Facts): void {
+    const { clock, settings } = this.node;
+    const endMs = clock.wallMs();
+    const isUndoable = settings.values['appendonly'];
+    const deletion = {
+      number: 0,
+      command,
+      ...(pattern && { pattern }),
+      sender,
+      keys,
+      times: 1,
+      atMs,
+      endMs,
+      isUndoable,
+    };
+    this.followPeriod(endMs);
+    const { listedAtOnce, sums } = this;
+    const key = repetitionKey(deletion);
+    const repetitions = listedAtOnce.filter((each) => each === key).length;
+    const listedMax = keys < SHARP.keysMin ? AT_ONCE_MAX.beforeSmall : AT_ONCE_MAX.beforeLarge;
+    if (repetitions < AT_ONCE_MAX.ofSender && listedAtOnce.length < listedMax) {
+      listedAtOnce.push(key);
+      return this.list(deletion);
+    }
+    const earlier = sums.get(key);
+    if (earlier !== undefined) sums.set(key, mergeDeletions(earlier, deletion));
+    else if (sums.size < SENDERS_MAX) sums.set(key, deletion);
+  }
+
+  private followPeriod(nowMs: number): void {
+    const period = Math.floor(nowMs / PERIOD_MS);
+    if (period === this.period) return;
+    this.period = period;
+    this.listedAtOnce = [];
+    for (const deletion of this.sums.values()) this.list(deletion);
+    this.sums.clear();
+  }
+
+  private list(deletion: Deletion): void {
+    const { clock, controlPlane, world } = this.node;
+    const text = deletionText(deletion, controlPlane === null ? this.address : undefined);
+    world.log('notice', `${eventSentence(text)} (${printable(senderText(deletion.sender))})`);
+    if (controlPlane === null) return;
+    // With the time as their number, the deletions of a restarted node come after those of its former process.
+    this.lastNumber = Math.max(this.lastNumber + 1, Math.floor(clock.wallMs()));
+    this.setListed([...this.listed, { ...deletion, number: this.lastNumber }]);
+  }
+
+  private setListed(listed: Deletion[]): void {
+    this.listed = listed;
+    this.infoText = writeDeletions(listed);
+  }
+
+  /** The address at which a program on this machine reaches the node. */
+  private get address(): string {
+    const [address] = this.node.addresses;
+    if (address === undefined) return 'HOST:PORT';
+    return addressText(address)
+      .replace(/^0\.0\.0\.0:/, '127.0.0.1:')
+      .replace(/^\[::\]/, '[::1]');
+  }
+}
+
+function isSharp(keys: number, ofKeys: number): boolean {
+  return keys >= Math.max(SHARP.keysMin, SHARP.share * ofKeys);
+}
