@@ -138,9 +138,9 @@ export class DeletionWatch {
   }
 
   private add({ atMs, command, keys, pattern, sender }: Facts): void {
-    const { clock, settings } = this.node;
+    const { clock, persistence } = this.node;
     const endMs = clock.wallMs();
-    const isUndoable = settings.values['appendonly'];
+    const isUndoable = persistence.history.since > 0;
     const deletion = {
       number: 0,
       command,

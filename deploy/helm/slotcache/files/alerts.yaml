@@ -88,6 +88,13 @@ groups:
           severity: critical
         annotations:
           summary: Config server {{ $labels.pod }} on {{ $labels.host }} does not answer.
+      - alert: SlotcacheKeysDropped
+        expr: increase(slotcache_server_key_drops_total{cluster="$CLUSTER"}[10m]) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: Clients have deleted a fifth or more of the keys of {{ $labels.pod }}; `slotcache events` says who, and how to undo it.
       - alert: SlotcacheGroupNoMaster
         expr: max by (cluster, group) (slotcache_config_group_masters{cluster="$CLUSTER"}) == 0
         for: 15s
