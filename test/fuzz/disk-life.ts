@@ -224,7 +224,11 @@ export class DiskLife {
     for (let i = 0; i < 10; i++) await Promise.resolve();
     this.attempt(() => this.context.time.turn());
     await stopped.catch((error: Error) => {
-      if (!(error instanceof DiskCrash)) this.fault ??= `the stop failed: ${error.message}`;
+      // A stop must report a save that a fault of the disk has spoilt.
+      const isOfDisk = /^the data are not saved: (Input.output error|No space left|the machine stopped)/.test(
+        error.message,
+      );
+      if (!(error instanceof DiskCrash) && !isOfDisk) this.fault ??= `the stop failed: ${error.message}`;
     });
     this.attempt(() => this.noteIfChanged());
     this.context.source = source;

@@ -108,6 +108,7 @@ test('a crash at any step of a rewrite leaves the former second in the history',
 test('the history takes at most a quarter of the disk, and gives way to a write', async () => {
   const disk = simulatedDisk();
   disk.capacityBytes = 64 * MIB;
+  disk.totalBytes = () => 64 * MIB;
   const stored = await startOn(disk);
   vi.spyOn(stored.node.memory, 'usedBytes').mockReturnValue(MIB);
   const write = (): Promise<unknown> => stored.say(`SET a ${'x'.repeat(MIB)}`);
@@ -121,6 +122,7 @@ test('the history takes at most a quarter of the disk, and gives way to a write'
   await vi.waitUntil(() => keptBytes() <= 16 * MIB, SOON);
   expect(keptBytes()).toBeGreaterThan(8 * MIB);
   // Another program fills the disk, faster than a review could notice.
+  vi.spyOn(stored.node.persistence.history, 'tick').mockReturnValue();
   const rest = new Uint8Array(disk.freeBytes() - 100);
   disk.create('/data/other').write(rest, 0, rest.length);
   expect([await write(), keptBytes()]).toEqual(['OK', 0]);

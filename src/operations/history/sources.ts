@@ -11,6 +11,7 @@
 import { join } from 'node:path';
 import { Bytes, CacheError, readJson, SECOND_MS, within } from '../../base';
 import type { Client } from '../../net';
+import { timeText } from '../../parts/documents';
 import { DatabaseModes, SLOT_COUNT, SlotRules } from '../../slots';
 import {
   HISTORY_LISTING,
@@ -49,7 +50,7 @@ const READS_AT_ONCE = 4;
 
 /** The time as `--at` takes it. */
 export function secondText(second: number): string {
-  return new Date(second * SECOND_MS).toISOString().replace('.000', '');
+  return timeText(second * SECOND_MS).replace('.000', '');
 }
 
 /** Asks the members that can be trusted for their histories. The masters come first. */

@@ -144,12 +144,15 @@ export class HistoryFiles {
     if (sets.length === 0) return 0;
     const { memory, settings, world } = this.node;
     const { dir } = settings.values;
-    const totalBytes = world.files.totalBytes(dir) || Infinity;
+    const totalBytes = world.files.totalBytes(dir);
     // Other nodes on the same disk may write a snapshot at the same time.
     const neededBytes = 1.5 * reserveOf(totalBytes) + 2 * memory.usedBytes();
     const bytesOf = ({ files }: HistorySet): number => sum(files, ({ size }) => size);
     let keptBytes = sum(sets, bytesOf);
-    const bytesMax = Math.min(DISK_SHARE_MAX * totalBytes, keptBytes + world.files.freeBytes(dir) - neededBytes);
+    const bytesMax = Math.min(
+      DISK_SHARE_MAX * (totalBytes || Infinity),
+      keptBytes + world.files.freeBytes(dir) - neededBytes,
+    );
     const oldestSecond = this.keepMs === 0 ? Infinity : this.nowSecond - this.keepMs / SECOND_MS;
     let count = 0;
     while (count < sets.length && (keptBytes > bytesMax || sets[count].to < oldestSecond))
