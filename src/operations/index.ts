@@ -47,7 +47,7 @@ export { isRefusal, Refusal, refusalOf } from './control/refusal';
 export type { ChangeRequest } from './control/requests';
 export { refuseStrays } from './control/strays';
 export { awaitDaemons, whyNoRoom, type SettingChanges } from './control/setting-checks';
-export { deleteMatching, Preview } from './history/preview';
+export { Preview } from './history/preview';
 export { rebuild, type RebuildOptions, type Source } from './history/rebuild';
 export { readHistories, secondText, sourcesAt, type HistoryContext } from './history/sources';
 export { accessFinding, isObstacle, leftToMirror, LOGIN_REFUSED, survey, tryAccess } from './import/check';

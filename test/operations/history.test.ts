@@ -105,6 +105,27 @@ test('a crash at any step of a rewrite leaves the former second in the history',
   }
 });
 
+test('a fraction stops just before the flush in that second, and is ignored in others', async () => {
+  const disk = simulatedDisk();
+  const stored = await startOn(disk);
+  for (const lines of [['SET a 1', 'FLUSHALL', 'SET b 1', 'FLUSHDB'], ['SET c 1']]) {
+    pass(1);
+    for (const line of lines) await stored.say(line);
+  }
+  const { path } = stored.node.persistence.appendOnly.directory.parts[1];
+  const commandsAt = (at: number) => {
+    const bytes = Buffer.alloc(cutAt(disk, [path], SECOND + at, [], true)!.logs[0].end);
+    disk.open(path).read(bytes, 0, bytes.length, 0);
+    return (
+      String(bytes)
+        .match(/SET|FLUSH\w+/g)
+        ?.join(' ') ?? ''
+    );
+  };
+  const all = 'SET FLUSHALL SET FLUSHDB';
+  expect([1, 1.2, 2, 2.9].map(commandsAt)).toEqual(['', 'SET', all, all]);
+});
+
 test('the history takes at most a quarter of the disk, and gives way to a write', async () => {
   const disk = simulatedDisk();
   disk.capacityBytes = 64 * MIB;
@@ -190,7 +211,7 @@ test.each([
   ['90s', '2030-03-17T17:45:10Z'],
   ['10m', '2030-03-17T17:36:40Z'],
   ['2030-01-31T14:20:05Z', '2030-01-31T14:20:05Z'],
-  ['2030-01-31 14:20:05.999 UTC', '2030-01-31T14:20:05Z'],
+  ['2030-01-31 14:20:05.5 UTC', '2030-01-31T14:20:05.5Z'],
   ['2030-01-31T14:20+02:00', '2030-01-31T12:20:00Z'],
   ['2030-01-31 14:20', '2030-01-31T14:20:00'],
 ])('--at %s is %s', (text, time) => expect(secondOf(text, SECOND * 1000)).toBe(Date.parse(time) / 1000));

@@ -215,6 +215,18 @@ test('a restore shows what it would do, and can be undone', async () => {
   expect(differences(await readState(), before)).toEqual([]);
 });
 
+test('the command in the event of a flush brings back even the last write', async () => {
+  await nextSecond();
+  const before = await readState();
+  await send(0, [['SET', 'last', 1], ['FLUSHALL']]);
+  const at = await insist(
+    'the flush is an event',
+    async () => /FLUSHALL.*--at (\S+)/.exec(await cluster.cachectl('events'))?.[1],
+  );
+  await cluster.cachectl('backups', 'restore', '--at', at, '--yes');
+  expect(differences(await readState(), before)).toEqual(['0 last']);
+});
+
 test('a dump of a past second restores it, also in part', async () => {
   const [second, then] = [...model][3];
   const dump = join(folder, 'past.dump');

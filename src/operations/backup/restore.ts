@@ -28,6 +28,8 @@ export interface RestorePlan {
   readonly isForced: boolean;
   /** Whether all present keys are deleted first. The caller must have checked the files by then. */
   readonly flushes: boolean;
+  /** A restore of some keys neither stops backups, nor counts as the end of an interrupted restore. */
+  readonly isPartial?: boolean;
   /** Sends all files with `loadRdb`, and resolves with the number of their keys. */
   load(): Promise<number>;
 }
@@ -49,7 +51,7 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
   const { control, world } = context;
   if (control !== null) await applyLayout(control, plan);
   let before = await poll(context, () => readState(context));
-  await markRestore(context, 'RESTORE BEGIN');
+  if (plan.isPartial !== true) await markRestore(context, 'RESTORE BEGIN');
   try {
     for (let loads = 1; loads <= LOADS_MAX; loads++) {
       if (loads > 1) world.log('warning', 'A master has changed, so the restore starts over.');
@@ -66,7 +68,7 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
             `The restore has not reached ${late.join(', ')} yet. Until then, a crash can lose keys.`,
           );
         const evicted = Math.max(0, after.evicted - evictedBefore);
-        await markRestore(context, 'RESTORE END');
+        if (plan.isPartial !== true) await markRestore(context, 'RESTORE END');
         return { keys, evicted };
       }
       before = after;

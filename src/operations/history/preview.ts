@@ -7,7 +7,7 @@ import { Dumps, memoryUsage, NO_EXPIRY, scan, type Database, type Keyspace } fro
 import { completeInfo, type RestoreContext } from '../backup/restore';
 import { Sender } from '../backup/sender';
 import { poll } from '../context';
-import { hashOf } from './partition';
+import { KeySet } from './key-set';
 
 export interface Outcome {
   count: number;
@@ -20,8 +20,6 @@ const SAMPLES = 5;
 /** DUMP of a larger value would block its server, so such a key counts as changed. */
 const COMPARED_BYTES_MAX = MIB;
 const DUMPED_BYTES_MAX = 8 * MIB;
-/** `hashOf` has so many values. */
-const HASHES = 2 ** 26;
 
 export class Preview {
   /** Keys that are missing now, keys with another value or expiry, equal keys, and keys that the restore lacks. */
@@ -33,11 +31,10 @@ export class Preview {
   };
   private readonly sender: Sender;
   private readonly payloads: Payloads;
-  /** One bit for the hash of each restored key. A collision only hides an example. */
-  private readonly restored = new Uint8Array(HASHES / 8);
+  private readonly restored = new KeySet();
 
   constructor(private readonly context: RestoreContext) {
-    this.sender = senderOf(context);
+    this.sender = new Sender(context.world, () => context.connect({ binary: true }), context.signal);
     this.payloads = new Payloads(context.world.random);
   }
 
@@ -50,8 +47,7 @@ export class Preview {
       do {
         const keys: Buffer[] = [];
         cursor = scan(database, cursor, KEYS_AT_ONCE, (record) => {
-          const hash = hashOf(keyspace.records.key(record, name));
-          this.restored[hash >>> 3] |= 1 << (hash & 7);
+          this.restored.add(database.index, keyspace.records.key(record, name));
           keys.push(Buffer.from(name.copy()));
         });
         if (filled.includes(database.index)) await this.compare(keyspace, database, keys);
@@ -61,21 +57,46 @@ export class Preview {
   }
 
   /** Counts the keys that `--flush` would delete. It must be called after the last `add`. */
-  async addFlush(pattern: string | null): Promise<void> {
-    const { change, go, same } = this.outcomes;
-    let present = 0;
-    await scanPresent(this.context, this.sender, pattern, (database, keys) => {
-      present += keys.length;
-      for (const key of keys) {
-        const hash = hashOf(new Bytes(key));
-        if ((this.restored[hash >>> 3] & (1 << (hash & 7))) === 0) this.note('go', database, key);
-      }
-    });
-    go.count = Math.max(go.count, present - change.count - same.count);
+  addFlush(pattern: string | null): Promise<void> {
+    return this.visitOthers(pattern, (database, keys) => keys.forEach((key) => this.note('go', database, key)));
+  }
+
+  /** Deletes those keys. The others stay until the restore replaces them, so clients never miss them. */
+  flush(pattern: string | null): Promise<void> {
+    return this.visitOthers(pattern, async (database, keys) => {
+      const replies = await this.sender.ask(
+        database,
+        keys.map((key) => ['UNLINK', key]),
+      );
+      const refusal = replies.find((reply) => reply instanceof Error);
+      if (refusal !== undefined) throw refusal;
+    }).finally(() => this.close());
   }
 
   close(): void {
     this.sender.close();
+  }
+
+  /** Visits the present keys that match and that the restore lacks. */
+  private async visitOthers(
+    pattern: string | null,
+    visit: (database: number, keys: Buffer[]) => Promise<void> | void,
+  ): Promise<void> {
+    for (const database of await filledDatabases(this.context)) {
+      let cursor = '0';
+      do {
+        const [reply] = await this.sender.ask(database, [
+          ['SCAN', cursor, 'MATCH', pattern ?? '*', 'COUNT', KEYS_AT_ONCE],
+        ]);
+        if (reply instanceof Error) throw reply;
+        const [next, keys] = reply as [Buffer, Buffer[]];
+        await visit(
+          database,
+          keys.filter((key) => !this.restored.has(database, new Bytes(key))),
+        );
+        cursor = String(next);
+      } while (cursor !== '0');
+    }
   }
 
   private async compare(keyspace: Keyspace, database: Database, keys: readonly Buffer[]): Promise<void> {
@@ -125,47 +146,7 @@ export class Preview {
   }
 }
 
-/** Deletes the keys of all databases that match a pattern. */
-export async function deleteMatching(context: RestoreContext, pattern: string): Promise<void> {
-  const sender = senderOf(context);
-  try {
-    await scanPresent(context, sender, pattern, async (database, keys) => {
-      const replies = await sender.ask(
-        database,
-        keys.map((key) => ['UNLINK', key]),
-      );
-      const refusal = replies.find((reply) => reply instanceof Error);
-      if (refusal !== undefined) throw refusal;
-    });
-  } finally {
-    sender.close();
-  }
-}
-
-async function scanPresent(
-  context: RestoreContext,
-  sender: Sender,
-  pattern: string | null,
-  visit: (database: number, keys: Buffer[]) => Promise<void> | void,
-): Promise<void> {
-  for (const database of await filledDatabases(context)) {
-    let cursor = '0';
-    do {
-      const [reply] = await sender.ask(database, [['SCAN', cursor, 'MATCH', pattern ?? '*', 'COUNT', KEYS_AT_ONCE]]);
-      if (reply instanceof Error) throw reply;
-      const [next, keys] = reply as [Buffer, Buffer[]];
-      await visit(database, keys);
-      cursor = String(next);
-      context.signal.throwIfAborted();
-    } while (cursor !== '0');
-  }
-}
-
 async function filledDatabases(context: RestoreContext): Promise<number[]> {
   const info = await poll(context, () => completeInfo(context));
   return [...info.matchAll(/^db(\d+):keys=[1-9]/gm)].map(([, index]) => Number(index));
-}
-
-function senderOf(context: RestoreContext): Sender {
-  return new Sender(context.world, () => context.connect({ binary: true }), context.signal);
 }

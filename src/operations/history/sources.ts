@@ -50,7 +50,7 @@ const READS_AT_ONCE = 4;
 
 /** The time as `--at` takes it. */
 export function secondText(second: number): string {
-  return timeText(second * SECOND_MS).replace('.000', '');
+  return timeText(Math.round(second * SECOND_MS)).replace('.000', '');
 }
 
 /** Asks the members that can be trusted for their histories. The masters come first. */
@@ -92,13 +92,15 @@ export async function* sourcesAt(
   }
   const placements = [...choices.values()].flatMap(({ placement }) => placement ?? []);
   const placement = placements.sort((a, b) => b.version - a.version).at(0) ?? null;
-  const owners = context.control === null ? groups : [...new Set(placement?.slots.map(([, , group]) => group))];
+  // A cluster has no placement until its first write.
+  const owners =
+    context.control === null || placement === null ? groups : [...new Set(placement.slots.map(([, , group]) => group))];
   const lacking = owners.find((group) => !choices.has(group));
   if (owners.length === 0 || lacking !== undefined) throw notCovered(members, second, lacking);
   for (const group of owners) {
     const { logs, member, set } = choices.get(group)!;
     const [base] = await fetchFiles(context, member, set, set.files.slice(0, 1), folder);
-    const owns = context.control === null ? null : ownerTest(placement!, group);
+    const owns = context.control === null || placement === null ? null : ownerTest(placement, group);
     yield { name: member.id, base, logs, owns };
     for (const path of [base, ...logs.map((log) => log.path)]) context.world.files.remove(path);
   }

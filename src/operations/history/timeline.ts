@@ -38,17 +38,21 @@ interface Time extends TimeNote {
   hasWrites: boolean;
 }
 
+/** The first flush of a second is listed like a time, with this fraction. */
+const AT_FLUSH = 0.5;
+const FLUSHES = ['flushall', 'flushdb', 'swapdb'];
 const NO_WRITES = ['select', 'ping'];
 
 /**
  * Returns null unless the files prove that they have all writes before this second. A later time is such a proof.
+ * @param at a second. With a fraction, the cut is at the first flush or swap of that second, if it has one.
  * @param isCurrent whether the files have all writes up to now
  * @throws CacheError BAD_AOF, FILE_FAILED
  */
 export function cutAt(
   files: Files,
   increments: readonly string[],
-  second: number,
+  at: number,
   dropped: HistoryListing['dropped'],
   isCurrent: boolean,
 ): Cut | null {
@@ -61,6 +65,9 @@ export function cutAt(
     isWhole = !hasDropped;
     if (!isWhole) break;
   }
+  const whole = Math.floor(at);
+  const isAtFlush = at > whole && times.some((time) => time.second === whole + AT_FLUSH);
+  const second = isAtFlush ? whole + AT_FLUSH : whole;
   // A clock that was set back makes a second begin twice. The later time is the corrected one.
   const index = times.map((time) => time.second < second).lastIndexOf(true);
   const [last, next] = [times[index], times.at(index + 1)];
@@ -101,6 +108,8 @@ function readTimes(
       } else if (kind === COMMAND) {
         const last = times.at(-1);
         if (last?.hasWrites === false) last.hasWrites = !NO_WRITES.some((word) => name.is(word));
+        const mayBeFlush = reader.argc <= 3 && last?.isOwn === false && Number.isInteger(last.second);
+        if (mayBeFlush && FLUSHES.some((word) => name.is(word))) add({ ...last, second: last.second + AT_FLUSH });
       } else if (isCrcLine(buffer, commandStart, commandEnd)) {
         [keptEnd, keptCount] = [reader.position, times.length];
       } else {

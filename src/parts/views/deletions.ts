@@ -105,8 +105,11 @@ export function deletionText({ atMs, command, isUndoable, keys, pattern, times }
   const cause = times > 1 ? `${command}, sent ${times} times,` : command;
   const what = command === 'DEL' ? `DROP ${keys}` : `${isSwap ? 'SWAP' : 'FLUSH'} ${keys} (${cause})`;
   if (!isUndoable) return `KEYS ${what}`;
+  // With a fraction, a restore has the writes of that second up to its flush.
+  const isFlush = command !== 'DEL' && pattern === undefined;
+  const at = timeText(atMs).replace(isFlush ? '.000' : /\.\d+/, isFlush ? '.001' : '');
   const undo = [
-    `slotcache backups restore --at ${timeText(atMs).replace(/\.\d+Z$/, 'Z')}`,
+    `slotcache backups restore --at ${at}`,
     ...(pattern === undefined ? [] : ['--match', shellWord(pattern)]),
     ...(isSwap ? ['--flush'] : []),
     ...(server === undefined ? [] : ['--standalone', shellWord(server)]),

@@ -159,8 +159,12 @@ function historySince({ view }: ConfigState, status: ClusterStatus): number | nu
   const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
   const infos = owners.map(({ members }) => members.flatMap(({ id }) => status.observation?.(id)?.info ?? []));
   if (infos.length === 0 || infos.some((ofGroup) => ofGroup.length === 0)) return null;
-  const since = Math.max(...infos.map((ofGroup) => Math.min(...ofGroup.map((info) => info.historySince ?? Infinity))));
-  return since === Infinity ? 0 : since;
+  const oldest = infos.map((ofGroup) => Math.min(...ofGroup.map((info) => info.historySince ?? Infinity)));
+  if (oldest.includes(Infinity)) return 0;
+  // A group that was added later has its whole history, and is not needed for the time before.
+  const isWhole = (i: number): boolean =>
+    infos[i].some((info) => info.historySince === oldest[i] && info.isHistoryWhole);
+  return Math.max(Math.min(...oldest), ...oldest.filter((_, i) => !isWhole(i)));
 }
 
 function onOff(isOn: boolean): 'on' | 'off' {

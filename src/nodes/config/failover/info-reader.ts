@@ -78,6 +78,7 @@ export interface NodeInfo {
   readonly deletions?: string;
   /** The earliest second that it can restore, as Unix time. It is missing if the node keeps no history. @internal */
   readonly historySince?: number;
+  readonly isHistoryWhole?: boolean;
   /** See views/room.ts. @internal */
   readonly room?: string;
   /** The free bytes of its disk, if they are few. @internal */
@@ -171,6 +172,7 @@ export function readInfo(text: string): NodeInfo | null {
     evictsAnyKey,
     memory,
     work: workOf((name) => number(name, 0)),
+    ...(fields.has('slotcache_history_whole') && { isHistoryWhole: true }),
     ...historyOf(number('slotcache_history_since', 0), fields.get('slotcache_deletions')),
     ...faultsOf(word),
     ...settingsOf(word, fields.get('slotcache_announcement')),

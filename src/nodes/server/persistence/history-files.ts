@@ -27,6 +27,8 @@ const LIVE = 0;
 export class HistoryFiles {
   /** The earliest second that can be restored; 0 if there is none. */
   since = 0;
+  /** Whether the history begins with the first files of this node. */
+  isWhole = false;
   /** The sets of the past, the oldest first; null if the folder must be read again. */
   private sets: HistorySet[] | null = null;
   private readonly known = new Map<number, HistorySet>();
@@ -130,7 +132,9 @@ export class HistoryFiles {
       const surplus = sets.splice(0, this.countSurplus(sets));
       if (!isChanged && surplus.length === 0) return;
       for (const set of surplus) world.files.rename(this.pathsOf(set)[0], pathIn(this.folder, `${set.id}.deleted`));
-      this.since = this.keepMs === 0 ? 0 : ((sets.at(0) ?? this.liveSet().at(0))?.from ?? 0);
+      const oldest = this.keepMs === 0 ? undefined : (sets.at(0) ?? this.liveSet().at(0));
+      this.since = oldest?.from ?? 0;
+      this.isWhole = oldest?.files[0].name.includes('.1.base.') === true;
       this.removeUnused(sets);
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;

@@ -21,6 +21,7 @@ export function fileStateFields({ persistence, states }: DataNode) {
     aof_last_bgrewrite_status: status(!rewrites.hasFailed),
     aof_last_write_status: status(appendOnly.health.failure === null),
     slotcache_history_since: persistence.history.since,
+    ...(persistence.history.isWhole && { slotcache_history_whole: 1 }),
   };
 }
 

@@ -9,7 +9,6 @@ import {
   checkRdb,
   destinationOf,
   Dumps,
-  deleteMatching,
   evictedKeysOf,
   secondText,
   type HistoryContext,
@@ -142,7 +141,7 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
         owns: null,
         skipsUnknownKeys,
       }));
-    const { counts, files, text } = await previewed(target, sources, folder.path, options);
+    const { counts, files, preview, text } = await previewed(target, sources, folder.path, options);
     context.say(`back to ${origin}:\n${text}`);
     const flushesAll = options.flush === true && match === undefined;
     if (options.force !== true) refuseShortage(target, await findShortage(target, files, flushesAll), false);
@@ -155,12 +154,18 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
       past === null && !(await keepsHistory(target)) ? null : await awaitUndoPoint(target, past?.aheadMs ?? 0, options);
     if (undo !== null) context.say(`to undo this restore: ${undo}`);
     const load = async (): Promise<number> => {
-      if (options.flush === true && match !== undefined) await deleteMatching(target, match);
+      if (options.flush === true) await preview.flush(match ?? null);
       return loadAll(target, files);
     };
     // The keys of a past second have been in this cluster, so they fit its layout.
     const layout = past === null ? unpacked.layout : { rules: [] };
-    const restored = await restore(target, { layout, load, flushes: flushesAll, isForced: options.force === true });
+    const restored = await restore(target, {
+      layout,
+      load,
+      flushes: false,
+      isPartial: match !== undefined,
+      isForced: options.force === true,
+    });
     const outcome = { ...restored, ...counts, undo };
     showOutcome(context, outcome, `restored ${countText(restored.keys)} keys`, options);
   } finally {

@@ -29,14 +29,15 @@ export interface Past {
   readonly sources: AsyncIterable<Source>;
 }
 
-const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d)?)(?:\.\d+)? ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/i;
+const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/i;
 const TIME_OF_DAY = /^\d\d:\d\d(:\d\d)?$/;
 const KEY_BYTES_SHOWN = 60;
 /** The clocks of the members may differ by so much before the cluster corrects them. */
 const CLOCKS_DIFFER_MS = 300;
 
-/** Returns the second that `--at` names. A time without a zone is that of this machine. */
-export function secondOf(text: string, nowMs: number): number {
+/** Returns the second that `--at` names. A time without a zone is that of this machine. For a fraction, see `cutAt`. */
+export function secondOf(given: string, nowMs: number): number {
+  const text = given.replace(/ ago$/, '');
   const agoMs = /^\d+s$/.test(text) ? parseInt(text, 10) * SECOND_MS : periodMs(text);
   if (agoMs !== null) return Math.max(0, Math.floor((nowMs - agoMs) / SECOND_MS));
   const dayOf = (ms: number): string => new Date(ms).toLocaleDateString('sv');
@@ -69,7 +70,7 @@ export async function previewed(
   sources: AsyncIterable<Source> | Iterable<Source>,
   folder: string,
   options: VerbOptions,
-): Promise<{ files: RdbFile[]; counts: Record<string, number>; text: string }> {
+): Promise<{ files: RdbFile[]; counts: Record<string, number>; text: string; preview: Preview }> {
   const files: RdbFile[] = [];
   const how = rebuildOptions(options, folder);
   const preview = new Preview(target);
@@ -96,7 +97,7 @@ export async function previewed(
     return `  ${countText(count)} keys ${title}${names.length > 0 ? `, such as ${names.join(', ')}` : hint}`;
   });
   const counts = Object.fromEntries(Object.entries(outcomes).map(([kind, { count }]) => [kind, count]));
-  return { files, counts, text: lines.join('\n') };
+  return { files, counts, text: lines.join('\n'), preview };
 }
 
 export async function keepsHistory(target: RestoreContext): Promise<boolean> {

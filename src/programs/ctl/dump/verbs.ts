@@ -67,7 +67,7 @@ export const DUMP_VERBS: readonly (Heading | Verb)[] = [
       ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
       ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
       ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
-      ['--flush', 'delete all keys of the cluster first; with --match, those that match'],
+      ['--flush', 'delete all keys first; with --at or --match, only the matching keys that were created later'],
       ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
       [
         '--force',
