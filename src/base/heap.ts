@@ -23,7 +23,7 @@ const STATED_OLD_BYTES = statedOldBytes();
 class Heap {
   /** The last measurement found no room at all. */
   isFull = false;
-  /** @internal The account of a process that has a memory limit. */
+  /** The account of a process that has a memory limit. */
   account: { readonly heapBytesMax: number; readonly marginBytes: number; hasRoom(bytes: number): boolean } | null =
     null;
   private collectAtMs = 0;
@@ -34,12 +34,12 @@ class Heap {
     return heapStatistics().used_heap_size;
   }
 
-  /** How full the heap may be made by clients. @internal */
+  /** How full the heap may be made by clients. */
   get usableBytes(): number {
     return this.usablePartOf(heapStatistics().heap_size_limit);
   }
 
-  /** As `hasRoom`, but cheap enough for each command: small amounts are added up before the heap is measured. @internal */
+  /** As `hasRoom`, but cheap enough for each command: small amounts are added up before the heap is measured. */
   admits(bytes: number): boolean {
     this.unmeasuredBytes += bytes;
     if (this.unmeasuredBytes < UNMEASURED_BYTES_MAX) return true;

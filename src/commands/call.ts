@@ -31,20 +31,18 @@ export interface CallSession {
   readonly isFromMaster?: boolean;
   readonly user?: {
     readonly name: string;
-    /** @internal */
     readonly acceptsAnyPassword?: boolean;
-    /** @internal */
     accepts?(password: string): boolean;
   };
   readonly isSubscriber?: boolean;
   /** The mode of the port that the client has connected to, if it is not that of the node. */
   readonly mode?: 'sentinel' | null;
-  /** @internal The role that a proxy has at that port. */
+  /** The role that a proxy has at that port. */
   readonly role?: 'sentinel' | 'replica' | null;
   name: string;
   libraryName: string;
   libraryVersion: string;
-  /** @internal Whether the client has sent CLIENT CAPA redirect. */
+  /** Whether the client has sent CLIENT CAPA redirect. */
   followsRedirects?: boolean;
   /** Set when the node is to read no more commands; the connection is closed after the reply. */
   closing: boolean;
@@ -60,25 +58,23 @@ export interface CallSession {
 /** The users of a node. Names and passwords have one character per byte. */
 export interface CallAccess {
   readonly hasDefaultPassword: boolean;
-  /** @internal */
   readonly isDelegated: boolean;
   hasUser(name: string): boolean;
   /** Makes it the user of the session if the password is right. */
   authenticate(session: CallSession, credentials: Credentials, command: string): boolean;
-  /** @internal */
   passwordFieldOf(session: CallSession): string;
 }
 
 /** A node, as the shared handlers see it. */
 export interface CallNode {
-  /** The error that replaces WRONGPASS while the node does not know its users. @internal */
+  /** The error that replaces WRONGPASS while the node does not know its users. */
   readonly loginError?: string | null;
   readonly world: { readonly clock: Clock };
-  /** The clock by which keys expire, if that may be another. @internal */
+  /** The clock by which keys expire, if that may be another. */
   readonly clock?: Clock;
   /** Whether the node is a replica of another; absent on nodes that cannot be one. */
   readonly isReplica?: boolean;
-  /** The default of `availability-zone`. @internal */
+  /** The default of `availability-zone`. */
   readonly zone?: string;
   readonly mode?: 'standalone' | 'cluster';
   /** Absent on nodes whose only user is `default`, with the password of `requirepass`. */
@@ -142,12 +138,12 @@ export abstract class CommandCall {
     return [];
   }
 
-  /** Replies with an error, for a function that returns whether it has succeeded. @internal */
+  /** Replies with an error, for a function that returns whether it has succeeded. */
   fail(error: string): false {
     return this.failWith(false, error);
   }
 
-  /** The same for a function that has another result for a failure. @internal */
+  /** The same for a function that has another result for a failure. */
   failWith<Result>(result: Result, error: string): Result {
     this.reply.error(error);
     return result;
@@ -171,13 +167,13 @@ export abstract class CommandCall {
     return this.arg(i).toString();
   }
 
-  /** @internal The beginning of argument i: enough to quote it in an error, or to compare it with known words. */
+  /** The beginning of argument i: enough to quote it in an error, or to compare it with known words. */
   shortText(i: number): string {
     const { buffer, start, end } = this.arg(i);
     return new Bytes(buffer, start, Math.min(end, start + SHORT_TEXT_BYTES)).toString();
   }
 
-  /** @internal The same for the arguments from `first` on, one at a time. */
+  /** The same for the arguments from `first` on, one at a time. */
   *shortTextsFrom(first: number): Generator<string> {
     for (let i = first; i < this.argc; i++) yield this.shortText(i);
   }
@@ -202,7 +198,7 @@ export abstract class CommandCall {
   }
 
   /**
-   * @internal For loops that can repeat an element, so that a short command could ask for terabytes.
+   * For loops that can repeat an element, so that a short command could ask for terabytes.
    * @param bytes the size of the result so far
    * @param laterBytesMin the least size of its rest
    */

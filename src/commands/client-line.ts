@@ -34,7 +34,6 @@ interface Details {
   readonly nowMs: number;
   /** Letters as in Redis; an empty text is shown as "N". */
   readonly flags: string;
-  /** @internal */
   readonly followsRedirects?: boolean;
   readonly database: number;
   /** Number of replies, or runs of replies, queued behind those of `out`. */

@@ -34,9 +34,8 @@ export interface ServerIdentity {
   readonly id: number;
   readonly role: 'master' | 'replica';
   readonly mode?: 'standalone' | 'cluster' | 'sentinel';
-  /** @internal */
   readonly modules?: readonly Module[];
-  /** @internal It is named only if it is not empty, as in Valkey. */
+  /** It is named only if it is not empty, as in Valkey. */
   readonly zone?: string;
 }
 

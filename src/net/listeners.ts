@@ -34,7 +34,7 @@ const AUTOMATIC_RENEWAL_SHARE = 0.1;
 type Ports = Pick<ListenerSettings['values'], 'port' | 'tls-port' | 'unixsocket'>;
 
 export class Listeners {
-  /** @internal The files that the TLS port uses instead of those in the settings. */
+  /** The files that the TLS port uses instead of those in the settings. */
   identity: Pick<TlsSettings, 'tls-cert-file' | 'tls-key-file'> | null = null;
   private listeners: Listener[] = [];
   /** Those that `add` has opened. */
@@ -178,7 +178,7 @@ export class Listeners {
     return this.listeners.map((listener) => listener.address);
   }
 
-  /** @internal When the certificate of the TLS port ends, and whether it must be renewed now; null without TLS. */
+  /** When the certificate of the TLS port ends, and whether it must be renewed now; null without TLS. */
   get certificate(): { readonly endsAtMs: number; readonly isDue: boolean } | null {
     const pem = this.tlsGate?.certificate;
     if (pem === undefined) return null;

@@ -62,7 +62,7 @@ class TlsConnection extends SocketConnection {
 }
 
 export class TlsGate {
-  /** @internal The certificate for new handshakes, as PEM. */
+  /** The certificate for new handshakes, as PEM. */
   certificate: string;
   private server: tls.Server;
   private readonly native: NativeTlsAcceptor | null;

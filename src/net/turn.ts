@@ -37,7 +37,7 @@ export class Turn {
     }
   }
 
-  /** @internal Flushes one item before the end of the turn. */
+  /** Flushes one item before the end of the turn. */
   flushEarly(item: Flushable): void {
     if (this.commit !== null) this.commit();
     item.flush();

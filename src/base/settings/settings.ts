@@ -154,7 +154,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     }
   }
 
-  /** Like `set`, but reads no file of a secret, because a later line may still change `dir`. @internal */
+  /** Like `set`, but reads no file of a secret, because a later line may still change `dir`. */
   setLine(name: string, words: readonly string[], source: SettingSource): string | null {
     const entry = this.find(name);
     if (entry === undefined) return BAD_DIRECTIVE;
@@ -169,7 +169,7 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     return null;
   }
 
-  /** Reads the files of secrets that were named since the last call. @throws CacheError BAD_SETTING @internal */
+  /** Reads the files of secrets that were named since the last call. @throws CacheError BAD_SETTING */
   readSecrets(): void {
     for (const [name, path] of secretFilesOf(this.table, this.store)) {
       const option = `${name}-file`;
@@ -321,19 +321,19 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
     for (const name of names) this.entry(name).plan = plan as Plan;
   }
 
-  /** Sets a value that the program has made itself, without a check. @internal */
+  /** Sets a value that the program has made itself, without a check. */
   replace<Name extends keyof Table & string>(name: Name, value: SettingsValues<Table>[Name]): void {
     this.place(this.entry(name), value, 'client');
   }
 
-  /** Uses a value that follows from the given one. CONFIG REWRITE still writes the given one. @internal */
+  /** Uses a value that follows from the given one. CONFIG REWRITE still writes the given one. */
   derive<Name extends keyof Table & string>(name: Name, value: SettingsValues<Table>[Name]): void {
     const before = this.store[name];
     this.store[name] = value;
     announce(this.entry(name), value, before);
   }
 
-  /** The value as it was set, before any `derive`. @internal */
+  /** The value as it was set, before any `derive`. */
   given<Name extends keyof Table & string>(name: Name): SettingsValues<Table>[Name] {
     return this.entry(name).given as SettingsValues<Table>[Name];
   }

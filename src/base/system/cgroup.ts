@@ -39,7 +39,7 @@ export class Cgroup {
 
   constructor(private readonly read = systemFile) {}
 
-  /** @internal What the sockets of this process's own group take. Returns null unless version 2 counts that. */
+  /** What the sockets of this process's own group take. Returns null unless version 2 counts that. */
   socketBytes(): number | null {
     const bytesIn = (file: string): number | null => numberAfter('sock', this.read(file)) ?? null;
     if (this.socketFile === undefined) {

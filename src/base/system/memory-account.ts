@@ -217,7 +217,6 @@ export class MemoryAccount {
     this.collectAtBytes = this.usedBytes + this.marginBytes;
   }
 
-  /** @internal */
   checkInvariants(): void {
     const { usedBytes } = this;
     assert(this.isTight === usedBytes > tightBytesOf(this.limitBytes), '`isTight` follows the last measurement');

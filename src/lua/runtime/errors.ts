@@ -16,7 +16,7 @@ export class LuaError {
 }
 
 export class MemoryError extends LuaError {
-  /** @internal Which limit was reached, if it is one that the host can raise. */
+  /** Which limit was reached, if it is one that the host can raise. */
   limit: 'call' | 'heap' | null = null;
 
   /** @param isFatal the script cannot catch it */

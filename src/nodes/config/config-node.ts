@@ -77,23 +77,23 @@ const REQUEST_WORDS_MAX = 2048;
  * @publicMembers constructor start listen addresses handOver stop plane world settings
  */
 export class ConfigNode extends EventEmitter<ConfigNodeEvents> {
-  /** @internal */ readonly turn: Turn;
-  /** @internal */ readonly limits: ProtocolLimits = {
+  readonly turn: Turn;
+  readonly limits: ProtocolLimits = {
     ...defaultProtocolLimits(),
     bulkBytesMax: REQUEST_BYTES_MAX,
     argumentsMax: REQUEST_WORDS_MAX,
     queryBytesMax: 4 * REQUEST_BYTES_MAX,
   };
-  /** @internal */ readonly sessions = new Set<ConfigSession>();
-  /** @internal */ readonly refusals: RefusalLog;
-  /** @internal */ isShuttingDown = false;
+  readonly sessions = new Set<ConfigSession>();
+  readonly refusals: RefusalLog;
+  isShuttingDown = false;
   /** The control plane. `plane.state.view` is the newest view that this server knows. */
   plane!: ControlPlane;
   private mesh: PeerMesh | null = null;
   /** Its plane becomes `plane` when it has started. */
   private run: Run | null = null;
   private hasViewFile = false;
-  /** @internal */ readonly serverSockets: Listeners;
+  readonly serverSockets: Listeners;
   private nextSessionId = 1;
 
   constructor(
@@ -150,7 +150,7 @@ export class ConfigNode extends EventEmitter<ConfigNodeEvents> {
     );
   }
 
-  /** Emits `shutdown` when the process may end. @internal */
+  /** Emits `shutdown` when the process may end. */
   prepareToStop(signal: 'SIGTERM' | 'SIGINT'): void {
     const isGentle = signal === 'SIGTERM' && !this.isShuttingDown && this.addresses.length > 0;
     this.isShuttingDown = true;

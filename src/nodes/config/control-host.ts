@@ -88,7 +88,7 @@ export type SwitchOutcome =
   /** The former master remains master. `code` is the first word of the error reply. */
   | { readonly isDone: false; readonly code: string; readonly message: string };
 
-/** @internal What a config server knows about a member now. */
+/** What a config server knows about a member now. */
 export interface Observation {
   /** These two are as in NODE LIST. */
   readonly health: string;

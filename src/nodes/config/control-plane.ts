@@ -65,8 +65,8 @@ export interface ControlPorts {
   readonly storage: LogStorage;
   readonly peers: PeerNetwork;
   readonly dial: ServerDialer;
-  /** @internal */ readonly logins?: Logins;
-  /** @internal */ readonly ownFacts?: () => Partial<SelfReport>;
+  readonly logins?: Logins;
+  readonly ownFacts?: () => Partial<SelfReport>;
 }
 
 export interface ControlOptions {
@@ -75,8 +75,8 @@ export interface ControlOptions {
   readonly heartbeatMs?: number;
   /** Initial state of a new cluster. All founders must pass the same one. */
   readonly initialState?: ConfigState;
-  /** @internal */ readonly initialCluster?: InitialCluster;
-  /** @internal */ readonly hasClusterClients?: boolean;
+  readonly initialCluster?: InitialCluster;
+  readonly hasClusterClients?: boolean;
 }
 
 const REQUEST_ID = /^[!-~]{1,64}$/;
@@ -98,9 +98,9 @@ export class ControlPlane implements ControlHost {
 
   readonly raft: RaftNode;
   readonly parts: ControlParts;
-  /** @internal */ readonly proxyWatch: ProxyWatch;
-  /** @internal */ readonly reports: Reports;
-  /** @internal */ readonly readiness: Readiness;
+  readonly proxyWatch: ProxyWatch;
+  readonly reports: Reports;
+  readonly readiness: Readiness;
   private readonly allParts: readonly ControlPart[];
   private readonly levelKeeper: LevelKeeper;
   private readonly forming: FormingDriver;
@@ -242,7 +242,7 @@ export class ControlPlane implements ControlHost {
     return this.isServing;
   }
 
-  /** @internal */ get isElected(): boolean {
+  get isElected(): boolean {
     return this.isConfirmedLeader;
   }
 
@@ -264,7 +264,7 @@ export class ControlPlane implements ControlHost {
     return this.ports.peers;
   }
 
-  /** @internal */ get logins(): Logins {
+  get logins(): Logins {
     return this.ports.logins ?? NO_LOGINS;
   }
 
@@ -529,7 +529,7 @@ export class ControlPlane implements ControlHost {
     for (const part of this.allParts) part.leadershipChanged?.();
   }
 
-  /** @internal */ fail(error: Error): void {
+  fail(error: Error): void {
     this.world.log('warning', `This config server ends: ${error.message}`);
     this.stop();
     this.onFailed(error);

@@ -21,15 +21,15 @@ const FINISH_CHECK_MS = 20;
 
 /** @publicMembers constructor start stop hasLease */
 export class MirrorNode implements ViewFollower {
-  /** @internal */ readonly kind = 'MIRROR';
+  readonly kind = 'MIRROR';
   readonly runId: string;
   readonly addresses = [];
-  /** @internal */ readonly spoolDirectory: string;
-  /** @internal */ readonly account: MemoryAccount;
-  /** @internal */ mirror: Mirror | null = null;
-  /** The version of the hold that all proxies obey. @internal */
+  readonly spoolDirectory: string;
+  readonly account: MemoryAccount;
+  mirror: Mirror | null = null;
+  /** The version of the hold that all proxies obey. */
   heldVersion = -1;
-  /** The length of the last lease that was granted. @internal */
+  /** The length of the last lease that was granted. */
   leaseMs = 0;
   private readonly link: ViewLink;
   private readonly lease = new Lease();
@@ -81,12 +81,12 @@ export class MirrorNode implements ViewFollower {
     }
   }
 
-  /** What each of these may take of `memory-limit`: the queue, the changes of large values, and one batch. @internal */
+  /** What each of these may take of `memory-limit`: the queue, the changes of large values, and one batch. */
   get shareBytes(): number {
     return Math.floor(this.account.limitBytes / 16);
   }
 
-  /** @internal */ get spoolBytesMax(): number {
+  get spoolBytesMax(): number {
     return this.unlock === null ? 0 : this.settings.values['mirror-spool-bytes'];
   }
 
@@ -108,11 +108,11 @@ export class MirrorNode implements ViewFollower {
     return this.lease.isHeld(this.world.clock.monotonicMs());
   }
 
-  /** @internal */ reportNow(): void {
+  reportNow(): void {
     this.link.renewNow();
   }
 
-  /** The run ids of the proxies of this cluster. @internal */
+  /** The run ids of the proxies of this cluster. */
   proxyRunIds(): Promise<unknown[]> {
     return new Promise((resolve, reject) => {
       if (this.link.connectedTo === null) reject(new CacheError('CLOSED', 'no config server is connected'));
@@ -123,27 +123,27 @@ export class MirrorNode implements ViewFollower {
     });
   }
 
-  /** @internal */ knownVersion(): number {
+  knownVersion(): number {
     return this.version;
   }
 
-  /** @internal */ knownCluster(): string {
+  knownCluster(): string {
     return this.cluster;
   }
 
-  /** @internal */ password(): string {
+  password(): string {
     return this.settings.values['config-password'];
   }
 
-  /** @internal */ introduction(): null {
+  introduction(): null {
     return null;
   }
 
-  /** @internal */ report(): string | null {
+  report(): string | null {
     return this.mirror && JSON.stringify(this.mirror.report());
   }
 
-  /** @internal */ view(view: ClusterView): void {
+  view(view: ClusterView): void {
     if (view.version <= this.version) return;
     this.version = view.version;
     if (view.groups.length > 0) this.cluster = view.cluster;
@@ -154,7 +154,7 @@ export class MirrorNode implements ViewFollower {
     this.link.viewInForce(view.version, assigned !== null);
   }
 
-  /** @internal */ renewed(sentMs: number, arrivedMs: number, [leaseMs, , heldVersion]: readonly Reply[]): void {
+  renewed(sentMs: number, arrivedMs: number, [leaseMs, , heldVersion]: readonly Reply[]): void {
     if (typeof leaseMs !== 'number' || typeof heldVersion !== 'number') return;
     this.onAnswer?.();
     if (leaseMs > 0) this.leaseMs = leaseMs;

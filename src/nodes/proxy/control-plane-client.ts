@@ -83,7 +83,7 @@ export class ControlPlaneClient implements ViewFollower {
   private onCaughtUp = (): void => undefined;
   /** When the leader last confirmed that there is no newer view, monotonic ms; null before that. */
   viewConfirmedMs: number | null = null;
-  /** Resolves when the proxy first has a view that is as new as the leader's. Another config server may lag. @internal */
+  /** Resolves when the proxy first has a view that is as new as the leader's. Another config server may lag. */
   readonly caughtUp = new Promise<void>((resolve) => (this.onCaughtUp = resolve));
 
   /** @param connect opens connections to config servers; null for what the settings say */
@@ -104,7 +104,7 @@ export class ControlPlaneClient implements ViewFollower {
     return this.link.connectedTo;
   }
 
-  /** The end of an error reply that says why no config server answers; else ''. @internal */
+  /** The end of an error reply that says why no config server answers; else ''. */
   get outageNote(): string {
     return this.link.outageNote;
   }
@@ -186,7 +186,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.refusalReason = refusal;
   }
 
-  /** @internal Nothing relies on the lease of a proxy without commands, if all its servers fence themselves. */
+  /** Nothing relies on the lease of a proxy without commands, if all its servers fence themselves. */
   isAtRest(): boolean {
     const { fence, statistics } = this.host;
     const isUnused = !this.wasUsed && statistics.commands === this.commands;
@@ -250,7 +250,7 @@ export class ControlPlaneClient implements ViewFollower {
     });
   }
 
-  /** @internal `answered` is not called while no config server is connected. */
+  /** `answered` is not called while no config server is connected. */
   sendReport(report: SelfReport, answered: ReplyHandler): void {
     const { lastRefusal, version: settingsVersion } = this.kept;
     const settingFault = lastRefusal && { ...lastRefusal, kind: 'proxy-setting' };

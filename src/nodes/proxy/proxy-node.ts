@@ -101,74 +101,74 @@ const FIRST_VIEW_TIMEOUT_MS = 2000;
  * unpause stop world settings configFile runId
  */
 export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
-  /** @internal */ readonly statistics = new ProxyStatistics(commands.all.length);
-  /** @internal */ readonly processGauge = new ProcessGauge();
-  /** @internal */ readonly serverSockets: Listeners;
-  /** @internal */ readonly turn: Turn;
-  /** @internal */ readonly route = new Route(commands, new Set(HANDLING_BY_NAME.keys()));
+  readonly statistics = new ProxyStatistics(commands.all.length);
+  readonly processGauge = new ProcessGauge();
+  readonly serverSockets: Listeners;
+  readonly turn: Turn;
+  readonly route = new Route(commands, new Set(HANDLING_BY_NAME.keys()));
   readonly router = new SlotRouter();
-  /** @internal */ readonly backends = new Backends(this);
-  /** @internal */ readonly lanes: Lanes = new Lanes(this);
-  /** @internal */ readonly delays: Delays = new Delays(this);
-  /** @internal */ readonly memory: ProxyMemory;
-  /** @internal */ readonly dispatch: Dispatch = new Dispatch(this);
-  /** @internal */ readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
-  /** @internal */ readonly partialReplies: PartialReplies = new PartialReplies(this);
-  /** @internal */ readonly retries: Retries = new Retries(this);
-  /** @internal */ readonly fence: LeaseFence = new LeaseFence(this);
-  /** @internal */ readonly abandoned: AbandonedConnections = new AbandonedConnections(this);
-  /** @internal */ readonly heldSlots: HeldSlots = new HeldSlots(this);
-  /** @internal */ readonly sideLinks: SideLinks = new SideLinks(this);
-  /** @internal */ readonly pinned: PinnedPool = new PinnedPool(this);
-  /** @internal */ readonly replicas: Replicas = new Replicas(this);
-  /** @internal */ readonly localCache: LocalCache = new LocalCache(this);
-  /** @internal */ readonly broker: Broker = new Broker(this);
-  /** @internal The passwords that its files or flags give it for other servers. */
+  readonly backends = new Backends(this);
+  readonly lanes: Lanes = new Lanes(this);
+  readonly delays: Delays = new Delays(this);
+  readonly memory: ProxyMemory;
+  readonly dispatch: Dispatch = new Dispatch(this);
+  readonly parkedSessions: ParkedSessions = new ParkedSessions(this);
+  readonly partialReplies: PartialReplies = new PartialReplies(this);
+  readonly retries: Retries = new Retries(this);
+  readonly fence: LeaseFence = new LeaseFence(this);
+  readonly abandoned: AbandonedConnections = new AbandonedConnections(this);
+  readonly heldSlots: HeldSlots = new HeldSlots(this);
+  readonly sideLinks: SideLinks = new SideLinks(this);
+  readonly pinned: PinnedPool = new PinnedPool(this);
+  readonly replicas: Replicas = new Replicas(this);
+  readonly localCache: LocalCache = new LocalCache(this);
+  readonly broker: Broker = new Broker(this);
+  /** The passwords that its files or flags give it for other servers. */
   readonly passwordsAtStart: readonly string[];
-  /** @internal */ readonly siblings: Siblings = new Siblings(this);
-  /** @internal */ readonly sentinel: Sentinel = new Sentinel(this);
-  /** @internal */ readonly sentinelPort: SentinelPort = new SentinelPort(this);
-  /** @internal */ readonly fixedModes: FixedModes = new FixedModes(this);
-  /** @internal */ readonly workers: Workers = new Workers(this);
-  /** @internal */ readonly clientPause: Pause = new Pause(this);
-  /** @internal */ readonly drain: Drain = new Drain(this);
-  /** @internal */ readonly absence: Absence = new Absence(this);
-  /** @internal */ readonly access: AccessControl = new AccessControl(this);
-  /** @internal */ readonly selfCheck: SelfCheck = new SelfCheck(this);
-  /** @internal */ readonly external: ExternalServer;
-  /** @internal */ readonly dial: Dial;
-  /** @internal */ readonly scripts = new ScriptCache();
-  /** @internal */ readonly common: CommonStore;
-  /** @internal */ readonly users: Users;
-  /** @internal */ readonly hotKeys: HotKeys;
-  /** @internal */ readonly tracing: {
+  readonly siblings: Siblings = new Siblings(this);
+  readonly sentinel: Sentinel = new Sentinel(this);
+  readonly sentinelPort: SentinelPort = new SentinelPort(this);
+  readonly fixedModes: FixedModes = new FixedModes(this);
+  readonly workers: Workers = new Workers(this);
+  readonly clientPause: Pause = new Pause(this);
+  readonly drain: Drain = new Drain(this);
+  readonly absence: Absence = new Absence(this);
+  readonly access: AccessControl = new AccessControl(this);
+  readonly selfCheck: SelfCheck = new SelfCheck(this);
+  readonly external: ExternalServer;
+  readonly dial: Dial;
+  readonly scripts = new ScriptCache();
+  readonly common: CommonStore;
+  readonly users: Users;
+  readonly hotKeys: HotKeys;
+  readonly tracing: {
     readonly monitors: Monitors;
     readonly slowLog: SlowLog;
     readonly tracking: Tracking;
   };
   /** The absolute path of the settings file, which CONFIG REWRITE writes; null if there is none. */
   configFile: string | null = null;
-  /** @internal */ readonly limits: ProtocolLimits;
-  /** @internal */ readonly sessions = new Map<number, Session>();
-  /** Collects replies that must wait for earlier ones. @internal */
+  readonly limits: ProtocolLimits;
+  readonly sessions = new Map<number, Session>();
+  /** Collects replies that must wait for earlier ones. */
   readonly scratch = new Output();
-  /** @internal */ readonly discardedReplies = new Output();
-  /** @internal */ readonly pushWriter = new ReplyWriter(this.scratch);
-  /** The commands that were parsed together and are being dispatched. @internal */
+  readonly discardedReplies = new Output();
+  readonly pushWriter = new ReplyWriter(this.scratch);
+  /** The commands that were parsed together and are being dispatched. */
   readonly batch: CommandBatch = makeBatch(BATCH_MAX);
   /** Identifies this run of the process, as Redis' run_id: forty hexadecimal digits. */
   readonly runId: string;
-  /** @internal */ readonly startedMs: number;
-  /** Bytes of replies that may wait for one client. @internal */
+  readonly startedMs: number;
+  /** Bytes of replies that may wait for one client. */
   outputBytesMax: number;
-  /** The connection to the config servers; null if the proxy follows none. @internal */
+  /** The connection to the config servers; null if the proxy follows none. */
   readonly controlPlane: ControlPlaneClient | null;
 
-  /** When the present turn began, monotonic ms. @internal */
+  /** When the present turn began, monotonic ms. */
   turnStartMs = 0;
-  /** @internal */ middleware: readonly Middleware[] | null = null;
-  /** @internal */ login: Login | null = null;
-  /** @internal */ tenants: Tenants | null = null;
+  middleware: readonly Middleware[] | null = null;
+  login: Login | null = null;
+  tenants: Tenants | null = null;
 
   private readonly roleSockets: readonly (readonly [PortRole, Listeners])[];
   private nextSessionId = 1;
@@ -287,11 +287,11 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     }
   }
 
-  /** @internal */ async stopListening(): Promise<void> {
+  async stopListening(): Promise<void> {
     await Promise.all([this.serverSockets.close(), ...this.roleSockets.map(([, sockets]) => sockets.close())]);
   }
 
-  /** @internal */ stopListeningAs(role: PortRole): void {
+  stopListeningAs(role: PortRole): void {
     for (const [each, sockets] of this.roleSockets) if (each === role) void sockets.close();
   }
 
@@ -311,12 +311,12 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     return this.serverSockets.connectInMemory();
   }
 
-  /** Lets the commands in flight finish, and then emits `shutdown`. @internal */
+  /** Lets the commands in flight finish, and then emits `shutdown`. */
   prepareToStop(): void {
     this.drain.finish();
   }
 
-  /** @internal */ get isShuttingDown(): boolean {
+  get isShuttingDown(): boolean {
     return this.drain.isFinishing;
   }
 
@@ -390,7 +390,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
       this.world.log('warning', 'No config server has sent a view yet: clients get -CLUSTERDOWN until then');
   }
 
-  /** The error for a command whose slot has no server. @internal */
+  /** The error for a command whose slot has no server. */
   get noOwner(): string {
     return this.hasView ? SLOT_NOT_SERVED : VIEW_UNKNOWN + (this.controlPlane?.outageNote ?? '');
   }
@@ -405,7 +405,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     return this.controlPlane === null || this.controlPlane.mayServe;
   }
 
-  /** The proxy has got a lease, or its lease is about to end. @internal */
+  /** The proxy has got a lease, or its lease is about to end. */
   leaseChanged(): void {
     if (this.mayServe) this.absence.leaseReturned();
     this.backends.leaseChanged();
@@ -414,17 +414,17 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     this.localCache.clear();
   }
 
-  /** @internal */ leaseLapsed(): void {
+  leaseLapsed(): void {
     this.world.log('warning', 'The lease of the config servers has lapsed: groups that rely on it wait for a new one');
     this.fence.lapse();
   }
 
-  /** @internal */ resumeParked(): void {
+  resumeParked(): void {
     this.retries.review();
     this.turn.join(this.parkedSessions);
   }
 
-  /** @internal */ backendClosed(backend: Backend): void {
+  backendClosed(backend: Backend): void {
     this.backends.forget(backend);
   }
 
@@ -459,42 +459,42 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     return session;
   }
 
-  /** @internal */ sessionClosed(session: Session): void {
+  sessionClosed(session: Session): void {
     this.sessions.delete(session.id);
     this.lanes.share(session);
   }
 
-  /** @internal @throws CacheError BAD_SETTING */
+  /** @throws CacheError BAD_SETTING */
   useLogin(login: unknown, what: string): void {
     if (typeof login !== 'function') throw new CacheError('BAD_SETTING', `${what} must be a function`);
     this.login = login as Login;
     this.access.isDelegated = true;
   }
 
-  /** Whether it has `keyPrefix`, or has met a tenant. @internal */
+  /** Whether it has `keyPrefix`, or has met a tenant. */
   get hasTenants(): boolean {
     return this.tenants !== null || this.middleware?.some((each) => TENANT in each) === true;
   }
 
-  /** @internal */ ensureTenants(): Tenants {
+  ensureTenants(): Tenants {
     this.tenants ??= new Tenants(this);
     if (this.isStopping) this.tenants.stop();
     return this.tenants;
   }
 
-  /** @internal */ requiresPassword(): boolean {
+  requiresPassword(): boolean {
     return this.login !== null || this.users.requiresPassword;
   }
 
-  /** @internal */ get hasAdminUser(): boolean {
+  get hasAdminUser(): boolean {
     return this.settings.values['admin-user'];
   }
 
-  /** @internal */ get loginError(): string | null {
+  get loginError(): string | null {
     return this.hasAdminUser && !this.hasView ? this.noOwner : null;
   }
 
-  /** Runs a command that has a handler in the proxy. @internal */
+  /** Runs a command that has a handler in the proxy. */
   answer(session: Session, spec: CommandSpec, args: CommandParser): void {
     this.dispatch.answer(session, spec, args);
   }
@@ -541,7 +541,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     this.backends.checkTimeouts(nowMs);
   }
 
-  /** Throws unless all parts are in a legal state. Only tests call this, between two events. @internal */
+  /** Throws unless all parts are in a legal state. Only tests call this, between two events. */
   checkInvariants(): void {
     assert(this.scratch.length === 0, 'no reply stays in the scratch');
     assert(this.outputBytesMax === this.settings.values['client-output-limit'], 'the output limit is up to date');
@@ -553,7 +553,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
 
   // ── turns ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** @internal */ beginTurn(): number {
+  beginTurn(): number {
     if (!this.endOfTurn.inTurn) {
       this.turnStartMs = this.world.clock.monotonicMs();
       this.turn.join(this.endOfTurn);
@@ -566,7 +566,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
 
   /**
    * Called when everything is read and nothing is sent yet. If the process was stopped during the turn, the lease may
-   * have ended, and the replies that were read may have to wait. @internal
+   * have ended, and the replies that were read may have to wait.
    */
   beforeSending(): void {
     const nowMs = this.world.clock.monotonicMs();
@@ -574,7 +574,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     this.absence.beforeSending(nowMs);
   }
 
-  /** @internal */ endTurn(): void {
+  endTurn(): void {
     const { controlPlane, knownVersion } = this;
     if (controlPlane !== null && controlPlane.versionInForce < knownVersion)
       controlPlane.viewInForce(

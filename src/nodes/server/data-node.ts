@@ -98,85 +98,85 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
   readonly strings: Strings;
   /** All changes of the keyspace as a stream of commands, for the append-only file and replicas. */
   readonly journal = new Journal();
-  /** @internal */ readonly watches: Watches;
-  /** @internal */ readonly blocking: Blocking;
+  readonly watches: Watches;
+  readonly blocking: Blocking;
   readonly statistics = new Statistics(commands);
-  /** @internal */ readonly turn: Turn;
-  /** @internal Sessions whose replies wait for the disk. */
+  readonly turn: Turn;
+  /** Sessions whose replies wait for the disk. */
   readonly diskHold: DiskHold;
-  /** @internal Decides when replies may leave. */
+  /** Decides when replies may leave. */
   readonly replyGate: ReplyGate;
-  /** @internal */ readonly dispatch: Dispatch;
-  /** @internal */ readonly limits: ProtocolLimits;
-  /** @internal */ readonly memory: NodeMemory;
-  /** @internal Large saves and loads get a thread, unless time is simulated. */
+  readonly dispatch: Dispatch;
+  readonly limits: ProtocolLimits;
+  readonly memory: NodeMemory;
+  /** Large saves and loads get a thread, unless time is simulated. */
   readonly threads: WorkerJobs | undefined;
-  /** @internal */ readonly throttle: Throttle;
-  /** @internal Null until a gateway has named a tenant. */
+  readonly throttle: Throttle;
+  /** Null until a gateway has named a tenant. */
   quotas: Quotas | null = null;
-  /** @internal */ readonly periodicWork: PeriodicWork;
-  /** @internal */ readonly hitEstimator: HitEstimator;
-  /** @internal Runs internal work between two commands. */
+  readonly periodicWork: PeriodicWork;
+  readonly hitEstimator: HitEstimator;
+  /** Runs internal work between two commands. */
   readonly tasks: BackgroundTasks;
   /** Files on disk. */
   readonly persistence: Persistence;
-  /** @internal */ readonly deletions: DeletionWatch = new DeletionWatch(this);
-  /** @internal */ readonly diskSpace: DiskSpace = new DiskSpace(this);
-  /** @internal */ readonly skippedData: SkippedData = new SkippedData(this);
+  readonly deletions: DeletionWatch = new DeletionWatch(this);
+  readonly diskSpace: DiskSpace = new DiskSpace(this);
+  readonly skippedData: SkippedData = new SkippedData(this);
   /** The role of this node, and its replicas. */
   readonly replication: Replication;
-  /** @internal Holds replies for `write-quorum`; null while no replica has to confirm writes. */
+  /** Holds replies for `write-quorum`; null while no replica has to confirm writes. */
   quorum: WriteQuorum | null = null;
-  /** @internal Rewrites what commands propagate for older replicas; null if there are none. */
+  /** Rewrites what commands propagate for older replicas; null if there are none. */
   downgrader: Downgrader | null = null;
-  /** @internal The connection to the config servers; null if the node has none. */
+  /** The connection to the config servers; null if the node has none. */
   readonly controlPlane: ControlPlaneClient | null;
-  /** @internal Null unless config servers tell it the time. */
+  /** Null unless config servers tell it the time. */
   readonly clusterClock: ClusterClock | null;
-  /** @internal Null without config servers. */
+  /** Null without config servers. */
   readonly moves: SlotMoves | null;
-  /** @internal Prepares the end of the node. */
+  /** Prepares the end of the node. */
   readonly gracefulShutdown: Shutdown;
-  /** @internal The states in which commands are refused. Call `statesChanged` after changing one. */
+  /** The states in which commands are refused. Call `statesChanged` after changing one. */
   readonly states = new Gate();
-  /** @internal `states` if commands are refused at present; else null. */
+  /** `states` if commands are refused at present; else null. */
   gate: Gate | null = null;
-  /** @internal Null unless slots of this node are moving or have just left. */
+  /** Null unless slots of this node are moving or have just left. */
   slotGate: SlotGate | null = null;
-  /** @internal Null unless its cluster has `cluster-clients`. */
+  /** Null unless its cluster has `cluster-clients`. */
   clusterClients: ClusterClients | null = null;
-  /** @internal Null unless it has `direct-port` or `direct-tls-port`. */
+  /** Null unless it has `direct-port` or `direct-tls-port`. */
   readonly directPort: DirectPort | null;
-  /** @internal */ readonly processGauge = new ProcessGauge();
-  /** @internal */ readonly serverSockets: Listeners;
+  readonly processGauge = new ProcessGauge();
+  readonly serverSockets: Listeners;
   readonly sessions = new Map<number, Session>();
   readonly users: Users;
-  /** @internal */ readonly access: AccessControl = new AccessControl(this);
-  /** @internal */ readonly proxySessions: ProxySessions = new ProxySessions(this);
-  /** @internal */ readonly pushes: Pushes = new Pushes(this);
-  /** @internal */ readonly broker: Broker = new Broker(this, this.pushes);
-  /** @internal */ readonly keyEvents: KeyEvents;
-  /** @internal */ readonly tracing: Tracing;
-  /** @internal */ readonly keySizes: KeySizes = new KeySizes(this);
-  /** @internal */ readonly scripting: Scripting;
-  /** @internal */ readonly suspension: Suspension = new Suspension(this);
-  /** @internal */ readonly pauses: Pauses = new Pauses(this);
-  /** @internal Sessions with a command that a pause holds back. */
+  readonly access: AccessControl = new AccessControl(this);
+  readonly proxySessions: ProxySessions = new ProxySessions(this);
+  readonly pushes: Pushes = new Pushes(this);
+  readonly broker: Broker = new Broker(this, this.pushes);
+  readonly keyEvents: KeyEvents;
+  readonly tracing: Tracing;
+  readonly keySizes: KeySizes = new KeySizes(this);
+  readonly scripting: Scripting;
+  readonly suspension: Suspension = new Suspension(this);
+  readonly pauses: Pauses = new Pauses(this);
+  /** Sessions with a command that a pause holds back. */
   readonly paused = this.pauses.sessions;
-  /** @internal The commands that were parsed together and are running now. */
+  /** The commands that were parsed together and are running now. */
   readonly batch: CommandBatch = makeBatch(LOOKAHEAD_MAX);
-  /** @internal Receives replies that are not sent. */
+  /** Receives replies that are not sent. */
   readonly discardedReplies = new Output();
   /** Forty hexadecimal digits that identify this run of the process (Redis' run_id). */
   readonly runId: string;
   readonly startedMs: number;
   /** Changes to the keyspace since the start. */
   changes = 0;
-  /** @internal DEBUG SET-ACTIVE-EXPIRE. */
+  /** DEBUG SET-ACTIVE-EXPIRE. */
   activeExpiry = true;
-  /** @internal When the first command of this turn began (monotonic ms). */
+  /** When the first command of this turn began (monotonic ms). */
   turnStartMs = 0;
-  /** @internal */ nextSessionId = 1;
+  nextSessionId = 1;
 
   private readonly reserve: Reserve;
   private isStopping = false;
@@ -282,11 +282,11 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     this.emit('ready', this.addresses);
   }
 
-  /** @internal */ ensureQuotas(): Quotas {
+  ensureQuotas(): Quotas {
     return (this.quotas ??= new Quotas(this));
   }
 
-  /** @internal The clock by which keys expire. */
+  /** The clock by which keys expire. */
   get clock(): Clock {
     return this.clusterClock ?? this.world.clock;
   }
@@ -295,11 +295,11 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     return this.replication.isReplica;
   }
 
-  /** @internal */ get zone(): string {
+  get zone(): string {
     return this.settings.values.zone || (this.clusterClients?.self?.zone ?? '');
   }
 
-  /** @internal */ get mode(): 'standalone' | 'cluster' {
+  get mode(): 'standalone' | 'cluster' {
     return this.clusterClients === null ? 'standalone' : 'cluster';
   }
 
@@ -406,13 +406,13 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     return session;
   }
 
-  /** @internal */ sessionClosed(session: Session): void {
+  sessionClosed(session: Session): void {
     this.sessions.delete(session.id);
     if (session.isLink && !isFailpointOn('closed-link-counted')) this.proxySessions.linkCount--;
     this.endPushes(session);
   }
 
-  /** @internal Ends the subscriptions, the tracking and the MONITOR of a client. */
+  /** Ends the subscriptions, the tracking and the MONITOR of a client. */
   endPushes(session: Session): void {
     this.broker.forget(session);
     this.tracing.forget(session);
@@ -422,7 +422,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     return this.users.requiresPassword;
   }
 
-  /** @internal Closes a session if its client reads too slowly, by the limits of client-output-buffer-limit. */
+  /** Closes a session if its client reads too slowly, by the limits of client-output-buffer-limit. */
   checkOutputLimit(session: Session): void {
     if (session.isKilled || !isOverOutputLimit(session, this.settings, this.world.clock.monotonicMs())) return;
     this.statistics.outputLimitDisconnects++;
@@ -430,12 +430,12 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     session.kill();
   }
 
-  /** @internal Must be called after a change of `states`. */
+  /** Must be called after a change of `states`. */
   statesChanged(): void {
     this.gate = this.states.isOpen ? null : this.states;
   }
 
-  /** @internal Throws unless all parts are in a legal state. Only tests call this, between two events. */
+  /** Throws unless all parts are in a legal state. Only tests call this, between two events. */
   checkInvariants(): void {
     const sessions = [...this.sessions.values()];
     assert((this.gate === null) === this.states.isOpen, 'each change of `states` calls `statesChanged`');
@@ -445,7 +445,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
 
   // ── pausing ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** @internal */ isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
+  isPausedFor(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
     if (session.isAtDirectPort && this.directPort!.holds(session)) return true;
     if (this.suspension.isActive) return this.suspension.holds(session, spec);
     const { slotGate } = this;
@@ -475,7 +475,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     this.pauses.end();
   }
 
-  /** @internal Begins or ends a pause of writes for an internal operation, independent of CLIENT PAUSE. */
+  /** Begins or ends a pause of writes for an internal operation, independent of CLIENT PAUSE. */
   setWritePause(owner: object, isPaused: boolean): void {
     this.pauses.setInternal(owner, isPaused);
   }
@@ -493,7 +493,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     return this.pauses.mode !== 'none' || this.states.leaseRefusal !== null || this.suspension.isActive;
   }
 
-  /** @internal Continues a session after its wait, at the end of the turn, because a command may be running now. */
+  /** Continues a session after its wait, at the end of the turn, because a command may be running now. */
   resumeLater(session: Session): void {
     this.resuming.push(session);
     this.turn.join(this.resumption);
@@ -507,7 +507,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
 
   // ── time and memory ──────────────────────────────────────────────────────────────────────────────────────────
 
-  /** @internal Called before the commands of one read run. Returns the monotonic time. */
+  /** Called before the commands of one read run. Returns the monotonic time. */
   beginBatch(): number {
     const nowMs = this.world.clock.monotonicMs();
     this.keyspace.setTime(this.clock.wallMs());
@@ -521,7 +521,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     return nowMs;
   }
 
-  /** @internal */ endBatch(): void {
+  endBatch(): void {
     this.statistics.endBatch(this.world.clock.monotonicMs());
     if (this.throttle.isActive) this.throttle.count(null);
   }

@@ -35,7 +35,7 @@ export class Gate {
   quorumRefusal: string | null = null;
   /** The error reply to writes while the node needs a lease and has none; else null. */
   leaseRefusal: string | null = null;
-  /** Tells clients, after `leaseRefusal`, why no config server answers. @internal */
+  /** Tells clients, after `leaseRefusal`, why no config server answers. */
   outageNote = '';
   /** The node is a master, so `leaseRefusal` applies to reads too. */
   readsNeedLease = false;

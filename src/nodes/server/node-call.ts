@@ -14,7 +14,6 @@ export class NodeCall extends Call {
   declare readonly node: DataNode;
   declare session: Session;
 
-  /** @internal */
   override checkResultSize(bytes: number, laterBytesMin = 0): void {
     if (bytes + laterBytesMin > MIB) this.node.quotas?.checkResult(bytes + laterBytesMin);
     super.checkResultSize(bytes, laterBytesMin);

@@ -34,7 +34,6 @@ export const SUPERUSER = User.unrestricted('(superuser)');
 /** What a replayer uses of the node. */
 export interface ReplayHost extends SessionHost {
   readonly journal: Journal;
-  /** @internal */
   readonly skippedData: SkippedData;
   readonly dispatch: SessionHost['dispatch'] & {
     replay(session: Session, spec: CommandSpec, args: ReceivedCommand): void;

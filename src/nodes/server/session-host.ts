@@ -38,7 +38,6 @@ export interface SessionHost {
   readonly keyspace: Keyspace;
   readonly statistics: Statistics;
   readonly pushes: { flush(): void };
-  /** @internal */
   readonly clusterClients: { readonly messages: { sessionEnding(session: Session): void } } | null;
   readonly journal: { readonly isPending: boolean };
   /** The number of changes to the data. */

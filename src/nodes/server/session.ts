@@ -37,9 +37,8 @@ export class ClientState {
   name = '';
   libraryName = '';
   libraryVersion = '';
-  /** @internal */
   followsRedirects = false;
-  /** @internal Whether it has sent READONLY. */
+  /** Whether it has sent READONLY. */
   acceptsReplica = false;
   noEvict = false;
   noTouch = false;
@@ -51,31 +50,31 @@ export class ClientState {
   subscriptions: Subscriptions | null = null;
   tracker: Tracker | null = null;
   isMonitor = false;
-  /** @internal Whether a daemon of the cluster has opened it. */
+  /** Whether a daemon of the cluster has opened it. */
   isOfDaemon = false;
   /** The version of the view by which a proxy routes, or −1 if it has not told. It is null for other clients. */
   routedVersion: number | null = null;
-  /** @internal Null unless a proxy has asked for numbers for its commands. */
+  /** Null unless a proxy has asked for numbers for its commands. */
   numbering: Numbering | null = null;
-  /** @internal Whether it carries the commands or the subscriptions of a proxy's clients. */
+  /** Whether it carries the commands or the subscriptions of a proxy's clients. */
   isLink = false;
-  /** @internal False for the daemons of the cluster, which route by the view themselves. */
+  /** False for the daemons of the cluster, which route by the view themselves. */
   isApplication = true;
-  /** @internal Whether it has connected to `direct-port` or `direct-tls-port`; see DirectPort. */
+  /** Whether it has connected to `direct-port` or `direct-tls-port`; see DirectPort. */
   isAtDirectPort = false;
-  /** @internal Such a client must go elsewhere, so no further write of it runs. */
+  /** Such a client must go elsewhere, so no further write of it runs. */
   isDismissed = false;
-  /** @internal The user of the proxy's client, and the limits of middleware. All apply to the calls of scripts too. */
+  /** The user of the proxy's client, and the limits of middleware. All apply to the calls of scripts too. */
   callers: readonly User[] = [];
-  /** @internal The proxy's client that has sent the command, if that may be a flush. */
+  /** The proxy's client that has sent the command, if that may be a flush. */
   sender: Sender | null = null;
-  /** @internal The keys that it has deleted since DeletionWatch last credited it. */
+  /** The keys that it has deleted since DeletionWatch last credited it. */
   uncreditedKeys = 0;
-  /** The tenant of a gateway for which its scripts run. @internal */
+  /** The tenant of a gateway for which its scripts run. */
   tenant: Tenant | null = null;
-  /** @internal It is also set for a tenant whose scripts see the prefix. */
+  /** It is also set for a tenant whose scripts see the prefix. */
   scriptLimit: ScriptLimit | null = null;
-  /** @internal The keys that its scripts may use, if it is a proxy with fixed groups. */
+  /** The keys that its scripts may use, if it is a proxy with fixed groups. */
   fixedSlots: FixedSlots | null = null;
   /** Gets all further bytes, because slots arrive over this connection; see Importer. */
   diverted: ConnectionHandler['received'] | null = null;
@@ -112,7 +111,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   readonly reply = new ReplyWriter(this.out);
   /** Pushes that must follow the current reply; see Pushes. */
   heldPushes: Output | null = null;
-  /** @internal See `pushProtocolOf`. */
+  /** See `pushProtocolOf`. */
   ownProtocol: 2 | 3 | null = null;
   readonly parser: CommandParser;
 
@@ -129,7 +128,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
    * Stream offset after the client's last write. 0: no write; Infinity: it may be lost, as the node became a replica.
    */
   lastWriteOffset = 0;
-  /** @internal The offset of the last unconfirmed write that the running command has seen; else 0. */
+  /** The offset of the last unconfirmed write that the running command has seen; else 0. */
   seenOffset = 0;
   /** No more commands are read: after QUIT, a protocol error, or a CLIENT KILL of the client itself. */
   closing = false;
@@ -146,7 +145,6 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   outputBytes = 0;
   /** When the output exceeded its soft limit (monotonic ms); 0 if it is within the limit. */
   overSoftLimitSinceMs = 0;
-  /** @internal */
   deferral: 'turn' | 'replies' | 'throttle' | null = null;
 
   /** A copy of the command that a pause or the throttle holds back. */
@@ -224,7 +222,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.endBatch();
   }
 
-  /** @internal Continues after a deferral. */
+  /** Continues after a deferral. */
   proceed(): void {
     if (this.deferral === null) return;
     this.deferral = this.postponed === null && this.isBackedUp ? 'replies' : null;
@@ -263,7 +261,6 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.node.world.timers.endOfTurn(() => this.deferral === 'turn' && this.proceed());
   }
 
-  /** @internal */
   regulateReading(): void {
     const isHeld = this.deferral !== null && (this.deferral !== 'replies' || this.isLink);
     const mustPause = !this.closing && (isHeld || !this.node.memory.clients.mayRead(this));
@@ -508,7 +505,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     return true;
   }
 
-  /** @internal Treats the blocked command as if it arrived at the end of this turn. */
+  /** Treats the blocked command as if it arrived at the end of this turn. */
   restartBlocked(): void {
     const { args } = this.parked!;
     this.stopWaiting();
@@ -616,7 +613,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.connection.destroy();
   }
 
-  /** @internal Drops the commands that have not run, and closes after the replies to the others. */
+  /** Drops the commands that have not run, and closes after the replies to the others. */
   closeWhenAnswered(): void {
     if (this.isSuspended) return;
     // On another connection, a repeated WAIT would not know the writes of this one.
@@ -627,7 +624,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.node.turn.join(this);
   }
 
-  /** @internal ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
+  /** ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
   inputEnded(): boolean {
     if (!this.isAtDirectPort) return false;
     this.hasInputEnded = true;
@@ -666,7 +663,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     return clientListLine(this, this.node.world.clock.monotonicMs());
   }
 
-  /** @internal What holds between two events. */
+  /** What holds between two events. */
   checkInvariants(): void {
     const { deferral, postponed } = this;
     const waits = Number(this.parked !== null) + Number(postponed !== null) + Number(this.isSuspended);

@@ -40,7 +40,7 @@ export class AccessControl implements CallAccess {
   private nextId = 0;
   private readonly logins = new WeakMap<AclSession, { readonly user: User; readonly hash: string }>();
 
-  /** Whether the login hook of a gateway has decided before `authenticate` is called. @internal */
+  /** Whether the login hook of a gateway has decided before `authenticate` is called. */
   isDelegated = false;
 
   constructor(private readonly node: AclHost) {}
@@ -80,7 +80,7 @@ export class AccessControl implements CallAccess {
     return true;
   }
 
-  /** The user that has this password, and its hash. @internal */
+  /** The user that has this password, and its hash. */
   find(
     { user: name, password }: Credentials,
     seesShared = false,

@@ -143,12 +143,11 @@ export class Selector {
     return this.covers(EMPTY_BUFFER, READ);
   }
 
-  /** Whether it has this access to all keys with the prefix. With 0, any access is enough. @internal */
+  /** Whether it has this access to all keys with the prefix. With 0, any access is enough. */
   covers(prefix: Uint8Array, needed: number): boolean {
     return this.keys?.all.some((each) => (each.access & needed) === needed && each.coversPrefix(prefix)) ?? true;
   }
 
-  /** @internal */
   hasKey(buffer: Uint8Array, start: number, end: number): boolean {
     return this.keys?.all.some((each) => each.matches(buffer, start, end)) ?? true;
   }

@@ -32,7 +32,7 @@ export class User {
   isUnrestricted = false;
   /** Whether it may do all that a script can. */
   mayRunAnyScript = false;
-  /** Whether `seesKey` is true of all keys. @internal */
+  /** Whether `seesKey` is true of all keys. */
   seesAllKeys = false;
   passwordHashes: readonly string[] = [];
   /** The first one gets the rules that are not in parentheses. */
@@ -71,7 +71,6 @@ export class User {
     return this.acceptsHash(hashOf(password));
   }
 
-  /** @internal */
   acceptsHash(givenHash: string): boolean {
     const given = ascii(givenHash);
     return (
@@ -103,7 +102,7 @@ export class User {
     return this.selectors.some((selector) => selector.mayReadAllKeys && selector.denialOf(spec, args) === null);
   }
 
-  /** Whether the user may learn the name of this key, from KEYS, SCAN, an event or an invalidation. @internal */
+  /** Whether the user may learn the name of this key, from KEYS, SCAN, an event or an invalidation. */
   seesKey(buffer: Uint8Array, start = 0, end = buffer.length): boolean {
     return this.seesAllKeys || this.selectors.some((selector) => selector.hasKey(buffer, start, end));
   }

@@ -37,14 +37,14 @@ const DEFAULT = 'default';
 
 export class Users {
   readonly defaultUser: User;
-  /** @internal */ adminUser: User | null = null;
+  adminUser: User | null = null;
   private byName = new NameMap<string, User>();
   /** What the rules of all users take of the heap, by `heapBytesOf`. */
   private heapBytes = 0;
   private adoptedNames = new NameSet();
   private hidden: readonly User[] = [];
   private shared = new NameMap<string, User>();
-  /** @internal Whether shared users may log in at all ports, and not only at the direct ones. */
+  /** Whether shared users may log in at all ports, and not only at the direct ones. */
   sharesAllPorts = false;
 
   constructor(private readonly node: AclHost) {
@@ -64,7 +64,7 @@ export class Users {
     if (node.hasAdminUser) this.applyPasswords();
   }
 
-  /** Gives `requirepass` to the user that it is for. @internal */
+  /** Gives `requirepass` to the user that it is for. */
   applyPasswords(): void {
     if (!this.node.hasAdminUser) return void this.change(DEFAULT, this.passwordRules);
     this.change(ADMIN_USER, [
@@ -94,7 +94,7 @@ export class Users {
     return this.byName.get(name);
   }
 
-  /** Whether there is room for the rules in these bytes of a command. @internal */
+  /** Whether there is room for the rules in these bytes of a command. */
   hasRoomFor(rules: Uint8Array, wordCount: number): boolean {
     return this.heapBytes + heapBytesOf(rules, wordCount) <= usersBytesMax();
   }
@@ -143,7 +143,7 @@ export class Users {
   }
 
   /**
-   * Takes the users of the cluster as shared users. @internal
+   * Takes the users of the cluster as shared users.
    * @param password that of `default` if the lines lack that user; '' for none
    */
   share(lines: readonly string[], password: string): void {
@@ -160,11 +160,11 @@ export class Users {
     this.reviewSessions(null);
   }
 
-  /** @internal */ getShared(name: string): User | undefined {
+  getShared(name: string): User | undefined {
     return this.shared.get(name);
   }
 
-  /** @internal */ isShared(user: User): boolean {
+  isShared(user: User): boolean {
     return this.shared.get(user.name) === user;
   }
 
@@ -272,9 +272,8 @@ export class Guest extends User {}
 export interface AclSession extends CallSession {
   user: User;
   readonly transaction: object | null;
-  /** @internal */
   readonly isAtDirectPort?: boolean;
-  /** @internal A command that waits at another server, which does not know the rules. */
+  /** A command that waits at another server, which does not know the rules. */
   readonly blocked?: { checkRules?(): void } | null;
   readonly subscriptions: Readonly<Record<'channel' | 'pattern' | 'shard', ReadonlySet<string>>> | null;
 }

@@ -179,17 +179,16 @@ export class Blocking implements KeyspaceObserver {
 
   // ── retries by time ──────────────────────────────────────────────────────────────────────────────────────────
 
-  /** @internal Lets a command that waits for keys run again after the first `checkRetries` from this time on. */
+  /** Lets a command that waits for keys run again after the first `checkRetries` from this time on. */
   retryAt(parked: Parked, atMs: number): void {
     this.retriesAtMs.set(parked, atMs);
   }
 
-  /** @internal A change that observers do not see may have brought that time forward for the commands of a key. */
+  /** A change that observers do not see may have brought that time forward for the commands of a key. */
   retryEarly(database: Database, key: Bytes): void {
     if (this.retriesAtMs.size > 0) this.keyChanging(database, key);
   }
 
-  /** @internal */
   checkRetries(): void {
     for (const [parked, atMs] of this.retriesAtMs)
       if (atMs <= this.keyspace.nowMs) this.makeReady(this.queues.queueOf(parked.lastEntry));

@@ -98,7 +98,7 @@ export interface DataSession extends CallSession, BlockingSession {
   /** CLIENT NO-TOUCH: reads do not mark keys as used. */
   readonly noTouch: boolean;
   readonly user: User;
-  /** @internal A second user, whose rules apply within scripts. */
+  /** A second user, whose rules apply within scripts. */
   readonly callers: readonly User[];
   readonly out: Output;
   parked: Parked | null;
@@ -185,7 +185,6 @@ export class Call extends CommandCall {
     this.node.statistics.beginTimed(this.node.world.clock.monotonicMs);
   }
 
-  /** @internal */
   override checkResultSize(bytes: number, laterBytesMin = 0): void {
     if (bytes <= RESULT_BYTES_UNCHECKED || this.isReplay) return;
     const { hardBytes } = this.node.settings.values['client-output-buffer-limit'].normal;
@@ -251,18 +250,18 @@ export class Call extends CommandCall {
     return this.requireString(this.findForWrite(i));
   }
 
-  /** @internal The same for a string whose bytes are to be changed in place. */
+  /** The same for a string whose bytes are to be changed in place. */
   findEditableString(i: number): Address {
     const record = this.findString(i);
     return record === WRONG ? WRONG : this.keyspace.compression.editable(this.database, record);
   }
 
-  /** @internal Whether the user may read any key with this command. In a script, so must the user of a proxy. */
+  /** Whether the user may read any key with this command. In a script, so must the user of a proxy. */
   get mayReadAllKeys(): boolean {
     return this.users.every((user) => user.isUnrestricted || user.mayReadAllKeysWith(this.spec, this.args));
   }
 
-  /** @internal All users whose rules apply to this command. */
+  /** All users whose rules apply to this command. */
   get users(): User[] {
     const { isInScript, session } = this;
     return [session.user, ...(isInScript ? session.callers : [])];
@@ -414,14 +413,14 @@ export class Call extends CommandCall {
     if (keyEvents.isOn) keyEvents.notify(event, database, this.arg(i));
   }
 
-  /** @internal Must be called before the key in argument i gets a whole new value of this type. It may look the key up. */
+  /** Must be called before the key in argument i gets a whole new value of this type. It may look the key up. */
   replacing(i: number, type: number): void {
     const { keyEvents } = this.node;
     if (!keyEvents.isOn) return;
     keyEvents.replaced(this.database, this.arg(i), keyEvents.typeToReplace(this.database, this.arg(i)), type);
   }
 
-  /** @internal Names the field in argument i in the next event. */
+  /** Names the field in argument i in the next event. */
   noteField(i: number): void {
     const { keyEvents } = this.node;
     if (keyEvents.namesFields) keyEvents.noteField(this.arg(i));

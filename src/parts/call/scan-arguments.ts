@@ -29,7 +29,7 @@ export class NamePattern {
     return this.pattern === null;
   }
 
-  /** The beginning of the pattern up to the end of a hash tag that all matching names have; else null. @internal */
+  /** The beginning of the pattern up to the end of a hash tag that all matching names have; else null. */
   get tagged(): Bytes | null {
     const { pattern } = this;
     const end = pattern === null ? -1 : fixedTagEnd(pattern.buffer, pattern.start, pattern.end);

@@ -18,7 +18,7 @@ export interface NodeFacts {
   readonly mode?: 'standalone' | 'cluster';
   /** Start of the node, in ms of the monotonic clock. */
   readonly startedMs: number;
-  /** @internal */ readonly clock?: Clock;
+  readonly clock?: Clock;
 }
 
 /** The first fields of the section "server". */

@@ -42,7 +42,7 @@ export type PeerMessage =
  * authenticated.
  */
 export interface PeerNetwork {
-  /** @internal The peers that have a connection now. */
+  /** The peers that have a connection now. */
   readonly connected?: readonly NodeId[];
   send(to: NodeId, message: PeerMessage): void;
   onMessage: (from: NodeId, message: PeerMessage) => void;

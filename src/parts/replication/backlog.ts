@@ -94,7 +94,7 @@ export class Backlog {
     return offset;
   }
 
-  /** @internal Copies as many bytes from `offset` on as fit into `buffer`. Returns the part of it that has them. */
+  /** Copies as many bytes from `offset` on as fit into `buffer`. Returns the part of it that has them. */
   copy(offset: number, buffer: Uint8Array): Uint8Array {
     assert(this.reaches(offset), 'the backlog has kept what is read from it');
     let length = 0;

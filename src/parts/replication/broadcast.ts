@@ -58,7 +58,6 @@ export class Broadcast implements SnapshotSink {
     return false;
   }
 
-  /** @internal */
   get waitingBytes(): number {
     return this.lentBytes - this.sentByAll() + (this.block?.length ?? 0);
   }

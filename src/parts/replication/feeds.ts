@@ -29,7 +29,7 @@ export interface FeedSettings {
   readonly 'repl-timeout': number;
 }
 
-/** @internal Has older bytes of the stream than the backlog, for replicas that have not caught up since they connected. */
+/** Has older bytes of the stream than the backlog, for replicas that have not caught up since they connected. */
 export interface BacklogExtension {
   /** The lowest offset that the backlog must keep for the extension; Infinity for none. */
   readonly neededFrom: number;
@@ -56,10 +56,10 @@ export class Feeds implements JournalSink {
   readonly all: ReplicaFeed[] = [];
   /** Null until the first replica connects, and again some time after the last one has gone. */
   backlog: Backlog | null = null;
-  /** @internal */ extension: BacklogExtension | null = null;
+  extension: BacklogExtension | null = null;
   /** Bytes of the stream that were passed to connections. */
   sentBytes = 0;
-  /** The offset after the last change in a master's stream. Only messages follow it. @internal */
+  /** The offset after the last change in a master's stream. Only messages follow it. */
   changedOffset = 0;
 
   private isReading = false;
@@ -88,7 +88,7 @@ export class Feeds implements JournalSink {
     return this.backlog !== null;
   }
 
-  /** Whether the stream comes from this node's journal. @internal */
+  /** Whether the stream comes from this node's journal. */
   get isMasterStream(): boolean {
     return this.isReading;
   }
@@ -373,7 +373,7 @@ export class Feeds implements JournalSink {
     return count;
   }
 
-  /** Returns the highest offset that so many replicas have acknowledged; 0 if fewer are online. @internal */
+  /** Returns the highest offset that so many replicas have acknowledged; 0 if fewer are online. */
   offsetAcknowledgedBy(count: number): number {
     let highest = 0;
     for (const { ackedOffset } of this.all)

@@ -27,7 +27,7 @@ export interface Introduction {
   readonly handsOver: boolean;
   /** It keeps no data, so our masters do not count it as a replica. */
   readonly isObserver?: boolean;
-  /** Further words for REPLCONF CAPA. @internal */
+  /** Further words for REPLCONF CAPA. */
   readonly capabilities?: readonly string[];
   /** Commands that only the right master answers without an error. */
   readonly expectation?: readonly (readonly string[])[];

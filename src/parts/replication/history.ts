@@ -31,7 +31,7 @@ export class History {
   /** The stream from which this one forked, and the offset of the fork. */
   formerId = NO_STREAM;
   formerEnd = NO_OFFSET;
-  /** @internal The earlier streams and how far these data share them, the newest first. Unlike `formerId`, they outlast a restart. */
+  /** The earlier streams and how far these data share them, the newest first. Unlike `formerId`, they outlast a restart. */
   forks: readonly { readonly id: string; readonly end: number }[] = [];
 
   constructor(private readonly random: Random) {

@@ -73,21 +73,21 @@ export class MasterLink {
   /** When something was last received, and since when the link is not connected (monotonic ms). */
   lastIoMs: number;
   downSinceMs: number;
-  /** Whether it has ever been connected. @internal */
+  /** Whether it has ever been connected. */
   wasConnected = false;
-  /** Whether it has been connected since the last snapshot began, which may have replaced the data. @internal */
+  /** Whether it has been connected since the last snapshot began, which may have replaced the data. */
   hasCopy = false;
-  /** Whether the master answers PSYNC with empty lines, because it cannot begin the snapshot yet. @internal */
+  /** Whether the master answers PSYNC with empty lines, because it cannot begin the snapshot yet. */
   isKeptWaiting = false;
-  /** Whether the master has promised to send CAUGHT_UP over this connection. Its user resets this then. @internal */
+  /** Whether the master has promised to send CAUGHT_UP over this connection. Its user resets this then. */
   awaitsEnd = false;
-  /** Why the last attempt has failed; '' once the master has accepted one. @internal */
+  /** Why the last attempt has failed; '' once the master has accepted one. */
   failure = '';
   /** The snapshot that is being received; null for none. */
   transfer: Transfer | null = null;
   /** Bytes received over all connections. */
   receivedBytes = 0;
-  /** Without it, the stream is always read at once. @internal */
+  /** Without it, the stream is always read at once. */
   pacer: ReadPacer | null = null;
 
   private address: Address | null = null;
@@ -134,12 +134,12 @@ export class MasterLink {
     this.drop();
   }
 
-  /** The next few attempts follow each other without the usual second between them. @internal */
+  /** The next few attempts follow each other without the usual second between them. */
   hurry(): void {
     this.quickRetries = QUICK_RETRIES;
   }
 
-  /** Whether the master was found at work since the stream last arrived, so that it may have written more. @internal */
+  /** Whether the master was found at work since the stream last arrived, so that it may have written more. */
   get isLeftBehind(): boolean {
     const awaitsSnapshot =
       this.state === 'handshake' && this.handshake!.command[0] === 'PSYNC' && this.handshake!.end === null;
@@ -200,7 +200,7 @@ export class MasterLink {
     this.attempt?.release();
   }
 
-  /** @internal Reads the stream again at once, if the pacer has left it in the socket. */
+  /** Reads the stream again at once, if the pacer has left it in the socket. */
   endRest(): void {
     this.attempt?.endRest();
   }

@@ -21,7 +21,7 @@ export interface Release {
   readonly rdbVersion: number;
   /** The RDB version in which it reads hashes whose fields have expiries; null if it has no such hashes. */
   readonly fieldExpiriesVersion: number | null;
-  /** Its modules, by the names of their types. @internal */
+  /** Its modules, by the names of their types. */
   readonly modules?: Readonly<Record<string, ModuleSupport>>;
 }
 

@@ -49,10 +49,10 @@ export class ReplicaFeed {
   /** What the replica sent by REPLCONF. */
   listeningPort = 0;
   announcedAddress = '';
-  /** @internal The node and the process of a member of the group; '' for other replicas. */
+  /** The node and the process of a member of the group; '' for other replicas. */
   nodeId = '';
-  /** @internal */ runId = '';
-  /** @internal No reply waits for it at present, so new bytes may wait a moment for more. */
+  runId = '';
+  /** No reply waits for it at present, so new bytes may wait a moment for more. */
   takesBatches = false;
   knowsEndMark = false;
   knowsPsync2 = false;
@@ -60,9 +60,9 @@ export class ReplicaFeed {
   isObserver = false;
   /** It wants a snapshot without the stream after it. */
   wantsOnlySnapshot = false;
-  /** @internal It accepts a snapshot that may lack the last writes. */
+  /** It accepts a snapshot that may lack the last writes. */
   takesStale = false;
-  /** @internal It has asked for CAUGHT_UP (handshake.ts), and has not been sent that yet. */
+  /** It has asked for CAUGHT_UP (handshake.ts), and has not been sent that yet. */
   awaitsEnd = false;
   /** What the snapshot is to contain. */
   wantsKeys = true;
@@ -84,19 +84,19 @@ export class ReplicaFeed {
   ackedAtMs = 0;
   waitsSinceMs = 0;
   movedAtMs = 0;
-  /** @internal When it last sent anything. While it loads its snapshot, it sends only empty lines. */
+  /** When it last sent anything. While it loads its snapshot, it sends only empty lines. */
   heardAtMs = -Infinity;
   /** The offset of the next byte of the stream for its connection. */
   position = 0;
   /** The transfer of the snapshot file, in state `fetching`. */
   transfer: FileTransfer | null = null;
-  /** @internal Writers are slowed for it if necessary, until it has nearly all changes. */
+  /** Writers are slowed for it if necessary, until it has nearly all changes. */
   isCatchingUp = false;
-  /** @internal While it is catching up, so many bytes may wait for it even if its output limit is lower. */
+  /** While it is catching up, so many bytes may wait for it even if its output limit is lower. */
   graceBytes = 0;
-  /** @internal It has not caught up since it connected, and is served by the extension of the backlog (feeds.ts). */
+  /** It has not caught up since it connected, and is served by the extension of the backlog (feeds.ts). */
   isJoining = false;
-  /** @internal The lag that it may have while it joins, and the part of that which waits on disk and so needs no memory. */
+  /** The lag that it may have while it joins, and the part of that which waits on disk and so needs no memory. */
   lagBytesMax = 0;
   excusedBytes = 0;
 
@@ -149,7 +149,7 @@ export class ReplicaFeed {
     return `${this.address}:${this.listeningPort === 0 ? '<unknown-replica-port>' : this.listeningPort}`;
   }
 
-  /** @internal The part of `bytesBehind` that belongs to its snapshot. */
+  /** The part of `bytesBehind` that belongs to its snapshot. */
   get snapshotBytes(): number {
     return this.state === 'online' ? 0 : this.connection.unsentBytes;
   }

@@ -110,13 +110,13 @@ export class SlotFeed implements KeyspaceObserver {
     source.keyspace.observe(this);
   }
 
-  /** The names of the modules' types of which values were sent, or wait to be sent. @internal */
+  /** The names of the modules' types of which values were sent, or wait to be sent. */
   get moduleTypes(): string[] {
     const { all } = this.source.keyspace.types;
     return all.filter(({ rdb, tag }) => rdb.module !== null && this.format.has(tag)).map(({ name }) => name);
   }
 
-  /** Must be called before the first change, if the receiver has other modules than we do. @internal */
+  /** Must be called before the first change, if the receiver has other modules than we do. */
   writeFor(receiver: Release): void {
     this.receiver = this.tail.receiver = receiver;
   }

@@ -81,7 +81,7 @@ export class ClientMemory {
     return false;
   }
 
-  /** @internal Whether `mayRead` has refused this client, which is going to be asked to try again. */
+  /** Whether `mayRead` has refused this client, which is going to be asked to try again. */
   holds(client: BufferingClient): boolean {
     return this.waiting.has(client);
   }

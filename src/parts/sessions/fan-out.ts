@@ -19,7 +19,7 @@ const LINE_END = new SharedBytes(ascii('\r\n'), 0, 2);
 
 interface Receiver {
   readonly reply: ReplyWriter;
-  /** @internal The protocol of the client while its script has replaced that of `reply`. */
+  /** The protocol of the client while its script has replaced that of `reply`. */
   readonly ownProtocol?: 2 | 3 | null;
 }
 

@@ -40,7 +40,7 @@ export class SlowCommands<Command extends StartedCommand = StartedCommand> {
   thresholdMs = Infinity;
   /** The entries by their ids, which are consecutive. */
   readonly entries = new Map<number, Command & SlowEntry>();
-  /** @internal The number of entries that were added since the statistics were reset. */
+  /** The number of entries that were added since the statistics were reset. */
   total = 0;
   private nextId = 0;
 

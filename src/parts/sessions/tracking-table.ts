@@ -53,7 +53,6 @@ const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 const NO_CLIENT = 0;
 
 export interface TrackingClient extends CallSession {
-  /** @internal */
   readonly user?: { readonly name: string; readonly seesAllKeys: boolean; seesKey(key: Uint8Array): boolean };
   tracker: Tracker | null;
   readonly transaction: object | null;
@@ -138,12 +137,12 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
     this.afterReply(session);
   }
 
-  /** A client that has read more keys than the table can hold must drop all that it has cached. @internal */
+  /** A client that has read more keys than the table can hold must drop all that it has cached. */
   afterReply(session: Client): void {
     if (session.tracker !== null && this.unremembered.delete(session)) this.send(session, null);
   }
 
-  /** `afterReply` must follow as soon as an invalidation cannot overtake the reply. @internal */
+  /** `afterReply` must follow as soon as an invalidation cannot overtake the reply. */
   noteRead(session: Client, spec: CommandSpec, args: CommandArguments): void {
     const { id, tracker } = session;
     if (tracker === null || tracker.mode === 'bcast') return;
@@ -182,14 +181,14 @@ export abstract class TrackingTable<Client extends TrackingClient> implements Fl
     }
   }
 
-  /** @internal The memory that the table would give back. */
+  /** The memory that the table would give back. */
   get spareBytes(): number {
     return (
       RESIDENT_FACTOR * (this.isGivingWay ? this.bytesBefore : this.tableBytes > TABLE_BYTES_MIN ? this.tableBytes : 0)
     );
   }
 
-  /** @internal Must be called after each measurement of the account. That may be within a command, so the work comes later. */
+  /** Must be called after each measurement of the account. That may be within a command, so the work comes later. */
   measured(account: MemoryAccount, { clock, timers }: World): void {
     if (this.isGivingWay || this.clients.size === 0) return;
     const nowMs = clock.monotonicMs();

@@ -38,11 +38,11 @@ export interface ServerLeaseAnswer {
   readonly cluster?: string;
   /** The replica is recorded as out of sync. It cannot tell that by itself while its stream arrives. */
   readonly isBehind?: boolean;
-  /** The time of day that most machines have, in Unix milliseconds. @internal */
+  /** The time of day that most machines have, in Unix milliseconds. */
   readonly clusterMs?: number | undefined;
-  /** The replicas that may confirm writes. A master gets them only if all daemons of its group know `write-quorum auto`. @internal */
+  /** The replicas that may confirm writes. A master gets them only if all daemons of its group know `write-quorum auto`. */
   readonly candidates?: readonly ConfirmerCandidate[] | undefined;
-  /** The number of the master's request by which its confirmers were recorded; 0 if none are. @internal */
+  /** The number of the master's request by which its confirmers were recorded; 0 if none are. */
   readonly confirmersNumber?: number | undefined;
 }
 
@@ -80,7 +80,7 @@ export function dutyWord(duty: Duty): string {
   return WORDS[duty];
 }
 
-/** The `confirmersNumber` of a master that its failover has recorded as alone. Its own requests have higher numbers. @internal */
+/** The `confirmersNumber` of a master that its failover has recorded as alone. Its own requests have higher numbers. */
 export const PROMOTED_ALONE = 1;
 
 export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string | number)[] {

@@ -9,7 +9,7 @@ import { CacheError, readWhole, replaceFileLater, type World } from '../../base'
 import { ClusterView } from '../../slots';
 
 export class StoredView {
-  /** @internal The version of the last view that has been written. */
+  /** The version of the last view that has been written. */
   doneVersion = -1;
   private newest: ClusterView | null = null;
   private isWriting = false;
@@ -38,7 +38,7 @@ export class StoredView {
     if (!this.isWriting) void this.writeNewest();
   }
 
-  /** @internal Writes the newest view again if its write has failed. */
+  /** Writes the newest view again if its write has failed. */
   retry(): void {
     if (this.lastFailure !== '' && !this.isWriting) void this.writeNewest();
   }

@@ -84,7 +84,7 @@ export interface ViewFollower {
   password(): string;
   /** What it has to say about a dual write or a move; null if it knows of none. */
   report?(): string | null;
-  /** Whether it needs no lease, and expects no other answer before the next view. @internal */
+  /** Whether it needs no lease, and expects no other answer before the next view. */
   isAtRest?(): boolean;
   /**
    * Returns the command that registers the follower; null if it need not register. It is sent over the first
@@ -108,9 +108,9 @@ export interface ViewFollower {
 export class ViewLink {
   /** The cluster of the config servers if it is not that of the follower; else ''. */
   foreignCluster = '';
-  /** The end of an error reply that says which config servers have failed, and why; '' while one answers. @internal */
+  /** The end of an error reply that says which config servers have failed, and why; '' while one answers. */
   outageNote = '';
-  /** Why the last config server has failed; '' while one answers. @internal */
+  /** Why the last config server has failed; '' while one answers. */
   lastFailure = '';
 
   /** The last failure of each address since a config server has answered. */
@@ -171,7 +171,7 @@ export class ViewLink {
     return this.isConnected ? addressText(this.connection!.address) : null;
   }
 
-  /** `host:port` of this end of the connection; null if there is none. @internal */
+  /** `host:port` of this end of the connection; null if there is none. */
   get localAddress(): string | null {
     return this.isConnected ? this.connection!.localAddress : null;
   }
@@ -181,7 +181,7 @@ export class ViewLink {
     return this.inForce;
   }
 
-  /** @internal */ get isCalm(): boolean {
+  get isCalm(): boolean {
     const isAnswered = this.isConnected && this.hasAnswered && this.answeredRenewal === this.sentRenewal;
     return isAnswered && this.leaseMs >= CALM_LEASE_MS_MIN;
   }
@@ -239,7 +239,6 @@ export class ViewLink {
     if (this.foreignCluster === '') this.askAnyCluster(words, answered);
   }
 
-  /** @internal */
   askAnyCluster(words: Words, answered: ReplyHandler): void {
     if (this.isConnected) this.connection!.send(words, answered);
   }

@@ -25,7 +25,6 @@ const FUNCTION = fixedWord('FUNCTION');
 const LOAD = fixedWord('LOAD');
 
 export class CommandFormat extends PartFormat implements SnapshotFormat {
-  /** @internal */
   readonly writesCommands = true;
   private readonly key = new Bytes();
   private readonly text = new Bytes();

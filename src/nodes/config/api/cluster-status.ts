@@ -33,21 +33,21 @@ export interface ClusterStatus {
   /** Clients that follow the view on a connection to this node. */
   readonly followers: Iterable<Follower>;
   readonly health: (memberId: string) => Figures;
-  /** @internal */ readonly observation: (memberId: string) => Observation | undefined;
-  /** @internal */ readonly settingFault: (memberId: string) => SettingFault | null;
-  /** @internal See `Supplier.lackOf`. */
+  readonly observation: (memberId: string) => Observation | undefined;
+  readonly settingFault: (memberId: string) => SettingFault | null;
+  /** See `Supplier.lackOf`. */
   readonly settingLack: (memberId: string, entry: CommonEntry) => string | null;
-  /** @internal */ readonly reports?: Reports;
+  readonly reports?: Reports;
   /** The lease of a proxy or data node, by its run id. */
   readonly lease: (runId: string) => Figures;
   /** The phase of the change of master in a group; '' if unknown. */
   readonly phase: (group: number) => string;
   /** The config servers that keep the level from rising. */
   readonly levelObstacles: () => readonly string[];
-  /** @internal */ readonly groupProblem: (group: number, spare?: string) => GroupProblem | null;
+  readonly groupProblem: (group: number, spare?: string) => GroupProblem | null;
   readonly proxyProblem: (runId: string) => string;
   readonly mirror: () => MirrorReport | null;
-  /** @internal */ readonly forming?: Pick<FormingDriver, 'initial' | 'waiting'>;
+  readonly forming?: Pick<FormingDriver, 'initial' | 'waiting'>;
   /** The reply to MOVE LIST. */
   readonly moves: () => ReplyValue;
 }

@@ -47,7 +47,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
   private anyMirrorMs = -Infinity;
   /** When this leader first saw this version of the dual write. */
   private seen = { version: -1, atMs: 0 };
-  /** @internal */ isProposing = false;
+  isProposing = false;
   private cancelTick: (() => void) | null = null;
 
   constructor(
@@ -143,7 +143,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     return '';
   }
 
-  /** Whether a switch would be refused because the last probe of a proxy has failed. @internal */
+  /** Whether a switch would be refused because the last probe of a proxy has failed. */
   get isBlockedByProbe(): boolean {
     const blocker = this.present === null ? '' : this.holdBlocker();
     return blocker !== '' && !blocker.endsWith(NO_REPORT);

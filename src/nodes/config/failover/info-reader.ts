@@ -47,7 +47,7 @@ export interface NodeInfo {
   readonly duty: string;
   /** Why the replica stopped following its master; '' if it did not. Only our own servers say so. */
   readonly replicationError: string;
-  /** Whether this replica gets the stream, but has not caught up since it connected. @internal */
+  /** Whether this replica gets the stream, but has not caught up since it connected. */
   readonly isCatchingUp?: boolean;
   readonly hasLibraries: boolean;
   /** As a master, it takes no writes with fewer replicas than this. */
@@ -56,7 +56,7 @@ export interface NodeInfo {
   readonly keepsFiles?: boolean | null;
   /** Its `write-quorum`. For `auto` the number is 0. */
   readonly writeQuorum?: number;
-  /** @internal */ readonly hasAutoQuorum?: true;
+  readonly hasAutoQuorum?: true;
   /** Whether too few replicas confirm the writes of this master. */
   readonly lacksQuorum?: boolean;
   /** Whether this master has paused writes in order to stop. */
@@ -65,27 +65,27 @@ export interface NodeInfo {
   readonly replicaLags?: readonly number[] | null;
   /** Whether its policy also evicts keys that have no expiry. */
   readonly evictsAnyKey?: boolean;
-  /** See `Member.announcement`. @internal */
+  /** See `Member.announcement`. */
   readonly announcement?: string;
-  /** @internal */ readonly policy?: string;
-  /** Its `value-compression`, and what compression saves. A stock server does not say. @internal */
+  readonly policy?: string;
+  /** Its `value-compression`, and what compression saves. A stock server does not say. */
   readonly compression?: { readonly setting: string; readonly savedBytes: number };
-  /** The settings of the cluster for which its flags or its file have other values. @internal */
+  /** The settings of the cluster for which its flags or its file have other values. */
   readonly overridden?: readonly string[];
-  /** The time by which its keys expire, and what it has added to that of its machine for this. @internal */
+  /** The time by which its keys expire, and what it has added to that of its machine for this. */
   readonly clock?: { readonly wallMs: number; readonly correctionMs: number };
-  /** See views/deletions.ts. @internal */
+  /** See views/deletions.ts. */
   readonly deletions?: string;
-  /** The earliest second that it can restore, as Unix time. It is missing if the node keeps no history. @internal */
+  /** The earliest second that it can restore, as Unix time. It is missing if the node keeps no history. */
   readonly historySince?: number;
   readonly isHistoryWhole?: boolean;
-  /** See views/room.ts. @internal */
+  /** See views/room.ts. */
   readonly room?: string;
-  /** The free bytes of its disk, if they are few. @internal */
+  /** The free bytes of its disk, if they are few. */
   readonly lowDiskBytes?: number;
-  /** Whether it has been at its `memory-limit` for seconds. @internal */
+  /** Whether it has been at its `memory-limit` for seconds. */
   readonly isMemoryShort?: boolean;
-  /** The files with data that it has given up: how many, their size, and the path of the newest. @internal */
+  /** The files with data that it has given up: how many, their size, and the path of the newest. */
   readonly setAside?: { readonly count: number; readonly bytes: number; readonly path: string };
   /** `maxBytes` is 0 without a limit. `hasVictims`: there are keys that its policy may evict. */
   readonly memory: {

@@ -87,8 +87,8 @@ const STRETCH_MAX = 3;
 export class Monitor implements ControlPart {
   /** Called in order when a member's report or health has changed. */
   readonly listeners: ((memberId: string) => void)[] = [];
-  /** @internal */ readonly memberIndex = new MemberIndex();
-  /** @internal */ readonly clocks: Clocks;
+  readonly memberIndex = new MemberIndex();
+  readonly clocks: Clocks;
   isCalm = false;
   /** The run id of the last process at the address of a member, if that process was too old. */
   private readonly outdatedRuns = new Map<string, string>();

@@ -129,7 +129,7 @@ export class LeaseManager implements ControlPart {
     this.suspendedGroups.delete(group);
   }
 
-  /** @internal Fences and silences count from the answer. So no data node is kept waiting, nor is a proxy that fences stock servers. */
+  /** Fences and silences count from the answer. So no data node is kept waiting, nor is a proxy that fences stock servers. */
   isRoutine(runId: string, version: number): boolean {
     const { state } = this.host;
     if (version !== state.view.version || state.failovers.size > 0) return false;

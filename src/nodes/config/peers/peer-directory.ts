@@ -34,7 +34,7 @@ export interface ControlIdentity {
   readonly initialConfigs: readonly ConfigMember[];
   /** It is not a founder, and waits until CONFIG ADD adds it. */
   readonly isJoining: boolean;
-  /** @internal The disks of all founders, if this node alone writes the first state (parts/peers/admission). */
+  /** The disks of all founders, if this node alone writes the first state (parts/peers/admission). */
   readonly founders?: readonly Omit<ConfigMember, 'address' | 'zone'>[] | undefined;
 }
 

@@ -44,7 +44,7 @@ export abstract class ReplyQueue implements Flushable {
 
   constructor(protected readonly node: ProxyNode) {}
 
-  /** Whether the client has sent several commands without waiting for a reply. @internal */
+  /** Whether the client has sent several commands without waiting for a reply. */
   protected abstract get isPipelining(): boolean;
   abstract flush(): void;
   abstract checkOutput(): void;
@@ -231,7 +231,7 @@ export abstract class ReplyQueue implements Flushable {
     return closes;
   }
 
-  /** Returns the error that must replace this reply in a pipeline; null if the reply stays. @internal */
+  /** Returns the error that must replace this reply in a pipeline; null if the reply stays. */
   recoded(buffer: Uint8Array, start: number, end: number): Uint8Array | null {
     if (start === end || buffer[start] !== replyTypes.ERROR || !this.isPipelining) return null;
     const error = stringOfBytes(buffer, start + 1, Math.min(end - 2, start + ERROR_BYTES_MAX));

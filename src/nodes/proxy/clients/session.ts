@@ -110,11 +110,11 @@ export class Session extends ClientState implements ConnectionHandler {
   blocked: BlockingTask | null = null;
   /** The server that owes all outstanding replies; null if there are several. */
   soleBackend: Backend | null = null;
-  /** @internal Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
+  /** Whether all outstanding replies are for the commands of one read; see partial-replies.ts. */
   mayGather = false;
   readonly flow: Flow = new Flow(this.node, this);
-  /** @internal */ readonly presence: Presence = new Presence(this.node, this);
-  /** @internal */ isReadingPaused = false;
+  readonly presence: Presence = new Presence(this.node, this);
+  isReadingPaused = false;
   readonly dispatch: { perform(session: Session, command: ReceivedCommand): void };
   gateway: GatewayClient | null = null;
 
@@ -170,7 +170,7 @@ export class Session extends ClientState implements ConnectionHandler {
     this.chunk = EMPTY_BUFFER;
   }
 
-  /** @internal */ protected get isPipelining(): boolean {
+  protected get isPipelining(): boolean {
     return this.commandsAtOnce > 1 || this.parser.unreadBytes > 0;
   }
 
@@ -662,7 +662,7 @@ export class Session extends ClientState implements ConnectionHandler {
     this.node.turn.join(this);
   }
 
-  /** Like `close`, but it also ends a blocking command. That still gets an element that is on its way. @internal */
+  /** Like `close`, but it also ends a blocking command. That still gets an element that is on its way. */
   closeWhenAnswered(): void {
     if (this.gateway?.isRunning !== true || this.isGone) this.close();
     else if (!this.closing) this.phase = 'draining';

@@ -57,7 +57,7 @@ export class Split implements ReplyReceiver {
     return this.isOver ? null : this.parent.session;
   }
 
-  /** @internal */ get hasError(): boolean {
+  get hasError(): boolean {
     return this.replies.some(isError);
   }
 

@@ -86,7 +86,7 @@ export class CommandHooks extends SlotRules {
     }
   }
 
-  /** @internal */ denialOf(spec: CommandSpec): string | null {
+  denialOf(spec: CommandSpec): string | null {
     return this.options.denied.has(spec) ? `ERR ${spec.name} is not allowed by this gateway` : null;
   }
 

@@ -58,7 +58,7 @@ const ROLE_TRANSFER = 8;
 export class Route {
   /** The slot rules of the current view. */
   rules = new SlotRules();
-  /** The modes of the databases in the current view. @internal */
+  /** The modes of the databases in the current view. */
   databases = new DatabaseModes();
 
   // Valid from one call of `plan` to the next:
@@ -142,7 +142,7 @@ export class Route {
     return isApart ? apart : FORWARD;
   }
 
-  /** The slot of the argument at this position. @internal */
+  /** The slot of the argument at this position. */
   slotOf(database: number, args: CommandArguments, at: number): SlotId {
     const home = this.databases.homeOf(database);
     return home === NO_HOME ? this.rules.slotOf(args.buffer, args.starts[at], args.ends[at]) : (home as SlotId);

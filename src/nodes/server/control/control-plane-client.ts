@@ -71,10 +71,10 @@ export class ControlPlaneClient implements ViewFollower {
   readonly identity: Identity;
   readonly grants: Grants;
   readonly cleanStop: CleanStop;
-  /** @internal */ readonly confirmers: Confirmers;
+  readonly confirmers: Confirmers;
   readonly rollback: Rollback;
   readonly localOverrides: LocalOverrides;
-  /** @internal */ readonly sharedSettings: SharedSettings;
+  readonly sharedSettings: SharedSettings;
   /** When the config servers last answered a renewal (monotonic ms); null before the first time. */
   answeredMs: number | null = null;
   /** The duty in the last answer. */
@@ -185,7 +185,7 @@ export class ControlPlaneClient implements ViewFollower {
     return this.rollback.last;
   }
 
-  /** @internal Whether the config servers count this replica as out of sync. */
+  /** Whether the config servers count this replica as out of sync. */
   get isBehind(): boolean {
     return this.node.world.clock.monotonicMs() < this.behindUntilMs;
   }

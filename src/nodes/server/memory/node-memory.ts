@@ -333,7 +333,6 @@ export class NodeMemory implements AccountOwner {
     return !(mayFail || this.isSynchronising) || this.account.hasRoom(bytes - graceBytes);
   }
 
-  /** @internal */
   checkInvariants(): void {
     const { arena, walks } = this.node.keyspace;
     assert(this.bytesMax === this.lowestLimitBytes, 'the limit of writes is up to date');

@@ -339,7 +339,7 @@ export class AppendOnly implements JournalSink {
   }
 
   /**
-   * @internal A command has saved. A start takes this file for the newer one (file-choice.ts), so it must have as much after a loss
+   * A command has saved. A start takes this file for the newer one (file-choice.ts), so it must have as much after a loss
    * of power. The commands of this turn are not written yet, and are synced before their replies leave.
    */
   keepUpWithSave(): void {

@@ -149,7 +149,7 @@ export class Loading implements LoadingProgress {
 
   /**
    * Returns the steps that read ahead and delete keys early, which throw as `step` does. It is null while that is not possible.
-   * The load must not go on before they are done. @internal
+   * The load must not go on before they are done.
    */
   deleteEarly(isTimeUp: () => boolean): Iterator<void, void> | null {
     const part = this.parts.at(this.partIndex);

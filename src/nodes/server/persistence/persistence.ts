@@ -35,9 +35,9 @@ export class Persistence {
   readonly saves: BackgroundSave;
   readonly rewrites: Rewrite;
   readonly tail: SaveTail;
-  /** @internal */ readonly loadPeak: LoadPeak;
-  /** @internal */ readonly choice: FileChoice;
-  /** @internal */ readonly setAside: SetAside;
+  readonly loadPeak: LoadPeak;
+  readonly choice: FileChoice;
+  readonly setAside: SetAside;
   readonly history: HistoryFiles;
   /** It is null for a single server. */
   readonly times: TimeNotes | null;
@@ -48,13 +48,13 @@ export class Persistence {
   lastKeysExpired = 0;
   /** The libraries of functions that snapshots contain; see ../scripts/library-codes.ts. */
   functions: readonly Uint8Array[] = [];
-  /** @internal See control/local-overrides.ts. */
+  /** See control/local-overrides.ts. */
   changesMark = '';
   /** How long it took to begin the last snapshot, and the number of snapshots since the start. */
   lastBeginMicroseconds = 0;
   snapshots = 0;
 
-  /** @internal */ readonly directoryLock: DirectoryLock;
+  readonly directoryLock: DirectoryLock;
   private cancelTick: (() => void) | null = null;
   /** Whether the data from disk were loaded. Only then the node may write files by itself. */
   hasStarted = false;
@@ -93,13 +93,13 @@ export class Persistence {
     return this.node.states.isLoading;
   }
 
-  /** @internal Whether the node stores its data by itself. */
+  /** Whether the node stores its data by itself. */
   get keepsFiles(): boolean {
     const { appendonly, save } = this.node.settings.values;
     return appendonly || save.length > 0;
   }
 
-  /** @internal Whether it stores its data by itself, if only when it stops. One setting must not cost all keys at the next restart. */
+  /** Whether it stores its data by itself, if only when it stops. One setting must not cost all keys at the next restart. */
   get usesDirectory(): boolean {
     return this.keepsFiles || this.node.controlPlane?.sharedSettings.hasEndedFiles === true;
   }
@@ -250,7 +250,7 @@ export class Persistence {
     }
   }
 
-  /** @internal */ get savePath(): string {
+  get savePath(): string {
     const { dir, dbfilename } = this.node.settings.values;
     return pathIn(dir, dbfilename);
   }
@@ -386,7 +386,7 @@ export class Persistence {
   }
 
   /**
-   * @internal The data have changed in a way that the journal does not have. So neither the append-only file nor any
+   * The data have changed in a way that the journal does not have. So neither the append-only file nor any
    * replication stream may be continued. Must not be called within a transaction.
    */
   dataReplaced(): void {

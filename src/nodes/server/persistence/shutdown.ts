@@ -69,7 +69,7 @@ export class Shutdown {
     return this.waiting !== null || this.handOver !== null;
   }
 
-  /** @internal Whether writes are paused for step 2. */
+  /** Whether writes are paused for step 2. */
   get awaitsReplicas(): boolean {
     return this.waiting !== null;
   }
@@ -142,7 +142,7 @@ export class Shutdown {
   }
 
   /**
-   * @internal The node is stopped without a shutdown, and so at once. Saves as `shutdown-on-sigterm` and the save points say. An RDB file
+   * The node is stopped without a shutdown, and so at once. Saves as `shutdown-on-sigterm` and the save points say. An RDB file
    * also stands in for an append-only file that is not complete yet. Returns why the data are not stored; null if they are, or need not be.
    */
   saveAtStop(): string | null {

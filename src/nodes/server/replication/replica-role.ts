@@ -129,7 +129,7 @@ export class ReplicaRole implements Flushable {
     return this.link.state === 'connected';
   }
 
-  /** @internal Whether it has also caught up since it connected. Only then it tells clients that its link is up. */
+  /** Whether it has also caught up since it connected. Only then it tells clients that its link is up. */
   get isSynchronised(): boolean {
     return this.isConnected && !this.link.awaitsEnd;
   }
@@ -167,21 +167,21 @@ export class ReplicaRole implements Flushable {
     return this.link.downSinceMs;
   }
 
-  /** @internal Why the last attempt to connect has failed; '' once the master has accepted one. */
+  /** Why the last attempt to connect has failed; '' once the master has accepted one. */
   get linkFailure(): string {
     return this.link.failure;
   }
 
-  /** @internal */ get wasConnected(): boolean {
+  get wasConnected(): boolean {
     return this.link.wasConnected;
   }
 
-  /** @internal Whether it has a whole copy of the data, however old. */
+  /** Whether it has a whole copy of the data, however old. */
   get hasCopy(): boolean {
     return this.link.hasCopy && this.error === '';
   }
 
-  /** @internal Whether it knows that its master has gone on without it. */
+  /** Whether it knows that its master has gone on without it. */
   get isLeftBehind(): boolean {
     return this.link.isLeftBehind || this.error !== '';
   }
@@ -195,7 +195,7 @@ export class ReplicaRole implements Flushable {
     return this.link.transfer?.totalBytes ?? 0;
   }
 
-  /** @internal How much of a received snapshot has been checked, while that goes on; else 0. */
+  /** How much of a received snapshot has been checked, while that goes on; else 0. */
   get checkedBytes(): number {
     return this.loader?.checkedBytes ?? 0;
   }
@@ -239,13 +239,13 @@ export class ReplicaRole implements Flushable {
     this.link.stop();
   }
 
-  /** @internal The master has a new process. A link to the former one may be silent, and would last until `repl-timeout`. */
+  /** The master has a new process. A link to the former one may be silent, and would last until `repl-timeout`. */
   reconnect(): void {
     this.link.fail('The master has restarted.');
     this.link.hurry();
   }
 
-  /** @internal A node that loads cannot be promoted. So during a failover it does not wait long for the rest of a snapshot. */
+  /** A node that loads cannot be promoted. So during a failover it does not wait long for the rest of a snapshot. */
   dropStalledLoad(): void {
     const { link, node } = this;
     const isStarved = node.persistence.loading !== null && link.transfer?.isWhole === false && !link.isHeld;
@@ -273,7 +273,7 @@ export class ReplicaRole implements Flushable {
     this.link.acknowledge();
   }
 
-  /** @internal Whoever asks for the offset may promote this node next. By then it must have read all that has arrived. */
+  /** Whoever asks for the offset may promote this node next. By then it must have read all that has arrived. */
   noteAsked(): void {
     this.link.endRest();
   }
@@ -524,7 +524,6 @@ export class ReplicaRole implements Flushable {
     link.release();
   }
 
-  /** @internal */
   checkInvariants(): void {
     const { isConnected, link } = this;
     assert(this.replication.isReplica || link.state === 'connect', 'a master has no link');

@@ -38,7 +38,7 @@ const GATHER_MS_MAX = 10_000;
 export class ReplicaSyncs {
   /** The sessions of the replicas. */
   readonly sessions = new Map<ReplicaFeed, Session>();
-  /** @internal The snapshot that is being made; null if none is. */
+  /** The snapshot that is being made; null if none is. */
   run: SnapshotRun | null = null;
   /** The replicas that it is for. */
   private group: readonly ReplicaFeed[] = [];
@@ -146,7 +146,7 @@ export class ReplicaSyncs {
     this.run = null;
   }
 
-  /** @internal Lets the throttle wait for the replicas that have fallen behind. */
+  /** Lets the throttle wait for the replicas that have fallen behind. */
   reviewLag(): void {
     for (const feed of this.replication.feeds.all)
       if (!feed.isCatchingUp && isLagging(this.node, feed)) this.node.throttle.add(syncBacklog(this.node, feed, null));

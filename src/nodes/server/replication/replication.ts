@@ -46,9 +46,9 @@ export class Replication {
   readonly history: History;
   /** The replicas of this node, and the backlog. */
   readonly feeds: Feeds;
-  /** @internal */ readonly diskBacklog: DiskBacklog;
-  /** @internal */ readonly storedBacklog: StoredBacklog;
-  /** @internal */ readonly rollback: Rollback;
+  readonly diskBacklog: DiskBacklog;
+  readonly storedBacklog: StoredBacklog;
+  readonly rollback: Rollback;
   /** Synchronizes replicas that connect. */
   readonly syncs: ReplicaSyncs;
   /** Serves replicas that cannot read everything. */
@@ -59,13 +59,13 @@ export class Replication {
   readonly manualFailover: ManualFailover;
   /** WAIT and WAITAOF. */
   readonly waits: AcknowledgementWaits;
-  /** @internal Tells proxies which commands of a lost connection are in the data. */
+  /** Tells proxies which commands of a lost connection are in the data. */
   readonly marks: Marks;
   /** Holds replies for `write-quorum`. */
   private readonly quorum: WriteQuorum;
   /** The master of this node; null if this node is a master. */
   master: MasterAddress | null = null;
-  /** @internal The role that the node takes after the transaction that has asked for it; else null. */
+  /** The role that the node takes after the transaction that has asked for it; else null. */
   requestedRole: { readonly master: MasterAddress | null } | null = null;
   /** The PUBLISH commands of this turn. */
   private readonly messages = new ReplyWriter(new Output());
@@ -177,25 +177,25 @@ export class Replication {
     return this.master === null ? this.node.journal.offset : this.replicaRole.offset;
   }
 
-  /** @internal Like `offset`, but on a master without the messages after its last committed change. */
+  /** Like `offset`, but on a master without the messages after its last committed change. */
   get changedOffset(): number {
     return this.feeds.isMasterStream ? this.feeds.changedOffset : this.offset;
   }
 
-  /** @internal No write beyond this offset was acknowledged, by this master or by the one before it. */
+  /** No write beyond this offset was acknowledged, by this master or by the one before it. */
   get acknowledgedOffset(): number {
     const confirmed = this.node.quorum?.confirmedOffset ?? Infinity;
     return Math.min(this.changedOffset, Math.max(confirmed, this.history.formerEnd));
   }
 
-  /** @internal For how long the data of this master have not changed, at least. */
+  /** For how long the data of this master have not changed, at least. */
   get unchangedMs(): number {
     const { offset, seenMs } = this.lastChange;
     const { journal, world } = this.node;
     return journal.isPending || offset !== this.feeds.changedOffset ? 0 : world.clock.monotonicMs() - seenMs;
   }
 
-  /** @internal The number in `write-quorum`. With `auto` it is 0, because the master can go on without any replica. */
+  /** The number in `write-quorum`. With `auto` it is 0, because the master can go on without any replica. */
   get fixedQuorum(): number {
     const quorum = this.node.settings.values['write-quorum'];
     return quorum === 'auto' ? 0 : quorum;
@@ -238,11 +238,11 @@ export class Replication {
     for (let i = 0; i < argc; i++) messages.bulkAt(buffer, starts[i], ends[i]);
   }
 
-  /** @internal */ get waitingMessageBytes(): number {
+  get waitingMessageBytes(): number {
     return this.messages.out.length;
   }
 
-  /** @internal Must be called when other replicas confirm writes. */
+  /** Must be called when other replicas confirm writes. */
   quorumChanged(): void {
     this.updateStates();
     this.quorum.acknowledged();
@@ -452,7 +452,6 @@ export class Replication {
     return this.isReadOnly || isKeyspaceFrozen ? 'hide' : 'delete';
   }
 
-  /** @internal */
   checkInvariants(): void {
     const { keyspace, states } = this.node;
     assert(!this.isReplica || !this.feeds.isMasterStream, 'a replica passes on the stream of its master, not its own');
