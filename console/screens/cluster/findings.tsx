@@ -13,7 +13,7 @@ export function Findings({ cluster: { findings, notes, problems } }: TabProps) {
   const others = problems.filter((text) => !findings.some(({ id }) => text.startsWith(`${id}: `)));
   return (
     <>
-      {findings.slice(0, SHOWN_MAX).map(({ group, health, id, problem, remedy = '', severity = 'warning' }) => (
+      {findings.slice(0, SHOWN_MAX).map(({ group, health, id, problem, remedy, severity }) => (
         <Notice tone={severity} title={capitalized(health.replaceAll('-', ' '))}>
           <b>{[!problem.startsWith(`${id} `) && id, group !== null && `group ${group}`].filter(Boolean).join(', ')}</b>{' '}
           <WithCommands text={problem} /> {!problem.includes(remedy.slice(0, -1)) && <WithCommands text={remedy} />}

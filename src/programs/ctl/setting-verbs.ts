@@ -248,7 +248,7 @@ async function keepAndConfirm(context: VerbContext, setting: DaemonSetting): Pro
     else await control.change('COMMON SET', KINDS[daemon], name, former.value);
     throw new Failure(EXIT.refused, `no daemon takes this ${name}, so it stays as it was:${lines}`);
   }
-  const { problems = [] } = await control.read('STATUS');
+  const { problems } = await control.read('STATUS');
   const unmet = problems.filter(
     ({ health, problem }) => UNMET.includes(health) && problem.split(/[ :]/).includes(name),
   );

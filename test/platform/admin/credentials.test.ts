@@ -118,7 +118,7 @@ test('the admin begins to convert the cluster once, when its nodes run and no ta
   const time = new VirtualTime(0);
   const facts = { state: 'stopped', isBusy: false };
   const stopping = new AbortController().signal;
-  const rounds = { ...world, timers: { ...world.timers, every: time.timers.every } };
+  const rounds = { ...world, timers: { ...world.timers, every: time.timers.every.bind(time.timers) } };
   const admin = { world: rounds, store, stopping, agents: { stateOf: () => facts.state } };
   const rotate = vi.fn(async (_: ClusterRecord, rotation: object) => rotation);
   const accept = vi.fn<(plan: { steps: Step[] }) => void>();

@@ -28,7 +28,7 @@ export async function readSurvey(control: ConfigClient): Promise<Survey> {
     control.read('PROXY LIST'),
     control.read('MACHINE LIST'),
   ]);
-  const { notes = [], problems: findings = [], verdict = null } = status;
+  const { notes = [], problems: findings, verdict } = status;
   const all = [
     ...membersOf(view).map((node) => ({ ...node, health: healthOf(members.find(({ id }) => id === node.id)) })),
     ...configs.map(({ address, health = '', id, role, zone, 'peer-address': peer }) =>
