@@ -56,7 +56,8 @@ test('a flush of two groups is one event, with the second in which it ran', () =
     const afterMs = stage.masterOf(1).node.clock.wallMs();
     const events = await next();
     expect(events).toEqual(byJob('KEYS FLUSH 3000 (FLUSHALL) UNDO'));
-    expect([beforeMs, afterMs].map((ms) => ms - (ms % 1000))).toContain(Date.parse(UNDO.exec(events[0].text)![1]));
+    const atMs = Date.parse(UNDO.exec(events[0].text)![1]);
+    expect([atMs >= beforeMs, atMs <= afterMs + 1, atMs % 1000 > 0]).toEqual([true, true, true]);
     expect(stage.servers.filter(({ node }) => node.deletions.sharpDrops > 0)).toEqual(
       [1, 2].map((id) => stage.masterOf(id)),
     );

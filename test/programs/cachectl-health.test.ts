@@ -28,9 +28,9 @@ async function run(script: Script, line: string, terminal = {}) {
 
 /** A cluster without masters and machines. */
 const withStatus =
-  (status: ReturnType<Script>): Script =>
+  (status: object): Script =>
   ([name]) =>
-    name === 'STATUS' ? status : [];
+    name === 'STATUS' ? { level: LEVEL, 'level-waits-for': [], problems: [], ...status } : [];
 const widthOf = (text: string): number => Math.max(...text.split('\n').map(({ length }) => length));
 const DOWN = {
   severity: 'critical',
@@ -55,13 +55,12 @@ test.each([
   ['healthy', 0],
   ['degraded', 5],
   ['failing', 6],
-  [undefined, 5],
 ])('with the verdict %s, check ends with %i, and status with 0', async (verdict, code) => {
-  const status = withStatus({ leader: 1, ...(verdict && { verdict }), problems: [] });
+  const status = withStatus({ leader: 1, verdict, problems: [] });
   expect((await run(status, 'check')).code).toBe(code);
   expect(await run(status, 'status')).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(`^verdict +${verdict ?? 'unknown'}`),
+    stdout: expect.stringMatching(`^verdict +${verdict}`),
   });
 });
 

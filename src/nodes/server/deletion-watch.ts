@@ -140,7 +140,7 @@ export class DeletionWatch {
   private add({ atMs, command, keys, pattern, sender }: Facts): void {
     const { clock, persistence } = this.node;
     const endMs = clock.wallMs();
-    const isUndoable = persistence.history.since > 0;
+    const isUndoable = persistence.history.isKept;
     const deletion = {
       number: 0,
       command,

@@ -259,8 +259,7 @@ function commonOptionsOf(program: Command, { standalone, survivor }: VerbOptions
   const given = program.opts<CommonOptions>();
   const isTyped = (name: string): boolean => program.getOptionValueSource(name) === 'cli';
   const namesServers = ['servers', 'nodeDir'].some(isTyped) || (standalone ?? survivor) !== undefined;
-  if (namesServers && !['admin', 'token', 'cluster'].some(isTyped))
-    return { ...given, cluster: '', namesAdmin: false };
+  if (namesServers && !['admin', 'token', 'cluster'].some(isTyped)) return { ...given, cluster: '', namesAdmin: false };
   const hasAdmin = program.getOptionValueSource('admin') !== 'default';
   return { ...given, namesAdmin: hasAdmin || given.token !== '' || Boolean(given.cluster) };
 }

@@ -246,7 +246,7 @@ describe('the feed of changes', () => {
       'the result of SORT is sent as a value, because it may depend on any key',
       'RPUSH a 2 1; MSET w1 2 w2 1',
       'SORT a BY w* STORE b',
-      'SELECT 0; RESTORE b',
+      'SELECT 0; MULTI; DEL b; RPUSH b 2 1; EXEC',
     ],
     [
       'SELECT is sent again after a value',

@@ -172,8 +172,7 @@ export function readInfo(text: string): NodeInfo | null {
     evictsAnyKey,
     memory,
     work: workOf((name) => number(name, 0)),
-    ...(fields.has('slotcache_history_whole') && { isHistoryWhole: true }),
-    ...historyOf(number('slotcache_history_since', 0), fields.get('slotcache_deletions')),
+    ...historyOf(fields),
     ...faultsOf(word),
     ...settingsOf(word, fields.get('slotcache_announcement')),
   };
@@ -208,8 +207,13 @@ function workOf(number: (name: string) => number): NonNullable<NodeInfo['work']>
   };
 }
 
-function historyOf(historySince: number, deletions: string | undefined): Partial<NodeInfo> {
-  return { ...(historySince > 0 && { historySince }), ...(deletions !== undefined && { deletions }) };
+function historyOf(fields: ReadonlyMap<string, string>): Partial<NodeInfo> {
+  const historySince = Number(fields.get('slotcache_history_since'));
+  const deletions = fields.get('slotcache_deletions');
+  return {
+    ...(historySince > 0 && { historySince, isHistoryWhole: fields.has('slotcache_history_whole') }),
+    ...(deletions !== undefined && { deletions }),
+  };
 }
 
 function faultsOf(word: (name: string) => string): Partial<NodeInfo> {

@@ -36,6 +36,10 @@ export class HistoryFiles {
 
   constructor(private readonly node: DataNode) {}
 
+  get isKept(): boolean {
+    return this.keepMs > 0 && this.node.persistence.appendOnly.state === 'on';
+  }
+
   private get folder(): string {
     return pathIn(this.node.settings.values['dir'], HISTORY_FOLDER);
   }
