@@ -12,7 +12,7 @@
  * A load without a value leaves its *outcome* in a key that those who wait have made. Otherwise they would load one after another.
  */
 import { randomUUID } from 'node:crypto';
-import { CacheError, ignore, realTimers } from '../../base';
+import { CacheError, realTimers } from '../../base';
 import type { CommandArgument, Reply } from '../../resp';
 import { leaseOf } from './leases';
 
@@ -272,3 +272,5 @@ export class Miss {
 function ignoreOutage(error: Error): undefined {
   if ((error as CacheError).code !== 'REPLY' || error.message.startsWith('NOPERM')) throw error;
 }
+
+function ignore(): undefined {}

@@ -300,7 +300,8 @@ export class LeaseManager implements ControlPart {
         forkStream: '',
         forkOffset: -1,
         cluster: this.host.state.view.cluster,
-        clusterMs: this.monitor.clocks.clusterMs,
+        // The clock of a process that is not identified yet has had no vote.
+        clusterMs: group === null ? undefined : this.monitor.clocks.clusterMs,
         ...details,
       }),
     };

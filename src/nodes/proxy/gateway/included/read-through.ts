@@ -3,7 +3,7 @@
  *
  * Several gateways and workers may serve one cluster, so they agree through leases in it (parts/loading). Clients do not see those.
  */
-import { CacheError, ignore } from '../../../../base';
+import { CacheError } from '../../../../base';
 import { commands } from '../../../../commands';
 import { isLease, leaseOf, Miss, withoutLeases, type Loader } from '../../../../parts/loading';
 import type { Reply } from '../../../../resp';
@@ -80,7 +80,7 @@ export function readThrough(options: Options): Middleware {
     if (isWrite) {
       const ending = Promise.all(
         keys.filter((key) => isLoaded(key, command)).map((key) => send.asGateway('DEL', leaseOf(key))),
-      ).catch(ignore);
+      ).catch(() => undefined);
       if (REMOVES.has(name)) await ending;
     }
     if (name === 'PSUBSCRIBE' || (name === 'SUBSCRIBE' && command.args.some((each) => each.includes('__key'))))
@@ -91,16 +91,16 @@ export function readThrough(options: Options): Middleware {
     const early =
       loading.get(client) && keys.some((key) => isLoaded(key, command)) ? send(name, ...keys).then(listOf) : null;
     const loaded = early?.then((found) => fill(command, [...found], send));
-    loaded?.catch(ignore);
+    loaded?.catch(() => undefined);
     const values = listOf(await next(command)).map((value, i) => (isLease(keys[i]) ? null : value));
     if (values.includes(null)) {
-      const found = await early?.catch(ignore);
+      const found = await early?.catch(() => undefined);
       const isCovered = values.every((value, i) => value !== null || found?.[i] === null);
       const filled = await (isCovered ? loaded! : fill(command, values, send));
       for (const i of values.keys()) values[i] ??= filled[i];
     }
     // A later write of this client must not overtake the storing of a loaded value.
-    if (loaded !== undefined) await loaded.catch(ignore);
+    if (loaded !== undefined) await loaded.catch(() => undefined);
     return name === 'GET' ? values[0] : values;
   };
 }
