@@ -23,7 +23,7 @@ const COMMANDS_PER_STEP = 50_000;
 /** These commands treat each of their keys alone, with so many words. MSETNX is in a file only if it has set all. */
 const WORDS_PER_KEY: Readonly<Record<string, number | undefined>> = { DEL: 1, UNLINK: 1, MSET: 2, MSETNX: 2 };
 const NEEDLESS = ['MULTI', 'EXEC', 'PING'];
-const MASKS_PER_KEY = 16;
+const MASKS_PER_KEY = 64;
 const MASKS_MAX = 2 ** 24;
 const ALL = -1;
 

@@ -31,6 +31,8 @@ export interface RebuildOptions {
   readonly folder: string;
   /** The memory that this process may still take. */
   readonly freeBytes: number;
+  /** Only files that are kept are worth that time. */
+  readonly compresses?: boolean;
 }
 
 const PART_BYTES_MIN = 8 * MIB;
@@ -43,11 +45,13 @@ const STEP_BYTES = 4 * MIB;
 export async function* rebuild(
   context: OperationContext,
   source: Source,
-  { folder, freeBytes, pattern }: RebuildOptions,
+  { compresses = false, folder, freeBytes, pattern }: RebuildOptions,
 ): AsyncIterable<{ path: string; keyspace: Keyspace }> {
   const { files, random } = context.world;
   const partBytes = Math.max(PART_BYTES_MIN, Math.min(PART_BYTES_MAX, freeBytes / 4));
-  const count = Math.ceil((1 + memoryOf(context, source)) / partBytes);
+  const countOfAll = Math.ceil((1 + memoryOf(context, source)) / partBytes);
+  // A pattern usually matches few keys, so one part is tried first.
+  let count = pattern === null ? countOfAll : 1;
   const glob = pattern === null ? null : Buffer.from(pattern);
   const partOf = (key: Bytes, hash: number): number =>
     glob === null || globMatch(glob, 0, glob.length, key.buffer, key.start, key.end, false) ? hash % count : -1;
@@ -60,12 +64,24 @@ export async function* rebuild(
       return bit >= 0 && bit < length ? 1 << bit : 0;
     };
     const hasKeys = await runSteps(context, partition(files, source, paths, ownMask));
+    const needed = count > 1 ? count : Math.min(countOfAll, Math.ceil((EXPANSION * files.size(paths[0])!) / partBytes));
+    if (needed > count) {
+      [count, first] = [needed, -PARTS_AT_ONCE];
+      continue;
+    }
     for (const [i, path] of paths.entries()) {
       const part = first + i;
       context.report(`replaying ${source.name}: ${Math.floor((100 * part) / count)} %`);
       const settings = serverSettings();
       const skips = source.skipsUnknownKeys === true;
-      settings.assign({ dir: folder, port: 0, save: '', databases: DATABASES_MAX, 'skip-unknown-keys': skips });
+      settings.assign({
+        dir: folder,
+        port: 0,
+        save: '',
+        databases: DATABASES_MAX,
+        'skip-unknown-keys': skips,
+        rdbcompression: compresses,
+      });
       const node = new DataNode({ ...context.world, log: silentLog }, settings);
       try {
         if (!hasKeys[i] && part > 0) continue;

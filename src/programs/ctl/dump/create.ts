@@ -85,8 +85,9 @@ async function openPast(context: VerbContext, members: HistoryContext, options: 
     try {
       const { second, sources } = await pastOf(members, String(options.at), folder.path);
       context.say(`reading the keys of ${secondText(second)}`);
+      const how = { ...rebuildOptions(options, folder.path), compresses: true };
       for await (const source of sources) {
-        for await (const { keyspace, path } of rebuild(members, source, rebuildOptions(options, folder.path))) {
+        for await (const { keyspace, path } of rebuild(members, source, how)) {
           for (const { size } of keyspace.usedDatabases()) keys += size;
           yield { member: source.name, pieces: createReadStream(path) };
           rmSync(path);
