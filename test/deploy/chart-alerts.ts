@@ -2,6 +2,7 @@
 import { dashboardOf, PANELS } from '../../src/platform/admin/alerts/dashboard';
 import { parsePromql } from '../../src/platform/admin/alerts/promql';
 import { RULES, type Rule } from '../../src/platform/admin/alerts/rules';
+import { outageRule } from '../../src/platform/admin/alerts/without-admin';
 
 const METRIC_OF_PODS = /^(up$|redis_|process_|slotcache_(server|proxy|config)_)/;
 const COMPONENT_OF_PLATFORM = /component="(agent|balancer|mirror)"|slotcache-admin|_dualwrite_|label_replace/;
@@ -30,7 +31,7 @@ const PANELS_OF_PODS = Object.entries(PANELS)
 /** The chart replaces `$cluster`. */
 export const CHART_DASHBOARD = dashboardOf(Object.fromEntries(PANELS_OF_PODS), []);
 
-export const CHART_RULES: readonly Rule[] = [...RULES, ON_ONE_MACHINE].flatMap((rule) => {
+export const CHART_RULES: readonly Rule[] = [...RULES, outageRule(''), ON_ONE_MACHINE].flatMap((rule) => {
   const alternatives = rule.expr.replace(WITH_FINDINGS, '$1').split(' or ').filter(worksOnPods).map(limitedToRelease);
   if (alternatives.length === 0) return [];
   // No admin mutes these during a rolling update, so they wait until a pod has had time to return.

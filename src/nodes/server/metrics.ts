@@ -155,7 +155,7 @@ function* labelledSamples({
     yield ['redis_db_keys_expiring', database.expiring, labels];
     yield ['redis_db_avg_ttl_seconds', database.averageTtlMs() / 1000, labels];
   }
-  for (const feed of replication.feeds.all.filter(({ state }) => state === 'online')) {
+  for (const feed of replication.feeds.all.filter((each) => each.state === 'online' && !each.wantsOnlySnapshot)) {
     const labels = { slave_ip: feed.address, slave_port: feed.listeningPort, slave_state: feed.state };
     yield ['redis_connected_slave_offset_bytes', feed.ackedOffset, labels];
     yield ['redis_connected_slave_lag_seconds', (world.clock.monotonicMs() - feed.ackedAtMs) / 1000, labels];

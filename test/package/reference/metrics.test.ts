@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { dashboard } from '../../../src/platform/admin/alerts/dashboard';
 import { parsePromql } from '../../../src/platform/admin/alerts/promql';
 import { RULES, summaryOf, type Rule } from '../../../src/platform/admin/alerts/rules';
+import { PLAIN_RULES } from '../../../src/platform/admin/alerts/without-admin';
 import { HostGauge } from '../../../src/platform/agent/metrics';
 import { groupBy, realWorld } from '../../../src/base';
 import {
@@ -94,13 +95,16 @@ ${sections.join('\n')}`;
   expectCurrent('docs/reference/metrics.md', page);
 });
 
+const isIn = (rules: readonly Rule[], { name }: Rule): boolean => rules.some((rule) => rule.name === name);
+
 function ruleText(rule: Rule): string {
+  const where = !isIn(RULES, rule) ? ' The platform does not need it.' : isIn(PLAIN_RULES, rule) ? '' : ' It is for the platform.';
   const delay = rule.for === '0s' ? 'at once' : `after ${rule.for}`;
   return `### ${rule.name}
 
 ${summaryOf(rule, (label) => code(`<${label}>`))}
 
-Severity: **${rule.severity}**. It fires ${delay}.${rule.isCausedByTasks ? ' A running task mutes it.' : ''}
+Severity: **${rule.severity}**. It fires ${delay}.${rule.isCausedByTasks && isIn(RULES, rule) ? ' A running task mutes it.' : ''}${where}
 
 \`\`\`promql
 ${rule.expr}
@@ -110,14 +114,15 @@ ${rule.expr}
 
 test('docs/reference/alerts.md has every rule', () => {
   const sections = Array.from(
-    groupBy(RULES, ({ group }) => group),
+    groupBy([...RULES, ...PLAIN_RULES.filter((rule) => !isIn(RULES, rule))], ({ group }) => group),
     ([group, rules]) => `## ${group[0].toUpperCase()}${group.slice(1)}\n\n${rules.map(ruleText).join('\n')}`,
   );
   const page = `# Alerts
 
 What each built-in alert means, and the exact condition under which it fires. \`npm run generate\` writes this page.
 
-cache-admin evaluates these rules over the [metrics](metrics.md), and \`slotcache alerts rules\` prints them for Prometheus. An
+cache-admin evaluates these rules over the [metrics](metrics.md). For machines and single daemons, \`slotcache alerts rules\` prints those that are not
+marked as for the platform; there \`SlotcacheProblemCritical\` and \`SlotcacheProblemWarning\` cover all problems of \`slotcache status\`. An
 alert fires when its condition has held for the given time. A deployment causes some alerts, so cache-admin mutes those while
 a task runs on the cluster. \`<pod>\` is the id of a node. [Metrics and alerts](../guides/platform/alerts.md) explains silences and delivery.
 

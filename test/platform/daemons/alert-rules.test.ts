@@ -12,6 +12,7 @@ import type { Labels } from '../../../src/platform/admin/alerts/promql';
 import { ruleFile } from '../../../src/platform/admin/alerts/rule-file';
 import { RULES, summaryOf } from '../../../src/platform/admin/alerts/rules';
 import { keyOf, labelsOf } from '../../../src/platform/admin/alerts/series';
+import { plainRuleFile } from '../../../src/platform/admin/alerts/without-admin';
 import { makeFolder } from '../../harness/folder';
 import { calmAndTrouble, disturbed, readingsAt, STEP_SECONDS, STEPS, type TestSeries } from '../admin/alerts/scenarios';
 import { hasProgram } from '../../harness/daemon';
@@ -96,6 +97,29 @@ describe.skipIf(!hasProgram('promtool'))('promtool', () => {
   ])('finds the same labels, states, times, values and summaries in %s', (_, series) => {
     const { status, text } = promtool('test', testOf(series));
     expect(status, text).toBe(0);
+  });
+
+  test.each([
+    ['stop answering', '1x9 0x20', 1],
+    ['vanish from the discovery', '1x9 stale', 1],
+    ['stay', '1x30', 0],
+  ])('pages for a cluster without an admin if all its machines %s', (_, up, count) => {
+    const daemons = count === 0 ? '1x30' : '1x9 stale';
+    const series = ['a', 'b', 'c'].flatMap((instance) =>
+      Object.entries({ up, redis_up: daemons, slotcache_config_has_leader: daemons }).map(([name, values]) => ({
+        series: selector(name, { job: 'slotcache', instance }),
+        // The first machine is lost early, which alone pages nobody.
+        values: instance === 'a' ? (name === 'up' ? '1 0x29' : '1 stale') : values,
+      })),
+    );
+    const pages = (time: string, value: number) => ({
+      expr: 'count(ALERTS{severity="critical",alertstate="firing"}) or vector(0)',
+      eval_time: time,
+      exp_samples: [{ labels: '{}', value }],
+    });
+    writeFileSync(join(directory, 'plain.yml'), plainRuleFile());
+    const tests = [{ interval: '15s', input_series: series, promql_expr_test: [pages('2m', 0), pages('4m', count)] }];
+    expect(promtool('test', { rule_files: ['plain.yml'], evaluation_interval: '15s', tests })).toMatchObject({ status: 0 });
   });
 
   test('notices a difference', () => {

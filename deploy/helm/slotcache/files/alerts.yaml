@@ -137,6 +137,13 @@ groups:
           severity: critical
         annotations:
           summary: The proxies of {{ $labels.cluster }} fail more than one command per second.
+      - alert: SlotcacheAllDown
+        expr: max by (cluster) (up{cluster="$CLUSTER"}) == 0 or count by (cluster) (max_over_time(redis_up{cluster="$CLUSTER"}[24h])) unless count by (cluster) (redis_up{cluster="$CLUSTER"}) or count by (cluster) (max_over_time(slotcache_config_has_leader{cluster="$CLUSTER"}[24h])) unless count by (cluster) (slotcache_config_has_leader{cluster="$CLUSTER"})
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: No data node or no config server of {{ $labels.cluster }} answers Prometheus.
       - alert: SlotcacheGroupOnOneMachine
         expr: max by (cluster, group) (sum by (cluster, group, host) (redis_up{cluster="$CLUSTER"}) > 1) == sum by (cluster, group) (redis_up{cluster="$CLUSTER"})
         for: 15m

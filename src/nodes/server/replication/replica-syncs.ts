@@ -85,7 +85,8 @@ export class ReplicaSyncs {
     const { node } = this;
     const { feeds } = this.replication;
     const { streamPosition } = this.replication;
-    node.statistics.fullSyncs++;
+    // The count raises an alert about replicas that start over. A backup or an analysis is no such replica.
+    if (!feed.wantsOnlySnapshot) node.statistics.fullSyncs++;
     this.sessions.set(feed, session);
     if (this.replication.isReplica && !feeds.hasBacklog && streamPosition !== null)
       feeds.startOver(streamPosition.offset);
