@@ -10,6 +10,7 @@ export {
   findingOf,
   findingText,
   surveyCompression,
+  surveySetup,
   surveyFeed,
   surveyMove,
   type Finding,

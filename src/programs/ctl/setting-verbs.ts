@@ -221,7 +221,7 @@ export async function requireRoom(
   throw new Failure(EXIT.refused, reason.text + (reason.isLoss ? consent : ''));
 }
 
-async function setForDaemons(context: VerbContext, setting: DaemonSetting): Promise<void> {
+export async function setForDaemons(context: VerbContext, setting: DaemonSetting): Promise<void> {
   const { managed, say } = context;
   const { daemon, name, value } = setting;
   const risk = daemon === 'server' ? riskOf(name, value) : null;

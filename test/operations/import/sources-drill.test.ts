@@ -54,13 +54,48 @@ describe.skipIf(oracleVersion === null)('an import', { timeout: 120_000 }, () =>
     const [source, { begin, ctl, must }] = await Promise.all([startRedis({ settings }), startStage()]);
     const stop = repeat(() => source.say('INCR', 'n'));
     expect(await ctl(`import ${addressOf(source)} --check`)).toMatch(
-      /writing: 127\S+ \(INCR\)[^]*not copied: worker[^]*not copied: notify-keyspace-events xE/,
+      /writing: 127\S+ \(INCR\)[^]*these users: worker[^]*these settings: notify-keyspace-events xE/,
     );
     await begin('from', source);
     expect(await ctl('dualwrite set-mode target-first')).toMatch(/^1 [^]*would miss/);
     await must(`import ${addressOf(source)} --switch --force`);
     await stop();
   });
+
+  test.each([{ name: 'the oracle', server: undefined }, ...installedPeers()])(
+    'copies the users and settings of $name on request, shows in status, and names what stays behind',
+    async ({ server }) => {
+      const settings = ['--notify-keyspace-events', 'Ex', '--maxmemory-policy', 'allkeys-lfu', '--timeout', '300'];
+      const [source, { ctl, must, proxies }] = await Promise.all([startRedis({ settings, program: server }), startStage()]);
+      await source.say('ACL', 'SETUSER', 'jobs', 'on', '>pw of jobs', '~jobs:*', '&*', '+@all', '-keys', '-pfdebug');
+      await source.say('ACL', 'SETUSER', 'open', 'on', 'nopass', '~*', '+@all');
+      await source.say('ACL', 'SETUSER', 'ours', 'on', '>theirs', '~*', '+@all');
+      await must('users set ours -- on >own +ping');
+      const line = `import ${addressOf(source)} --with-settings`;
+      for (const said of [await ctl(line), await ctl(line)]) {
+        expect(said).toMatch(/^0 [^]*user jobs: copied[^]*user open: NOT[^]*user ours: NOT[^]*timeout 300: copied/);
+      }
+      expect(await ctl('settings get maxmemory-policy')).toMatch(/allkeys-lfu/);
+      expect(await ctl('status')).toMatch(/import +\S+ answers the clients, and this cluster follows[^]*load +none from/);
+
+      const at = `127.0.0.1:${proxies[0].port}`;
+      const jobs = await connect(`redis://jobs:pw%20of%20jobs@${at}`);
+      expect(await jobs.command('SET', 'jobs:1', 'x')).toBe('OK');
+      await expect(jobs.command('SET', 'other', 'x')).rejects.toThrow(/NOPERM/);
+      await expect(jobs.command('KEYS', '*')).rejects.toThrow(/NOPERM/);
+      await jobs.close();
+      for (const login of ['open:any', 'ours:theirs']) await expect(connect(`redis://${login}@${at}`)).rejects.toThrow(/WRONGPASS/);
+
+      await must(`import ${addressOf(source)} --switch`);
+      expect(await ctl('status')).toMatch(/^0 verdict.*\nmemory/);
+      const empty = await startRedis();
+      expect(await ctl(`dualwrite start --check --to ${addressOf(empty)}`)).toMatch(
+        /users stay behind: jobs, ours[^]*settings stay behind: .*maxmemory-policy/,
+      );
+      await must(`dualwrite start --to ${addressOf(empty)}`);
+      expect(await ctl('status')).toMatch(/move out +this cluster answers the clients/);
+    },
+  );
 
   test('takes a cluster that hides its shards for one server, and does not believe a size of 0', async () => {
     const [source, { ctl, proxies }] = await Promise.all([

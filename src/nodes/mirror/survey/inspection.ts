@@ -63,7 +63,7 @@ export interface ExternalFacts extends ServerFacts {
   /** The databases and commands that it lacks, among those in question. */
   readonly missingDatabases: readonly number[];
   readonly missingCommands: readonly string[] | null;
-  /** Each of these is null if the server does not tell. `settings` has those that applications may rely on, unless they are as usual. */
+  /** Each of these is null if the server does not tell. `users` has lines of ACL LIST. `settings` has those that applications may rely on, unless they are as usual. */
   readonly clients: readonly ListedClient[] | null;
   readonly users: readonly string[] | null;
   readonly settings: readonly string[] | null;
@@ -171,7 +171,7 @@ export class Inspection {
       ['CLIENT', 'LIST'],
     ]);
     const clients = clientsIn(String(list));
-    const users = await this.ask('ACL', 'USERS');
+    const users = await this.ask('ACL', 'LIST');
     const pairs = await this.send(Object.keys(USUAL_SETTINGS).map((name) => ['CONFIG', 'GET', name]));
     const settings = Object.entries(USUAL_SETTINGS).flatMap(([name, usual], i) => {
       const pair = pairs[i];

@@ -22,7 +22,7 @@ import {
   type Judgement,
   type Move,
 } from './findings';
-import { Inspection, keysIn, type ServerFacts } from './inspection';
+import { Inspection, keysIn, type ExternalFacts, type ServerFacts } from './inspection';
 
 const TEXT_CHARS_MAX = 700;
 const SEARCH_MS = 4000;
@@ -73,6 +73,12 @@ export async function surveyCompression(world: World, endpoint: Endpoint): Promi
   return estimateOf(
     await Promise.all(masters.map((address) => new Inspection(world, endpoint, address).run(questions))),
   );
+}
+
+/** The masters of a Redis Cluster should have the same users and settings, so the first one stands for all. */
+export async function surveySetup(world: World, endpoint: Endpoint): Promise<Pick<ExternalFacts, 'users' | 'settings'>> {
+  const { masters } = await endpoint.discover();
+  return new Inspection(world, endpoint, masters[0]).run(NO_QUESTIONS);
 }
 
 export async function surveyFeed(

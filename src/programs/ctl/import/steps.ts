@@ -35,6 +35,7 @@ import { endpointOf, readAdditions } from './given';
 import { beginManaged, followManaged } from './managed';
 import { startOwnMirror } from './own-mirror';
 import { awaitCopy, stepsOf, verify } from './progress';
+import { copySetup } from './setup';
 
 /** A mirror that dies again and again is not replaced for ever. */
 const MIRROR_STARTS_MAX = 3;
@@ -45,14 +46,18 @@ export async function importAll(context: VerbContext, words: readonly string[], 
   const url = words[3];
   const additions = readAdditions(url, 'source', options);
   const found = await beginManaged(context, { from: url, ...additions }, options);
-  if (found !== null)
-    return options.check === true ? showSurvey(context, found) : followManaged(context, found, options);
   const steps = new Steps(context, url, 'source', additions, options);
+  if (found !== null && options.check === true) return showSurvey(context, found);
+  if (found !== null) {
+    if (options.withSettings === true) await copySetup(context, steps.given);
+    return followManaged(context, found, options);
+  }
   const { address } = steps.given;
   if (options.check === true) return steps.check();
   const before = await context.control.read('DUALWRITE SHOW');
   const findings = before.mode === 'off' ? await steps.examine() : [];
   await (before.mode === 'off' ? steps.start(words) : steps.resume(before));
+  if (options.withSettings === true) await copySetup(context, steps.given);
   const keepMirror = (shown: Running): Promise<void> => steps.keepMirror(shown);
   await awaitCopy(context, keepMirror);
   await verify(context, keepMirror, { findings });

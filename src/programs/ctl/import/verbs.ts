@@ -45,6 +45,7 @@ export const IMPORT_VERB = long(
     daily: ['start', 'copy the data of a Redis into the cluster, while it serves'],
     options: [
       ['--switch', 'then let this cluster answer, and end the import; all clients must use the proxies by then'],
+      ['--with-settings', 'also copy its users with their passwords, and the settings on which applications may rely'],
       [
         '--force',
         'even if this cluster has keys, which will be replaced; with --switch, even if others still write to that Redis',
