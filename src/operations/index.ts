@@ -2,7 +2,7 @@
  * operations: what cachectl, the admin's tasks and the chart's jobs do to a cluster. Each operation exists only here, with all
  * its guards: a backup, a restore, and the steps of an import. `ConfigClient` is their way to the config servers.
  */
-export { badInput, pack, unpack } from './backup/archive';
+export { badInput, pack, recognize, unpack } from './backup/archive';
 export { backUp, refuseUnfinishedRestore } from './backup/back-up';
 export type { Destination } from './backup/destinations/destination';
 export { DirectoryDestination } from './backup/destinations/directory';

@@ -13,6 +13,8 @@ import type { Pieces } from '../../base';
 import { Problem } from '../problem';
 
 const MAGIC = Buffer.from('SLOTCACHE-DUMP 1\n');
+const RDB_MAGIC = /^(REDIS|VALKEY)/;
+const RDB_MAGIC_BYTES = 6;
 const LENGTH_BYTES = 4;
 const SHA256_BYTES = 32;
 
@@ -41,6 +43,26 @@ export async function* unpack(input: AsyncIterable<Uint8Array>): AsyncIterable<P
     throw badInput("is not the unchanged output of 'slotcache backups create' or 'slotcache clusters backups export'");
   for (let length = await reader.length(); length > 0; length = await reader.length()) yield reader.file(length);
   await reader.verify(createHash('sha256'));
+}
+
+/** Tells an RDB file from an archive by the first bytes of a stream. `all` still has them. @throws Problem invalid */
+export async function recognize(
+  stream: AsyncIterable<Uint8Array>,
+): Promise<{ isRdb: boolean; all: AsyncIterable<Uint8Array> }> {
+  const rest = stream[Symbol.asyncIterator]();
+  let head = Buffer.alloc(0);
+  while (head.length < RDB_MAGIC_BYTES) {
+    const next = await rest.next();
+    if (next.done === true) break;
+    head = Buffer.concat([head, next.value]);
+  }
+  async function* all(): AsyncIterable<Uint8Array> {
+    yield head;
+    yield* { [Symbol.asyncIterator]: () => rest };
+  }
+  const magic = head.toString('latin1', 0, RDB_MAGIC_BYTES);
+  if (magic.startsWith('\x1f\x8b')) throw badInput('is compressed; unpack it with gunzip');
+  return { isRdb: RDB_MAGIC.test(magic), all: all() };
 }
 
 class ArchiveReader {

@@ -4,9 +4,9 @@
  * The files are of different moments, so a backup fails if slots move, a master changes or a restore runs meanwhile. A Problem
  * says that an operator must act; after any other error, a later try may succeed.
  */
-import { CacheError, sum, within, type Pieces } from '../../base';
+import { CacheError, within, type Pieces } from '../../base';
 import { RESTORE_REMEDY, type NodeListRow } from '../../nodes/config';
-import { infoField } from '../../parts/metrics';
+import { infoField, keyCountOf } from '../../parts/metrics';
 import { type ClusterView } from '../../slots';
 import type { OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
@@ -47,16 +47,12 @@ export async function backUp(
       const usedBytes = Number(infoField(info, 'used_memory_dataset'));
       yield { group, member: id, usedBytes, pieces: snapshotOf(world, context.loginAt(id), signal) };
       // The member may have been emptied, or filled, between the first look and the start of its snapshot.
-      keys += Math.min(keysIn(info), keysIn(await identify(context, member)));
+      keys += Math.min(keyCountOf(info), keyCountOf(await identify(context, member)));
     }
     if ((await readSources(context)).stamp !== stamp)
       throw interrupted('slots or masters have changed meanwhile, or a restore has run');
   }
   return { view, snapshots: snapshots(), keys: () => keys };
-}
-
-function keysIn(info: string): number {
-  return sum([...info.matchAll(/^db\d+:keys=(\d+)/gm)], ([, count]) => Number(count));
 }
 
 /** The stamp changes with each move, change of master and restore. */

@@ -26,6 +26,11 @@ export function infoField(text: string, name: string): string | null {
   return text.slice(from, end < 0 ? undefined : end);
 }
 
+/** The number of keys in all databases. */
+export function keyCountOf(text: string): number {
+  return [...text.matchAll(/^db\d+:keys=(\d+)/gm)].reduce((total, [, count]) => total + Number(count), 0);
+}
+
 /** The numbers in a value such as `keys=5,expires=2,avg_ttl=1500`. */
 export function infoCounts(value: string): Map<string, number> {
   const pairs = value.split(',').map((pair) => pair.split('='));

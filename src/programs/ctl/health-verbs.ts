@@ -6,6 +6,7 @@ import { CAPABILITY_LEVELS } from '../../slots';
 import { printable } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
 import { findMachineLogin, type MachineLogin } from './machine-login';
+import { explainOutage } from './outage';
 import { factsText, machinesText, overviewOf } from './overview';
 import { textOf, wrapped } from './present';
 import { read, type Verb, type VerbContext } from './verb';
@@ -18,10 +19,11 @@ export const STATUS_VERB: Verb = read(
   '',
   "is it well, how full and how busy, its machines and its last backup; --wide adds the config servers' view",
   {
-    daily: ['look', 'is it well, how full and how busy, its machines, its last backup'],
+    daily: ['look', 'is it well, how full and how busy; for a script, use check'],
     async steps(context) {
       const { control, isWide, login, show } = context;
-      const status = withOldLeader(withLostCluster(await control.read('STATUS'), machineOf(login)));
+      const reply = await control.read('STATUS').catch((error: unknown) => explainOutage(error, login ?? {}, show));
+      const status = withOldLeader(withLostCluster(reply, machineOf(login)));
       const { notes = [], problems: _problems, verdict: _verdict, ...rest } = status;
       const advice =
         notes.length === 0 ? '' : `\n\nnotes\n${notes.map((note) => wrapped(printable(note), '  ')).join('\n')}`;

@@ -4,7 +4,7 @@
  * An operator needs it most while something fails. So each part is asked for on its own, and one without an answer says why.
  */
 import { ENDLESS_MINUTES, MINUTE_MS, periodMs, realClock, realTimers, sleep, sum, within } from '../../base';
-import type { MachineListRow, StatusReply } from '../../nodes/config';
+import type { DualWriteReply, MachineListRow, StatusReply } from '../../nodes/config';
 import { FIRST_BACKUP_SHARE } from '../../operations/backup/retention';
 import { bytesText, cellText, countText, durationText, percentText, printable } from '../../parts/documents';
 import { api } from '../../platform/api';
@@ -14,6 +14,10 @@ import type { VerbContext } from './verb';
 
 const SAMPLE_MS = 500;
 const PART_MS_MAX = 3000;
+/** How DUALWRITE SHOW calls our side. */
+const THIS_CLUSTER = 'this cluster';
+const NOTABLE_GAIN = 0.005;
+const COPY_ONLY = 'none from clients: the data nodes only take the copy';
 
 type Backup = { readonly name: string; readonly 'at-ms': number; readonly keys: number | null };
 /** A text in place of a part says why it is missing. */
@@ -21,6 +25,7 @@ export interface Overview {
   readonly groups: readonly Rates[] | string;
   readonly machines: readonly MachineListRow[] | string;
   readonly 'last-backup': Backup | string;
+  readonly 'dual-write': DualWriteReply | string;
 }
 
 export async function overviewOf(context: VerbContext, cluster: string): Promise<Overview> {
@@ -32,12 +37,13 @@ export async function overviewOf(context: VerbContext, cluster: string): Promise
     await sleep(realTimers, SAMPLE_MS);
     return (await control.read('TOP')).map((row) => ratesOf(row, before));
   };
-  const [groups, machines, backup] = await Promise.all([
+  const [groups, machines, backup, dualWrite] = await Promise.all([
     part('the masters', rates()),
     part('the config servers', control.read('MACHINE LIST')),
     part('the destination', lastBackupOf(context, cluster)),
+    part('the config servers', control.read('DUALWRITE SHOW')),
   ]);
-  return { groups, machines, 'last-backup': backup };
+  return { groups, machines, 'last-backup': backup, 'dual-write': dualWrite };
 }
 
 async function lastBackupOf(context: VerbContext, cluster: string): Promise<Backup | string> {
@@ -60,13 +66,17 @@ async function lastBackupOf(context: VerbContext, cluster: string): Promise<Back
 }
 
 /** The lines that follow the verdict. */
-export function factsText({ groups, 'last-backup': backup }: Overview, status: StatusReply): string {
+export function factsText(overview: Overview, status: StatusReply): string {
+  const { groups, 'last-backup': backup, 'dual-write': dualWrite } = overview;
+  const move = typeof dualWrite === 'string' || dualWrite.mode === 'off' ? null : moveOf(dualWrite);
   const answering = typeof groups === 'string' ? [] : groups.filter((group) => group['used-bytes'] !== null);
   const reason = typeof groups === 'string' ? groups : answering.length === 0 ? 'unknown: no master answers' : null;
   const silent = reason === null && answering.length < groups.length ? '; some groups do not answer' : '';
   return aligned([
+    ...(move === null ? [] : [[move.title, move.text]]),
     ['memory', reason ?? memoryText(answering) + silent],
-    ['load', reason ?? loadText(answering) + silent],
+    ...(reason === null ? gainRows(answering) : []),
+    ['load', reason ?? (move?.isServedElsewhere === true ? COPY_ONLY : loadText(answering) + silent)],
     ['groups', `${status.groups}, of which ${status.serving} serve`],
     ['backup ', typeof backup === 'string' ? backup : backupText(backup)],
     ['history', historyText(status['history-since'])],
@@ -107,6 +117,34 @@ function memoryText(groups: readonly Rates[]): string {
     groups.length > 1 ? `; the fullest is group ${fullest.group}, with ${percentText(shareOf(fullest))}` : '';
   const free = bytesText(Math.max(0, max - used));
   return `${bytesText(used)} of ${bytesText(max)} used for ${keys} (${percentText(used / max)}), ${free} free${worst}`;
+}
+
+/** There is no row until a master has seen enough reads for an estimate. */
+function gainRows(groups: readonly Rates[]): string[][] {
+  const estimated = groups.filter((group) => group['hit-ratio-at-double-memory'] !== null);
+  if (estimated.length === 0) return [];
+  const now = sum(estimated, (group) => group['recent-hit-ratio']!) / estimated.length;
+  const double = sum(estimated, (group) => group['hit-ratio-at-double-memory']!) / estimated.length;
+  const gain =
+    double - now < NOTABLE_GAIN ? 'no more hits' : `${percentText(double)} hits instead of ${percentText(now)}`;
+  return [['', `twice as much would give ${gain}`]];
+}
+
+function moveOf(shown: Exclude<DualWriteReply, { mode: 'off' }>) {
+  const { 'lag-ms': lagMs = 0, mode, problem, scanned = 0, source, state, target, total } = shown;
+  const isImport = target === THIS_CLUSTER;
+  const [answering, copy] = mode === 'source-first' ? [source, target] : [target, source];
+  const progress =
+    problem !== ''
+      ? `gets no changes: ${printable(problem)}`
+      : state === 'following'
+        ? `follows ${cellText(lagMs, 'ms')} behind`
+        : `is being filled${total === undefined ? '' : `: ${countText(scanned)} of ${countText(total)} keys`}`;
+  return {
+    title: isImport ? 'import' : 'move out',
+    text: `${answering} answers the clients, and ${copy} ${progress}`,
+    isServedElsewhere: answering !== THIS_CLUSTER,
+  };
 }
 
 function loadText(groups: readonly Rates[]): string {

@@ -10,7 +10,7 @@ import { addressText } from '../../net';
 import type { EventRow } from '../../nodes/config';
 import { Caller, type CallerOptions } from '../../operations/control/caller';
 import { ConfigClient, type Plain } from '../../operations/control/client';
-import { isRefusal, Refusal } from '../../operations/control/refusal';
+import { Refusal } from '../../operations/control/refusal';
 import { CONTROL_WORDS, type ControlVerb } from '../../platform/api';
 import { decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../../base';
 import { joinAddresses, joinOptionAddresses } from './addresses';
@@ -18,6 +18,7 @@ import { EXIT, Failure, failureOf } from './failure';
 import { eventsText, followEvents, pollEvents, showProgress } from './follow';
 import { shortHelp } from './help';
 import { callerOptions, type ConfigLogin, type TcpAddress } from './login';
+import { explainOutage } from './outage';
 import { findMachineLogin } from './machine-login';
 import { adminClient, sendToAdmin, transfer, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';
@@ -174,20 +175,6 @@ function withMachineLogin(common: CommonOptions): CommonOptions {
   const { cluster, nodeDir, password, servers, tls } = common;
   const hasOwn = Boolean(cluster) || servers !== DEFAULT_SERVERS || password !== '' || tls === true;
   return hasOwn && !nodeDir ? common : { ...common, ...findMachineLogin(nodeDir || undefined) };
-}
-
-const NO_LEADER_REMEDY =
-  'Most config servers are down, or cannot reach each other, so no master can be replaced. Start them, and check their peer ports.\n' +
-  'If most have lost their disks, start all with empty directories. They then rebuild the cluster from the data nodes.';
-
-/** A machine of `slotcache node` knows more than that nobody answers. */
-function explainOutage(error: unknown, { directory }: CommonOptions): never {
-  if (directory === undefined && isRefusal(error, 'leaderless'))
-    throw new Failure(EXIT.unreachable, `${error.message}\n${NO_LEADER_REMEDY}`);
-  if (directory === undefined || !isRefusal(error, 'unreachable')) throw error;
-  const { outage = "Check that 'slotcache node' runs on this machine and on the others." } =
-    findMachineLogin(directory)!;
-  throw new Failure(EXIT.unreachable, `${error.message}\n${outage}`);
 }
 
 /** An error of usage repeats the wrong words. Near a URL, any of them may be a part of a password that lacks its quotes. */

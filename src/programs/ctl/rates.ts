@@ -19,6 +19,9 @@ export function ratesOf({ counters: now, group, master, ...lists }: TopRow, befo
     master,
     'requests-per-second': ratio(rise('requests'), rise('at-us') / 1e6),
     'hit-ratio': ratio(rise('hits'), rise('hits') + rise('misses')),
+    // The estimate is about the last minutes, so it comes with the ratio of that time.
+    'recent-hit-ratio': ratio(now?.['hits-ppm'] ?? NaN, 1e6),
+    'hit-ratio-at-double-memory': ratio(now?.['hits-at-double-ppm'] ?? NaN, 1e6),
     'evictions-per-second': ratio(rise('evictions'), rise('at-us') / 1e6),
     keys: now?.keys ?? null,
     'used-bytes': now?.['used-bytes'] ?? null,

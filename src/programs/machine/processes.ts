@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { MINUTE_MS, within, type World } from '../../base';
 import type { Client } from '../../net';
 import { logIn } from '../../operations/login';
-import { infoField } from '../../parts/metrics';
+import { infoField, keyCountOf } from '../../parts/metrics';
 import {
   Installation,
   Nodes,
@@ -30,6 +30,7 @@ export interface ProcessState {
   readonly error: string | null;
 }
 
+const EMPTY_MARK = '-empty';
 const REPLY_MS_MAX = 10_000;
 const SAVE_MS_MAX = 15 * MINUTE_MS;
 const LOGIN_SETTING = /^(requirepass|cluster-secret|server-password)/;
@@ -107,7 +108,7 @@ export class Processes {
     { id, port, settings, tls }: NodeSpec,
     limitMs: number,
     talk: (client: Client) => Promise<unknown>,
-  ): Promise<void> {
+  ): Promise<unknown> {
     const { timers } = this.world;
     const login = {
       host: this.nodes.installation.address,
@@ -116,7 +117,7 @@ export class Processes {
       tls: tlsContextOf(tls),
     };
     const client = await logIn(timers, login, { limitMs: REPLY_MS_MAX });
-    await within(timers, limitMs, id, talk(client)).finally(() => client.close());
+    return within(timers, limitMs, id, talk(client)).finally(() => client.close());
   }
 
   /** A stop is recorded first, which fails on a full disk. The daemon must end all the same. */
@@ -131,15 +132,25 @@ export class Processes {
 
   /** Stops a daemon for good, and sets its folder aside. Returns its new path, or null if it has none. */
   async retire(id: string): Promise<string | null> {
+    const isEmpty = await this.hasNoKeys(id);
     await this.stop(id);
     this.nodes.byId.get(id)?.release();
     this.nodes.byId.delete(id);
     this.adopted.delete(id);
-    return this.nodes.former.add(id, this.nodes.installation.directoryOf(id));
+    return this.nodes.former.add(isEmpty ? id + EMPTY_MARK : id, this.nodes.installation.directoryOf(id));
+  }
+
+  /** After its keys have moved away, the files of a data node are still large, but a restore would find nothing in them. */
+  private async hasNoKeys(id: string): Promise<boolean> {
+    const spec = this.nodes.byId.get(id)?.spec;
+    if (spec?.kind !== 'server') return false;
+    const info = await this.talkTo(spec, REPLY_MS_MAX, (client) => client.command('INFO')).then(String, () => '');
+    return infoField(info, 'loading') === '0' && keyCountOf(info) === 0;
   }
 
   get setAsideNotes(): string[] {
-    return this.nodes.former.withData.map((folder) => setAsideNote(this.site.host, folder));
+    const withKeys = this.nodes.former.withData.filter(({ node }) => !node.endsWith(EMPTY_MARK));
+    return withKeys.map((folder) => setAsideNote(this.site.host, folder));
   }
 
   /** The metrics of each daemon that should run, with its id. */

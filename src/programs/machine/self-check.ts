@@ -10,6 +10,7 @@ import { holds, SAME_SIZE } from '../../operations/machines/memory';
 import { nextMasterOf, without, zoneArrivalOf, type Plan } from '../../operations/machines/placement';
 import { bytesText, durationText, shellWord } from '../../parts/documents';
 import { CLOCK_REMEDY, type Trouble } from '../../parts/views';
+import { holdingsText, silenceText } from '../ctl/outage';
 import type { Card } from './cards';
 import type { DaemonFault } from './daemons';
 import type { Site } from './site';
@@ -151,25 +152,13 @@ export function daemonTrouble({ host, options }: Site, facts: Facts | null, faul
 /** What cachectl shows on this machine while the config servers do not answer. */
 export function outageText({ host, ports }: Site, cards: readonly Card[], silent: readonly string[]): string {
   const [{ groups }] = on(cards, host);
-  const data = cards.map(holdingsText).join('; ');
   if (silent.length > 0)
-    return [
-      `These machines do not answer: ${silent.join(', ')}. ${data}.`,
-      "Start them. If they have new addresses, see 'slotcache node --help' for 'rename'.",
-      "If they are lost for good, 'slotcache machines recover --force' continues with the data of the others. That is wrong if they only cannot be reached from here: they may still serve, and the cluster would be split.",
-      ...groups
-        .slice(0, 1)
-        .map((id) => `'slotcache backups create FILE --survivor ${host}:${ports.ofGroup(id)}' saves those first.`),
-    ].join('\n');
+    return silenceText(silent, cards, groups.length === 0 ? null : `${host}:${ports.ofGroup(groups[0])}`);
   const empty = cards.filter((card) => card.groups.length === 0).map((card) => card.host);
   const [holder] = [...cards].sort((a, b) => b.groups.length - a.groups.length);
   const remedy =
     empty.length > 0 && holder.groups.length > 0
       ? `If ${empty.join(' and ')} have started without their disks, stop them, mount those, and start them. If the disks are lost, run 'slotcache machines recover --force' on ${holder.host}. Do not empty its directory.`
       : `If that lasts, open port ${ports.peer} between them, and read nodes/config/node.log on each.`;
-  return `All machines answer. ${data}.\n${remedy}`;
-}
-
-function holdingsText({ groups, host }: Card): string {
-  return `${host} has ${groups.length === 0 ? 'no data node' : `data nodes of group ${groups.join(', ')}`}`;
+  return `All machines answer. ${holdingsText(cards)}.\n${remedy}`;
 }

@@ -66,7 +66,10 @@ describe.skipIf(oracleVersion === null)('an import', { timeout: 120_000 }, () =>
     'copies the users and settings of $name on request, shows in status, and names what stays behind',
     async ({ server }) => {
       const settings = ['--notify-keyspace-events', 'Ex', '--maxmemory-policy', 'allkeys-lfu', '--timeout', '300'];
-      const [source, { ctl, must, proxies }] = await Promise.all([startRedis({ settings, program: server }), startStage()]);
+      const [source, { ctl, must, proxies }] = await Promise.all([
+        startRedis({ settings, program: server }),
+        startStage(),
+      ]);
       await source.say('ACL', 'SETUSER', 'jobs', 'on', '>pw of jobs', '~jobs:*', '&*', '+@all', '-keys', '-pfdebug');
       await source.say('ACL', 'SETUSER', 'open', 'on', 'nopass', '~*', '+@all');
       await source.say('ACL', 'SETUSER', 'ours', 'on', '>theirs', '~*', '+@all');
@@ -76,7 +79,9 @@ describe.skipIf(oracleVersion === null)('an import', { timeout: 120_000 }, () =>
         expect(said).toMatch(/^0 [^]*user jobs: copied[^]*user open: NOT[^]*user ours: NOT[^]*timeout 300: copied/);
       }
       expect(await ctl('settings get maxmemory-policy')).toMatch(/allkeys-lfu/);
-      expect(await ctl('status')).toMatch(/import +\S+ answers the clients, and this cluster follows[^]*load +none from/);
+      expect(await ctl('status')).toMatch(
+        /import +\S+ answers the clients, and this cluster follows[^]*load +none from/,
+      );
 
       const at = `127.0.0.1:${proxies[0].port}`;
       const jobs = await connect(`redis://jobs:pw%20of%20jobs@${at}`);
@@ -84,7 +89,8 @@ describe.skipIf(oracleVersion === null)('an import', { timeout: 120_000 }, () =>
       await expect(jobs.command('SET', 'other', 'x')).rejects.toThrow(/NOPERM/);
       await expect(jobs.command('KEYS', '*')).rejects.toThrow(/NOPERM/);
       await jobs.close();
-      for (const login of ['open:any', 'ours:theirs']) await expect(connect(`redis://${login}@${at}`)).rejects.toThrow(/WRONGPASS/);
+      for (const login of ['open:any', 'ours:theirs'])
+        await expect(connect(`redis://${login}@${at}`)).rejects.toThrow(/WRONGPASS/);
 
       await must(`import ${addressOf(source)} --switch`);
       expect(await ctl('status')).toMatch(/^0 verdict.*\nmemory/);

@@ -98,7 +98,11 @@ ${sections.join('\n')}`;
 const isIn = (rules: readonly Rule[], { name }: Rule): boolean => rules.some((rule) => rule.name === name);
 
 function ruleText(rule: Rule): string {
-  const where = !isIn(RULES, rule) ? ' The platform does not need it.' : isIn(PLAIN_RULES, rule) ? '' : ' It is for the platform.';
+  const where = !isIn(RULES, rule)
+    ? ' The platform does not need it.'
+    : isIn(PLAIN_RULES, rule)
+      ? ''
+      : ' It is for the platform.';
   const delay = rule.for === '0s' ? 'at once' : `after ${rule.for}`;
   return `### ${rule.name}
 

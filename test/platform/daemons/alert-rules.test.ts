@@ -119,7 +119,9 @@ describe.skipIf(!hasProgram('promtool'))('promtool', () => {
     });
     writeFileSync(join(directory, 'plain.yml'), plainRuleFile());
     const tests = [{ interval: '15s', input_series: series, promql_expr_test: [pages('2m', 0), pages('4m', count)] }];
-    expect(promtool('test', { rule_files: ['plain.yml'], evaluation_interval: '15s', tests })).toMatchObject({ status: 0 });
+    expect(promtool('test', { rule_files: ['plain.yml'], evaluation_interval: '15s', tests })).toMatchObject({
+      status: 0,
+    });
   });
 
   test('notices a difference', () => {

@@ -44,7 +44,7 @@ export type TopRow = Readonly<{
   master: string;
   counters:
     | (Numbers<'at-us' | 'requests' | 'command-us' | 'hits' | 'misses' | 'evictions' | 'keys'> &
-        Partial<Numbers<'saved-bytes' | 'compression-us'>> &
+        Partial<Numbers<'saved-bytes' | 'compression-us' | 'hits-ppm' | 'hits-at-double-ppm'>> &
         Numbers<'used-bytes' | 'max-bytes' | 'round-trip-us'> &
         Readonly<{ 'run-id': string; 'lag-bytes': number | null }>)
     | null;

@@ -88,6 +88,10 @@ function countersOf(text: string, roundTripMs: number): TopRow['counters'] {
       'saved-bytes': whole(fields.get('slotcache_compression_saved_bytes')),
       'compression-us': whole(1e6 * Number(fields.get('slotcache_compression_cpu_seconds'))),
     }),
+    ...(fields.has('slotcache_hit_ratio_at_2x') && {
+      'hits-ppm': whole(1e6 * Number(fields.get('slotcache_hit_ratio_at_1x'))),
+      'hits-at-double-ppm': whole(1e6 * Number(fields.get('slotcache_hit_ratio_at_2x'))),
+    }),
     'lag-bytes': offsets.length === 0 ? null : Math.max(0, info.report.offset - Math.min(...offsets)),
     'round-trip-us': whole(1000 * roundTripMs),
   };

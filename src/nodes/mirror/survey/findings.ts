@@ -246,19 +246,27 @@ function* judgeUsers({ external, theirs, view }: Move): Iterable<Judgement> {
   const missing = namesIn(from).filter((name) => name !== 'default' && !namesIn(to).includes(name));
   if (missing.length === 0) return;
   yield external === 'source'
-    ? warning(`only 'import --with-settings' copies these users: ${listed(missing)}`, "use it, or 'slotcache users set'")
-    : warning(`these users stay behind: ${listed(missing)}`, "create them there; 'slotcache users list' has their rules");
+    ? warning(
+        `only 'import --with-settings' copies these users: ${listed(missing)}`,
+        "use it, or 'slotcache users set'",
+      )
+    : warning(
+        `these users stay behind: ${listed(missing)}`,
+        "create them there; 'slotcache users list' has their rules",
+      );
 }
 
 function* judgeSettings({ external, theirs, view }: Move): Iterable<Judgement> {
   if (external === 'target') {
     const kept = view.common.filter(({ kind }) => kind === 'setting').map(({ name }) => name);
-    if (kept.length > 0) yield warning(`these settings stay behind: ${listed(kept)}`, 'set those on which applications rely there');
+    if (kept.length > 0)
+      yield warning(`these settings stay behind: ${listed(kept)}`, 'set those on which applications rely there');
     return;
   }
   const remedy = 'give this cluster those on which applications rely';
   const unusual = [...new Set(theirs.flatMap(({ settings }) => settings ?? []))];
-  if (unusual.length > 0) yield warning(`only 'import --with-settings' copies these settings: ${listed(unusual)}`, remedy);
+  if (unusual.length > 0)
+    yield warning(`only 'import --with-settings' copies these settings: ${listed(unusual)}`, remedy);
   else if (theirs.some(({ settings }) => settings === null))
     yield unknown('it does not tell its settings, which are not copied', remedy);
 }

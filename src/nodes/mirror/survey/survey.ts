@@ -76,7 +76,10 @@ export async function surveyCompression(world: World, endpoint: Endpoint): Promi
 }
 
 /** The masters of a Redis Cluster should have the same users and settings, so the first one stands for all. */
-export async function surveySetup(world: World, endpoint: Endpoint): Promise<Pick<ExternalFacts, 'users' | 'settings'>> {
+export async function surveySetup(
+  world: World,
+  endpoint: Endpoint,
+): Promise<Pick<ExternalFacts, 'users' | 'settings'>> {
   const { masters } = await endpoint.discover();
   return new Inspection(world, endpoint, masters[0]).run(NO_QUESTIONS);
 }

@@ -25,7 +25,12 @@ export const PANELS: Readonly<Record<string, readonly Panel[]>> = {
     ['Memory of maxmemory', 'percentunit', 'pod', `redis_memory_used_dataset_bytes{${OWN}} / redis_memory_max_bytes`],
     ['Keys', 'short', 'pod', `sum by (pod) (redis_db_keys{${OWN}})`],
     ['Hit ratio', 'percentunit', 'group', `${lookups('hits')} / (${lookups('hits')} + ${lookups('misses')})`],
-    ['Hit ratio with twice the memory', 'percentunit', 'pod', `slotcache_server_estimated_hit_ratio{${OWN},factor="2"}`],
+    [
+      'Hit ratio with twice the memory',
+      'percentunit',
+      'pod',
+      `slotcache_server_estimated_hit_ratio{${OWN},factor="2"}`,
+    ],
     ['Saved by compression', 'bytes', 'pod', `slotcache_server_compression_saved_bytes{${OWN}}`],
     ['CPU of compression', 'percentunit', 'pod', rate('slotcache_server_compression_cpu_seconds_total')],
     ['Evictions', 'ops', 'pod', rate('redis_evicted_keys_total')],

@@ -32,7 +32,9 @@ export function outageRule(matchers: string): Rule {
     name: 'SlotcacheAllDown',
     group: 'failures',
     severity: 'critical',
-    expr: [`max by (cluster) (up${matchers}) == 0`, vanished('redis_up'), vanished('slotcache_config_has_leader')].join(' or '),
+    expr: [`max by (cluster) (up${matchers}) == 0`, vanished('redis_up'), vanished('slotcache_config_has_leader')].join(
+      ' or ',
+    ),
     for: '30s',
     summary: 'No data node or no config server of {cluster} answers Prometheus.',
     isCausedByTasks: false,
@@ -54,7 +56,10 @@ const PLAIN_PANELS: typeof PANELS = Object.fromEntries(
   Object.entries(PANELS).flatMap(([row, panels]) => {
     const kept = panels
       .filter(([, , , expr]) => !OF_THE_PLATFORM.test(expr))
-      .map(([title, unit, legend, expr]) => [title, unit, relabelled(byNode(legend, expr)), relabelled(byNode(expr))] as const);
+      .map(
+        ([title, unit, legend, expr]) =>
+          [title, unit, relabelled(byNode(legend, expr)), relabelled(byNode(expr))] as const,
+      );
     return kept.length === 0 ? [] : [[row, kept] as const];
   }),
 );

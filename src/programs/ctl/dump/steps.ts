@@ -18,6 +18,7 @@ import {
   logIn,
   Problem,
   readManifest,
+  recognize,
   restore,
   setupIn,
   STANDALONE_LAYOUT,
@@ -54,9 +55,6 @@ interface Unpacked {
   setup: Setup | null;
   readonly files: (RdbFile & { isEmpty: boolean })[];
 }
-
-const RDB_MAGIC = /^(REDIS|VALKEY)/;
-const MAGIC_BYTES = 6;
 
 export async function restoreFiles(
   context: VerbContext,
@@ -350,12 +348,11 @@ async function unpackInto(
   };
   for (const { name, read } of inputs) {
     try {
-      const { all, magic } = await peek(read(directory));
-      if (RDB_MAGIC.test(magic)) {
+      const { all, isRdb } = await recognize(read(directory));
+      if (isRdb) {
         await keep(all);
         continue;
       }
-      if (magic.startsWith('\x1f\x8b')) throw badInput('is compressed; unpack it with gunzip');
       if (inputs.length > 1) throw badInput('is not an RDB file, and a dump must be restored alone');
       for await (const pieces of unpack(all)) {
         if (unpacked.layout !== STANDALONE_LAYOUT) {
@@ -373,22 +370,6 @@ async function unpackInto(
     }
   }
   return unpacked;
-}
-
-/** Reads the first bytes of a stream. `all` still has them. */
-async function peek(stream: AsyncIterable<Uint8Array>): Promise<{ magic: string; all: AsyncIterable<Uint8Array> }> {
-  const rest = stream[Symbol.asyncIterator]();
-  let head = Buffer.alloc(0);
-  while (head.length < MAGIC_BYTES) {
-    const next = await rest.next();
-    if (next.done === true) break;
-    head = Buffer.concat([head, next.value]);
-  }
-  async function* all(): AsyncIterable<Uint8Array> {
-    yield head;
-    yield* { [Symbol.asyncIterator]: () => rest };
-  }
-  return { magic: head.toString('latin1', 0, MAGIC_BYTES), all: all() };
 }
 
 export async function registeredProxies({ control }: VerbContext): Promise<string[]> {

@@ -21,14 +21,22 @@ export async function copySetup(context: VerbContext, given: GivenServer): Promi
   const { settings, users } = await surveySetup(realWorld(), endpointOf(context, given));
   const copy = async (what: string, work: () => Promise<void>): Promise<void> =>
     context.say(
-      printable(await work().then(() => `${what}: copied`, (error) => `${what}: NOT copied: ${failureOf(error).message}`)),
+      printable(
+        await work().then(
+          () => `${what}: copied`,
+          (error) => `${what}: NOT copied: ${failureOf(error).message}`,
+        ),
+      ),
     );
   if (users === null) context.say(`users: NOT copied: ${given.address} does not list them`);
   if (settings === null) context.say(`settings: NOT copied: ${given.address} does not tell them`);
   const present = (await context.control.read('USER LIST')).map((line) => User.parse(encodeUtf8(line)));
   for (const [, name, ...rules] of (users ?? []).map((line) => line.split(' '))) {
     const ours = present.find((user) => decodeUtf8(user.name) === name);
-    await copy(`user ${name}`, async () => void (await context.control.change('USER SET', name, ...rulesFor(name, rules, ours))));
+    await copy(
+      `user ${name}`,
+      async () => void (await context.control.change('USER SET', name, ...rulesFor(name, rules, ours))),
+    );
   }
   for (const line of settings ?? []) await copy(line, () => copySetting(context, line));
 }
@@ -38,11 +46,15 @@ function rulesFor(name: string, given: readonly string[], ours: User | undefined
   const theirs = userOf(given);
   if (theirs.isEnabled && theirs.acceptsAnyPassword) throw new Failure(EXIT.refused, 'it needs no password');
   if (name === 'default' && !theirs.isEnabled) throw new Failure(EXIT.refused, 'it is switched off');
-  if (ours === undefined || String(ours).endsWith(rightsOf(theirs).join(' '))) return ['reset', ...rightsOf(theirs)].map(decodeUtf8);
+  if (ours === undefined || String(ours).endsWith(rightsOf(theirs).join(' ')))
+    return ['reset', ...rightsOf(theirs)].map(decodeUtf8);
   if (name !== 'default' || ours.acceptsAnyPassword)
     throw new Failure(EXIT.refused, 'this cluster has its own user of that name');
   // Our passwords come last, so that a client with one of the old server is listed with `password=old`.
-  const hashes = [...theirs.passwordHashes.filter((hash) => !ours.passwordHashes.includes(hash)), ...ours.passwordHashes];
+  const hashes = [
+    ...theirs.passwordHashes.filter((hash) => !ours.passwordHashes.includes(hash)),
+    ...ours.passwordHashes,
+  ];
   return ['resetpass', ...hashes.map((hash) => `#${hash}`)];
 }
 

@@ -20,6 +20,8 @@ export interface AdminOptions {
   readonly timeoutMs: number;
 }
 
+const NO_PLATFORM =
+  "This verb is for the platform. For a single cluster, see 'slotcache --help' and 'slotcache console'.";
 const PAUSE_MS = 200;
 /** The admin may wait for a config server this long. */
 const ANSWER_MS_MIN = 70_000;
@@ -44,6 +46,9 @@ export async function callAdmin<Answer>(options: AdminOptions, route: string, bo
     if (!(reply instanceof Error)) return answerOf(origin, reply) as Answer;
     const wasSent = /^(ECONNRESET|EPIPE|ABORT_ERR)$/.test(reply.code ?? '');
     if (wasSent && !REPEATABLE.test(route)) throw new Failure(EXIT.refused, `the outcome is unknown: ${reply.message}`);
+    // Only a login works without a token, so waiting for an admin that is starting would be in vain.
+    if (reply.code === 'ECONNREFUSED' && options.token === '' && route !== 'POST /login')
+      throw new Failure(EXIT.unreachable, `cache-admin at ${origin} does not answer: ${reply.message}\n${NO_PLATFORM}`);
     if (performance.now() >= untilMs || !(wasSent || reply.code === 'ECONNREFUSED'))
       throw new Failure(EXIT.unreachable, `cache-admin at ${origin} does not answer: ${reply.message}`);
     await sleep(realTimers, PAUSE_MS);

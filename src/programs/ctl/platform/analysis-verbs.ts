@@ -1,12 +1,12 @@
 /**
  * The verbs for analyses: of a cluster by the admin, and of RDB files by cachectl itself.
  */
-import { open } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
 import { basename } from 'node:path';
 import type { AnalysisRecord } from '../../../platform/admin';
 import type { Analysis, Analyzer } from '../../../platform/analysis';
 import { api } from '../../../platform/api';
-import { CacheError, MIB, realTimers, sleep, systemReason } from '../../../base';
+import { CacheError, MIB, realTimers, sleep, systemReason, type Pieces } from '../../../base';
 import { bytesText, countText } from '../../../parts/documents';
 import { JOB_QUEUE_RULES, SlotRules } from '../../../slots';
 import { EXIT, Failure } from '../failure';
@@ -46,7 +46,7 @@ export const ANALYSIS_VERBS: readonly PlatformVerb[] = [
   {
     name: 'analyses file',
     syntax: '<rdb-files...>',
-    description: 'analyse RDB files as one data set; needs no admin',
+    description: 'analyse RDB files or a dump as one data set; needs no admin',
     options: [
       ...OPTIONS,
       ['--model <slotcache|redis>', 'the server whose memory is estimated (the one that saved the file)'],
@@ -135,35 +135,44 @@ async function analyseFiles(context: AdminContext, paths: readonly string[], opt
   const sayProgress = progressOf(context);
   let sum: Analysis | null = null;
   for (const path of paths) {
-    const part = await analyseFile(path, new Analyzer({ nowMs: Date.now(), model, rules }, chosen), sayProgress);
-    sum = sum === null ? part : merge(sum, part);
+    const parts = analyseFile(path, () => new Analyzer({ nowMs: Date.now(), model, rules }, chosen), sayProgress);
+    for await (const part of parts) sum = sum === null ? part : merge(sum, part);
   }
   const subject = paths.length > 3 ? `${paths.length} files` : paths.map((path) => basename(path)).join(', ');
   printData(context, sum!, (analysis) => analysisDocument(analysis, subject), options);
 }
 
-/** `-` is standard input. */
-async function analyseFile(path: string, analyzer: Analyzer, sayProgress: (line: string) => void): Promise<Analysis> {
+/** Yields one analysis for an RDB file, and one for each group of a dump. `-` is standard input. */
+async function* analyseFile(
+  path: string,
+  begin: () => Analyzer,
+  sayProgress: (line: string) => void,
+): AsyncIterable<Analysis> {
+  const { Problem, readManifest, recognize, unpack } = await import('../../../operations');
   let bytes = 0;
-  try {
-    for await (const chunk of path === '-' ? (process.stdin as AsyncIterable<Buffer>) : chunksOf(path)) {
-      analyzer.feed(chunk);
-      sayProgress(`${path}: ${bytesText((bytes += chunk.length))} read`);
+  const analyse = async (pieces: Pieces): Promise<Analysis> => {
+    const analyzer = begin();
+    for await (const piece of pieces) {
+      analyzer.feed(piece);
+      bytes += piece.length;
+      sayProgress(`${path}: ${bytesText(bytes)} read`);
     }
     return analyzer.finish();
+  };
+  try {
+    const { all, isRdb } = await recognize(
+      path === '-' ? process.stdin : createReadStream(path, { highWaterMark: CHUNK_BYTES }),
+    );
+    if (isRdb) return yield await analyse(all);
+    let isManifest = true;
+    for await (const pieces of unpack(all)) {
+      if (isManifest) await readManifest(pieces);
+      else yield await analyse(pieces);
+      isManifest = false;
+    }
   } catch (error) {
+    if (error instanceof Problem) throw new Failure(EXIT.refused, `${path} is not an RDB file, and ${error.message}`);
     if (error instanceof CacheError) throw new Failure(EXIT.refused, `${path}: ${error.message}`);
     throw new Failure(EXIT.usage, `cannot read '${path}': ${systemReason(error)}`);
-  }
-}
-
-/** All chunks are in the same buffer. */
-async function* chunksOf(path: string): AsyncIterable<Uint8Array> {
-  const buffer = Buffer.alloc(CHUNK_BYTES);
-  const file = await open(path);
-  try {
-    for (let length; (length = (await file.read(buffer)).bytesRead) > 0;) yield buffer.subarray(0, length);
-  } finally {
-    await file.close();
   }
 }
