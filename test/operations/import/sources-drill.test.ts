@@ -62,7 +62,7 @@ describe.skipIf(oracleVersion === null)('an import', { timeout: 120_000 }, () =>
     await stop();
   });
 
-  test.each([{ name: 'the oracle', server: undefined }, ...installedPeers()])(
+  test.each([{ name: 'the oracle', server: 'redis-server' }, ...installedPeers()])(
     'copies the users and settings of $name on request, shows in status, and names what stays behind',
     async ({ server }) => {
       const settings = ['--notify-keyspace-events', 'Ex', '--maxmemory-policy', 'allkeys-lfu', '--timeout', '300'];

@@ -38,7 +38,7 @@ test('looking counts as no fault, and a machine that is cut off shows what it ha
       await first.cachectl('keys', 'largest');
       await first.cachectl('backups', 'create', join(folder, 'dump'));
       expect(await Promise.all(machines.map(fullSyncsOf))).toEqual(before);
-      expect(JSON.parse(await first.cachectl('analyses', 'file', join(folder, 'dump'), '--json')).total.keys).toBe(
+      expect(JSON.parse(await first.cachectl('analyses', 'file', join(folder, 'dump'), '--json')).totals.keys).toBe(
         KEYS,
       );
 
