@@ -14,6 +14,7 @@ import {
   type LinkReply,
   type ServerDialer,
 } from '../../../../src/nodes/config';
+import { LEVEL } from '../../../../src/nodes/config/state/levels';
 import { addressOf } from '../../../../src/net';
 import { isJoint, membersOf, votersOf, type NodeId } from '../../../../src/raft';
 import { ClusterView } from '../../../../src/slots';
@@ -357,6 +358,8 @@ export class ClusterSimulation implements ConfigEnvironment, ClusterActors {
       }
     }
     return ConfigState.empty.with({
+      // The raise from a lower level would replace the short times of the swarm with the defaults.
+      level: LEVEL,
       view,
       members: new Map(this.servers.map(({ id }, i) => [id, { id, runId: runs[i] }])),
       settings: {
