@@ -6,7 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const AT_ONCE = 8;
 const HOT = { keys: 1000, reads: 300_000, rounds: 9 };
-const openCache = async (options) => (await import('slotcache/cache')).openCache({ lingerMs: 1, ...options });
+const openCache = async (options) =>
+  (await import('slotcache/cache')).openCache({ project: 'bench', lingerMs: 1, ...options });
 
 let values, trace, read;
 let loads = 0;

@@ -141,7 +141,7 @@ export function hasTags({ tags, tagsOf }: Policy): boolean {
 
 /** Returns the bytes of a value, and how long the server must keep them. @throws CacheError BAD_VALUE */
 export function encodedWith(value: unknown, ttlMs: number | undefined, { staleIfErrorMs, staleMs }: Policy) {
-  if (ttlMs === undefined) return { bytes: encode(value, ''), keptMs: undefined };
+  if (ttlMs === undefined || ttlMs === Infinity) return { bytes: encode(value, ''), keptMs: undefined };
   const graceMs = Math.max(staleMs, staleIfErrorMs);
   return { bytes: encode(value, Math.floor(realClock.wallMs()) + ttlMs, graceMs > 0), keptMs: ttlMs + graceMs };
 }

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { CacheError, demand, KIB, MIB, packagePath, realClock, realTimers, sleep } from '../base';
 import type { Client } from '../net';
 import type { Checked } from './options';
@@ -32,7 +32,7 @@ export class LocalServer {
   /** @throws CacheError BAD_SETTING */
   constructor(private readonly options: Checked) {
     demand(process.platform !== 'win32', 'on Windows, openCache() needs a url; npx cache-server starts a server');
-    const { name, project = projectFolder() } = options;
+    const { name, project } = options;
     // TMPDIR often differs between a service and a shell, which would then have two caches.
     const root = resolve(process.env['SLOTCACHE_DIR'] || '/tmp', `slotcache-${process.geteuid!()}`);
     this.folder = join(
@@ -171,26 +171,4 @@ function reasonIn(log: string): string {
     .match(/^\w*Error.*/gm)
     ?.at(-1);
   return `${error === undefined ? '' : `${error}; `}see ${log}`;
-}
-
-/** If a tool such as a framework or a test runner is the program, the project is where that was started. */
-function projectFolder(): string {
-  const [, given = ''] = process.argv;
-  // Node also finds `server.js` by the name `server`.
-  const found = [given, `${given}.js`].find((each) => isAbsolute(each) && existsSync(each));
-  const program = found === undefined ? null : realpathSync(found);
-  const place =
-    program === null || program.includes('/node_modules/')
-      ? process.cwd()
-      : statSync(program).isDirectory()
-        ? program
-        : dirname(program);
-  // A standalone build of Next.js has a copy of the package.json of its project.
-  const start = place.replace(/\/\.next\/standalone(\/.*)?$/, '');
-  for (let folder = start; folder !== dirname(folder); folder = dirname(folder)) {
-    const path = join(folder, 'package.json');
-    // The output of a build often has a package.json with only a `type`.
-    if (existsSync(path) && /"(name|dependencies)"/.test(readFileSync(path, 'utf8'))) return folder;
-  }
-  return start;
 }

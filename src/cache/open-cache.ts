@@ -81,7 +81,7 @@ const PROBES = 8;
  * Opens the cache of this name, and starts its local server if there is no `url` and it does not run yet.
  * @throws CacheError BAD_SETTING, CONNECT_FAILED, FILE_FAILED; REPLY if the login is refused (rejects)
  * @example
- * const users = await openCache({ name: 'users', maxmemory: '256mb', ttlMs: 60_000 });
+ * const users = await openCache({ project: 'shop', name: 'users', maxmemory: '256mb', ttlMs: 60_000 });
  * const user = await users.fetch(7, () => ({ name: 'Ada' }));
  */
 export async function openCache<Value = unknown>(options: SharedCacheOptions): Promise<SharedCache<Value>> {
@@ -106,7 +106,9 @@ export class OpenCache<Value> implements SharedCache<Value> {
   private isClosed = false;
 
   constructor(private readonly options: Checked) {
-    this.head = `{${options.name}:`;
+    const { name, project, url } = options;
+    // A local server has only one project.
+    this.head = url === undefined || project === undefined ? `{${name}:` : `{${encodeURIComponent(project)}/${name}:`;
     this.near = new Near(options.nearBytes);
     this.link = new Link(options, {
       invalidated: (keys) =>
@@ -396,7 +398,7 @@ export class OpenCache<Value> implements SharedCache<Value> {
   }
 
   private async *scan(prefix: string, ending: string): AsyncIterable<Buffer[]> {
-    const pattern = `${this.head}${escapeGlob(prefix)}*${ending}`;
+    const pattern = `${escapeGlob(this.head + prefix)}*${ending}`;
     let cursor = '0';
     do {
       const [next, names] = (await this.send('SCAN', cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT)) as [

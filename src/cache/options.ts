@@ -1,15 +1,15 @@
 /** The options of `openCache`, and their checks. */
 import { randomUUID } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
-import { checkOptions, demand, MIB, MINUTE_MS, parseMemory } from '../base';
+import { checkOptions, demand, HOUR_MS, MIB, MINUTE_MS, parseMemory } from '../base';
 import { isText } from './values';
 
 export interface SharedCacheOptions {
-  /** Processes that open the same name share one cache. It has up to 64 letters, digits, '.', '_' and '-'. */
+  /** Processes that open the same project and name share one cache. It has up to 64 letters, digits, '.', '_' and '-'. */
   readonly name: string;
   /** The size of a local cache, in bytes or such as `'64mb'`. It starts with 256 MiB, and follows each open that names a size. */
   readonly maxmemory?: number | string | undefined;
-  /** The expiry of values that are stored without one. By default they stay until they are evicted. */
+  /** The expiry of values that are stored without one. The default is an hour. With `Infinity`, they stay until they are evicted. */
   readonly ttlMs?: number | undefined;
   /** For so long after its expiry, `fetch` returns a value at once, while one process reloads it. */
   readonly staleMs?: number | undefined;
@@ -27,9 +27,9 @@ export interface SharedCacheOptions {
   readonly nearMemory?: number | string | undefined;
   /** Whether readers share one deeply frozen object, which is faster than a copy. Its Dates cannot be changed either. A value with a Map, a Set or a Buffer is still copied. */
   readonly frozen?: boolean | undefined;
-  /** Keeps local caches of the same name apart. The default is the folder with the package.json of the running program. */
+  /** The name of your application, in up to 1,000 characters. A local cache needs it. At a `url`, it is part of each key. */
   readonly project?: string | undefined;
-  /** For tests: a local cache that only this process sees, and that ends with it. `url`, `project` and `lingerMs` have no effect then. */
+  /** A local cache that only this process sees, and that ends with it. `url` and `lingerMs` have no effect then. It is the default under a test runner, unless there is a `url`. */
   readonly private?: boolean | undefined;
   /** How long a local server that this process starts outlives its last user. The default is two minutes. */
   readonly lingerMs?: number | undefined;
@@ -55,8 +55,23 @@ const TYPES = {
   onError: 'function',
 } as const;
 
+const PROJECT_LENGTH_MAX = 1000;
+/** Vitest, Jest, node:test and tap set these variables. Bun and AVA only set NODE_ENV. */
+const TEST_VARIABLES = ['VITEST', 'JEST_WORKER_ID', 'NODE_TEST_CONTEXT', 'TAP_CHILD_ID'];
 /** A test runner loads this module anew for each test file, which then has its own caches. */
-let privateProject: string | undefined;
+let privateId: string | undefined;
+
+/** Mocha and Jasmine set no variable, but have global functions. A file of node:test may also be run by itself. */
+export function isUnderTest(): boolean {
+  const { describe, it } = globalThis as Record<string, unknown>;
+  const { env, moduleLoadList = [] } = process as typeof process & { moduleLoadList?: string[] };
+  return (
+    env['NODE_ENV'] === 'test' ||
+    TEST_VARIABLES.some((name) => name in env) ||
+    (typeof describe === 'function' && typeof it === 'function') ||
+    moduleLoadList.includes('NativeModule test')
+  );
+}
 
 /** @throws CacheError BAD_SETTING */
 export function checked(options: SharedCacheOptions) {
@@ -71,20 +86,28 @@ export function checked(options: SharedCacheOptions) {
       [type, 'undefined'].includes(typeof options[option as keyof typeof TYPES]),
       `${option} must be of type ${type}`,
     );
+  const { project, url } = options;
+  demand(url !== '', 'url must not be empty; leave it out for a local cache');
   demand(
-    options.url !== '' && options.project !== '',
-    'url and project must not be empty; leave them out for the defaults',
+    project !== undefined || url !== undefined || options.private === true,
+    `a local cache needs the name of your application, as in openCache({ project: 'shop', name: '${name}' }). All programs of this user that give the same project share it`,
   );
+  demand(
+    project === undefined || (isText(project) && project !== '' && project.length <= PROJECT_LENGTH_MAX),
+    `project must be a text of 1 to ${PROJECT_LENGTH_MAX} characters`,
+  );
+  const isPrivate = options.private ?? (url === undefined && isUnderTest());
   return {
     ...options,
-    ...policyOf(options, {}),
-    ttlMs: checkedTtl(options.ttlMs),
+    ...policyOf(options, { ttlMs: HOUR_MS }),
+    ttlMs: checkedTtl(options.ttlMs) ?? HOUR_MS,
+    private: isPrivate,
     maxmemory: maxmemory === undefined ? undefined : bytesOf('maxmemory', maxmemory, MIB),
     nearBytes: bytesOf('nearMemory', nearMemory, 0),
     lingerMs: checkedMs('lingerMs', lingerMs),
     timeoutMs: checkedMs('timeoutMs', timeoutMs),
     onError: options.onError ?? warningsOf(name),
-    ...(options.private === true && { url: undefined, project: (privateProject ??= randomUUID()), lingerMs: 1 }),
+    ...(isPrivate && { url: undefined, project: `${(privateId ??= randomUUID())} ${project}`, lingerMs: 1 }),
   };
 }
 
@@ -122,7 +145,7 @@ const NO_TAGS: readonly string[] = [];
 
 /** @throws CacheError BAD_SETTING */
 export function checkedTtl(ttlMs: number | undefined): number | undefined {
-  return ttlMs === undefined ? undefined : checkedMs('ttlMs', ttlMs);
+  return ttlMs === undefined || ttlMs === Infinity ? ttlMs : checkedMs('ttlMs', ttlMs);
 }
 
 /** @throws CacheError BAD_SETTING */

@@ -12,7 +12,7 @@ import { makeFolder } from '../harness/folder';
 import { until } from '../harness/until';
 import { serversIn } from './local';
 
-const OPTIONS = { name: 'users', timeoutMs: 60_000 };
+const OPTIONS = { project: 'shop', name: 'users', private: false, timeoutMs: 60_000 };
 let folder: string;
 let root: string;
 
@@ -88,6 +88,13 @@ test('projects do not meet', async () => {
   const [a, b] = [await open(), await open({ project: 'other' })];
   await a.set('k', 1);
   expect(await b.get('k')).toBeUndefined();
+});
+
+test('a local cache needs a project, and is private in a test', async () => {
+  await expect(openCache({ name: 'users' })).rejects.toThrow("project: 'shop'");
+  const [usual, tested] = [await open(), await open({ private: undefined })];
+  await tested.set('k', 'mock');
+  expect(await usual.get('k')).toBeUndefined();
 });
 
 test('a private cache is that of one process, ignores the URL, and leaves nothing', async () => {

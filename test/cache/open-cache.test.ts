@@ -230,6 +230,18 @@ for (const [title, start] of Object.entries(SERVERS))
     });
   });
 
+test('a project is part of the key, and a value expires after an hour unless it is told otherwise', async () => {
+  await using server = await startServer();
+  const projects = [undefined, 'shop', 's*', 'é:}'];
+  const caches = await Promise.all(projects.map((project) => open({ name: 'users', url: server.url, project })));
+  for (const [i, cache] of caches.entries()) expect(await cache.fetch(7, () => i)).toBe(i);
+  await caches[2].clear();
+  expect(await Promise.all(caches.map((cache) => listed(cache.keys())))).toEqual([['7'], ['7'], [], ['7']]);
+  await caches[0].set(8, 1, Infinity);
+  const hoursOf = (key: string) => Math.round((server.command('TTL', key) as number) / 3600);
+  expect([hoursOf('{users:7}'), hoursOf('{shop/users:7}'), server.command('TTL', '{users:8}')]).toEqual([1, 1, -1]);
+});
+
 test('no eviction and no wrong clock brings an invalidated value back', async () => {
   await using server = await startServer();
   const [cache] = await two(server.url, { nearMemory: 0 });
@@ -261,7 +273,7 @@ test('an invalidation is one command, and a mark lives as long as its values', a
   expect(markTtl()).toBeGreaterThan(0);
   await cache.fetch('long', () => 1, { tags: ['x'], ttlMs: 1e9 });
   expect(markTtl()).toBeGreaterThanOrEqual(1e6);
-  await Promise.all(Array.from({ length: 1000 }, (_, i) => cache.set(i, i, { tags: ['x'] })));
+  await Promise.all(Array.from({ length: 1000 }, (_, i) => cache.set(i, i, { tags: ['x'], ttlMs: Infinity })));
   expect(markTtl()).toBe(-1);
   server.command('CONFIG', 'RESETSTAT');
   server.command('CONFIG', 'SET', 'maxmemory', 1);
@@ -389,7 +401,7 @@ test('mistakes are named', async () => {
   const { port, url } = server;
   await expect(openCache({ name: 'a', ttl: 1 } as never)).rejects.toThrow("mean 'ttlMs'");
   await expect(openCache({ name: 'a/b' })).rejects.toThrow('needs a name');
-  await expect(openCache({ name: 'a', maxmemory: 'much' })).rejects.toThrow('must be a size');
+  await expect(openCache({ project: 'p', name: 'a', maxmemory: 'much' })).rejects.toThrow('must be a size');
   await expect(two(`redis://127.0.0.1:${port}`)).rejects.toThrow('NOAUTH');
   await expect(two(`redis://:wrong@127.0.0.1:${port}`)).rejects.toThrow('WRONGPASS');
   const cache = await open({ name: 'a', url });

@@ -63,8 +63,10 @@ export class Store {
     const isBuilding = process.env['NEXT_PHASE'] === 'phase-production-build';
     const place = isBuilding
       ? { project: `the build ${process.ppid} in ${process.cwd()}`, lingerMs: 1 }
-      : { url: process.env['SLOTCACHE_URL'] || undefined };
-    const cache = new OpenCache(checked({ name: 'next', ...place }));
+      : process.env['SLOTCACHE_URL']
+        ? { url: process.env['SLOTCACHE_URL'] }
+        : { project: process.cwd().replace(/\/\.next\/standalone(\/.*)?$/, '') };
+    const cache = new OpenCache(checked({ name: 'next', private: false, ...place }));
     await cache.open();
     return new Store(cache, isBuilding);
   }

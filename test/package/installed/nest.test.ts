@@ -22,7 +22,7 @@ const APPLICATION = `
   import Keyv from 'keyv';
   import { keyvStore, openCache, type SharedCache } from 'slotcache/cache';
 
-  const open = () => openCache({ name: 'app', ttlMs: 600_000, lingerMs: 1 });
+  const open = () => openCache({ project: 'nest', private: false, name: 'app', ttlMs: 600_000, lingerMs: 1 });
   const loaded = () => ({ port: Number(process.env.PORT) });
 
   @Controller()

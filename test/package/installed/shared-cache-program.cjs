@@ -12,6 +12,8 @@ const note = (line) => appendFileSync('events', `${line}\n`);
 
 async function work() {
   const cache = await require('slotcache/cache').openCache({
+    project: process.cwd(),
+    private: false,
     name: 'app',
     lingerMs: 3000,
     timeoutMs: 60_000,

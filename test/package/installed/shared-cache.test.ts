@@ -76,7 +76,7 @@ test.runIf(LAST_RELEASE).each(['last', 'this'])(
     const program = `
     import { setTimeout as sleep } from 'node:timers/promises';
     const paths = { last: '${LAST_RELEASE}/dist/cache/index.js', this: 'slotcache/cache' };
-    const open = async (which) => (await import(paths[which])).openCache({ name: '${first}', project: 'p', lingerMs: 1 });
+    const open = async (which) => (await import(paths[which])).openCache({ name: '${first}', project: 'p', private: false, lingerMs: 1 });
     await open('${first}');
     const [old, now] = [await open('last'), await open('this')];
     await old.set('theirs', new Date(1));
@@ -104,7 +104,7 @@ test("both caches pass Keyv's suite for adapters", async () => {
     import { createCache } from 'slotcache';
     import { keyvStore, openCache } from 'slotcache/cache';
 
-    vitest.describe.each([await openCache({ name: 'keyv', lingerMs: 1 }), createCache()])('cache %#', (cache) => {
+    vitest.describe.each([await openCache({ project: 'p', name: 'keyv' }), createCache()])('cache %#', (cache) => {
       for (const define of [keyvTestSuite, keyvIteratorTests]) define(vitest, Keyv, () => keyvStore(cache));
     });`;
   writeFileSync(join(project, 'keyv.test.mjs'), suite);
