@@ -133,6 +133,11 @@ export abstract class CommandCall {
     return !isOnlyInProxy(spec);
   }
 
+  /** Whether this command may list or close that client. */
+  reaches(_client: CallSession): boolean {
+    return true;
+  }
+
   /** What this node adds to the tips of COMMAND INFO. */
   ownTips(_spec: CommandSpec): readonly string[] {
     return [];

@@ -32,7 +32,7 @@ const CLIENT_TYPES = new Map(
 const NEGATABLE: Readonly<Record<string, Filter>> = {
   ADDR: byText(({ connection }) => connection.remoteAddress),
   LADDR: byText(({ connection }) => connection.localAddress),
-  IP: byText(({ connection }) => connection.remoteAddress.replace(/^\[|\]?:\d+$/g, '')),
+  IP: byText(({ connection }) => hostIn(connection.remoteAddress)),
   NAME: byText(({ name }) => name),
   'LIB-NAME': byText(({ libraryName }) => libraryName),
   'LIB-VER': byText(({ libraryVersion }) => libraryVersion),
@@ -70,6 +70,11 @@ export function parseClientFilters(call: CommandCall, skipsCaller: boolean): Cli
   }
   const all = [...tests.values()];
   return (session) => all.every((test) => test(session));
+}
+
+/** The address of a client without its port. */
+export function hostIn(address: string): string {
+  return address.replace(/^\[|\]?:\d+$/g, '');
 }
 
 export function isClientFilter(call: CommandCall, i: number): boolean {

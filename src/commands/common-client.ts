@@ -131,6 +131,7 @@ function replyLines(call: CommandCall, sessions: Iterable<CallSession>): void {
   }
 }
 
-function clientsOf({ node: { sessions, masterClient = null } }: CommandCall): CallSession[] {
-  return [...sessions.values(), ...(masterClient === null ? [] : [masterClient])];
+function clientsOf(call: CommandCall): CallSession[] {
+  const { sessions, masterClient = null } = call.node;
+  return [...sessions.values(), ...(masterClient === null ? [] : [masterClient])].filter((each) => call.reaches(each));
 }

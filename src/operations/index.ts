@@ -40,6 +40,15 @@ export { completeInfo, evictedKeysOf, hasKeys, restore, type RestoreContext } fr
 export { restoreControlSettings, setupIn, type Setup } from './backup/setup';
 export { seriesShelf } from './backup/shelves';
 export { findSurvivors } from './backup/survivors';
+export {
+  closeClients,
+  groupClients,
+  listClients,
+  type ClientFilter,
+  type ClientList,
+  type ClientsContext,
+  type ConnectedClient,
+} from './clients';
 export type { OperationContext } from './context';
 export { Caller, patientClient, type CallerOptions } from './control/caller';
 export { ConfigClient, plainOf, type Plain } from './control/client';

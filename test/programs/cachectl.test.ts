@@ -215,7 +215,7 @@ describe('the command sent', () => {
   });
 
   const sending: Usage[] = VERBS.filter(
-    ({ name }) => name in CONTROL_WORDS && !['console', 'tenants', 'raw'].includes(name),
+    ({ name }) => name in CONTROL_WORDS && !['clients', 'console', 'tenants', 'raw'].includes(name),
   );
 
   test.each(sending)('by $name is one that config servers know', ({ syntax: takes = '', name: verb }) => {

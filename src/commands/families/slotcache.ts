@@ -33,6 +33,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE CLIENTS': {
+    usage: '',
+    flags: 'admin noscript no_multi loading stale',
+    reply: 'verbatim',
+    does: 'Like CLIENT LIST, for the applications that have come without a proxy.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) in the clients',
+  },
   'SLOTCACHE EPOCH': {
     usage: 'group epoch',
     flags: 'admin noscript stale fast',
@@ -131,6 +140,15 @@ export const SLOTCACHE_COMMANDS = {
     since: '7.2.0',
     notInRedis: true,
     cost: 'O(1)',
+  },
+  'SLOTCACHE KILL': {
+    usage: 'text [text ...]',
+    flags: 'admin noscript no_multi loading stale',
+    reply: 'integer | OK',
+    does: 'Like CLIENT KILL, for the applications that have come without a proxy.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) in the clients',
   },
   'SLOTCACHE LINK': {
     usage: '',

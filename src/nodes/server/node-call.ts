@@ -7,6 +7,7 @@
 import { MIB } from '../../base';
 import type { CommandSpec } from '../../commands';
 import { Call } from '../../parts/call';
+import { isDirectClient, isOfCluster } from './control/rights';
 import type { DataNode } from './data-node';
 import type { Session } from './session';
 
@@ -21,6 +22,13 @@ export class NodeCall extends Call {
 
   override offers(spec: CommandSpec): boolean {
     return super.offers(spec) || (this.node.clusterClients !== null && spec.name.startsWith('CLUSTER'));
+  }
+
+  /** No user of the cluster can close the connections between its daemons. */
+  override reaches(client: Session): boolean {
+    const { node, session, spec } = this;
+    if (spec.name.startsWith('SLOTCACHE')) return client !== session && isDirectClient(node, client);
+    return spec.name !== 'CLIENT KILL' || !isOfCluster(node.users, session) || isDirectClient(node, client);
   }
 }
 

@@ -21,6 +21,7 @@ export const CONTROL_WORDS = {
   status: command('STATUS'),
   check: command('STATUS'),
   top: command('TOP'),
+  clients: () => [],
   tenants: () => [],
   console: () => [],
   'groups list': command('GROUP LIST'),

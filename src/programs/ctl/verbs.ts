@@ -2,6 +2,7 @@
  * The table of all verbs. The parser, the help, the completions and the reference page are made from it, in this order.
  * A name has the order that a shell user expects: first the object, then the operation.
  */
+import { CLIENTS_VERB } from './clients';
 import { CONSOLE_VERB } from './console/verb';
 import { DATABASE_VERBS } from './database-verbs';
 import { DUMP_VERBS, fail } from './dump/verbs';
@@ -30,6 +31,7 @@ export const VERBS: readonly Row[] = [
   STATUS_VERB,
   CHECK_VERB,
   TOP_VERB,
+  CLIENTS_VERB,
   TENANTS_VERB,
   {
     name: 'keys',

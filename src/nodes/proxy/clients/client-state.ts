@@ -1,6 +1,7 @@
 /**
  * ClientState: the properties and modes that a client has chosen with its commands. A Session has them.
  */
+import { decodeUtf8 } from '../../../base';
 import type { User } from '../../../parts/acl';
 import { clientLine } from '../../../commands';
 import { Subscriptions, type TopicKind, type Tracker } from '../../../parts/sessions';
@@ -177,7 +178,7 @@ export function clientInfoLine(session: Session, nowMs: number): string {
     waitingCount: session.tickets.length,
     waitingBytes: session.keptBytes + connection.unsentBytes,
     redirect: session.tracker?.redirect ?? -1,
-    user: session.user.name,
+    user: decodeUtf8(session.user.name),
   });
 }
 

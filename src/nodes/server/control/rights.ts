@@ -15,11 +15,12 @@ import {
 } from '../../../commands';
 import type { Users } from '../../../parts/acl';
 import { scopeAt } from '../../../parts/settings';
+import { MONITOR_CLIENT_NAME } from '../../../parts/views';
 import { ClusterView } from '../../../slots';
 import type { DataNode } from '../data-node';
 import type { Session } from '../session';
 
-const HARMLESS = /^(?:CLIENT (?:LIST|NO-EVICT)|MODULE LIST|SLOWLOG (?:GET|LEN))$/;
+const HARMLESS = /^(?:CLIENT (?:KILL|LIST|NO-EVICT)|MODULE LIST|MONITOR|SLOWLOG (?:GET|LEN))$/;
 const ADMINISTERS = commands.all.map(
   ({ flags, name }) => /^(?:SLOTCACHE|MIGRATE)\b/.test(name) || ((flags & FLAG_ADMIN) !== 0 && !HARMLESS.test(name)),
 );
@@ -32,13 +33,25 @@ export function shareUsers({ clusterClients, settings, users }: DataNode, view: 
   users.share(view.users, view === ClusterView.empty ? '' : settings.values['client-password']);
 }
 
+export function isOfCluster(users: Users, { isAtDirectPort, user }: Session): boolean {
+  return isAtDirectPort || users.isShared(user);
+}
+
+/** Whether it is an application that has come without a proxy: under the direct name, or as a client of Redis Cluster. */
+export function isDirectClient({ clusterClients }: Pick<DataNode, 'clusterClients'>, session: Session): boolean {
+  if (clusterClients === null) return session.isAtDirectPort;
+  const { diverted, isApplication, isFromMaster, isReplica, name } = session;
+  return isApplication && !isReplica && !isFromMaster && diverted === null && name !== MONITOR_CLIENT_NAME;
+}
+
 export function refusalForClusterUser(
   users: Users,
-  { isAtDirectPort, transaction, user }: Session,
+  session: Session,
   spec: CommandSpec,
   args: CommandArguments,
 ): string | null {
-  if (!ADMINISTERS[spec.id] || !(isAtDirectPort || users.isShared(user))) return null;
+  if (!ADMINISTERS[spec.id] || !isOfCluster(users, session)) return null;
+  const { isAtDirectPort, transaction } = session;
   if (spec.name === 'CONFIG GET' && namesNoSecret(args)) return null;
   if (spec.name === 'CONFIG SET' && isAtDirectPort && transaction === null && setsOnlyEvents(args)) return null;
   return `NOPERM a user of the cluster cannot run this '${replyName(spec)}' at a data node; use a proxy, or a verb of slotcache`;

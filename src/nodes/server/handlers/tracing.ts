@@ -1,7 +1,7 @@
 /**
- * MONITOR and SLOWLOG; see ../tracing/.
+ * What an operator asks about the clients and their commands; see ../tracing/.
  */
-import { containerHelp, type Handlers, type server } from '../../../commands';
+import { commonClientHandlers, containerHelp, type Handlers, type server } from '../../../commands';
 import { replySlowEntries, slowEntryCount } from '../../../parts/sessions';
 import type { NodeHandler } from '../node-call';
 
@@ -12,6 +12,9 @@ export const tracingHandlers = {
     node.tracing.addMonitor(session);
     reply.ok();
   },
+
+  'SLOTCACHE CLIENTS': commonClientHandlers['CLIENT LIST'],
+  'SLOTCACHE KILL': commonClientHandlers['CLIENT KILL'],
 
   'SLOWLOG GET'(call) {
     const count = slowEntryCount(call);

@@ -85,11 +85,20 @@ test('users of the cluster log in only at the direct port, and nobody administer
       'ACL SETUSER x',
       'SLOTCACHE EPOCH 1 1',
       'PSYNC ? -1',
-      'CLIENT KILL TYPE replica',
       "EVAL return(redis.call('MIGRATE','127.0.0.1',1,'k',0,1)) 0",
     ])
       await expect(client.call(...(line.split(' ') as [string])), line).rejects.toThrow('NOPERM');
   }
+});
+
+test('CLIENT KILL at the direct port closes other direct clients, and no connection between the daemons', async () => {
+  await using cluster = await start();
+  const port = directPortOf(cluster, '1 master');
+  const [operator, job] = [once(port), once(port, { connectionName: 'job' })];
+  await Promise.all([job.ping(), once(cluster.port).set('k', '1')]);
+  expect(await operator.call('CLIENT', 'KILL', 'TYPE', 'replica')).toBe(0);
+  expect(await operator.call('CLIENT', 'KILL', 'TYPE', 'normal')).toBe(1);
+  await expect.poll(() => job.status).toBe('end');
 });
 
 test('keyspace events that a direct client turns on reach all data nodes', async () => {
