@@ -46,6 +46,8 @@ export interface Action<Answer = unknown> {
   readonly review?: 'plan' | 'drill' | 'rebalance' | 'adoption' | 'change';
   /** The field whose value must be typed again, because the action cannot be undone or disturbs clients. */
   readonly confirm?: string;
+  /** What to announce when it is done, although it opens another address. */
+  readonly success?: string;
   /** The answer is a ticket, with which the file of the dialog is uploaded, or else one is downloaded. */
   readonly isTransfer?: boolean;
   /** What to show of the answer. Without it the dialog closes. */

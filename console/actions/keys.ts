@@ -2,6 +2,7 @@
  * The actions on one key.
  */
 import { api } from '../../src/platform/api';
+import { IS_SINGLE } from '../core/mode';
 import { path } from '../core/paths';
 import { action, argument, CLUSTER, given, option, type Values } from './action';
 
@@ -17,6 +18,7 @@ export const expireKey = action({
   title: 'Set expiry',
   text: 'The key is deleted after this time, unless the application sets another.',
   role: 'write-keys',
+  success: 'The expiry is set',
   fields: [
     CLUSTER,
     KEY,
@@ -31,10 +33,11 @@ export const expireKey = action({
 export const deleteKey = action({
   verb: 'keys delete',
   title: 'Delete key',
-  text: 'This cannot be undone.',
+  text: 'It goes at once, with its whole value.',
   role: 'write-keys',
   fields: [CLUSTER, KEY, DATABASE],
-  confirm: 'cluster',
+  ...(!IS_SINGLE && { confirm: 'cluster' }),
+  success: 'The key is deleted',
   request: ({ cluster, key, ...rest }) => api('POST /clusters/{cluster}/keys/delete', { cluster, key, ...given(rest) }),
   next,
 });

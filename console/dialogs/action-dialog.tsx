@@ -47,6 +47,7 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
     const next = (action.next ?? review?.next)?.(answer, values);
     if (next === undefined) announce(`${action.title}: ${action.isTransfer && !file ? 'started' : 'done'}`);
     else go(next);
+    if (action.success !== undefined) announce(action.success);
     close();
   };
   const back = (): void => {
@@ -56,7 +57,7 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
   useEffect(() => void (isAllowed && !isFinal && fields.length === 0 && sending.run(plan)), []);
 
   const subject = action.fields.flatMap(({ label, name, place }) =>
-    fixed[name] && place !== 'option' && !(IS_SINGLE && name === 'cluster')
+    fixed[name] && (place !== 'option' || name === 'database') && !(IS_SINGLE && name === 'cluster')
       ? [`${label.toLowerCase()} ${fixed[name]}`]
       : [],
   );

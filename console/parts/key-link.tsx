@@ -13,7 +13,7 @@ export function KeyLink({ cluster, database, name }: { cluster: string; name: st
 }
 
 /** The search for a name. If that ends with `…`, it finds all keys that begin so. */
-export function searchAddress(cluster: string, name: string, database: number | undefined): string {
+function searchAddress(cluster: string, name: string, database: number | undefined): string {
   const pattern = name.replace(/[*?[\]]/g, '\\$&').replace(/…$/, '*');
   return path`#/clusters/${cluster}/keys?find=${pattern}&database=${database ?? ''}`;
 }

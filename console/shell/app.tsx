@@ -9,7 +9,7 @@ import { IS_SINGLE, ofAdmin, SERVER_NAME, SINGLE_NAME } from '../core/mode';
 import { path } from '../core/paths';
 import { isDark, timeZone, toggleScheme } from '../core/preferences';
 import { SELDOM_MS, useResource } from '../core/resources';
-import { screenParts, screenPath } from '../core/router';
+import { param, screenParts, screenPath } from '../core/router';
 import { fullTime, tickMs } from '../core/time';
 import { counted, sentence } from '../core/words';
 import { opening } from '../dialogs/action-button';
@@ -43,10 +43,14 @@ function Frame() {
     };
   }, []);
   useEffect(() => {
-    setMenuOpen(false);
     scrollTo(0, 0);
     main.current!.focus({ preventScroll: true });
   }, [name, id]);
+  useEffect(() => {
+    setMenuOpen(false);
+    // The link or button that had the focus may have gone with the former screen.
+    if (isMenuOpen || document.activeElement === document.body) main.current!.focus({ preventScroll: true });
+  }, [screenPath.value, param('read')]);
   return (
     <>
       <header>

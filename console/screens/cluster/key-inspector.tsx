@@ -4,19 +4,21 @@
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { FoundKeys, KeyDescription } from '../../../src/platform/admin';
 import { api } from '../../../src/platform/api';
-import { bytesText, cellText, durationText } from '../../../src/parts/documents';
+import { cellText, durationText } from '../../../src/parts/documents';
 import { deleteKey, expireKey } from '../../actions/keys';
 import { request } from '../../core/api';
 import { IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { go, param, setParam } from '../../core/router';
-import { capitalized, counted, sentence } from '../../core/words';
+import { counted } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { useSending } from '../../dialogs/sending';
 import { KeyLink } from '../../parts/key-link';
 import { Block, Facts } from '../../parts/layout';
-import { Empty, Loading, Notice, Refused } from '../../parts/states';
+import { Empty, Loading, Refused } from '../../parts/states';
 import { Table } from '../../parts/table';
+import { keptScans } from './key-scans';
+import { Value } from './key-value';
 
 const TYPES: Readonly<Record<string, string>> = {
   zset: 'sorted set',
@@ -50,7 +52,7 @@ export function KeySearch({ cluster, databaseCount = 16 }: { cluster: string; da
           <input
             size={44}
             aria-label="Name or pattern"
-            placeholder="A name, or a pattern such as user:*"
+            placeholder="A name, its start, or a pattern such as user:*:cart"
             required
             spellcheck={false}
             autocapitalize="off"
@@ -75,12 +77,15 @@ function Found({ cluster }: { cluster: string }) {
   const [found, setFound] = useState<FoundKeys | null>(null);
   const { isBusy, refusal, run } = useSending();
   const search = async (): Promise<void> => {
-    const wanted = { cluster, pattern: param('find'), database: param('database') || undefined };
-    const { cursor, keys } = await request(
-      api('POST /clusters/{cluster}/keys/find', { ...wanted, cursor: found?.cursor ?? undefined }),
-    );
+    const text = param('find');
+    const isName = !/[*?[]/.test(text.replace(/\\./g, ''));
+    const wanted = { cluster, database: param('database') || undefined, cursor: found?.cursor ?? undefined };
+    const find = (pattern: string) => request(api('POST /clusters/{cluster}/keys/find', { ...wanted, pattern }));
+    // The key with that very name comes first, however many begin with it.
+    const before = found?.keys ?? (isName ? (await find(text)).keys : []);
+    const { cursor, keys } = await find(isName ? `${text}*` : text);
     // After a failover a part of the keys comes again.
-    const all = new Map([...(found?.keys ?? []), ...keys].map((each) => [`${each.database} ${each.key}`, each]));
+    const all = new Map([...before, ...keys].map((each) => [`${each.database} ${each.key}`, each]));
     setFound({ cursor, keys: [...all.values()] });
   };
   useEffect(() => run(search), []);
@@ -132,6 +137,9 @@ export function KeyScreen({ cluster, name }: { cluster: string; name: string }) 
   const { refusal, run } = useSending();
   const fixed = { cluster, key: shown?.key ?? name, database: param('database') || '0' };
   useEffect(() => run(() => request(api('POST /clusters/{cluster}/keys/show', fixed)).then(setShown)), []);
+  useEffect(() => scrollTo(0, 0), []);
+  // The tree would still list a key that has gone.
+  useEffect(() => void (refusal?.code === 'not-found' && keptScans.clear()), [refusal]);
   const tools = (
     <>
       <button type="button" class="button" onClick={() => setParam('read', String(Date.now()))}>
@@ -160,7 +168,7 @@ export function KeyScreen({ cluster, name }: { cluster: string; name: string }) 
         />
       </Block>
       {shown !== null ? (
-        <Value of={shown} />
+        <Value cluster={cluster} of={shown} />
       ) : refusal === null ? (
         <Loading />
       ) : refusal.code === 'not-found' ? (
@@ -169,34 +177,5 @@ export function KeyScreen({ cluster, name }: { cluster: string; name: string }) 
         <Refused refusal={refusal} />
       )}
     </>
-  );
-}
-
-function Value({ of: { type, value } }: { of: KeyDescription }) {
-  const { columns, isCut, length, problem, rows } = value;
-  const notes = [
-    length !== null && (type === 'string' ? bytesText(length) : counted(length, 'element')),
-    type === 'stream' && 'newest first',
-    isCut && problem === null && 'only a part is shown',
-  ];
-  return (
-    <Block title="Value" note={notes.filter(Boolean).join(', ')}>
-      {problem !== null ? (
-        <Notice tone="warning" title="Not shown">
-          {sentence(problem)}
-        </Notice>
-      ) : columns[0] === 'text' ? (
-        <pre class="log" tabIndex={0} role="group" aria-label="Value">
-          {rows[0][0]}
-        </pre>
-      ) : (
-        <Table<readonly string[]>
-          name="value"
-          rows={rows}
-          shownAtFirst={20}
-          columns={columns.map((title, i) => ({ title: capitalized(title), unit: 'code', value: (row) => row[i] }))}
-        />
-      )}
-    </Block>
   );
 }

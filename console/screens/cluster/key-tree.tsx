@@ -1,29 +1,27 @@
 /**
- * The keys of one database as a tree of prefixes.
+ * The keys of one database as a tree of prefixes, each with its memory.
  *
- * Each open prefix has a scan of its own, which goes further only on request, so a count says whether it is complete. The open
- * prefixes are part of the address, so they are open again when the user returns from a key.
+ * Each open prefix has a scan of its own, which pauses in a large database, so a figure says whether it is complete. The open
+ * prefixes, their filters and their pages are part of the address, and the last scans are kept. So all is as it was when the
+ * user returns from a key.
  */
-import { useEffect, useState } from 'preact/hooks';
-import type { KeyLevel } from '../../../src/platform/admin';
-import { api } from '../../../src/platform/api';
-import { countText } from '../../../src/parts/documents';
-import { request } from '../../core/api';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { bytesText, countText } from '../../../src/parts/documents';
 import { useRole } from '../../core/fleet';
-import { param, setParam } from '../../core/router';
-import { byName, counted, distinct, sum } from '../../core/words';
-import { useSending } from '../../dialogs/sending';
-import { KeyLink, searchAddress } from '../../parts/key-link';
-import { Block } from '../../parts/layout';
+import { choiceParam, param, setParam } from '../../core/router';
+import { byName, counted, sum } from '../../core/words';
+import { KeyLink } from '../../parts/key-link';
+import { Age, Block, Choices } from '../../parts/layout';
+import { Meter } from '../../parts/meters';
+import { Pager, SearchBox } from '../../parts/paging';
 import { Loading, Refused } from '../../parts/states';
+import { keptScans, useScan, type Entry, type Place, type Scan } from './key-scans';
 
-/** The prefix of the root is ''. */
-type Place = Readonly<{ cluster: string; database: number; prefix: string }>;
-
-const SHOWN_AT_FIRST = 20;
-const MORE_ROWS = 200;
-/** However far a level is scanned, it keeps only so many prefixes, and so many keys. */
-const KEPT_MAX = 1000;
+const PAGE_ROWS = 20;
+/** Beyond this, only a filter goes further. */
+const ENTRIES_MAX = 1_000_000;
+const ORDERS = { memory: 'By memory', name: 'By name' };
 /** A name has its line breaks as escapes, so this cannot be a part of one. */
 const SEPARATOR = '\n';
 
@@ -31,8 +29,13 @@ export function KeyTree({ cluster, databaseCount = 16 }: { cluster: string; data
   const database = Number(param('tree')) || 0;
   const [round, setRound] = useState(0);
   if (!useRole('read-keys')) return null;
+  const scanAgain = (): void => {
+    keptScans.clear();
+    setRound(round + 1);
+  };
   const tools = (
     <>
+      <Choices label="Order" name="order" of={ORDERS} />
       <select
         aria-label="Database of the tree"
         value={database}
@@ -42,7 +45,7 @@ export function KeyTree({ cluster, databaseCount = 16 }: { cluster: string; data
           <option value={each}>Database {each}</option>
         ))}
       </select>
-      <button type="button" class="button" onClick={() => setRound(round + 1)}>
+      <button type="button" class="button" onClick={scanAgain}>
         Scan again
       </button>
     </>
@@ -50,109 +53,126 @@ export function KeyTree({ cluster, databaseCount = 16 }: { cluster: string; data
   return (
     <Block title="Keys by prefix" tools={tools}>
       <div class="tree">
-        <Level key={`${database} ${round}`} cluster={cluster} database={database} prefix="" />
+        <Level key={`${database} ${round}`} cluster={cluster} database={database} prefix="" filter="" />
       </div>
     </Block>
   );
 }
 
+/** Without a filter of its own, a level has that of the level above. */
 function Level(place: Place) {
-  const { cluster, database, prefix } = place;
-  const [level, setLevel] = useState<KeyLevel | null>(null);
-  const [shownCount, setShownCount] = useState(SHOWN_AT_FIRST);
-  const { isBusy, refusal, run } = useSending();
-  const scan = async (): Promise<void> => {
-    const wanted = { cluster, database, prefix: prefix || undefined, cursor: level?.cursor ?? undefined };
-    setLevel(merged(level, await request(api('POST /clusters/{cluster}/keys/tree', wanted))));
+  const { prefix } = place;
+  const own = param(`filter.${prefix}`);
+  const filter = own || place.filter;
+  const [isLong, setLong] = useState(prefix === '' || own !== '');
+  const onText = (text: string): void => {
+    setParam(`page.${prefix}`, '');
+    setParam(`filter.${prefix}`, text);
   };
-  useEffect(() => run(scan), []);
-  if (level === null) return refusal === null ? <Loading /> : <Refused refusal={refusal} />;
-  const { cursor, found, keys, lacksPrefixes, prefixes } = level;
-  const isExact = cursor === null && !lacksPrefixes;
-  const open = param('open').split(SEPARATOR);
-  // A further scan changes the order, which must not hide a prefix that is open.
-  const shownPrefixes = prefixes.filter((each, i) => i < shownCount || open.includes(each.prefix));
-  const shownKeys = keys.slice(0, shownCount);
-  const hiddenCount = prefixes.length + keys.length - shownPrefixes.length - shownKeys.length;
-  const unlisted = found - keys.length - sum(prefixes, ({ count }) => count);
   return (
     <ul aria-label={prefix || 'Keys by prefix'}>
-      <li class="buttons start">
-        <span role="status" class="muted">
-          {progressText(level, prefix)}
-        </span>
-        {cursor !== null && (
-          <button type="button" class="link" aria-disabled={isBusy} onClick={() => run(scan)}>
-            Scan further
-          </button>
-        )}
-        {refusal && <Refused refusal={refusal} />}
-      </li>
-      {shownPrefixes.map((each) => (
-        <Branch key={each.prefix} {...place} {...each} isExact={isExact} />
-      ))}
-      {shownKeys.map((key) => (
-        <li key={`key ${key}`} class="branch">
-          <KeyLink cluster={cluster} name={key} database={database} />
-        </li>
-      ))}
-      {hiddenCount + unlisted > 0 && (
+      {isLong && (
         <li class="buttons start">
-          {hiddenCount > 0 && (
-            <button type="button" class="link" onClick={() => setShownCount(shownCount + MORE_ROWS)}>
-              Show more ({countText(hiddenCount)})
-            </button>
-          )}
-          {unlisted > 0 && (
-            <p class="muted">
-              The list leaves out {counted(unlisted, 'key')}.{' '}
-              <a href={searchAddress(cluster, `${prefix}…`, database)}>Find by pattern</a>
-            </p>
-          )}
+          <SearchBox label={`Filter ${prefix || 'by a part of the name'}`} text={own} onText={onText} />
         </li>
       )}
+      <Entries key={filter} {...place} filter={filter} onLong={() => setLong(true)} />
     </ul>
   );
 }
 
-function Branch({ count, isExact, ...place }: Place & { count: number; isExact: boolean }) {
-  const { prefix } = place;
+function Entries({ onLong, ...place }: Place & { onLong: () => void }) {
+  const { cluster, database, filter, prefix } = place;
+  const { further, isBusy, refusal, scan } = useScan(place);
+  const order = choiceParam('order', Object.keys(ORDERS));
+  const entries = useMemo(() => sorted([...(scan?.entries.values() ?? [])], order, filter), [scan, order]);
+  useEffect(() => void (entries.length > PAGE_ROWS && onLong()), [entries]);
+  if (scan === null) return <li>{refusal === null ? <Loading /> : <Refused refusal={refusal} />}</li>;
+  const bytes = sum(entries, (entry) => entry.bytes);
+  const lastPage = Math.max(0, Math.ceil(entries.length / PAGE_ROWS) - 1);
+  const page = Math.max(0, Math.min(lastPage, parseInt(param(`page.${prefix}`)) || 0));
+  const shown = entries.slice(page * PAGE_ROWS, (page + 1) * PAGE_ROWS);
+  const isExact = scan.cursor === null;
+  const figures = (entry: Entry) => (
+    <Meter share={entry.bytes / bytes}>
+      {entry.isPrefix && `${isExact ? '' : 'at least '}${counted(entry.count, 'key')}, `}
+      {bytesText(entry.bytes)}
+    </Meter>
+  );
+  return (
+    <>
+      <li class="buttons start">
+        <span role="status" class="muted">
+          {progressText(scan, place, bytes)}
+        </span>
+        {prefix === '' && !isBusy && (
+          <span class="muted">
+            Read <Age sinceMs={scan.atMs} /> ago.
+          </span>
+        )}
+        {!isExact && entries.length < ENTRIES_MAX && (
+          <button type="button" class="link" aria-disabled={isBusy} onClick={further}>
+            {isBusy ? 'Scanning …' : 'Scan further'}
+          </button>
+        )}
+        {refusal && <Refused refusal={refusal} />}
+      </li>
+      {shown.map((entry) =>
+        entry.isPrefix ? (
+          <Branch key={entry.name} {...place} prefix={entry.name} isOnlyMatch={filter !== '' && entries.length === 1}>
+            {figures(entry)}
+          </Branch>
+        ) : (
+          <li key={`key ${entry.name}`} class="branch">
+            <KeyLink cluster={cluster} name={entry.name} database={database} />
+            {figures(entry)}
+          </li>
+        ),
+      )}
+      {lastPage > 0 && (
+        <li>
+          <Pager page={page} hasNext={page < lastPage} onPage={(next) => setParam(`page.${prefix}`, String(next))}>
+            {page * PAGE_ROWS + 1} to {page * PAGE_ROWS + shown.length} of {countText(entries.length)}
+          </Pager>
+        </li>
+      )}
+    </>
+  );
+}
+
+/** The only match of a filter is open until the user closes it. */
+function Branch({ children, isOnlyMatch, ...place }: Place & { isOnlyMatch: boolean; children: ComponentChildren }) {
+  const { filter, prefix } = place;
+  const [wasClosed, setClosed] = useState(false);
   const open = param('open').split(SEPARATOR).filter(Boolean);
-  const isOpen = open.includes(prefix);
-  const toggle = (): void =>
+  const isOpen = open.includes(prefix) || (isOnlyMatch && !wasClosed);
+  const toggle = (): void => {
+    setClosed(true);
     setParam('open', (isOpen ? open.filter((each) => !each.startsWith(prefix)) : [...open, prefix]).join(SEPARATOR));
+  };
   return (
     <li>
       <div class="branch">
         <button type="button" aria-expanded={isOpen} onClick={toggle}>
-          <code>{prefix}</code> {/* An open prefix shows the count of its own scan, which usually has got further. */}
-          {!isOpen && <span class="muted">{`${isExact ? '' : 'at least '}${counted(count, 'key')}`}</span>}
+          <code>{prefix}</code>
         </button>
+        {children}
       </div>
-      {isOpen && <Level {...place} />}
+      {isOpen && <Level {...place} filter={prefix.includes(filter) ? '' : filter} />}
     </li>
   );
 }
 
-function progressText({ cursor, databaseKeys, found }: KeyLevel, prefix: string): string {
-  if (cursor === null) return `${counted(found, 'key')} in all.`;
-  if (prefix !== '') return `${counted(found, 'key')} found so far.`;
+function progressText({ cursor, databaseKeys, found }: Scan, { filter, prefix }: Place, bytes: number): string {
+  const keys = `${counted(found, filter === '' ? 'key' : 'matching key')} with ${bytesText(bytes)}`;
+  if (cursor === null) return `${keys} in all.`;
+  if (prefix !== '' || filter !== '') return `${keys} found so far.`;
   return `${countText(found)} of ${counted(databaseKeys, 'key')} scanned, so prefixes may be missing.`;
 }
 
-/** Adds the next part of a scan. The largest prefixes come first. */
-function merged(before: KeyLevel | null, next: KeyLevel): KeyLevel {
-  const counts = new Map(before?.prefixes.map(({ count, prefix }) => [prefix, count]));
-  for (const { count, prefix } of next.prefixes) counts.set(prefix, (counts.get(prefix) ?? 0) + count);
-  return {
-    ...next,
-    prefixes: Array.from(counts, ([prefix, count]) => ({ prefix, count }))
-      .sort((a, b) => b.count - a.count || byName(a.prefix, b.prefix))
-      .slice(0, KEPT_MAX),
-    keys: distinct([...(before?.keys ?? []), ...next.keys])
-      .slice(0, KEPT_MAX)
-      .sort(byName),
-    found: (before?.found ?? 0) + next.found,
-    lacksPrefixes: before?.lacksPrefixes === true || next.lacksPrefixes || counts.size > KEPT_MAX,
-  };
+/** With a filter, the shortest names come first, because they are the closest matches. */
+function sorted(entries: Entry[], order: string, filter: string): Entry[] {
+  if (filter !== '') return entries.sort((a, b) => a.name.length - b.name.length || byName(a.name, b.name));
+  return entries.sort(order === 'name' ? (a, b) => byName(a.name, b.name) : (a, b) => b.bytes - a.bytes);
 }
+

@@ -38,7 +38,7 @@ test.skipIf(oracleVersion === null)('the keys of the source of an import (needs 
   await client.command('SELECT', 0);
   const shown: Record<string, string> = {};
   for (const facts of keys) {
-    const { problem, rows } = await readValue(client, Buffer.from(facts.key), facts);
+    const { problem, rows } = await readValue(client, { ...realClock, monotonicMs: () => 0 }, facts, { count: 100 });
     shown[facts.key] = problem ?? rows.join(' ');
   }
   expect(shown).toEqual({ a: 'v', b: '0,v', c: 'v', d: 'v,1.5', e: 'f,v', f: '2-1,g,w 1-1,f,v' });

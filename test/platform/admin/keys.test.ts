@@ -4,11 +4,12 @@
 import fc from 'fast-check';
 import * as v from 'valibot';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { FoundKeys } from '../../../src/platform/admin';
+import type { FoundKeys, KeyDescription } from '../../../src/platform/admin';
 import { KEY_TEXT, nameOf, nameText } from '../../../src/platform/admin/keys/names';
 import { findKeys, readFacts, type Search } from '../../../src/platform/admin/keys/search';
 import { readLevel } from '../../../src/platform/admin/keys/tree';
-import { readValue } from '../../../src/platform/admin/keys/value-view';
+import { readValue, VALUE_CURSOR, type WantedPage } from '../../../src/platform/admin/keys/value-view';
+import { decoded } from '../../../console/core/value-text';
 import { MIB, realClock } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { memoryClient } from '../../harness/memory-client';
@@ -138,17 +139,26 @@ describe('a level of the tree', () => {
     expect(await read()).toMatchObject({ prefixes: [], keys: [`${'x'.repeat(200)}…`] });
   });
 
-  test('is read in bounded parts, which count each key once and say what they leave out', async () => {
-    await store(numbers(6000).flatMap((i) => [`user:${i}:name`, `user:${i}`]));
-    const first = await read('user:');
-    expect(first).toMatchObject({
-      prefixes: { length: 500 },
-      keys: { length: 500 },
-      lacksPrefixes: true,
-      databaseKeys: 12_000,
-    });
-    const second = await read('user:', first.cursor!);
-    expect([first.found + second.found, second.cursor]).toEqual([12_000, null]);
+  test('has the memory of each prefix and key, and can be filtered', async () => {
+    await store(['user:17:cart', 'user:170:cart', 'user:2:a17', 'user:3:cart', 'user:17', 'user17:x']);
+    await client.command('SET', 'user:17:photo', Buffer.alloc(50_000));
+    const usage = async (key: string) => Number(await client.command('MEMORY', 'USAGE', key));
+    const filtered = (filter: string) => readLevel(client, realClock, { database: 0, prefix: 'user:', filter });
+    const level = await filtered('17');
+    expect(level).toMatchObject({ found: 5, keys: ['user:17'], keyBytes: [await usage('user:17')] });
+    const bytes = (await usage('user:17:cart')) + (await usage('user:17:photo'));
+    expect(level.prefixes).toContainEqual({ prefix: 'user:17:', count: 2, bytes });
+    const counts = [];
+    for (const filter of ['user:17:', 'ser', '*']) counts.push((await filtered(filter)).found);
+    expect(counts).toEqual([2, 0, 0]);
+  });
+
+  test('is read in bounded parts, which list each key once', async () => {
+    await store(numbers(3000).flatMap((i) => [`user:${i}:${'x'.repeat(1500)}`, `user:${i}`]));
+    const parts = [await read('user:')];
+    while (parts.at(-1)!.cursor !== null) parts.push(await read('user:', parts.at(-1)!.cursor!));
+    const names = parts.flatMap(({ keys, prefixes }) => [...keys, ...prefixes.map(({ prefix }) => prefix)]);
+    expect([parts.length > 1, names.length, new Set(names).size]).toEqual([true, 6000, 6000]);
 
     let nowMs = 0;
     expect(await read('none:', undefined, () => (nowMs += 60_000))).toMatchObject({
@@ -160,8 +170,18 @@ describe('a level of the tree', () => {
 
 describe('the view of a value', () => {
   const name = Buffer.from('k');
-  const view = async (changes = {}) =>
-    readValue(client, name, { ...(await readFacts(client, 0, [name]))[0], ...changes });
+  const view = async (changes = {}, page: Partial<WantedPage> = {}) => {
+    const [facts] = await readFacts(client, 0, [name]);
+    return readValue(client, { ...realClock, monotonicMs: () => 0 }, { ...facts, ...changes }, { count: 100, ...page });
+  };
+  async function pagesOf(page: Partial<WantedPage> = {}) {
+    const pages: KeyDescription['value'][] = [await view({}, page)];
+    for (let { cursor } = pages[0]; cursor !== null; { cursor } = pages.at(-1)!)
+      pages.push(await view({}, { ...page, cursor: v.parse(VALUE_CURSOR, cursor) }));
+    return pages;
+  }
+  const textFrom = async (cursor?: string): Promise<string> =>
+    (await pagesOf({ cursor })).map(({ isCut, rows: [[text]] }) => (isCut ? text.slice(0, -1) : text)).join('');
 
   test.each([
     ['SET k größe\n', 8, [['größe\\x0a']]],
@@ -189,22 +209,51 @@ describe('the view of a value', () => {
     },
   );
 
-  test('is cut in the data node, which stops after a large element', async () => {
+  test.each([
+    ['RPUSH k', '#'],
+    ['SADD k', '#'],
+    ['ZADD k', '1 #'],
+    ['HSET k', '# v'],
+    ['XADD k *', '# v'],
+  ])('after %j, pages and searches reach each element once', async (command, element) => {
+    const elements = numbers(5000).map((i) => element.replace('#', `<${i}>`));
+    await Promise.all(numbers(500).map((i) => say(`${command} ${elements.slice(10 * i, 10 * i + 10).join(' ')}`)));
+    const reached = async (page: Partial<WantedPage>) =>
+      (await pagesOf(page)).flatMap(({ rows }) => rows.map((row) => row.find((cell) => cell.startsWith('<')))).sort();
+    expect(await reached({ count: 333 })).toEqual(numbers(5000).map((i) => `<${i}>`).sort());
+    expect(await reached({ count: 2, filter: '999>' })).toEqual(['<1999>', '<2999>', '<3999>', '<4999>', '<999>']);
+  });
+
+  test('opens a cell that was cut, and never another in its place', async () => {
+    const long = `a${'名\\\n'.repeat(60_000)}needle`;
+    await client.command('RPUSH', 'k', 'a', long, 'b'.repeat(600));
+    const { cuts } = await view({}, { filter: 'needle' });
+    expect(cuts).toMatchObject([{ row: 0, column: 1, bytes: Buffer.byteLength(long) }]);
+    await say('LPUSH k first');
+    expect(decoded(await textFrom(cuts[0].cursor))).toBe(long);
+    await say('LTRIM k -1 -1');
+    expect((await view({}, cuts[0])).problem).toContain('has changed');
+  });
+
+  test('is cut in the data node, which reads a very large element only on request', async () => {
     await client.command('RPUSH', 'k', 'a', Buffer.alloc(4 * MIB, 'x'), 'c');
     const before = cluster.proxy.statistics.outputBytes;
-    expect(await view()).toMatchObject({ length: 3, rows: { length: 2 }, isCut: true });
+    expect(await view()).toMatchObject({ length: 3, rows: { length: 3 }, isCut: true });
     expect(cluster.proxy.statistics.outputBytes - before).toBeLessThan(1000);
     await say('LTRIM k 1 1');
     expect(await view()).toMatchObject({ length: 1, rows: [], problem: expect.stringContaining('so large') });
+    expect((await pagesOf())[1].cuts).toMatchObject([{ bytes: 4 * MIB }]);
   });
 
-  test('of a large string or JSON document is the start of its text', async () => {
+  test('of a large string or JSON document is the start of its text, and goes on to its end', async () => {
     const text = JSON.stringify({ id: 1, 'a/b': numbers(50).map((i) => String(i).padEnd(100_000, 'x')) });
     const start = { rows: [[`${text.slice(0, 16_384)}…`]], isCut: true };
     await client.command('JSON.SET', 'k', '$', text);
     expect(await view()).toMatchObject(start);
+    expect((await textFrom()) === text).toBe(true);
     await client.command('SET', 'k', text.slice(0, 20_000));
     expect(await view()).toMatchObject({ ...start, length: 20_000 });
+    expect(await textFrom()).toBe(text.slice(0, 20_000));
   });
 
   test('says why it is missing, if the type is unknown or has just changed', async () => {

@@ -15,6 +15,8 @@ import { CHROMIUM, Visitor } from './browser';
 const LONG = { timeout: 600_000 };
 const MARKUP = '<img src=x onerror=alert(1)>';
 
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+
 beforeAll(build);
 afterEach(endAll);
 
@@ -102,35 +104,64 @@ test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new grou
   expect(visitor.faults).toEqual([]);
 });
 
-test.skipIf(CHROMIUM === '')('the tree of keys counts honestly, and works by keyboard', LONG, async () => {
+test.skipIf(CHROMIUM === '')('each of 200,000 keys is reached, and each element, as it is', LONG, async () => {
   const ports = { proxy: freePort(), config: freePort(20), server: freePort(20) };
   const args = Object.entries(ports).flatMap(([name, port]) => [`--${name}-port`, String(port)]);
   const visitor = await visit(new Daemon('dist/bin/slotcache.js', ['--configs', '1', ...args], ROOT));
   const { page } = visitor;
   const client = await connectTo(ports.proxy);
-  await client.pipeline(Array.from({ length: 15_000 }, (_, i) => ['SET', `user:${i}`, i]));
-  await client.command('SET', `[a]*:${MARKUP}:x`, 'found it');
-  await visitor.go('clusters/cluster/keys');
-  await visitor.sees('of 15 k keys scanned');
-  await visitor.sees('at least');
-  await visitor.press('Scan further');
-  await page.getByRole('button', { name: 'user: 15 k keys' }).click();
-  await visitor.sees('The list leaves out');
-  expect(await page.locator('.tree li').count()).toBeLessThan(30);
+  const parts = ['cart', 'profile', 'orders', 'token', 'visits'];
+  for (let first = 0; first < 40_000; first += 1000)
+    await client.command('MSET', ...numbers(1000).flatMap((i) => parts.flatMap((part) => [`user:${first + i}:${part}`, i])));
+  await client.command('SET', 'user:31337:cart', String.raw`{"id":9007199254740993,"note":"a  \"b\"\n"}`);
+  await client.command('SET', `[a]*:${MARKUP}:x`, Buffer.from('found it\xff\0', 'latin1'));
+  await client.command('HSET', 'prices', ...numbers(5000).flatMap((i) => [`item-${i}`, i]), 'long', `${'x'.repeat(900)}end`);
 
-  await page.getByRole('button', { name: '[a]*: 1 key' }).press('Enter');
+  await visitor.go('clusters/cluster/keys');
+  await visitor.sees(/^200 k keys, [\d.]+ MiB$/);
+  await visitor.press('user:');
+  await visitor.sees('1 to 20 of 40 k');
+  await visitor.press('Next');
+  await visitor.sees('21 to 40 of 40 k');
+  await page.evaluate('scrollTo(0, 0)');
+  await visitor.inspect('single-tree');
+  await visitor.press('user:');
+
+  // Two steps lead to the key of a given user.
+  await visitor.fill({ 'Filter by': '31337' });
+  await page.getByRole('link', { name: 'user:31337:cart' }).click();
+  const value = page.getByRole('group', { name: 'Value', exact: true });
+  expect(await value.innerText()).toBe('{\n  "id": 9007199254740993,\n  "note": "a  \\"b\\"\\n"\n}');
+  await visitor.inspect('single-json');
+  await visitor.press('Delete key');
+  await visitor.sees('key user:31337:cart, database 0');
+  await visitor.press('Delete key');
+  await visitor.sees('The key is deleted');
+  await visitor.sees('There is no such key now');
+  await page.locator('main:focus').waitFor();
+  await visitor.go('clusters/cluster/keys?find=user:31337');
+  await visitor.sees('4 keys found');
+
+  await visitor.go('clusters/cluster/keys');
+  await page.getByRole('button', { name: '[a]*:' }).press('Enter');
   for (const text of [`[a]*:${MARKUP}:`, `[a]*:${MARKUP}:x`]) {
     await visitor.sees(text);
-    // For axe, a row that has scrolled halfway under the top bar is too small.
-    await page.evaluate('scrollTo(0, 0)');
-    await visitor.inspect('single-tree');
     await page.keyboard.press('j');
     await page.keyboard.press('Enter');
   }
-  await visitor.sees('found it');
-  await page.goBack();
-  await page.getByRole('list', { name: 'user:' }).getByRole('link', { name: 'Find by pattern' }).click();
-  await visitor.sees('Search further');
+  expect(await value.locator('mark').innerText()).toBe('ff 00');
+  await visitor.inspect('single-bytes');
+
+  await visitor.go('clusters/cluster/keys/prices');
+  await visitor.press('Next');
+  await visitor.sees('Rows 101 to 200');
+  const csv = await visitor.download('Save all as CSV');
+  expect([csv.trim().split('\n').length, csv.includes('xend"')]).toEqual([5002, true]);
+  await visitor.fill({ 'Search all': 'xend' });
+  await page.getByText('Rows 101 to 200').waitFor({ state: 'detached' });
+  await visitor.inspect('single-elements');
+  await visitor.press('Open (903 B)');
+  await visitor.sees(/^x{900}end$/);
   expect(visitor.faults).toEqual([]);
 });
 

@@ -39,6 +39,7 @@ import { IMPORT_INPUT } from '../imports/input';
 import type { ImportStatus } from '../imports/status';
 import type { FoundKeys, KeyDescription, KeyLevel } from '../keys/answers';
 import { DATABASE, KEY_FIELDS, KEY_TEXT } from '../keys/names';
+import { VALUE_CURSOR } from '../keys/value-view';
 import type { PreviewedPlan } from '../plans/handlers';
 import type { Mistakes } from '../plans/mistakes';
 import type { AdoptionDescription } from '../recovery/adoption';
@@ -279,15 +280,21 @@ export const ROUTES = {
     cursor: v.optional(v.pipe(v.string(), v.regex(/^\d{1,4}-\d{1,20}$/, 'must be from an earlier answer'))),
   }),
   'POST /clusters/{cluster}/keys/tree': keyReader<KeyLevel>(
-    'Scans a part of the keys under a `prefix`, and groups them by their next `:`; its `cursor` continues.',
+    'Scans some keys under a `prefix` that contain `filter`, and sums them up by their next `:`; its `cursor` continues.',
   ).takes({
     prefix: v.optional(KEY_TEXT),
+    filter: v.optional(KEY_TEXT),
     database: KEY_FIELDS.database,
     cursor: v.optional(v.pipe(v.string(), v.regex(/^\d{1,20}$/, 'must be from an earlier answer'))),
   }),
-  'POST /clusters/{cluster}/keys/show': keyReader<KeyDescription>('Returns a key with the start of its value.').takes(
-    KEY_FIELDS,
-  ),
+  'POST /clusters/{cluster}/keys/show': keyReader<KeyDescription>(
+    'Returns a key with `count` rows of its value that contain `filter`; its `cursor` continues.',
+  ).takes({
+    ...KEY_FIELDS,
+    count: v.optional(wholeNumber(1, 2000), 100),
+    filter: v.optional(KEY_TEXT),
+    cursor: v.optional(VALUE_CURSOR),
+  }),
   'POST /clusters/{cluster}/keys/expire': keyWriter<{ ttlMs: number | null }>('Sets when a key expires.').takes({
     ...KEY_FIELDS,
     seconds: v.union([v.literal('never'), wholeNumber(1, 1_000_000_000)], SECONDS_MESSAGE),

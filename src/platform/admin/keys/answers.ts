@@ -22,28 +22,31 @@ export interface FoundKeys {
 
 /** What one part of a scan has found under a prefix. */
 export interface KeyLevel {
-  /** The prefixes that end at the next `:`, with the most keys first. */
-  readonly prefixes: readonly { readonly prefix: string; readonly count: number }[];
-  /** Some of the keys that have no further `:`. */
+  /** The prefixes that end at the next `:`, each with the sum of MEMORY USAGE of its keys. */
+  readonly prefixes: readonly { readonly prefix: string; readonly count: number; readonly bytes: number }[];
+  /** The keys that have no further `:`, and the memory of each. */
   readonly keys: readonly string[];
-  /** The number of keys in this part, with those that neither list has. */
+  readonly keyBytes: readonly number[];
+  /** The number of keys in this part. */
   readonly found: number;
   readonly databaseKeys: number;
-  /** Whether the smallest prefixes were left out. A sum over several parts may then be too low. */
-  readonly lacksPrefixes: boolean;
   /** A request with this cursor continues the scan. It is null at the end. */
   readonly cursor: string | null;
 }
 
-/** The start of a value as a table. A string and a JSON document have one cell. */
+/** A page of a value as a table. A string, a JSON document and an opened cell have one cell. */
 export interface ValueView {
-  /** The bytes of a string, or the elements of another type. A JSON document has null. */
+  /** The bytes of a text, or the elements of a collection. The start of a large JSON document has null. */
   readonly length: number | null;
   readonly columns: readonly string[];
   /** A cell that was cut ends with `…`. */
   readonly rows: readonly (readonly string[])[];
-  /** Whether the rows lack any part of the value. */
+  /** The cells of a collection that were cut. A request with the cursor of one opens it. */
+  readonly cuts: readonly Readonly<{ row: number; column: number; bytes: number; cursor: string }>[];
+  /** Whether a cell was cut, or more follows. */
   readonly isCut: boolean;
+  /** A request with this cursor gets the next page; with a problem, it reads the value anyway. It is null at the end. */
+  readonly cursor: string | null;
   /** Why the value could not be read, or null. */
   readonly problem: string | null;
 }

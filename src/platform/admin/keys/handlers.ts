@@ -18,7 +18,7 @@ import { readValue } from './value-view';
 /** This is longer than a search, and than a proxy holds a command during a failover. */
 const REQUEST_MS_MAX = 20_000;
 
-type KeyCall = Call<'POST /clusters/{cluster}/keys/show'>;
+type KeyCall = Call<'POST /clusters/{cluster}/keys/delete'>;
 
 /** By default the audit log would take the field `key` for a secret. */
 const audited = (input: object): object => input;
@@ -63,7 +63,7 @@ export function keyHandlers({ clock, timers }: World, nodesFor: NodesOf) {
           if (facts === undefined) return null;
           const slot = view?.slotOf(facts.database, name, 0, name.length) ?? null;
           const group = slot === null ? null : (view?.ownerOf(slot)?.id ?? null);
-          return { ...facts, slot, group, value: await readValue(client, name, facts) };
+          return { ...facts, slot, group, value: await readValue(client, clock, facts, call.input) };
         }),
     },
     'POST /clusters/{cluster}/keys/expire': {

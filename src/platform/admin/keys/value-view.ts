@@ -1,167 +1,109 @@
 /**
- * Reads the start of a value.
+ * Reads one page of a value: some rows of a collection, or a piece of a string, of a JSON document or of a cell that was cut.
  *
- * No command returns a part of an element, and one element may have hundreds of megabytes. So a script that only reads cuts
- * them in the data node, and little passes the proxy and the admin. The script takes one element at a time, and stops when
- * it has shown or read enough. It needs nothing that an older release or the Redis of an import lacks.
+ * A cursor is `position,skip,fingerprint,offset` in the terms of value-scripts.ts, so the admin keeps nothing between two requests.
  */
+import * as v from 'valibot';
 import { escapedText } from '../../analysis';
-import { CacheError, MIB } from '../../../base';
+import { CacheError, type Clock } from '../../../base';
 import { printable } from '../../../parts/documents';
 import type { Client } from '../../../net';
-import type { TypeName } from '../../../values';
+import type { CommandArgument } from '../../../resp';
 import type { KeyFacts, ValueView } from './answers';
+import { nameOf } from './names';
+import { SEARCH_MS_MAX } from './search';
+import { CELL_BYTES_MAX, READERS } from './value-scripts';
 
-const ROWS_MAX = 100;
-const CELL_BYTES_MAX = 512;
-/** The limit for a string or a JSON document. */
-const TEXT_BYTES_MAX = 16 * 1024;
-const READ_BYTES_MAX = 4 * MIB;
-/** The names of a JSON object can only be read all at once. */
-const NAMES_MAX = 20_000;
+const FIRST_TEXT_BYTES = 16 * 1024;
+const FURTHER_TEXT_BYTES = 256 * 1024;
 
-/** A cell is returned with one byte more than is shown, which tells that it was cut. */
-const PRELUDE = `
-local key, cellMax, memory = KEYS[1], tonumber(ARGV[1]), tonumber(ARGV[2])
-local rows, length, bytesRead, isCut = {}, false, 0, false
-local function call(command, ...) return redis.call(command, key, ...) end
-local function hasRoom()
-  isCut = isCut or #rows >= ${ROWS_MAX} or bytesRead >= ${READ_BYTES_MAX}
-  return not isCut
-end
-local function add(...)
-  if not hasRoom() then return end
-  local row = {}
-  for i, cell in ipairs({...}) do
-    bytesRead = bytesRead + #cell
-    row[i] = cell:sub(1, cellMax + 1)
-  end
-  rows[#rows + 1] = row
-end
-local function measure(command)
-  length = call(command)
-  isCut = length > 0 and memory / length > ${READ_BYTES_MAX}
-end
-local function eachIndex(visit)
-  for i = 0, length - 1 do
-    if not hasRoom() then return end
-    visit(i)
-  end
-end
-local function scan(command, width)
-  local cursor = '0'
-  for step = 1, ${20 * ROWS_MAX} do
-    if not hasRoom() then break end
-    local page = call(command, cursor, 'COUNT', 1)
-    for i = 1, #page[2], width do add(unpack(page[2], i, i + width - 1)) end
-    cursor = page[1]
-    if cursor == '0' then break end
-  end
-  isCut = #rows < length
-end`;
+export const VALUE_CURSOR = v.pipe(
+  v.string(),
+  v.regex(/^[\d(+-]{0,48},\d{1,9},[\da-f]{0,12},\d{1,10}$/, 'must be from an earlier answer'),
+);
 
-/** It descends into a large document until the parts are small enough to be read. */
-const JSON_SCRIPT = `
-local text, parts = '', 0
-local function write(path)
-  local bytes = redis.call('JSON.DEBUG', 'MEMORY', key, path)[1]
-  parts = parts + 1
-  if not bytes or parts > ${ROWS_MAX} or #text > cellMax then return false end
-  if bytes <= ${READ_BYTES_MAX} then
-    text = text .. call('JSON.GET', path):sub(2, -2)
-    return true
-  end
-  local elements, members = call('JSON.ARRLEN', path)[1], call('JSON.OBJLEN', path)[1]
-  text = text .. (elements and '[' or members and '{' or '"')
-  local names = members and members <= ${NAMES_MAX} and call('JSON.OBJKEYS', path)[1]
-  for i = 1, elements or names and #names or 0 do
-    local step = names and cjson.encode(names[i]):gsub('\\\\/', '/') or i - 1
-    text = text .. (i > 1 and ',' or '') .. (names and step .. ':' or '')
-    if not write(path .. '[' .. step .. ']') then break end
-  end
-  return false
-end
-local hasRun, isWhole = pcall(write, '$')
-if text == '' then error(isWhole) end
-add(text)
-isCut = not (hasRun and isWhole)`;
-
-interface Reader {
-  readonly columns: readonly string[];
-  readonly script: string;
-  readonly cellBytesMax?: number;
-  readonly textOf?: (bytes: Buffer, isCut: boolean) => string;
+export interface WantedPage {
+  /** The number of rows. */
+  readonly count: number;
+  /** Only the rows in which a cell has this text. */
+  readonly filter?: string | undefined;
+  readonly cursor?: string | undefined;
 }
 
-const READERS: Readonly<Record<string, Reader | undefined>> = {
-  string: {
-    columns: ['text'],
-    script: `length = call('STRLEN') add(call('GETRANGE', 0, cellMax))`,
-    cellBytesMax: TEXT_BYTES_MAX,
-  },
-  list: {
-    columns: ['index', 'element'],
-    script: `measure('LLEN') eachIndex(function(i) add(tostring(i), call('LINDEX', i)) end)`,
-  },
-  set: { columns: ['member'], script: `measure('SCARD') scan('SSCAN', 1)` },
-  zset: {
-    columns: ['member', 'score'],
-    script: `measure('ZCARD') eachIndex(function(i) add(unpack(call('ZRANGE', i, i, 'WITHSCORES'))) end)`,
-  },
-  hash: { columns: ['field', 'value'], script: `measure('HLEN') scan('HSCAN', 2)` },
-  stream: {
-    columns: ['id', 'field', 'value'],
-    script: `
-      measure('XLEN')
-      local before = '+'
-      eachIndex(function()
-        local id, cells = unpack(call('XREVRANGE', before, '-', 'COUNT', 1)[1])
-        for i = 1, #cells, 2 do add(id, cells[i], cells[i + 1]) end
-        before = '(' .. id
-      end)`,
-  },
-  'MBbloom--': {
-    columns: ['property', 'value'],
-    script: `
-      length = call('BF.CARD')
-      local info = call('BF.INFO')
-      for i = 1, #info, 2 do add(info[i].ok or info[i], tostring(info[i + 1] or 'none')) end`,
-  },
-  'ReJSON-RL': {
-    columns: ['text'],
-    script: JSON_SCRIPT,
-    cellBytesMax: TEXT_BYTES_MAX,
-    // JSON has escapes of its own, whose backslashes must not be doubled.
-    textOf: (bytes, isCut) => printable(bytes.toString()) + (isCut ? '…' : ''),
-  },
-} satisfies Record<TypeName, Reader>;
-
-const binaryText = (bytes: Buffer, isCut: boolean): string => escapedText(bytes.toString('latin1'), isCut);
+type CutCell = [start: Buffer, size: number, position: Buffer, skip: number, fingerprint: Buffer];
+type Row = (Buffer | number | CutCell)[];
+type Part = [length: number | null, rows: Row[], position?: Buffer | null, skip?: number];
 
 /** A value that cannot be read is no error, because its key can still be shown and deleted. */
-export async function readValue(client: Client, name: Buffer, { bytes, type }: KeyFacts): Promise<ValueView> {
-  const reader = READERS[type];
-  if (reader === undefined) return unread(`there is no view of the type ${type}`);
-  const { cellBytesMax = CELL_BYTES_MAX, columns, script, textOf = binaryText } = reader;
-  const words = [`${PRELUDE}\n${script}\nreturn {length, isCut and 1 or 0, rows}`, 1, name, cellBytesMax, bytes ?? 0];
+export async function readValue(client: Client, clock: Clock, key: KeyFacts, page: WantedPage): Promise<ValueView> {
+  const reader = READERS[key.type];
+  if (reader === undefined) return unread(`there is no view of the type ${key.type}`);
+  const [start, skipped, fingerprint, offset] = (page.cursor ?? ',0,,0').split(',');
+  const textBytes = page.cursor === undefined ? FIRST_TEXT_BYTES : FURTHER_TEXT_BYTES;
+  // The scripts avoid a read that may delay other clients, unless a cursor shows that the user wants it.
+  const memory = page.cursor === undefined ? (key.bytes ?? 0) : 0;
+  const untilMs = clock.monotonicMs() + SEARCH_MS_MAX;
+  const rows: Row[] = [];
+  let place = { position: start, skip: Number(skipped) };
+  for (;;) {
+    const numbers = JSON.stringify([place.skip, Number(offset), page.count - rows.length, textBytes, memory]);
+    const args = [nameOf(key.key), nameOf(page.filter ?? ''), place.position, fingerprint, numbers];
+    const reply = await evaluate(client, [reader.script, 1, ...args]);
+    if (reply instanceof CacheError) return unread(printable(reply.message));
+    const [length, found, position = null, skip = 0] = reply;
+    if (reader.columns === null || fingerprint !== '') {
+      if (found.length === 0) return unread('this element has changed or moved; read the key again');
+      const { bytes, isCut } = startOf(found[0][0] as Buffer, textBytes);
+      const cursor = isCut || position !== null ? [start, skipped, fingerprint, Number(offset) + bytes.length] : null;
+      return textView(key.type, length, bytes, cursor?.join() ?? null);
+    }
+    rows.push(...found);
+    const cursor = position === null ? null : `${String(position)},${skip},,0`;
+    const hasMoved = place.position !== '' || skip > 0 || !/^[0+]$/.test(String(position));
+    if (cursor !== null && !hasMoved && rows.length === 0)
+      return { ...unread('its elements are so large that reading one would delay other clients'), length, cursor };
+    if (cursor === null || rows.length >= page.count || clock.monotonicMs() >= untilMs)
+      return tableView(reader.columns, length, rows, cursor);
+    place = { position: String(position), skip };
+  }
+}
+
+async function evaluate(client: Client, words: readonly CommandArgument[]): Promise<Part | CacheError> {
   let [reply] = await client.pipeline([['EVAL_RO', ...words]]);
   // The source of an import may be older than Redis 7.
   if (reply instanceof CacheError && reply.message.includes('unknown command'))
     [reply] = await client.pipeline([['EVAL', ...words]]);
-  if (reply instanceof CacheError) return unread(printable(reply.message));
-  const [length, lacksRows, rows] = reply as [number | null, number, Buffer[][]];
-  if (lacksRows === 1 && rows.length === 0)
-    return { ...unread('its elements are so large that reading one would delay other clients'), length };
-  const isLong = (cell: Buffer): boolean => cell.length > cellBytesMax;
-  return {
-    length,
-    columns,
-    rows: rows.map((row) => row.map((cell) => textOf(cell.subarray(0, cellBytesMax), isLong(cell)))),
-    isCut: lacksRows === 1 || rows.flat().some(isLong),
-    problem: null,
-  };
+  return reply as Part | CacheError;
+}
+
+/** Does not cut within a character of UTF-8. */
+function startOf(all: Buffer, bytesMax: number): { bytes: Buffer; isCut: boolean } {
+  let end = bytesMax;
+  while (end > bytesMax - 3 && (all[end] & 0xc0) === 0x80) end--;
+  return { bytes: all.subarray(0, end), isCut: all.length > end };
+}
+
+const binaryText = (bytes: Buffer): string => escapedText(bytes.toString('latin1'), false);
+
+function textView(type: string, length: number | null, bytes: Buffer, cursor: string | null): ValueView {
+  // JSON has escapes of its own, whose backslashes must not be doubled.
+  const text = (type === 'ReJSON-RL' ? printable(bytes.toString()) : binaryText(bytes)) + (cursor === null ? '' : '…');
+  return { length, columns: ['text'], rows: [[text]], cuts: [], isCut: cursor !== null, cursor, problem: null };
+}
+
+function tableView(columns: readonly string[], length: number | null, found: Row[], cursor: string | null): ValueView {
+  const cuts: ValueView['cuts'][number][] = [];
+  const rows = found.map((cells, row) =>
+    cells.map((cell, column) => {
+      if (!Array.isArray(cell)) return typeof cell === 'number' ? String(cell) : binaryText(cell);
+      const [start, bytes, ...place] = cell;
+      cuts.push({ row, column, bytes, cursor: `${place.join()},0` });
+      return `${binaryText(startOf(start, CELL_BYTES_MAX).bytes)}…`;
+    }),
+  );
+  return { length, columns, rows, cuts, isCut: cursor !== null || cuts.length > 0, cursor, problem: null };
 }
 
 function unread(problem: string): ValueView {
-  return { length: null, columns: [], rows: [], isCut: true, problem };
+  return { length: null, columns: [], rows: [], cuts: [], isCut: true, cursor: null, problem };
 }

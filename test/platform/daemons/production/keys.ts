@@ -37,7 +37,7 @@ async function inspectKey({ visitor }: Stage, client: Redis): Promise<void> {
   await visitor.inspect('key-search');
   await page.getByRole('link', { name: SHOWN_KEY }).click();
   await visitor.sees(VALUE);
-  await visitor.sees('2 elements, only a part is shown');
+  await visitor.sees('Open (24.4 KiB)');
   await visitor.inspect('key');
 
   await visitor.press('Set expiry');
