@@ -50,6 +50,7 @@ export const changePassword = action({
   verb: 'accounts password',
   title: 'Change my password',
   text: 'All your logins end. Your other tokens stay.',
+  logoutText: 'Your password is changed. Log in with the new one.',
   role: 'viewer',
   fields: [ACCOUNT, argument('oldPassword', 'Old password', { place: 'secret' }), NEW_PASSWORD],
   request: ({ account, oldPassword, password }) =>

@@ -14,8 +14,8 @@ export interface Field {
   readonly label: string;
   /** `cluster`: the option `--cluster`, before the verb. `secret`: never part of the command. */
   readonly place: 'argument' | 'option' | 'cluster' | 'secret';
-  /** `words` are separated by blanks. `lines` are values of a repeated option. */
-  readonly kind?: 'number' | 'check' | 'words' | 'lines' | 'file';
+  /** `words` are separated by blanks. `lines` are values of a repeated option. A `time` is in UTC, as in RFC 3339. */
+  readonly kind?: 'number' | 'check' | 'words' | 'lines' | 'file' | 'time';
   readonly choices?: readonly string[] | 'clusters' | 'hosts';
   /** A title and a sentence for each choice. With them, the choices are radio buttons. */
   readonly meanings?: Readonly<Record<string, readonly [title: string, text: string]>>;
@@ -46,6 +46,10 @@ export interface Action<Answer = unknown> {
   readonly review?: 'plan' | 'drill' | 'rebalance' | 'adoption' | 'change';
   /** The field whose value must be typed again, because the action cannot be undone or disturbs clients. */
   readonly confirm?: string;
+  /** The dialog that opens next, for the same values. */
+  readonly followedBy?: Action;
+  /** The user is logged out afterwards, and is told this. */
+  readonly logoutText?: string;
   /** What to announce when it is done, although it opens another address. */
   readonly success?: string;
   /** The answer is a ticket, with which the file of the dialog is uploaded, or else one is downloaded. */

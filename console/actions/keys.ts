@@ -1,5 +1,5 @@
 /**
- * The actions on one key.
+ * The actions on keys.
  */
 import { api } from '../../src/platform/api';
 import { IS_SINGLE } from '../core/mode';
@@ -40,4 +40,24 @@ export const deleteKey = action({
   success: 'The key is deleted',
   request: ({ cluster, key, ...rest }) => api('POST /clusters/{cluster}/keys/delete', { cluster, key, ...given(rest) }),
   next,
+});
+
+export const undoKeys = action<unknown>({
+  verb: 'backups restore',
+  title: 'Undo changes of keys',
+  text: 'Brings keys back as they were at a past second, from the history of the data nodes. You first see what would change.',
+  fields: [
+    { ...CLUSTER, place: 'cluster' },
+    option('at', 'Back to', { kind: 'time', isRequired: true }),
+    option('match', 'Only keys that match', { placeholder: 'all', hint: 'Such as cart:*. It covers all databases.' }),
+    option('flush', 'Delete the keys that were created later', { kind: 'check' }),
+    option('force', 'Even if they may not fit', { kind: 'check' }),
+  ],
+  review: IS_SINGLE ? 'change' : 'plan',
+  request({ at, cluster: name, flush, force, match }) {
+    const options = { at, ...given({ match }), flush: flush !== '', force: force !== '' };
+    return IS_SINGLE
+      ? api('POST /changes', { verb: 'backups restore', args: [], options, dryRun: true })
+      : api('POST /plans/undo', { name, ...options });
+  },
 });

@@ -57,11 +57,13 @@ export async function send(wanted: ApiRequest, signal?: AbortSignal): Promise<Re
   const { body, method, path } = wanted;
   const sent = token.peek();
   const type = body instanceof File ? 'application/octet-stream' : 'application/json';
+  // The preview of an undo takes the longer, the more data there are.
+  const isEndless = method === 'POST' && path === '/changes';
   const response = await fetch(`api/v1${path}`, {
     method,
     headers: { ...(sent && { authorization: `Bearer ${sent}` }), ...(body && { 'content-type': type }) },
     body: body === undefined ? null : body instanceof File ? body : JSON.stringify(body),
-    signal: signal ?? AbortSignal.timeout(method === 'GET' ? READ_MS_MAX : CHANGE_MS_MAX),
+    signal: signal ?? (isEndless ? null : AbortSignal.timeout(method === 'GET' ? READ_MS_MAX : CHANGE_MS_MAX)),
   }).catch(() => unreachable(wanted));
   if (response.ok) {
     adjustClock(response.headers.get('date'));

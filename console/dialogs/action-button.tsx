@@ -27,7 +27,7 @@ interface Props extends Opening {
 export function ActionButton({ children, kind, ...wanted }: Props) {
   const { role = 'operator', title } = wanted.action;
   const isAllowed = useRole(role);
-  if (IS_SINGLE && !ACTIONS.includes(wanted.action)) return null;
+  if (IS_SINGLE && !ACTIONS.some((each) => each.request === wanted.action.request)) return null;
   return (
     <button
       type="button"

@@ -2,18 +2,20 @@
  * The dialog of an action: its fields and its command, then perhaps a review, then perhaps a result.
  */
 import { useEffect, useState } from 'preact/hooks';
-import type { ApiRequest } from '../../src/platform/api';
-import { completed, type Action, type Values } from '../actions/action';
+import { api, type ApiRequest } from '../../src/platform/api';
+import { completed, wordsOf, type Action, type Values } from '../actions/action';
 import { commandLine } from '../actions/command';
 import { Refusal, request, transfer } from '../core/api';
 import { rightText, useRole } from '../core/fleet';
 import { IS_SINGLE, SINGLE_NAME } from '../core/mode';
 import { refreshResources } from '../core/resources';
 import { go } from '../core/router';
+import { capitalized, distinct } from '../core/words';
 import { Copyable } from '../parts/layout';
 import { Modal } from '../parts/modal';
 import { Loading, Notice, Refused } from '../parts/states';
 import { announce } from '../shell/announcements';
+import { logOut } from '../shell/login';
 import { opening, type Opening } from './action-button';
 import { Fields } from './fields';
 import { REVIEWS, type Review } from './reviews';
@@ -40,7 +42,10 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
   const change = async (sent: ApiRequest): Promise<void> => {
     const file = document.querySelector<HTMLInputElement>('dialog [type=file]')?.files?.[0];
     await refuseTakenName(action, values);
+    await refuseUnknownBusiness(values);
     const answer = await request(sent);
+    if (action.logoutText !== undefined) return logOut(action.logoutText);
+    if (action.followedBy !== undefined) opening.value = { action: action.followedBy, fixed: values };
     if (action.isTransfer) await transfer(answer as { path: string }, file);
     refreshResources();
     if (action.result !== undefined) return setResult(action.result(answer));
@@ -82,7 +87,7 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
           {isFinal && confirm !== undefined && values[confirm] !== '' && result === null && (
             <Confirmation text={values[confirm]} />
           )}
-          {sending.refusal && <Refused refusal={sending.refusal} />}
+          {sending.refusal && <Refused refusal={withLabels(sending.refusal, action)} />}
           {result === null && !(IS_SINGLE && role === 'write-keys') && <Command line={commandLine(action, values)} />}
           <div class="buttons">
             {review !== null && fields.length > 0 && (
@@ -114,6 +119,25 @@ async function refuseTakenName({ unique }: Action, values: Values): Promise<void
   const [field, list] = unique;
   if ((await request(list(values))).some(({ name }) => name === values[field]))
     throw new Refusal('conflict', `'${values[field]}' exists already. Choose another name, or change it in the list`);
+}
+
+/** The API takes any name, because a program may add the hosts later. In a form, an unknown one is a typing error. */
+async function refuseUnknownBusiness({ businesses = '' }: Values): Promise<void> {
+  if (businesses === '') return;
+  const known = distinct((await request(api('GET /hosts'))).map(({ business }) => business));
+  const unknown = wordsOf(businesses).find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new Refusal('invalid', `no host has the business '${unknown}'; there are ${known.join(', ') || 'none'}`);
+}
+
+/** The API begins each reason with the path of its field, such as `matchers.0`. */
+function withLabels(refusal: Refusal, { fields }: Action): Refusal {
+  if (refusal.code !== 'invalid') return refusal;
+  const message = refusal.message.replace(/(?<=^|; )([a-z][\w-]*?)(?:Ms)?(?:\.[\w-]+)*: /g, (_, given: string) => {
+    const field = fields.find(({ name }) => [name, `${name}s`].includes(given));
+    return `${field?.label ?? capitalized(given)}: `;
+  });
+  return new Refusal(refusal.code, message, refusal.hints);
 }
 
 function Confirmation({ text }: { text: string }) {

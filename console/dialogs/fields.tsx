@@ -1,10 +1,13 @@
 /**
  * The inputs for the fields of an action.
  */
-import { useId } from 'preact/hooks';
+import { useId, useState } from 'preact/hooks';
 import { api } from '../../src/platform/api';
+import { timeText } from '../../src/parts/documents';
 import type { Field, Values } from '../actions/action';
+import { timeZone } from '../core/preferences';
 import { useResource } from '../core/resources';
+import { fullTime } from '../core/time';
 import { byName, sentence } from '../core/words';
 
 interface Props {
@@ -87,6 +90,8 @@ function Input(props: InputProps) {
             required
             onChange={(event) => onValue(event.currentTarget.files![0]?.name ?? '')}
           />
+        ) : kind === 'time' ? (
+          <TimeInput id={id} {...props} />
         ) : kind === 'number' ? (
           <input {...text} type="number" min={0} />
         ) : (
@@ -95,6 +100,22 @@ function Input(props: InputProps) {
         <Mistake of={mistake} />
         {hint && <small id={`${id}-hint`}>{hint}</small>}
       </div>
+    </>
+  );
+}
+
+/** The time is typed in the zone in which the console shows times. */
+function TimeInput({ id, onValue, value }: InputProps & { id: string }) {
+  const isUtc = timeZone.value === 'UTC';
+  const onInput = ({ currentTarget }: Event): void => {
+    const atMs = Date.parse((currentTarget as HTMLInputElement).value + (isUtc ? 'Z' : ''));
+    onValue(Number.isNaN(atMs) ? '' : timeText(atMs));
+  };
+  const [first] = useState(value && fullTime(Date.parse(value)).replace(' ', 'T'));
+  return (
+    <>
+      <input id={id} type="datetime-local" step={1} required defaultValue={first} onInput={onInput} />
+      <small>{isUtc ? 'In UTC.' : 'In your time zone.'}</small>
     </>
   );
 }

@@ -16,7 +16,7 @@ import { runPlan } from '../actions/clusters';
 import { DRILL_KINDS } from '../actions/insight';
 import { path } from '../core/paths';
 import { slotCount } from '../core/slots';
-import { counted, distinct, sentence, sum } from '../core/words';
+import { capitalized, counted, distinct, sentence, sum } from '../core/words';
 import { Advice } from '../parts/advice';
 import { Facts } from '../parts/layout';
 import { Notice } from '../parts/states';
@@ -42,14 +42,11 @@ export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> 
     isWide: plan.steps.length > 0,
     next: runPlan.next,
   }),
-  change: (texts: string[], dryRun) => ({
-    view: texts
+  change: (texts: string[], dryRun, { at }) => ({
+    // The preview of an undo follows its lines of progress. It quotes keys, so nothing in it becomes a button.
+    view: (at === undefined ? texts : texts.slice(-1))
       .flatMap((text) => text.split('\n'))
-      .map((line) => (
-        <p>
-          <Advice of={sentence(line)} />
-        </p>
-      )),
+      .map((line) => <p>{at === undefined ? <Advice of={sentence(line)} /> : capitalized(line.trim())}</p>),
     request: { ...dryRun, body: { ...dryRun.body, dryRun: false } },
     button: 'Do it',
   }),

@@ -15,7 +15,8 @@ import { Table } from '../parts/table';
 const ADD_ACCOUNT: Action = {
   ...setAccount,
   title: 'Add account',
-  text: 'It also needs a password or a token.',
+  text: 'You set its password next.',
+  followedBy: { ...setPassword, text: 'The account is added. Without a password, it can only use a token.' },
   unique: ['account', () => api('GET /accounts')],
 };
 

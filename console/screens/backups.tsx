@@ -80,12 +80,13 @@ function Schedules({ destination, failure, schedules }: AnswerOf<'GET /backups/s
 }
 
 function Stored({ backups }: { backups: AnswerOf<'GET /backups'> }) {
+  const isUnreadable = Boolean(useResource(api('GET /backups/status'), SELDOM_MS).data?.failure);
   return (
     <Table
       name="backups"
       rows={[...backups].reverse()}
       keyOf={({ id }) => id}
-      empty="There is no backup yet."
+      empty={isUnreadable ? 'No backup is known, but the destination fails.' : 'There is no backup yet.'}
       columns={[
         { title: 'Cluster', value: ({ spec }) => spec.name },
         { title: 'Made', unit: 'time', value: ({ createdAtMs }) => createdAtMs },

@@ -1,14 +1,15 @@
 /**
  * The wizard that creates a cluster. Nothing changes before its last button.
  */
+import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import type { PreviewedPlan } from '../../src/platform/admin';
 import { api } from '../../src/platform/api';
 import { completed, type Field, type Values } from '../actions/action';
 import { createCluster, runPlan, SPEC } from '../actions/clusters';
 import { commandLine } from '../actions/command';
-import { request } from '../core/api';
-import { go } from '../core/router';
+import { request, token } from '../core/api';
+import { go, param } from '../core/router';
 import { Command } from '../dialogs/action-dialog';
 import { Fields } from '../dialogs/fields';
 import { PlanView } from '../dialogs/plan-view';
@@ -46,11 +47,26 @@ const STEPS: readonly { title: string; question: string; fields: readonly Field[
 ];
 const LAST = STEPS.length - 1;
 
+/** The answers outlast the screen, and each step has an address, so the browser's Back loses nothing. */
+const draft = signal<Partial<Values>>({});
+token.subscribe(() => (draft.value = {}));
+const setIndex = (index: number): void => go(`#/create?step=${index}`);
+
+async function run({ id }: PreviewedPlan): Promise<void> {
+  go(runPlan.next(await request(runPlan.request({ plan: id }))));
+  draft.value = {};
+}
+
 export function Create() {
-  const [index, setIndex] = useState(0);
-  const [entered, setEntered] = useState<Partial<Values>>({});
+  const index = Math.max(0, Math.min(LAST, parseInt(param('step')) || 0));
+  const entered = draft.value;
   const [mistakes, setMistakes] = useState<Partial<Values>>({});
-  const [plan, setPlan] = useState<PreviewedPlan | null>(null);
+  const [planned, setPlan] = useState<PreviewedPlan | null>(null);
+  const plan = index === LAST ? planned : null;
+  const setEntered = (next: Partial<Values>): void => {
+    draft.value = next;
+    setPlan(null);
+  };
   const sending = useSending();
   const values = completed(createCluster, entered);
   /** The way forward ends at the first step that has a mistake. */
@@ -65,10 +81,7 @@ export function Create() {
     setPlan(await request(createCluster.request(values)));
     await readingPause();
   };
-  const proceed = async (): Promise<void> =>
-    plan === null
-      ? open(Math.min(LAST, index + 1))
-      : go(runPlan.next(await request(runPlan.request({ plan: plan.id }))));
+  const proceed = (): Promise<void> => (plan === null ? open(Math.min(LAST, index + 1)) : run(plan));
   const toneOf = (i: number): Tone =>
     STEPS[i].fields.some(({ name }) => mistakes[name])
       ? 'critical'

@@ -134,7 +134,7 @@ function Navigation({ account, isOpen }: { isOpen: boolean; account: string }) {
         <button type="button" class="optional" onClick={() => (overlay.value = 'keys')}>
           Keyboard
         </button>
-        <button type="button" onClick={logOut}>
+        <button type="button" onClick={() => logOut()}>
           Log out
         </button>
       </div>

@@ -95,10 +95,14 @@ export function LinkNeeded() {
   );
 }
 
-/** A token that the user has pasted is only forgotten, because other programs may use it. */
-export function logOut(): void {
+/**
+ * A token that the user has pasted is only forgotten, because other programs may use it.
+ * @param reason is given if the admin has ended the login already
+ */
+export function logOut(reason = ''): void {
   const id = tokenId.value;
-  if (id !== '')
+  logoutReason.value = reason;
+  if (id !== '' && reason === '')
     request(api('DELETE /tokens/{id}', { id })).catch(
       () => (logoutReason.value = 'The login could not be revoked. It ends within 12 hours.'),
     );

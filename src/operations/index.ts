@@ -56,9 +56,9 @@ export { isRefusal, Refusal, refusalOf } from './control/refusal';
 export type { ChangeRequest } from './control/requests';
 export { refuseStrays } from './control/strays';
 export { awaitDaemons, whyNoRoom, type SettingChanges } from './control/setting-checks';
-export { Preview } from './history/preview';
 export { rebuild, type RebuildOptions, type Source } from './history/rebuild';
 export { readHistories, secondText, sourcesAt, type HistoryContext } from './history/sources';
+export { loadAll, prepareUndo } from './history/undo';
 export { accessFinding, isObstacle, leftToMirror, LOGIN_REFUSED, survey, tryAccess } from './import/check';
 export {
   asRunning,

@@ -10,7 +10,8 @@ import { changeShape, setAnySetting } from '../../actions/single';
 import { useTasks } from '../../core/fleet';
 import { IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
-import { SELDOM_MS, useResource } from '../../core/resources';
+import { stored } from '../../core/preferences';
+import { OFTEN_MS, SELDOM_MS, useResource } from '../../core/resources';
 import { screenParts } from '../../core/router';
 import { counted, sizeText, taskTitle } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
@@ -55,6 +56,8 @@ const SINGLE_PARTS = ['backups'];
 export const TABS = ALL_TABS.filter(([part]) => !(IS_SINGLE ? ADMIN_PARTS : SINGLE_PARTS).includes(part));
 /** Roles change without an event of the admin. */
 const NODES_MS = 3000;
+/** The ids of the changes whose notices the user has closed. */
+const dismissed = stored<string>('dismissed', '');
 
 export function tabAddress(cluster: string, part: string): string {
   return path`#/clusters/${cluster}` + (part && `/${part}`);
@@ -103,20 +106,42 @@ export function Cluster({ id: name }: { id: string }) {
           </nav>
         )}
       </div>
-      {IS_SINGLE && <ShapeNotice />}
+      {IS_SINGLE && <ChangeNotices />}
       {task && <TaskNotice task={task} />}
       <Loaded of={cluster}>{(data) => <Tab name={name} cluster={data} health={health} item={item} />}</Loaded>
     </>
   );
 }
 
-function ShapeNotice() {
-  const { data } = useResource(api('GET /changes'));
-  if (!data || data.state === 'done') return null;
+/** The new shape shows by itself, so only an undo says that it is done. */
+function ChangeNotices() {
+  const { data = [] } = useResource(api('GET /changes'), OFTEN_MS);
+  const shown = data.filter(
+    ({ id, state, title }) => !dismissed.value.includes(id) && (state !== 'done' || title === 'Undo'),
+  );
+  const dismiss = (id: string): void => {
+    dismissed.value = data
+      .flatMap((each) => (each.id === id || dismissed.value.includes(each.id) ? each.id : []))
+      .join();
+  };
   return (
-    <Notice tone={toneOf(data.state)} title={data.state === 'failed' ? 'New shape failed' : 'New shape'}>
-      {data.text}
-    </Notice>
+    <>
+      {shown.map(({ id, state, text, title }) => (
+        <Notice
+          tone={state === 'done' ? 'good' : toneOf(state)}
+          title={state === 'running' ? title : `${title} ${state}`}
+          action={
+            state !== 'running' && (
+              <button type="button" class="link" onClick={() => dismiss(id)}>
+                Dismiss
+              </button>
+            )
+          }
+        >
+          {text}
+        </Notice>
+      ))}
+    </>
   );
 }
 

@@ -5,6 +5,7 @@ import type { ComponentChildren } from 'preact';
 import type { AnswerOf, StatusReply } from '../../../src/platform/admin';
 import { api, controlRead, type ControlReplies } from '../../../src/platform/api';
 import { eventSentence } from '../../../src/parts/documents';
+import type { Action } from '../../actions/action';
 import { removeProxy, sendWords, setSetting, transferLeadership } from '../../actions/control';
 import { setAnySetting } from '../../actions/single';
 import { IS_SINGLE } from '../../core/mode';
@@ -18,6 +19,7 @@ import { State, Status } from '../../parts/status';
 import { Table } from '../../parts/table';
 import { Databases } from './databases';
 import { NodeLink, type TabProps } from './tab';
+import { UndoButton } from './undo';
 
 function Reply<Command extends keyof ControlReplies>({
   children,
@@ -206,9 +208,9 @@ function SettingTable({ cluster, rows }: { cluster: string; rows: readonly Setti
         ...(IS_SINGLE ? [{ title: 'Source', value: ({ source }: Setting) => source }] : []),
         {
           title: 'Actions',
-          show: ({ name, of = 'cluster', value }) => (
+          show: ({ choices, name, of = 'cluster', value }) => (
             <ActionButton
-              action={of === 'cluster' ? setSetting : setAnySetting}
+              action={of === 'cluster' ? setSetting : withChoices(choices)}
               fixed={{ cluster, name, server: of === 'data nodes' ? 'yes' : '', proxy: of === 'proxies' ? 'yes' : '' }}
               initial={{ value }}
               kind="link"
@@ -220,6 +222,13 @@ function SettingTable({ cluster, rows }: { cluster: string; rows: readonly Setti
       ]}
     />
   );
+}
+
+function withChoices(choices: readonly string[] | undefined): Action {
+  const fields = setAnySetting.fields.map((field) =>
+    field.name === 'value' && choices ? { ...field, choices } : field,
+  );
+  return { ...setAnySetting, fields };
 }
 
 function Events({ cluster }: { cluster: string }) {
@@ -234,6 +243,7 @@ function Events({ cluster }: { cluster: string }) {
             columns={[
               { title: 'Time', unit: 'time', value: (row) => row['at-ms'] },
               { title: 'Event', value: ({ text }) => eventSentence(text) },
+              { title: 'Actions', show: ({ text }) => <UndoButton cluster={cluster} event={text} /> },
             ]}
           />
         )}

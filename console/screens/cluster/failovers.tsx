@@ -18,7 +18,7 @@ import { failoverDocument } from './failover-document';
 import { Replay } from './replay';
 import { useFailovers, type TabProps } from './tab';
 
-export function Failovers({ item, name }: TabProps) {
+export function Failovers({ cluster, item, name }: TabProps) {
   const failovers = useFailovers(name);
   const { data: running } = useResource(controlRead(name, 'FAILOVER LIST'), OFTEN_MS);
   const { data: status } = useResource(controlRead(name, 'STATUS'));
@@ -40,7 +40,7 @@ export function Failovers({ item, name }: TabProps) {
           {sentence(row.reason)}
         </Notice>
       ))}
-      {chosen && <Details key={chosen.id} cluster={name} failover={chosen} />}
+      {chosen && <Details key={chosen.id} cluster={name} failover={chosen} loss={lossOf(chosen, cluster)} />}
       {failovers.data && item !== '' && !chosen && (
         <Notice tone="unknown" title="Not found">
           The config servers have no report of failover {item}.
@@ -83,8 +83,22 @@ function changeText({ from, to }: Failover): string {
   return to === '' ? `${shortNode(from)} stayed` : `${shortNode(from)} → ${shortNode(to)}`;
 }
 
-function Details({ cluster, failover }: { cluster: string; failover: Failover }) {
-  const { beganAtMs, candidates, group, kind, lostBytes, lostBytesMin, outcome, phases, reason, totalMs } = failover;
+type Figure = readonly [value: string, meaning: string];
+
+/** The report has only what was known when the failover ended. A former master that returns sets aside what the new one lacks. */
+function lossOf({ from, lostBytes, lostBytesMin }: Failover, { nodes, notes }: TabProps['cluster']): Figure {
+  if (lostBytes !== null) return [bytesText(lostBytes), 'of writes lost'];
+  if (lostBytesMin > 0) return [`≥ ${bytesText(lostBytesMin)}`, 'of writes lost'];
+  const former = nodes.find(({ health, id }) => id === from && health === 'up');
+  if (former === undefined) return ['Not known', 'whether writes were lost: the old master has not returned'];
+  const names = [from, `${former.address}:${former.port}`];
+  return notes.some((note) => note.startsWith('set-aside: ') && names.some((name) => note.includes(` ${name} `)))
+    ? ['Set aside', 'the old master is back, with data that the cluster may lack; see Summary']
+    : ['No lost write', 'is on the old master, which is back'];
+}
+
+function Details({ cluster, failover, loss }: { cluster: string; failover: Failover; loss: Figure }) {
+  const { beganAtMs, candidates, group, kind, outcome, phases, reason, totalMs } = failover;
   const longest = [...phases].sort((a, b) => b.endMs - b.startMs - (a.endMs - a.startMs))[0];
   const newest = Math.max(...candidates.map(({ offset }) => offset ?? 0));
   const save = (): void =>
@@ -116,12 +130,7 @@ function Details({ cluster, failover }: { cluster: string; failover: Failover })
                   ? 'from the last answer of the old master to the end'
                   : 'from the request to the end',
               ],
-              lostBytes === null
-                ? [
-                    lostBytesMin > 0 ? `≥ ${bytesText(lostBytesMin)}` : 'Not known',
-                    lostBytesMin > 0 ? 'of writes lost' : 'whether writes were lost: the old master could not be asked',
-                  ]
-                : [bytesText(lostBytes), 'of writes lost'],
+              loss,
               ...(longest ? [[capitalized(longest.name), 'was the longest phase'] as const] : []),
             ]}
           />

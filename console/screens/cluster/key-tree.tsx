@@ -17,6 +17,7 @@ import { Meter } from '../../parts/meters';
 import { Pager, SearchBox } from '../../parts/paging';
 import { Loading, Refused } from '../../parts/states';
 import { keptScans, useScan, type Entry, type Place, type Scan } from './key-scans';
+import { UndoButton } from './undo';
 
 const PAGE_ROWS = 20;
 /** Beyond this, only a filter goes further. */
@@ -48,6 +49,7 @@ export function KeyTree({ cluster, databaseCount = 16 }: { cluster: string; data
       <button type="button" class="button" onClick={scanAgain}>
         Scan again
       </button>
+      <UndoButton cluster={cluster} />
     </>
   );
   return (
@@ -173,6 +175,5 @@ function progressText({ cursor, databaseKeys, found }: Scan, { filter, prefix }:
 /** With a filter, the shortest names come first, because they are the closest matches. */
 function sorted(entries: Entry[], order: string, filter: string): Entry[] {
   if (filter !== '') return entries.sort((a, b) => a.name.length - b.name.length || byName(a.name, b.name));
-  return entries.sort(order === 'name' ? (a, b) => byName(a.name, b.name) : (a, b) => b.bytes - a.bytes);
+  return entries.sort((a, b) => (order === 'name' ? 0 : b.bytes - a.bytes) || byName(a.name, b.name));
 }
-

@@ -201,7 +201,7 @@ function Pages({ first, read }: { first: View | null; read: Read }) {
 
 async function restOf(read: Read, first: string | null): Promise<string> {
   let text = '';
-  for (let cursor = first; cursor !== null; ) {
+  for (let cursor = first; cursor !== null;) {
     const view = await read({ cursor });
     text += textOf(view);
     refuseLargeFile(text.length);

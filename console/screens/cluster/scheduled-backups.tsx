@@ -34,7 +34,7 @@ export function ScheduledBackups() {
                 name="backups"
                 rows={list.backups}
                 keyOf={({ name }) => name}
-                empty="There is no backup yet."
+                empty="The destination lists no backup. If there should be one, check that its disk is mounted."
                 columns={[
                   { title: 'Date', unit: 'time', value: ({ atMs }) => atMs },
                   { title: 'Name', unit: 'code', value: ({ name }) => name, isOptional: true },

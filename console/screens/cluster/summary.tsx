@@ -10,11 +10,12 @@ import { IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { HOUR_MS, valuesOf } from '../../core/series';
-import { distinct, sentence, shortNode } from '../../core/words';
+import { nowMs } from '../../core/time';
+import { counted, distinct, sentence, shortNode } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Advice } from '../../parts/advice';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
-import { Block, Copyable, KeyFigures } from '../../parts/layout';
+import { Block, Copyable, KeyFigures, Time } from '../../parts/layout';
 import { memoryAlertOf, memoryShare, Meter, Sparkline } from '../../parts/meters';
 import { Loaded, Notice } from '../../parts/states';
 import { BAND_NAMES, Status, toneOf } from '../../parts/status';
@@ -23,7 +24,7 @@ import { AlertTable } from '../alerts';
 import { Findings } from './findings';
 import { Machines } from './machines';
 import { LastBackup } from './scheduled-backups';
-import { troubleOf, useMarks, type Node, type TabProps } from './tab';
+import { troubleOf, useFailovers, useMarks, type Node, type TabProps } from './tab';
 
 const CHARTS: readonly ChartSpec[] = [
   { title: 'Requests', note: 'per second', unit: 'count', metrics: { requests: 'all' } },
@@ -33,6 +34,12 @@ const CHARTS: readonly ChartSpec[] = [
   { title: 'Memory', note: 'of the masters', unit: 'bytes', metrics: { usedBytes: 'used' } },
 ];
 
+/** By the first word of the policy. */
+const WHEN_FULL: Partial<Record<string, string>> = {
+  allkeys: 'evicts keys when full',
+  volatile: 'when full, evicts keys that expire, and then refuses writes',
+};
+
 export const Summary = IS_SINGLE ? SingleSummary : ManagedSummary;
 
 function SingleSummary(props: TabProps) {
@@ -41,6 +48,7 @@ function SingleSummary(props: TabProps) {
     <>
       <Findings {...props} />
       <DualWrite {...props} />
+      <Recent {...props} />
       <Totals {...props} />
       <Machines {...props} />
       <Groups {...props} />
@@ -62,6 +70,7 @@ function ManagedSummary(props: TabProps) {
     <>
       {(cluster.task === null || health?.band === 'critical') && <Findings {...props} />}
       <DualWrite {...props} />
+      <Recent {...props} />
       <Totals {...props} />
       <div class="columns">
         <Block
@@ -136,11 +145,28 @@ function DualWrite({ name }: TabProps) {
   );
 }
 
+/** A cluster is soon healthy again after a failover, which would hide that there was one. */
+function Recent({ name }: TabProps) {
+  const [last, ...others] = (useFailovers(name).data ?? []).filter(
+    ({ beganAtMs, kind, outcome }) =>
+      kind !== 'planned' && outcome === 'promoted' && nowMs() - beganAtMs < 24 * HOUR_MS,
+  );
+  if (last === undefined) return null;
+  const link = <a href={path`#/clusters/${name}/failovers/${last.id}`}>Open failover</a>;
+  return (
+    <Notice tone="active" title="Master replaced" action={link}>
+      At <Time atMs={last.beganAtMs} />, {shortNode(last.to)} took over group {last.group} from {shortNode(last.from)}.
+      {others.length > 0 && ` The last day had ${counted(others.length, 'other failover')}.`}
+    </Notice>
+  );
+}
+
 function Totals({ cluster: { spec }, health, name }: TabProps) {
   const { hitShare, keys, limitBytes, requests, usedBytes } = health?.now ?? {};
   const shown = (value: number | undefined, text: (value: number) => string) =>
     value === undefined ? '–' : text(value);
-  const whenFull = memoryAlertOf(spec) === undefined ? 'evicts keys' : 'refuses writes';
+  const whenFull =
+    WHEN_FULL[spec.settings['maxmemory-policy']?.toLowerCase().split('-')[0]] ?? 'refuses writes when full';
   // Both figures are sums over the groups that have answered, so a silent group does not count as free memory.
   const freeBytes = limitBytes && usedBytes !== undefined ? Math.max(0, limitBytes - usedBytes) : undefined;
   const backups = (
@@ -158,9 +184,7 @@ function Totals({ cluster: { spec }, health, name }: TabProps) {
           shown(usedBytes, bytesText),
           spec.maxmemory === 0 ? 'of memory used' : `used of ${bytesText(spec.groups * spec.maxmemory)}`,
         ],
-        limitBytes === 0
-          ? ['No limit', 'maxmemory is not set']
-          : [shown(freeBytes, bytesText), `free; ${whenFull} when full`],
+        limitBytes === 0 ? ['No limit', 'maxmemory is not set'] : [shown(freeBytes, bytesText), `free; ${whenFull}`],
         ...(IS_SINGLE ? [[backups, 'last backup'] as const] : []),
       ]}
     />

@@ -20,6 +20,7 @@ export {
   CLUSTER_SETTINGS,
   DEFAULT_CLUSTER_SETTINGS,
   isRemovedSetting,
+  withSetting,
   type ClusterSettings,
 } from './state/cluster-settings';
 export { treatmentOf } from './api/commands';

@@ -192,7 +192,7 @@ describe('the view of a value', () => {
     ['HSET k f v', 1, [['f', 'v']]],
     ['XADD k 1-1 f v', 1, [['1-1', 'f', 'v']]],
     ['XGROUP CREATE k g $ MKSTREAM', 0, []],
-    ['JSON.SET k $ {"a\\"":[9007199254740993]}', null, [['{"a\\"":[9007199254740993]}']]],
+    ['JSON.SET k $ {"a\\"":[9007199254740993]}', 26, [['{"a\\"":[9007199254740993]}']]],
     ['BF.INSERT k CAPACITY 50 NONSCALING ITEMS a b', 2, expect.arrayContaining([['Capacity', '50']])],
   ])('after %j is whole', async (line, length, rows) => {
     await say(line);
@@ -220,7 +220,11 @@ describe('the view of a value', () => {
     await Promise.all(numbers(500).map((i) => say(`${command} ${elements.slice(10 * i, 10 * i + 10).join(' ')}`)));
     const reached = async (page: Partial<WantedPage>) =>
       (await pagesOf(page)).flatMap(({ rows }) => rows.map((row) => row.find((cell) => cell.startsWith('<')))).sort();
-    expect(await reached({ count: 333 })).toEqual(numbers(5000).map((i) => `<${i}>`).sort());
+    expect(await reached({ count: 333 })).toEqual(
+      numbers(5000)
+        .map((i) => `<${i}>`)
+        .sort(),
+    );
     expect(await reached({ count: 2, filter: '999>' })).toEqual(['<1999>', '<2999>', '<3999>', '<4999>', '<999>']);
   });
 

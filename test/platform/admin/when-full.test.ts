@@ -29,7 +29,10 @@ test('an answer that contradicts the policy is refused', () => {
 });
 
 test('a form gets the mistakes of all its fields at once', () => {
-  const store = { get: (_: unknown, name: string) => (name === 'shop' ? {} : undefined) };
+  const store = {
+    get: (_: unknown, name: string) => (name === 'shop' ? {} : undefined),
+    all: () => [{ business: 'shared' }],
+  };
   const bob = { by: 'bob', sees: (business: string) => business === 'shared' };
   const find = (given: object) => mistakesOf(store as never, bob as never, { ...given });
   expect(find({ name: 'pages', replicas: '2', settings: { 'write-quorum': '2' } })).toEqual({});
@@ -38,5 +41,8 @@ test('a form gets the mistakes of all its fields at once', () => {
     business: 'bob has no rights in business bank',
     groups: 'must be a whole number from 1 to 128',
     settings: 'dir: is set by the platform',
+  });
+  expect(mistakesOf(store as never, { sees: () => true } as never, { name: 'a', business: 'shraed' })).toEqual({
+    business: 'no host has the business shraed; there are shared',
   });
 });

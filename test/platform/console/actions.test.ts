@@ -117,6 +117,7 @@ function exampleOf({ choices, hint, kind, name, place }: Field): string {
   if (place === 'secret') return PASSWORD;
   if (Array.isArray(choices)) return choices.at(-1);
   if (kind === 'check') return 'yes';
+  if (kind === 'time') return '2027-01-31T13:20:07.412Z';
   if (kind === 'number') return '3';
   if (kind === 'words') return 'a=b -@all >p$w';
   if (kind === 'lines') return 'maxmemory-policy=allkeys-lru\r\n\n save=60 1 ';

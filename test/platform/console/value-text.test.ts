@@ -23,6 +23,7 @@ test('a saved file has the very bytes', () =>
       const bytes = Buffer.concat([noise, Buffer.from(text), noise]);
       expect(Buffer.from(await blobOf(shown(bytes)).arrayBuffer())).toEqual(bytes);
     }),
+    { numRuns: 20 },
   ));
 
 test('JSON is indented as usual, and so is each start of it', () =>

@@ -112,10 +112,19 @@ test.skipIf(CHROMIUM === '')('each of 200,000 keys is reached, and each element,
   const client = await connectTo(ports.proxy);
   const parts = ['cart', 'profile', 'orders', 'token', 'visits'];
   for (let first = 0; first < 40_000; first += 1000)
-    await client.command('MSET', ...numbers(1000).flatMap((i) => parts.flatMap((part) => [`user:${first + i}:${part}`, i])));
+    await client.command(
+      'MSET',
+      ...numbers(1000).flatMap((i) => parts.flatMap((part) => [`user:${first + i}:${part}`, i])),
+    );
   await client.command('SET', 'user:31337:cart', String.raw`{"id":9007199254740993,"note":"a  \"b\"\n"}`);
   await client.command('SET', `[a]*:${MARKUP}:x`, Buffer.from('found it\xff\0', 'latin1'));
-  await client.command('HSET', 'prices', ...numbers(5000).flatMap((i) => [`item-${i}`, i]), 'long', `${'x'.repeat(900)}end`);
+  await client.command(
+    'HSET',
+    'prices',
+    ...numbers(5000).flatMap((i) => [`item-${i}`, i]),
+    'long',
+    `${'x'.repeat(900)}end`,
+  );
 
   await visitor.go('clusters/cluster/keys');
   await visitor.sees(/^200 k keys, [\d.]+ MiB$/);
@@ -139,6 +148,7 @@ test.skipIf(CHROMIUM === '')('each of 200,000 keys is reached, and each element,
   await visitor.sees('The key is deleted');
   await visitor.sees('There is no such key now');
   await page.locator('main:focus').waitFor();
+  expect(visitor.faults.splice(0)).toEqual([expect.stringContaining('keys/show')]);
   await visitor.go('clusters/cluster/keys?find=user:31337');
   await visitor.sees('4 keys found');
 

@@ -60,7 +60,8 @@ export class DirectoryDestination implements Destination {
 
   private async attempt<Result>(operation: string, path: string, work: (full: string) => Promise<Result>) {
     const full = join(this.name, path);
-    await access(this.name).catch((cause) => Promise.reject(fileFailed('use the directory', this.name, cause)));
+    // With the dot, a file in the place of the directory fails too.
+    await access(`${this.name}/.`).catch((cause) => Promise.reject(fileFailed('use the directory', this.name, cause)));
     return work(full).catch((cause) => Promise.reject(fileFailed(operation, full, cause)));
   }
 }

@@ -9,6 +9,7 @@
 import * as v from 'valibot';
 import { DEPTH_MAX, TOP_MAX, type Comparison } from '../../analysis';
 import { DAY_MS, HOUR_MS } from '../../../base';
+import { parseTime } from '../../../parts/documents';
 import { DATABASES_WITH_MODE_MAX, GROUP_ID_MAX, GROUPS_MAX } from '../../../slots';
 import type { AccountDescription, Identity } from '../access/account-handlers';
 import { KEY_RIGHTS, type NewToken, type Token } from '../access/accounts';
@@ -335,6 +336,22 @@ export const ROUTES = {
     force: v.optional(v.boolean(), false),
     backup: v.optional(v.boolean(), true),
   }),
+  'POST /plans/undo': operator<PreviewedPlan>(
+    'Plans to bring back the keys that `match` as they were `at` a time, and says which would change.',
+  ).takes({
+    name: NAME,
+    at: v.pipe(
+      v.string('must be text'),
+      v.isoTimestamp('must be a time such as 2027-01-31T14:20:05Z'),
+      v.transform(parseTime),
+      v.minValue(0, 'must be after 1970'),
+    ),
+    match: v.optional(
+      v.pipe(v.string('must be text'), v.nonEmpty('must not be empty'), v.maxLength(KEY_CHARACTERS_MAX)),
+    ),
+    flush: v.optional(v.boolean(), false),
+    force: v.optional(v.boolean(), false),
+  }),
   'POST /plans/delete': operator<PreviewedPlan>('Plans to delete a cluster, after a last `backup`.').takes({
     name: NAME,
     backup: v.optional(v.boolean(), true),
@@ -488,18 +505,18 @@ export const ROUTES = {
 /** `cachectl console` serves some of the admin's routes, and these. */
 export const ALL_ROUTES = {
   ...ROUTES,
-  'GET /settings': viewer<(Record<'name' | 'value' | 'of' | 'source', string> & { only: readonly string[] })[]>(
-    'Lists the values that the settings have now, and where each comes from.',
-  ),
+  'GET /settings': viewer<
+    (Record<'name' | 'value' | 'of' | 'source', string> & { only: readonly string[]; choices?: string[] })[]
+  >('Lists the values that the settings have now, and where each comes from.'),
   'GET /scheduled-backups': viewer<ScheduledBackups | null>('Lists the backups; null if there is no destination.'),
-  'GET /changes': viewer<{ state: 'running' | 'done' | 'failed'; text: string } | null>(
-    'Returns how far the last new shape is.',
+  'GET /changes': viewer<{ id: string; title: string; state: 'running' | 'done' | 'failed'; text: string }[]>(
+    'Returns how far the last new shape and the last undo are.',
   ),
   'POST /changes': operator<string[]>('Runs a verb of cachectl; with `dryRun`, says what it would do.').takes({
-    verb: v.picklist(['groups switch', 'settings set', 'shape']),
+    verb: v.picklist(['groups switch', 'settings set', 'shape', 'backups restore']),
     args: v.array(v.string()),
     options: v.record(
-      v.picklist(['to', 'force', 'server', 'proxy', 'groups', 'replicas']),
+      v.picklist(['to', 'force', 'server', 'proxy', 'groups', 'replicas', 'at', 'match', 'flush']),
       v.union([v.string(), v.boolean()]),
     ),
     dryRun: v.boolean(),

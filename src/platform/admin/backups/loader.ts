@@ -1,5 +1,5 @@
 /**
- * Loads the files of a backup in a process of its own, because decoding a large value takes seconds and much memory.
+ * Loads the files of a backup, or the history of a cluster, in a process of its own, because decoding a large value takes seconds and much memory.
  *
  * The job has passwords, so it travels over the IPC channel. The process ends when that channel closes, and so does not
  * outlive the admin. Files in S3 are first copied to a scratch folder, one at a time, because their checksum must be right
@@ -8,13 +8,26 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, rm } from 'node:fs/promises';
+import { freemem } from 'node:os';
 import { join, resolve } from 'node:path';
-import { CacheError, MINUTE_MS, realWorld, replaceFileLater, type World, packagePath } from '../../../base';
-import type { Client } from '../../../net';
-import { DirectoryDestination, findShortage, loadRdb, Problem, type RdbFile, type Shortage } from '../../../operations';
-import { accessOf, connectWith } from '../clusters/access';
+import { CacheError, MINUTE_MS, realWorld, replaceFileLater, SECOND_MS, type World, packagePath } from '../../../base';
+import {
+  DirectoryDestination,
+  findShortage,
+  loadRdb,
+  notFound,
+  prepareUndo,
+  Problem,
+  readHistories,
+  sourcesAt,
+  type RdbFile,
+  type RestoreContext,
+  type Shortage,
+} from '../../../operations';
+import { accessOf, connectWith, sourceOf } from '../clusters/access';
 import { Control } from '../clusters/control';
-import { nodesOf, type ClusterRecord } from '../clusters/records';
+import { endpointOf, nodesOf, type ClusterRecord } from '../clusters/records';
+import type { Undo } from '../plans/plan';
 import type { Platform } from '../platform';
 import type { Backup } from './records';
 import { pathOf, placeOf } from './storage';
@@ -28,10 +41,15 @@ export interface LoadJob {
   readonly check?: { readonly flushes: boolean };
 }
 
-/** A load counts the keys, and a check looks for a shortage. */
-type Loaded = { readonly keys: number; readonly shortage: Shortage | null };
+export interface UndoJob extends Pick<LoadJob, 'cluster' | 'scratch'> {
+  readonly undo: Undo;
+  readonly isPreview: boolean;
+}
+
+/** A load counts the keys, and a check looks for a shortage. The preview of an undo has lines, and its run counts evictions. */
+type Loaded = Readonly<{ keys: number; shortage: Shortage | null; lines?: readonly string[]; evicted?: number }>;
 type Outcome = Loaded | { readonly failure: string; readonly isLasting: boolean };
-type LoadMessage = Outcome | { readonly percent: number } | { readonly log: Parameters<World['log']> };
+type LoadMessage = Outcome | { readonly progress: string } | { readonly log: Parameters<World['log']> };
 
 const CONNECT_MS_MAX = 10_000;
 
@@ -66,7 +84,7 @@ export async function requireRoom(
 /** Resolves when the process has ended. Rejects with a Problem if another try would fail in the same way. */
 export async function loadInProcess(
   world: World,
-  job: LoadJob,
+  job: LoadJob | UndoJob,
   signal: AbortSignal,
   report: (progress: string) => void,
 ): Promise<Loaded> {
@@ -80,7 +98,7 @@ export async function loadInProcess(
   signal.addEventListener('abort', kill);
   child.once('spawn', () => child.send(job, () => undefined));
   child.on('message', (message: LoadMessage) => {
-    if ('percent' in message) return report(`${message.percent} %`);
+    if ('progress' in message) return report(message.progress);
     if ('log' in message) return world.log(...message.log);
     outcomes.push(message);
     kill();
@@ -98,35 +116,40 @@ export async function loadInProcess(
 }
 
 /** Each connection goes to the next proxy. */
-export function connectorOf({ timers }: World, cluster: ClusterRecord): () => Promise<Client> {
+export function connectorOf({ timers }: World, cluster: ClusterRecord): RestoreContext['connect'] {
   const proxies = nodesOf(cluster, 'proxy').map((node) => accessOf(cluster, node));
   let connections = 0;
-  return () => connectWith(timers, proxies[connections++ % proxies.length], { protocol: 2, limitMs: CONNECT_MS_MAX });
+  return (options) =>
+    connectWith(timers, proxies[connections++ % proxies.length], { ...options, protocol: 2, limitMs: CONNECT_MS_MAX });
 }
 
 /** The work of that process. Never rejects. */
-export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => void): Promise<void> {
-  const { backup, check, cluster } = job;
+export async function runLoadJob(job: LoadJob | UndoJob, tell: (message: LoadMessage) => void): Promise<void> {
   const world = realWorld({ log: (...log) => tell({ log }) });
   const { signal } = new AbortController();
-  const connect = connectorOf(world, cluster);
-  let told = -1;
+  const connect = connectorOf(world, job.cluster);
+  let told = '';
+  const report = (progress: string): void => {
+    if (progress !== told) tell({ progress });
+    told = progress;
+  };
+  const control = new Control(world.timers, job.cluster);
+  const context = { connect, control, signal, world, patienceMs: MINUTE_MS, report };
+  if ('undo' in job)
+    return goBack(context, job).then(tell, (error: Error) =>
+      tell({ failure: error.message, isLasting: error instanceof Problem || job.isPreview }),
+    );
+  const { backup, check } = job;
   let keys = 0;
   let done = 0;
   let current = '';
   const files = filesOf(world, job, signal, (name) => (current = name));
   try {
-    if (check !== undefined) {
-      const control = new Control(world.timers, cluster);
-      const context = { connect, control, signal, world, patienceMs: MINUTE_MS, report: () => undefined };
-      return tell({ keys, shortage: await findShortage(context, files, check.flushes) });
-    }
+    if (check !== undefined) return tell({ keys, shortage: await findShortage(context, files, check.flushes) });
     for await (const file of files) {
-      const loaded = await loadRdb(world, file, connect, signal, (share) => {
-        const percent = Math.floor((100 * (done + share)) / backup.files.length);
-        if (percent !== told) tell({ percent });
-        told = percent;
-      });
+      const loaded = await loadRdb(world, file, connect, signal, (share) =>
+        report(`${Math.floor((100 * (done + share)) / backup.files.length)} %`),
+      );
       keys += loaded.keys;
       done++;
     }
@@ -139,6 +162,25 @@ export async function runLoadJob(job: LoadJob, tell: (message: LoadMessage) => v
     const subject = isOfFile ? `${current} of backup ${backup.id} cannot be loaded: ` : '';
     tell({ failure: subject + (error as Error).message, isLasting });
   }
+}
+
+async function goBack(target: RestoreContext, { cluster, isPreview, scratch, undo }: UndoJob): Promise<Loaded> {
+  const context = { ...target, loginAt: loginsOf(cluster) };
+  // An admin that was killed in this step has left its files.
+  await rm(scratch, { recursive: true, force: true });
+  await mkdir(scratch, { recursive: true, mode: 0o700 });
+  const sources = sourcesAt(context, await readHistories(context), undo.atMs / SECOND_MS, scratch);
+  const prepared = await prepareUndo(target, sources, { ...undo, folder: scratch, freeBytes: freemem() });
+  const { lines, shortage } = prepared;
+  if (shortage !== null)
+    throw new Problem('refused', `${shortage.text}. No key was restored; raise maxmemory to ${shortage.needed} first`);
+  return { shortage, ...(isPreview ? { keys: 0, lines } : await prepared.run()) };
+}
+
+/** Finds the login at a data node by its address. */
+export function loginsOf(cluster: ClusterRecord) {
+  return (member: string) =>
+    sourceOf(accessOf(cluster, cluster.nodes.find((node) => endpointOf(node) === member) ?? notFound('node', member)));
 }
 
 /** A file is there only until the next is asked for. */

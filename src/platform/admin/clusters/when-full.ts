@@ -25,5 +25,9 @@ export function withPolicy(spec: ClusterSpec, given: Partial<ClusterSpec>): Clus
 
 /** Completes "When it is full, it …". */
 export function whenFullText(spec: ClusterSpec): string {
-  return evicts(spec) ? `evicts keys (${spec.settings[POLICY]})` : 'refuses writes';
+  if (!evicts(spec)) return 'refuses writes';
+  const policy = spec.settings[POLICY];
+  return /^volatile/i.test(policy)
+    ? `evicts keys that expire (${policy}), and then refuses writes`
+    : `evicts keys (${policy})`;
 }

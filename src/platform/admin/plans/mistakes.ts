@@ -6,6 +6,7 @@ import { checked } from '../api/inputs';
 import type { Requester } from '../api/route';
 import { CLUSTERS } from '../clusters/records';
 import { DEFAULT_SPEC, SPEC, SPEC_FIELDS, specOf } from '../clusters/spec';
+import { HOSTS } from '../hosts/records';
 import type { Store } from '../store';
 
 /** A message for each field that has a mistake. */
@@ -35,5 +36,8 @@ export function mistakesOf(store: Store, requester: Requester, given: Readonly<R
   const { business, name } = specOf(DEFAULT_SPEC, inputOf(valid));
   if (valid.has('name') && store.get(CLUSTERS, name) !== undefined) mistakes['name'] = 'is the name of another cluster';
   if (!requester.sees(business)) mistakes['business'] ??= `${requester.by} has no rights in business ${business}`;
+  const known = [...new Set(store.all(HOSTS).map((host) => host.business))].filter((each) => requester.sees(each));
+  if (known.length > 0 && !known.includes(business))
+    mistakes['business'] ??= `no host has the business ${business}; there are ${known.join(', ')}`;
   return mistakes;
 }

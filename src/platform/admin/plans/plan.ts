@@ -11,6 +11,14 @@ export interface SlotTransfer {
   readonly to: number;
 }
 
+export interface Undo {
+  readonly atMs: number;
+  /** A pattern as for SCAN; null for all keys. */
+  readonly pattern: string | null;
+  readonly flushes: boolean;
+  readonly isForced: boolean;
+}
+
 export interface ModeChange {
   readonly database: number;
   readonly from: DatabaseMode;
@@ -44,6 +52,8 @@ export interface StepFields {
   'check-backup': { readonly backup: string; readonly flushes?: boolean; readonly isForced?: boolean };
   /** Loads keys and functions into a cluster that is in use. */
   'restore-data': { readonly backup: string; readonly flushes: boolean; readonly isForced?: boolean };
+  /** Brings keys back from the history of the data nodes. */
+  'go-back': Undo;
   /** Fails if a new cluster has evicted keys of its backup. */
   'check-keys': object;
   certify: object;
@@ -84,6 +94,7 @@ export interface Plan {
     | 'restart'
     | 'backup'
     | 'restore'
+    | 'undo'
     | 'delete'
     | 'rotate-password'
     | 'rotate-secret'

@@ -9,6 +9,7 @@
  */
 import { MINUTE_MS, sum } from '../../../base';
 import { Problem, refuseStrays, refuseUnfinishedRestore, whyNotRestorable } from '../../../operations';
+import { printable, timeText } from '../../../parts/documents';
 import {
   batchesOf,
   ClusterView,
@@ -21,7 +22,7 @@ import {
 } from '../../../slots';
 import { hashOf, newSecret } from '../access/secrets';
 import { changedPort, requireFreeName, requireOnePort } from '../addresses/dns-name';
-import { requireRoom, scratchOf } from '../backups/loader';
+import { loadInProcess, requireRoom, scratchOf } from '../backups/loader';
 import type { Backup } from '../backups/records';
 import { droppedNames, requireSameTls } from '../certificates/spec';
 import { Control, type SlotMeasures } from '../clusters/control';
@@ -57,7 +58,7 @@ import {
   restoredWholes,
 } from './databases';
 import { shapeWithRoom } from './making-room';
-import type { Plan, SlotTransfer, Step } from './plan';
+import type { Plan, SlotTransfer, Step, Undo } from './plan';
 import { BACK_UP, stepsOfChange, stepsOfCreation, stepsOfDeletion, stepsOfRestart } from './sequence';
 import { requireRoomForSettings } from './settings-room';
 import { shapeOf, type Shape } from './shape';
@@ -73,6 +74,8 @@ import {
 const KEEP_MS = 15 * MINUTE_MS;
 const KEPT_MAX = 200;
 const ROOM_CHECK_MS_MAX = 10_000;
+/** Reverse proxies often give up after a minute. */
+const PREVIEW_MS_MAX = 50_000;
 const DEFAULT_WEIGHT = 100;
 export const NO_NODES = { nodes: [], lastNumbers: { config: 0, server: 0, proxy: 0, balancer: 0 } } as const;
 
@@ -191,15 +194,13 @@ export class Planner {
     const control = new Control(this.platform.world.timers, cluster);
     const view = await control.view();
     if (options.backup) await refuseUnfinishedRestore(control, spec.name);
-    if (view.dualWrite !== null)
-      throw new Problem(
-        'conflict',
-        'a restore would change the other server of the import too; finish or cancel that first',
-      );
+    refuseDualWrite(view);
     const obstacle = options.force ? null : whyNotRestorable(backup, view);
     if (obstacle !== null)
       throw new Problem('refused', obstacle, { hints: [`that with --cluster ${spec.name}`, '--force'] });
-    const shortage = await this.checkRoomBriefly(cluster, backup, options);
+    const shortage = await this.briefly(ROOM_CHECK_MS_MAX, (scratch, signal) =>
+      requireRoom(this.platform.world, { settings: this.platform.settings, backup, cluster, scratch }, options, signal),
+    );
     const fields = { backup: id, flushes: options.flush, isForced: options.force };
     const steps: Step[] = [
       { does: 'check-backup', ...fields, text: `check the files of backup ${id}, and that they fit` },
@@ -213,13 +214,27 @@ export class Planner {
     return this.complete('restore', cluster, unchanged(cluster), steps, warnings);
   }
 
-  /** A large backup takes longer than a request may. The first step of the task checks again, and without a limit. */
-  private checkRoomBriefly(cluster: ClusterRecord, backup: Backup, options: Record<'flush' | 'force', boolean>) {
+  async undo(cluster: ClusterRecord, undo: Undo): Promise<Plan> {
+    const { world } = this.platform;
+    refuseDualWrite(await new Control(world.timers, cluster).view());
+    const preview = await this.briefly(PREVIEW_MS_MAX, (scratch, signal) =>
+      loadInProcess(world, { cluster, scratch, undo, isPreview: true }, signal, () => undefined),
+    );
+    const keys = undo.pattern === null ? 'all keys' : `the keys that match ${printable(undo.pattern)}`;
+    const steps: Step[] = [{ does: 'go-back', ...undo, text: `bring ${keys} back to ${timeText(undo.atMs)}` }];
+    const warnings = [
+      ...(preview?.lines ?? ['there is no preview, because the history could not be read in time']),
+      'to take this back, go back to the time at which its task began',
+    ];
+    return this.complete('undo', cluster, unchanged(cluster), steps, warnings);
+  }
+
+  /** Much data take longer than a request may, which gives null. The task checks again, and without a limit. */
+  private briefly<Result>(limitMs: number, check: (scratch: string, signal: AbortSignal) => Promise<Result>) {
     const { platform } = this;
-    const job = { settings: platform.settings, backup, cluster, scratch: scratchOf(platform, newSecret()) };
     const control = new AbortController();
-    const cancel = platform.world.timers.after(ROOM_CHECK_MS_MAX, () => control.abort());
-    return requireRoom(platform.world, job, options, control.signal)
+    const cancel = platform.world.timers.after(limitMs, () => control.abort());
+    return check(scratchOf(platform, newSecret()), control.signal)
       .catch((error: unknown) => {
         if (error instanceof Problem) throw error;
         return null;
@@ -372,4 +387,12 @@ async function transfersOf(
     from: source,
     to: target,
   }));
+}
+
+function refuseDualWrite({ dualWrite }: ClusterView): void {
+  if (dualWrite !== null)
+    throw new Problem(
+      'conflict',
+      'a restore would change the other server of the import too; finish or cancel that first',
+    );
 }

@@ -24,7 +24,7 @@ import { backupLister } from './backup-list';
 import { Observer, type SingleReach } from './observer';
 
 export type WantedChange = Call<'POST /changes'>['input'];
-export type RunningChange = NonNullable<AnswerOf<'GET /changes'>>;
+export type RunningChange = AnswerOf<'GET /changes'>[number];
 
 export interface SingleOptions {
   readonly bind: string;
@@ -34,7 +34,7 @@ export interface SingleOptions {
   readonly reachOf: (facts: DualWriteFactsReply | null) => SingleReach;
   readonly control: ConfigClient;
   /** The verbs of cachectl that have several steps. */
-  readonly changes: { readonly last: RunningChange | null; make(wanted: WantedChange): Promise<string[]> };
+  readonly changes: { readonly last: RunningChange[]; make(wanted: WantedChange): Promise<string[]> };
   readonly settings: () => Promise<AnswerOf<'GET /settings'>>;
   /** Resolves with null if there is no destination for scheduled backups. */
   readonly dumps: () => Promise<Dumps | null>;

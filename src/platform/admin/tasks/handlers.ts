@@ -65,7 +65,7 @@ export function taskHandlers(
     async 'POST /tasks/{id}/abandon'(call) {
       const task = steer(call, 'abandoned');
       const cluster = store.get(CLUSTERS, task.cluster);
-      const hasLoaded = store.get(PLANS, task.id)!.steps.some(({ does }) => /^restore(-data)?$/.test(does));
+      const hasLoaded = store.get(PLANS, task.id)!.steps.some(({ does }) => /^(restore(-data)?|go-back)$/.test(does));
       // The operator keeps the keys as they are, so backups go on. A cluster that does not answer says later how to end it.
       if (hasLoaded && cluster !== undefined)
         await new Control(world.timers, cluster).change('RESTORE END').catch(() => undefined);

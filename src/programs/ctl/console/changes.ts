@@ -1,28 +1,33 @@
 /**
  * Changes: says what a verb of cachectl would do, and runs it for the console.
  *
- * A new shape may take hours, so it goes on after its request was answered. Its progress is in the config servers, and the
- * next shape ends it, as Ctrl-C would.
+ * A new shape or an undo may take hours, so it goes on after its request was answered. The progress of a shape is in the
+ * config servers, and the next shape ends it, as Ctrl-C would.
  */
-import { decodeUtf8, realTimers, sleep } from '../../../base';
-import { CLUSTER_SETTINGS } from '../../../nodes/config';
+import { randomUUID } from 'node:crypto';
+import { decodeUtf8, formatMemory, periodRule, realTimers, sleep } from '../../../base';
+import { CLUSTER_SETTINGS, withSetting, type ClusterSettings } from '../../../nodes/config';
 import { Problem } from '../../../operations';
 import { memberProblem, riskOf } from '../../../parts/views';
 import type { RunningChange, WantedChange } from '../../../platform/admin';
 import { CONTROL_WORDS } from '../../../platform/api';
 import { TABLES } from '../daemon-settings';
+import { fail } from '../dump/verbs';
 import { failureOf } from '../failure';
 import { chosen, daemonSettingOf, requireRoom, SETTING_VERBS } from '../setting-verbs';
 import { SHAPE_VERB } from '../shape/verb';
 import type { VerbContext, VerbOptions } from '../verb';
 
 /** Most refusals come within this time, and are then shown in the dialog. */
-const SHAPE_ANSWER_MS = 1000;
+const ANSWER_MS = 1000;
+/** The start of the line in which a restore names the command that takes it back. */
+const WAY_BACK = 'to undo this restore: ';
 
 type Preview = (context: VerbContext, options: VerbOptions) => Promise<void>;
 
 const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
   shape: (context, options) => SHAPE_VERB.steps!(context, [], { ...options, dryRun: true }),
+  'backups restore': (context, options) => undo(context, options, true),
 
   async 'groups switch'({ args: [group], control, say }, { to }) {
     const members = (await control.read('NODE LIST')).filter((row) => String(row.group) === group);
@@ -38,7 +43,9 @@ const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
   async 'settings set'({ args: [given = '', text = ''], control, say }, options) {
     const own = Object.entries(CLUSTER_SETTINGS).find(([name]) => name === given.toLowerCase());
     if (own !== undefined) {
-      say(`${own[0]} goes from ${(await control.read('SETTINGS'))[own[0]]} to ${text}, at once`);
+      const settings = await control.read('SETTINGS');
+      requireValid(settings as ClusterSettings, own[0] as keyof typeof CLUSTER_SETTINGS, text);
+      say(`${own[0]} goes from ${settings[own[0]]} to ${text}, at once`);
       return say(own[1].does);
     }
     const setting = await daemonSettingOf(given, text, chosen(options));
@@ -47,10 +54,13 @@ const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
     if (daemon === 'server') await requireRoom({ control }, { [name]: value });
     const { common, proxySettings } = await control.view();
     const kept = (daemon === 'server' ? common : proxySettings).find((entry) => entry.name === name);
-    const { does, immutable } = (await TABLES[daemon]()).settings.table[name].traits;
-    const before = kept ? `'${decodeUtf8(kept.value)}'` : 'the value of their flags or the default';
+    const { traits } = (await TABLES[daemon]()).settings.table[name];
+    const { does, immutable } = traits;
+    const before = kept
+      ? `'${readableValue(traits, decodeUtf8(kept.value))}'`
+      : 'the value of their flags or the default';
     say(
-      `All ${daemon === 'server' ? 'data nodes' : 'proxies'} get ${name} '${value}' ${immutable ? 'at their next start' : 'at once'}, in place of ${before}`,
+      `All ${daemon === 'server' ? 'data nodes' : 'proxies'} get ${name} '${readableValue(traits, value)}' ${immutable ? 'at their next start' : 'at once'}, in place of ${before}`,
     );
     if (does) say(does);
     const risk = daemon === 'server' ? riskOf(name, value) : null;
@@ -58,42 +68,95 @@ const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
   },
 };
 
+/** A size gets its unit, as in `100mb`. */
+export function readableValue({ takes = '' }: { takes?: string }, value: string): string {
+  return takes.startsWith('size') && /^\d{1,15}$/.test(value) ? formatMemory(Number(value)) : value;
+}
+
+function requireValid(settings: ClusterSettings, name: keyof typeof CLUSTER_SETTINGS, text: string): void {
+  if (name === 'backup-every' || name === 'backup-keep') {
+    const { message, pattern } = periodRule(name === 'backup-every' ? 'never' : 'forever');
+    if (text !== '0' && !pattern.test(text)) throw new Problem('invalid', `${name} ${message}`);
+  } else {
+    withSetting(settings, name, /^\d+$/.test(text) ? Number(text) : NaN);
+  }
+}
+
+/** The verb asks before it changes a key, so a refusal ends it after its preview. */
+async function undo(context: VerbContext, options: VerbOptions, isPreview: boolean): Promise<void> {
+  if (options.at === undefined) throw new Problem('invalid', 'an undo needs a time');
+  const declined = new Error('declined');
+  const confirm = (): Promise<void> => (isPreview ? Promise.reject(declined) : Promise.resolve());
+  const { restoreFiles } = await import('../dump/steps');
+  await restoreFiles({ ...context, confirm }, [], options).catch((error: Error) => error === declined || fail(error));
+}
+
 export class Changes {
-  last: RunningChange | null = null;
+  last: RunningChange[] = [];
   private reshaping = new AbortController();
 
-  constructor(private readonly contextOf: () => VerbContext) {}
+  /** @param logins the options of the console, which may name files of passwords */
+  constructor(
+    private readonly contextOf: () => VerbContext,
+    private readonly logins: VerbOptions,
+  ) {}
 
   /** Resolves with what the verb has printed. */
-  async make({ args, dryRun, options, verb }: WantedChange): Promise<string[]> {
+  async make({ args, dryRun, options: given, verb }: WantedChange): Promise<string[]> {
     const lines: string[] = [];
     const context = this.printingTo((line) => void lines.push(line), args);
-    const words = CONTROL_WORDS[verb](args, options);
+    const { proxyPasswordFile, serverPasswordFile } = this.logins;
+    const options = { ...given, proxyPasswordFile, serverPasswordFile };
     try {
       if (dryRun) await PREVIEWS[verb](context, options);
-      else if (verb === 'shape') await Promise.race([this.reshape(options), sleep(realTimers, SHAPE_ANSWER_MS)]);
-      else if (verb === 'groups switch') await context.control.send(words, 'with-id');
-      else await SETTING_VERBS.find(({ name }) => name === verb)!.steps!(context, words, options);
+      else if (verb === 'shape') await this.reshape(options);
+      else if (verb === 'backups restore') await this.restore(options);
+      else if (verb === 'groups switch') await context.control.send(CONTROL_WORDS[verb](args, options), 'with-id');
+      else
+        await SETTING_VERBS.find(({ name }) => name === verb)!.steps!(
+          context,
+          CONTROL_WORDS[verb](args, options),
+          options,
+        );
     } catch (error) {
       throw new Problem('refused', failureOf(error).message, { hints: lines });
     }
     return lines;
   }
 
-  private async reshape(options: VerbOptions): Promise<void> {
+  private reshape(options: VerbOptions): Promise<void> {
     this.reshaping.abort();
     this.reshaping = new AbortController();
-    const change: RunningChange = { state: 'running', text: '' };
-    const context = this.printingTo((line) => void (change.text = line), []);
-    this.last = change;
-    try {
-      await SHAPE_VERB.steps!({ ...context, signal: this.reshaping.signal }, [], options);
-      change.state = 'done';
-    } catch (error) {
-      change.state = 'failed';
-      change.text = (error as Error).message;
-      if (this.last === change) throw error;
-    }
+    const { signal } = this.reshaping;
+    return this.begin('New shape', (context) => SHAPE_VERB.steps!({ ...context, signal }, [], options));
+  }
+
+  private restore(options: VerbOptions): Promise<void> {
+    if (this.last.some(({ state, title }) => title === 'Undo' && state === 'running'))
+      throw new Problem('conflict', 'another undo has not ended');
+    return this.begin('Undo', (context) => {
+      let wayBack = '';
+      const say = (line: string): void => {
+        if (line.startsWith(WAY_BACK)) wayBack = `; ${line}`;
+        else context.say(line);
+      };
+      return undo({ ...context, say, show: (_, text) => say(text + wayBack) }, options, false);
+    });
+  }
+
+  /** Resolves when the work ends, or goes on without a request. */
+  private begin(title: string, work: (context: VerbContext) => Promise<void>): Promise<void> {
+    const change: RunningChange = { id: randomUUID(), title, state: 'running', text: '' };
+    this.last = [...this.last.filter((each) => each.title !== title), change];
+    const working = work(this.printingTo((line) => void (change.text = line), [])).then(
+      () => void (change.state = 'done'),
+      (error: Error) => {
+        change.state = 'failed';
+        change.text = error.message;
+        if (this.last.includes(change)) throw error;
+      },
+    );
+    return Promise.race([working, sleep(realTimers, ANSWER_MS)]);
   }
 
   private printingTo(say: (line: string) => void, args: readonly string[]): VerbContext {

@@ -7,14 +7,15 @@ import { addressText, isLoopback } from '../../../net';
 import type { DualWriteFactsReply } from '../../../nodes/config';
 import { Caller, ConfigClient, isRefusal } from '../../../operations';
 import { serveSingle, type SingleReach } from '../../../platform/admin';
-import { effectiveSettings } from '../effective-settings';
+import { OWNERS, TABLES } from '../daemon-settings';
+import { effectiveSettings, type EffectiveSetting } from '../effective-settings';
 import { EXIT, Failure } from '../failure';
 import { callerOptions, checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from '../login';
 import { findMachineLogin, type MachineLogin } from '../machine-login';
 import { askProxyOf } from '../relay';
 import { countOf } from '../shape/verb';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
-import { Changes } from './changes';
+import { Changes, readableValue } from './changes';
 
 const FIRST_CALL_MS_MAX = 3000;
 
@@ -37,8 +38,8 @@ export async function serveConsole(context: VerbContext, options: VerbOptions): 
     port: wantedPort,
     isReadOnly: options.readOnly === true,
     control,
-    changes: new Changes(() => ({ ...context, control, login: loginNow() })),
-    settings: () => effectiveSettings(control, { ...loginNow(), options }),
+    changes: new Changes(() => ({ ...context, control, login: loginNow() }), options),
+    settings: async () => Promise.all((await effectiveSettings(control, { ...loginNow(), options })).map(forForm)),
     async dumps() {
       const login = loginNow();
       return login.backups === undefined ? null : (await import('../dump/steps')).dumpsOf({ ...context, login });
@@ -56,6 +57,13 @@ export async function serveConsole(context: VerbContext, options: VerbOptions): 
       : 'warning: the token, the keys and their values cross the network unencrypted',
   );
   await new Promise(() => undefined);
+}
+
+async function forForm(row: EffectiveSetting) {
+  if (row.of === 'cluster') return row;
+  const { traits } = (await TABLES[row.of === OWNERS.server ? 'server' : 'proxy']()).settings.table[row.name];
+  const choices = /^one of (.*)/.exec(traits.takes ?? '')?.[1].split(', ');
+  return { ...row, value: readableValue(traits, row.value), ...(choices && { choices }) };
 }
 
 function reachOf(

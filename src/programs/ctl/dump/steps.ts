@@ -14,8 +14,9 @@ import {
   type HistoryContext,
   findShortage,
   hasKeys,
-  loadRdb,
+  loadAll,
   logIn,
+  prepareUndo,
   Problem,
   readManifest,
   recognize,
@@ -40,7 +41,7 @@ import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../ve
 import { hasLostWrites, isUnacknowledged, replayLostWrites } from './lost-writes';
 import { isFolder, snapshotOfFolder } from './set-aside';
 import { restoreLayout, restoreSettings, restoreUsers } from './setup';
-import { awaitUndoPoint, keepsHistory, pastOf, previewed } from './undo';
+import { awaitUndoPoint, keepsHistory, pastOf, rebuildOptions } from './undo';
 
 interface Input {
   readonly name: string;
@@ -107,7 +108,7 @@ export async function restoreFiles(
 
 /** With `--at` or `--match`, a restore shows first what it would do. */
 async function restoreChosen(context: VerbContext, paths: readonly string[], options: VerbOptions): Promise<void> {
-  const { at, backup, match } = valuesOf(options);
+  const { at, backup } = valuesOf(options);
   if (
     options.withSettings === true ||
     paths.some(hasLostWrites) ||
@@ -139,10 +140,13 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
         owns: null,
         skipsUnknownKeys,
       }));
-    const { counts, files, preview, text } = await previewed(target, sources, folder.path, options);
-    context.say(`back to ${origin}:\n${text}`);
-    const flushesAll = options.flush === true && match === undefined;
-    if (options.force !== true) refuseShortage(target, await findShortage(target, files, flushesAll), false);
+    const prepared = await prepareUndo(target, sources, {
+      ...rebuildOptions(options, folder.path),
+      flushes: options.flush === true,
+      isForced: options.force === true,
+    });
+    context.say([`back to ${origin}:`, ...prepared.lines].join('\n  '));
+    refuseShortage(target, prepared.shortage, false);
     await context.confirm(options, {
       question: 'Restore them?',
       yesDoes: 'restores them',
@@ -151,33 +155,12 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
     const undo =
       past === null && !(await keepsHistory(target)) ? null : await awaitUndoPoint(target, past?.aheadMs ?? 0, options);
     if (undo !== null) context.say(`to undo this restore: ${undo}`);
-    const load = async (): Promise<number> => {
-      if (options.flush === true) await preview.flush(match ?? null);
-      return loadAll(target, files);
-    };
-    // The keys of a past second have been in this cluster, so they fit its layout.
-    const layout = past === null ? unpacked.layout : { rules: [] };
-    const restored = await restore(target, {
-      layout,
-      load,
-      flushes: false,
-      isPartial: match !== undefined,
-      isForced: options.force === true,
-    });
-    const outcome = { ...restored, ...counts, undo };
+    const restored = await prepared.run(past === null ? unpacked.layout : undefined);
+    const outcome = { ...restored, ...prepared.counts, undo };
     showOutcome(context, outcome, `restored ${countText(restored.keys)} keys`, options);
   } finally {
     folder.remove();
   }
-}
-
-async function loadAll({ connect, report, signal, world }: RestoreContext, files: readonly RdbFile[]): Promise<number> {
-  let keys = 0;
-  for (const [i, file] of files.entries()) {
-    const progress = (share: number): void => report(`${Math.floor((100 * (i + share)) / files.length)} %`);
-    keys += (await loadRdb(world, file, connect, signal, progress)).keys;
-  }
-  return keys;
 }
 
 /** @param mayFlush whether the input is a whole backup, so that `--flush` is a remedy */

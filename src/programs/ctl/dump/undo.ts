@@ -1,17 +1,14 @@
 /**
- * `--at` and `--match` of `slotcache backups`: the keys of a past second, and a restore that first shows what it would do.
+ * `--at` and `--match` of `slotcache backups`: the keys of a past second.
  */
 import { freemem } from 'node:os';
-import { periodMs, quote, SECOND_MS, sleep } from '../../../base';
+import { periodMs, SECOND_MS, sleep } from '../../../base';
 import {
   completeInfo,
-  Preview,
   readHistories,
-  rebuild,
   secondText,
   sourcesAt,
   type HistoryContext,
-  type RdbFile,
   type RebuildOptions,
   type RestoreContext,
   type Source,
@@ -19,7 +16,6 @@ import {
 import { shellWord } from '../../../parts/documents';
 import { infoField } from '../../../parts/metrics';
 import { EXIT, Failure } from '../failure';
-import { countText } from '../move-texts';
 import { valuesOf, type VerbOptions } from '../verb';
 
 export interface Past {
@@ -31,7 +27,6 @@ export interface Past {
 
 const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/i;
 const TIME_OF_DAY = /^\d\d:\d\d(:\d\d)?$/;
-const KEY_BYTES_SHOWN = 60;
 /** The clocks of the members may differ by so much before the cluster corrects them. */
 const CLOCKS_DIFFER_MS = 300;
 
@@ -62,42 +57,6 @@ export function rebuildOptions(options: VerbOptions, folder: string): RebuildOpt
   // Unlike the first, the second knows the limit of a container.
   const freeBytes = Math.min(freemem(), process.availableMemory());
   return { pattern: valuesOf(options).match ?? null, folder, freeBytes };
-}
-
-/** Makes the files of a restore, and says what they would change. */
-export async function previewed(
-  target: RestoreContext,
-  sources: AsyncIterable<Source> | Iterable<Source>,
-  folder: string,
-  options: VerbOptions,
-): Promise<{ files: RdbFile[]; counts: Record<string, number>; text: string; preview: Preview }> {
-  const files: RdbFile[] = [];
-  const how = rebuildOptions(options, folder);
-  const preview = new Preview(target);
-  try {
-    for await (const source of sources) {
-      for await (const { keyspace, path } of rebuild(target, source, how)) {
-        await preview.add(keyspace);
-        files.push({ path });
-      }
-    }
-    if (options.flush === true) await preview.addFlush(how.pattern);
-  } finally {
-    preview.close();
-  }
-  const { outcomes } = preview;
-  const titles = { return: 'return', change: 'change', go: 'go', same: 'are the same' };
-  const lines = (Object.entries(titles) as [keyof typeof titles, string][]).map(([kind, title]) => {
-    const { count, examples } = outcomes[kind];
-    const names = (kind === 'same' ? [] : examples).map(
-      ({ database, key }) =>
-        quote(key.subarray(0, KEY_BYTES_SHOWN)) + (database === 0 ? '' : ` in database ${database}`),
-    );
-    const hint = kind === 'go' && options.flush !== true ? '; keys that were created later stay without --flush' : '';
-    return `  ${countText(count)} keys ${title}${names.length > 0 ? `, such as ${names.join(', ')}` : hint}`;
-  });
-  const counts = Object.fromEntries(Object.entries(outcomes).map(([kind, { count }]) => [kind, count]));
-  return { files, counts, text: lines.join('\n'), preview };
 }
 
 export async function keepsHistory(target: RestoreContext): Promise<boolean> {

@@ -3,10 +3,13 @@
  * the storage engine.
  */
 import { existsSync } from 'node:fs';
-import { CacheError } from '../../../base';
+import { CacheError, realClock, SECOND_MS } from '../../../base';
 import { Refusal } from '../../../operations/control/refusal';
+import { timeText } from '../../../parts/documents';
+import { api } from '../../../platform/api';
 import { EXIT, Failure } from '../failure';
-import type { Heading, Verb, VerbContext, VerbOptions } from '../verb';
+import { planAndRun } from '../platform/tasks';
+import { valuesOf, type Heading, type ManagedCluster, type Verb, type VerbContext, type VerbOptions } from '../verb';
 
 const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password-file'] as const;
 
@@ -104,7 +107,8 @@ function stepsFor({ namesAdmin }: VerbContext) {
 }
 
 async function restore(context: VerbContext, options: VerbOptions): Promise<void> {
-  const { args, login } = context;
+  const { args, login, managed } = context;
+  if (managed !== undefined && args.length === 0 && options.at !== undefined) return undoManaged(managed, options);
   const { restoreFiles } = await stepsFor(context);
   const mayBeName =
     args.length === 1 && options.backup === undefined && login?.backups !== undefined && !args[0].includes('/');
@@ -113,6 +117,14 @@ async function restore(context: VerbContext, options: VerbOptions): Promise<void
   if (mayBeName && args[0] === 'latest')
     throw new Failure(EXIT.usage, "there is a file 'latest' here. Write ./latest for it, or go to another folder");
   return restoreFiles(context, args, options).catch(fail);
+}
+
+async function undoManaged({ admin, name }: ManagedCluster, options: VerbOptions): Promise<void> {
+  const { at, match } = valuesOf(options);
+  const second = (await import('./undo')).secondOf(at!, realClock.wallMs());
+  const wanted = { name, at: timeText(Math.round(second * SECOND_MS)), match };
+  const request = api('POST /plans/undo', { ...wanted, flush: options.flush === true, force: options.force === true });
+  return planAndRun(admin, request, options);
 }
 
 /** The config servers advise this in every setup, so it also works through an admin. */

@@ -17,7 +17,7 @@ import {
   restoreControlSettings,
 } from '../../../../operations';
 import { expire } from '../../backups/expiry';
-import { connectorOf, loadInProcess, requireRoom, scratchOf, type LoadJob } from '../../backups/loader';
+import { connectorOf, loadInProcess, loginsOf, requireRoom, scratchOf, type LoadJob } from '../../backups/loader';
 import { BACKUPS, type Backup } from '../../backups/records';
 import { backupsOf } from '../../backups/schedule';
 import {
@@ -30,13 +30,14 @@ import {
   verify,
   writeManifest,
 } from '../../backups/storage';
-import { accessOf, sourceOf } from '../../clusters/access';
-import { endpointOf, nodesOf } from '../../clusters/records';
+import { nodesOf } from '../../clusters/records';
 import { restoreUsers, usersOf } from '../../credentials/users';
 import { wholesOf } from '../../plans/databases';
 import type { StepContext, StepHandlers } from './context';
 
-export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' | 'restore-data' | 'check-keys'> = {
+export const BACKUP_STEPS: StepHandlers<
+  'back-up' | 'restore' | 'check-backup' | 'restore-data' | 'go-back' | 'check-keys'
+> = {
   'back-up': {
     run: ({ isScheduled = false }, context) => saveWithRoom(context, isScheduled),
     undo: (_, { plan, platform }) =>
@@ -55,10 +56,14 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' |
   'restore-data': {
     reversibility: 'final',
     async run({ backup, flushes, isForced = false }, context) {
-      const evicted = await restoreData(context, jobOf(context, backup), flushes);
-      if (evicted === 0 || isForced) return;
-      const remedy = 'Abandon this task; the other keys stay. To keep all, then raise maxmemory and restore again';
-      throw new Problem('refused', `the load has ended, but ${evicted} keys were evicted meanwhile. ${remedy}`);
+      requireNoEviction(await restoreData(context, jobOf(context, backup), flushes), isForced);
+    },
+  },
+  'go-back': {
+    reversibility: 'final',
+    async run(undo, { cluster, plan, platform, report, signal }) {
+      const job = { cluster, scratch: scratchOf(platform, plan.id), undo, isPreview: false };
+      requireNoEviction((await loadInProcess(platform.world, job, signal, report)).evicted!, undo.isForced);
     },
   },
   // The backup of a full cache may lose a few keys in an equal one. That is no success, but no reason to delete the cluster unasked.
@@ -73,6 +78,12 @@ export const BACKUP_STEPS: StepHandlers<'back-up' | 'restore' | 'check-backup' |
     },
   },
 };
+
+function requireNoEviction(evicted: number, isForced: boolean): void {
+  if (evicted === 0 || isForced) return;
+  const remedy = 'Abandon this task; the other keys stay. To keep all, then raise maxmemory and restore again';
+  throw new Problem('refused', `the load has ended, but ${evicted} keys were evicted meanwhile. ${remedy}`);
+}
 
 /** A full destination would otherwise keep its expired backups for good, because they wait for newer ones. */
 async function saveWithRoom(context: StepContext, isScheduled: boolean): Promise<void> {
@@ -91,8 +102,7 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
   const { store, world } = platform;
   if (store.get(BACKUPS, plan.id) !== undefined) return;
   await refuseUnfinishedRestore(control, cluster.spec.name);
-  const loginAt = (member: string) =>
-    sourceOf(accessOf(cluster, cluster.nodes.find((node) => endpointOf(node) === member) ?? notFound('node', member)));
+  const loginAt = loginsOf(cluster);
   const { keys, snapshots, view } = await backUp({ ...context.operation, loginAt, prefersReplicas: true });
   const folder = newFolder(platform, plan.id);
   // An earlier try may have got as far as the manifest, which would not fit the new files.
