@@ -33,12 +33,12 @@ export const isSlow = matching(
 /** By folder, the files that take about four seconds or more even with few rounds (measured). `npm test` leaves them out. */
 const MEDIUM: Readonly<Record<string, string>> = {
   base: 'glob real-files wide-bytes',
-  cache: 'local open-cache',
+  cache: 'local local-redis open-cache',
   'cluster/common': 'stored-settings',
   'cluster/forming': 'forming new-address reshaping',
   'cluster/moves': 'full-cache script-keys',
   'cluster/surroundings': 'clocks quorum',
-  compatibility: 'redis-8-setups',
+  compatibility: 'open-redis redis-8-setups',
   'compatibility/clients': 'node-redis script-packages',
   'compatibility/oracle': 'dump rdb-files',
   deploy: 'chart',

@@ -5,14 +5,14 @@
  * sent before the request left. Copies are used only shortly after such a proof. That needs no heartbeat, and also holds for a
  * silent link, and for a loop of reads that never returns to the event loop.
  */
-import { connect, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import type { Socket } from 'node:net';
 import { CacheError, realClock, realTimers, within } from '../base';
-import { addressText, NO_CONNECTION, peerCheckOf, systemNetwork, type Client, type Network } from '../net';
-import { connectTo, parseServerUrl, type Server } from '../parts/external/connect';
+import { addressText, type Client } from '../net';
+import { connectTo } from '../parts/external/connect';
 import type { CommandArgument, PushReply, Reply } from '../resp';
 import { LocalServer } from './local-server';
 import type { Checked } from './options';
+import { isOutage, keepingAlive, quietNetwork, Remote } from './remote';
 
 export interface LinkEvents {
   /** Null stands for all keys. */
@@ -23,12 +23,14 @@ export interface LinkEvents {
 export const STALE_MS_MAX = 100;
 /** Silence is counted in checks, so that a process that was busy does not blame the server. */
 const SILENT_CHECKS_MAX = 4;
-const READ_BYTES = 65_536;
+/** In a failover, a write can lose its connection to the master, and then one to a proxy that still waits for that master. */
+const REPEATS_MAX = { usual: 1, withSentinels: 4 };
 const RETRY_MS = { first: 50, max: 2000 };
 
 export class Link {
   readonly local: LocalServer | null;
-  private readonly server: Server;
+  /** It finds the server before each connection. */
+  private readonly finder: LocalServer | Remote;
   private client: Client | null = null;
   private socket: Socket | null = null;
   private connecting: Promise<void> | null = null;
@@ -47,14 +49,12 @@ export class Link {
     private readonly options: Checked,
     private readonly events: LinkEvents,
   ) {
-    this.local = options.url === undefined ? new LocalServer(options) : null;
-    this.server = this.local
-      ? { address: { path: this.local.path }, database: 0, user: '', password: '', usesTls: false }
-      : parseServerUrl(options.url!);
+    this.finder = options.url === undefined ? new LocalServer(options) : new Remote(options.url, options);
+    this.local = this.finder instanceof LocalServer ? this.finder : null;
   }
 
   get address(): string {
-    return addressText(this.server.address);
+    return addressText(this.finder.server.address);
   }
 
   get isConnected(): boolean {
@@ -78,8 +78,7 @@ export class Link {
   /** Rejects for a mistake in the setup. An application must be able to start during an outage, so that is only reported. */
   async open(): Promise<void> {
     await keepingAlive(this.connect(true)).catch((error: CacheError) => {
-      const isOutage = ['TIMEOUT', 'CLOSED'].includes(error.code) || (this.local === null && isUnreachable(error));
-      if (!isOutage) throw error;
+      if (!isOutage(error) || (this.local !== null && error.code === 'CONNECT_FAILED')) throw error;
       if (this.local === null)
         error.message += '. If the server runs, check that url has rediss:// exactly if the port has TLS';
       this.failed(error);
@@ -107,14 +106,16 @@ export class Link {
     }
   }
 
-  /** Waits for a connection that is being made, and repeats the work once if it loses one. So it outlasts the restart of a local server. */
+  /** Waits for a connection that is being made, and repeats the work if it loses one. So it outlasts the restart of a local server, and a failover. */
   async insist<Result>(work: () => Promise<Result>): Promise<Result> {
-    try {
-      return await work();
-    } catch (error) {
-      if (this.connecting === null || (this.failures > 0 && this.local === null)) throw error;
-      await keepingAlive(this.connecting);
-      return work();
+    const hasSentinels = this.finder instanceof Remote && this.finder.masterName !== null;
+    for (let left = hasSentinels ? REPEATS_MAX.withSentinels : REPEATS_MAX.usual; ; left--) {
+      try {
+        return await work();
+      } catch (error) {
+        if (left === 0 || this.connecting === null || (this.failures > 0 && this.local === null)) throw error;
+        await keepingAlive(this.connecting);
+      }
     }
   }
 
@@ -138,7 +139,9 @@ export class Link {
     };
     const attempt = async (): Promise<Client> => {
       if (this.isClosed) throw new CacheError('CLOSED', 'the cache is closed');
-      own = await connectTo(this.server, given, { ...systemNetwork, connect: this.openSocket });
+      this.socket?.destroy();
+      const network = quietNetwork((socket) => (this.socket = socket));
+      own = await connectTo(this.finder.server, given, network);
       await within(realTimers, options.timeoutMs, 'the server of the cache', this.prepare(own, isOpening)).catch(
         (cause: CacheError) => {
           // A server that is dying still accepts connections for a moment.
@@ -150,7 +153,7 @@ export class Link {
       return own;
     };
     try {
-      this.client = await (local?.reach(attempt) ?? attempt());
+      this.client = await this.finder.reach(attempt);
     } catch (error) {
       this.socket?.destroy();
       throw error;
@@ -165,29 +168,6 @@ export class Link {
     this.isTracking = replies.every((reply) => !(reply instanceof CacheError));
     await this.local?.configure(client, isOpening);
   }
-
-  /** The transports of the daemons can neither release the process nor give up an attempt to connect. */
-  private readonly openSocket: Network['connect'] = (address, handler, opened, tls) => {
-    const callback = (length: number, buffer: Uint8Array): boolean => {
-      handler.received(buffer, 0, length);
-      return true;
-    };
-    const options = { ...address, onread: { buffer: Buffer.allocUnsafeSlow(READ_BYTES), callback } };
-    const socket = tls ? connectTls({ ...options, ...peerCheckOf(tls, address) }) : connect(options);
-    let cause: Error | null = null;
-    const write = (bytes: Uint8Array): boolean => {
-      socket.write(Buffer.from(bytes));
-      return true;
-    };
-    this.socket = socket
-      .unref()
-      .setNoDelay()
-      .once(tls ? 'secureConnect' : 'connect', () =>
-        opened({ ...NO_CONNECTION, write, destroy: () => socket.destroy() }),
-      )
-      .on('error', (error) => (cause = error))
-      .on('close', () => handler.closed(cause));
-  };
 
   private beginWaiting(): void {
     this.socket!.ref();
@@ -244,16 +224,4 @@ export class Link {
 /** Whether the reply to a request of that time is new enough for a reader. */
 export function isRecent(sentMs: number, nowMs: number): boolean {
   return nowMs >= sentMs && nowMs < sentMs + STALE_MS_MAX;
-}
-
-function keepingAlive(work: Promise<void>): Promise<void> {
-  return work.finally(realTimers.after(2 ** 30, () => undefined, true));
-}
-
-/** A certificate that is refused is a mistake, not an outage. */
-function isUnreachable({ cause, code }: CacheError): boolean {
-  return (
-    code === 'CONNECT_FAILED' &&
-    !/CERT|^ERR_(SSL|TLS)|^UNABLE_TO/.test((cause as NodeJS.ErrnoException | null)?.code ?? '')
-  );
 }

@@ -3,18 +3,36 @@
  *
  * Its socket is in a folder that only this user may enter, which is checked before each connection. The server locks that
  * folder, so there are never two. The file `starting` only spares the racing processes from each starting one that would lose.
+ *
+ * The server of `openRedis` keeps its data in that folder, which is therefore in the user's home. Its socket is there too, so
+ * whoever sees the data also finds their server, even with a /tmp of its own.
  */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
+import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { CacheError, demand, KIB, MIB, packagePath, realClock, realTimers, sleep } from '../base';
 import type { Client } from '../net';
-import type { Checked } from './options';
+import type { Server } from '../parts/external/connect';
+import type { Checked, placeOf } from './options';
 
 const PROGRAM = 'dist/bin/cache/server.js';
 const DEFAULT_BYTES = 256 * MIB;
+/** A private one has the file too, so that its data outlast a kill within a test. */
+const REDIS_SETTINGS = { appendonly: 'yes', maxmemory: 'auto', 'maxmemory-policy': 'noeviction' };
 const SOCKET_PATH_BYTES_MAX = 103;
 /** A message there says that the settings have changed. */
 const CHANNEL = 'settings';
@@ -23,25 +41,46 @@ const POLL_MS = 20;
 const STARTER_MS_MAX = 4000;
 const START_MS_MAX = 30_000;
 
+interface LocalOptions extends Partial<Pick<Checked, 'compression' | 'maxmemory'>>, ReturnType<typeof placeOf> {
+  /** The name of a cache, or null for the server of `openRedis`. */
+  readonly name: string | null;
+}
+
 export class LocalServer {
   readonly path: string;
+  readonly server: Server;
   private readonly folder: string;
+  /** A server that writes files locks their folder a second time, so that must be another one. */
+  private readonly dataFolder: string;
   /** A server that replaces a lost one gets what that one had. */
   private settings: Record<string, string>;
 
   /** @throws CacheError BAD_SETTING */
-  constructor(private readonly options: Checked) {
-    demand(process.platform !== 'win32', 'on Windows, openCache() needs a url; npx cache-server starts a server');
-    const { name, project } = options;
-    // TMPDIR often differs between a service and a shell, which would then have two caches.
-    const root = resolve(process.env['SLOTCACHE_DIR'] || '/tmp', `slotcache-${process.geteuid!()}`);
-    this.folder = join(
-      root,
-      `${name.slice(0, 16)}-${createHash('sha256').update(`${name} ${project}`).digest('hex').slice(0, 16)}`,
+  constructor(private readonly options: LocalOptions) {
+    demand(
+      process.platform !== 'win32',
+      'Windows has no local server, so give a url; npx cache-server starts a server',
     );
+    const { name, project } = options;
+    const parent = process.env['SLOTCACHE_DIR'] || (this.keepsData ? stateFolder() : temporaryFolder());
+    const label = name ?? `redis-${project!.replaceAll(/\W/g, '_')}`;
+    // No cache has an empty name.
+    const hash = createHash('sha256')
+      .update(`${name ?? ''} ${project}`)
+      .digest('hex');
+    this.folder = resolve(parent, `slotcache-${process.geteuid!()}`, `${label.slice(0, 16)}-${hash.slice(0, 16)}`);
+    this.dataFolder = name === null ? join(this.folder, 'data') : this.folder;
     this.path = join(this.folder, 'socket');
-    this.settings = { ...settingsFor(DEFAULT_BYTES), ...this.given };
-    demand(Buffer.byteLength(this.path) <= SOCKET_PATH_BYTES_MAX, 'SLOTCACHE_DIR is too long for the path of a socket');
+    this.server = { address: { path: this.path }, database: 0, user: '', password: '', usesTls: false };
+    this.settings = name === null ? REDIS_SETTINGS : { ...settingsFor(DEFAULT_BYTES), ...this.given };
+    demand(
+      Buffer.byteLength(this.path) <= SOCKET_PATH_BYTES_MAX,
+      `${this.path} is too long for a socket. Set SLOTCACHE_DIR to a folder with a shorter path`,
+    );
+  }
+
+  private get keepsData(): boolean {
+    return this.options.name === null && !this.options.private;
   }
 
   get maxBytes(): number {
@@ -49,7 +88,7 @@ export class LocalServer {
   }
 
   /** Calls `connect` until the server is there. */
-  async reach(connect: () => Promise<Client>): Promise<Client> {
+  async reach<Result>(connect: () => Promise<Result>): Promise<Result> {
     for (const endMs = realClock.monotonicMs() + START_MS_MAX; ;) {
       this.makeFolder();
       try {
@@ -95,7 +134,8 @@ export class LocalServer {
       const status = lstatSync(root);
       if (!status.isDirectory() || status.uid !== process.geteuid!() || (status.mode & 0o077) !== 0)
         throw new Error('it is not a folder that only this user can enter');
-      mkdirSync(this.folder, { recursive: true });
+      mkdirSync(this.dataFolder, { recursive: true });
+      accessSync(this.folder, constants.W_OK);
     } catch (cause) {
       const message = `cannot use ${root}: ${(cause as Error).message}. Set SLOTCACHE_DIR to a folder of your own`;
       throw new CacheError('FILE_FAILED', message, { cause });
@@ -117,10 +157,11 @@ export class LocalServer {
   /** The server gets nothing of the application's environment, which has secrets and options for Node. */
   private async start(): Promise<void> {
     const { folder, options, path } = this;
-    const settings = { ...this.settings, dir: folder, unixsocket: path };
+    const settings = { ...this.settings, dir: this.dataFolder, unixsocket: path };
     const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
     const env = {
       SLOTCACHE_LINGER_MS: String(options.lingerMs),
+      SLOTCACHE_KEEPS_DATA: this.keepsData ? 'yes' : undefined,
       ELECTRON_RUN_AS_NODE: '1',
       LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'],
     };
@@ -135,16 +176,32 @@ export class LocalServer {
       });
       const [code] = (await once(child, 'exit')) as [number | null];
       if (code)
-        throw new CacheError(
-          'CONNECT_FAILED',
-          `the server of the cache does not start: ${reasonIn(join(folder, 'log'))}`,
-        );
+        throw new CacheError('CONNECT_FAILED', `the local server does not start: ${reasonIn(join(folder, 'log'))}`);
     } catch (error) {
       // A server that was just ending has removed the folder.
       if (existsSync(folder)) throw error;
     } finally {
       rmSync(join(folder, 'starting'), { force: true });
     }
+  }
+}
+
+/** XDG_STATE_HOME often differs between a service and a shell, which would then have different data. */
+function stateFolder(): string {
+  try {
+    return join(homedir(), '.local/state');
+  } catch (cause) {
+    throw new CacheError('FILE_FAILED', 'this user has no home. Set SLOTCACHE_DIR to a folder for the data', { cause });
+  }
+}
+
+/** TMPDIR is ignored for the same reason. A container with a read-only root still has /dev/shm. */
+function temporaryFolder(): string {
+  try {
+    accessSync('/tmp', constants.W_OK);
+    return '/tmp';
+  } catch {
+    return existsSync('/dev/shm') ? '/dev/shm' : '/tmp';
   }
 }
 
@@ -158,17 +215,15 @@ function programPath(): string {
     return realpathSync(packagePath(PROGRAM));
   } catch (cause) {
     const remedy = 'keep slotcache out of your bundle, and deploy its whole package';
-    throw new CacheError('FILE_FAILED', `a local cache needs the file node_modules/slotcache/${PROGRAM}: ${remedy}`, {
+    throw new CacheError('FILE_FAILED', `a local server needs the file node_modules/slotcache/${PROGRAM}: ${remedy}`, {
       cause,
     });
   }
 }
 
-/** The log tells of each start, so the last error counts. */
+/** The log tells of each start, so its last lines count. An error of Node stands above its stack. */
 function reasonIn(log: string): string {
   if (!existsSync(log)) return `${programPath()} cannot be run. Deploy the whole package, with its dependencies`;
-  const error = readFileSync(log, 'utf8')
-    .match(/^\w*Error.*/gm)
-    ?.at(-1);
-  return `${error === undefined ? '' : `${error}; `}see ${log}`;
+  const lines = readFileSync(log, 'utf8').trim().split('\n');
+  return `${lines.filter((line) => /^(\w*Error|\d+:\w )/.test(line)).at(-1) ?? lines.at(-1)}; see ${log}`;
 }

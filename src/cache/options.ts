@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { checkOptions, demand, HOUR_MS, MIB, MINUTE_MS, parseMemory } from '../base';
+import { urlOfEnvironment } from './remote';
 import { isText } from './values';
 
 export interface SharedCacheOptions {
@@ -19,8 +20,8 @@ export interface SharedCacheOptions {
   readonly loadTimeoutMs?: number | undefined;
   /** Whether a local cache compresses its values. It follows each open that says so. */
   readonly compression?: boolean | undefined;
-  /** A cluster or a Redis in place of the local server. Its own settings then decide on size and compression. */
-  readonly url?: string | undefined;
+  /** A cluster or a Redis in place of the local server, whose own settings then count. The default comes from SLOTCACHE_URL, or from the variables of `slotcache url --sentinel`. With `false`, those are ignored. */
+  readonly url?: string | false | undefined;
   /** Options such as `ca`, with the contents of the files, for the TLS of that connection. Its certificate is always checked. */
   readonly tls?: SecureContextOptions | undefined;
   /** How many bytes of hot values this process keeps for itself; 0 for none. The default is 16 MiB. */
@@ -49,7 +50,6 @@ const TYPES = {
   compression: 'boolean',
   frozen: 'boolean',
   private: 'boolean',
-  url: 'string',
   tls: 'object',
   project: 'string',
   onError: 'function',
@@ -76,39 +76,53 @@ export function isUnderTest(): boolean {
 /** @throws CacheError BAD_SETTING */
 export function checked(options: SharedCacheOptions) {
   checkOptions('openCache()', options, NAMES);
-  const { lingerMs = 2 * MINUTE_MS, maxmemory, name, nearMemory = 16 * MIB, timeoutMs = 2000 } = options;
+  const { maxmemory, name, nearMemory = 16 * MIB, timeoutMs = 2000 } = options;
   demand(
     typeof name === 'string' && /^[\w.-]{1,64}$/.test(name),
     "openCache() needs a name of up to 64 letters, digits, '.', '_' and '-'",
   );
+  return {
+    ...options,
+    ...placeOf(options, `openCache({ project: 'shop', name: '${name}' })`),
+    ...policyOf(options, { ttlMs: HOUR_MS }),
+    ttlMs: checkedTtl(options.ttlMs) ?? HOUR_MS,
+    maxmemory: maxmemory === undefined ? undefined : bytesOf('maxmemory', maxmemory, MIB),
+    nearBytes: bytesOf('nearMemory', nearMemory, 0),
+    timeoutMs: checkedMs('timeoutMs', timeoutMs),
+    onError: options.onError ?? warningsOf(`The cache '${name}' misses for now`),
+  };
+}
+
+/**
+ * Decides where the server is, for `openCache` and `openRedis`. A test must not reach the server that its environment names for the application.
+ * @param example a call with a project, for the error
+ * @throws CacheError BAD_SETTING
+ */
+export function placeOf(options: Partial<SharedCacheOptions>, example: string) {
   for (const [option, type] of Object.entries(TYPES))
     demand(
       [type, 'undefined'].includes(typeof options[option as keyof typeof TYPES]),
       `${option} must be of type ${type}`,
     );
-  const { project, url } = options;
-  demand(url !== '', 'url must not be empty; leave it out for a local cache');
+  const { project, url: given } = options;
+  demand(
+    given === undefined || given === false || (typeof given === 'string' && given !== ''),
+    'url must be a text that is not empty, or false for a local server',
+  );
+  const isPrivate = options.private ?? (!given && isUnderTest());
+  const url = isPrivate || given === false ? undefined : (given ?? urlOfEnvironment());
   demand(
     project !== undefined || url !== undefined || options.private === true,
-    `a local cache needs the name of your application, as in openCache({ project: 'shop', name: '${name}' }). All programs of this user that give the same project share it`,
+    `a local server needs the name of your application, as in ${example}. All programs of this user that give the same project share it`,
   );
   demand(
     project === undefined || (isText(project) && project !== '' && project.length <= PROJECT_LENGTH_MAX),
     `project must be a text of 1 to ${PROJECT_LENGTH_MAX} characters`,
   );
-  const isPrivate = options.private ?? (url === undefined && isUnderTest());
-  return {
-    ...options,
-    ...policyOf(options, { ttlMs: HOUR_MS }),
-    ttlMs: checkedTtl(options.ttlMs) ?? HOUR_MS,
-    private: isPrivate,
-    maxmemory: maxmemory === undefined ? undefined : bytesOf('maxmemory', maxmemory, MIB),
-    nearBytes: bytesOf('nearMemory', nearMemory, 0),
-    lingerMs: checkedMs('lingerMs', lingerMs),
-    timeoutMs: checkedMs('timeoutMs', timeoutMs),
-    onError: options.onError ?? warningsOf(name),
-    ...(isPrivate && { url: undefined, project: `${(privateId ??= randomUUID())} ${project}`, lingerMs: 1 }),
-  };
+  const lingerMs = checkedMs('lingerMs', options.lingerMs ?? 2 * MINUTE_MS);
+  return isPrivate
+    ? { url, private: true, project: `${(privateId ??= randomUUID())} ${project}`, lingerMs: 1 }
+    : { url, private: false, project, lingerMs };
 }
 
 /** The options of one `set`. */
@@ -198,11 +212,11 @@ function bytesOf(option: string, size: number | string, least: number): number {
   return bytes;
 }
 
-function warningsOf(name: string): (error: Error) => void {
+export function warningsOf(subject: string): (error: Error) => void {
   let warnedMs = -Infinity;
   return ({ message }) => {
     if (performance.now() - warnedMs < MINUTE_MS) return;
     warnedMs = performance.now();
-    process.emitWarning(`The cache '${name}' misses for now: ${message}`, 'SlotcacheWarning');
+    process.emitWarning(`${subject}: ${message}`, 'SlotcacheWarning');
   };
 }

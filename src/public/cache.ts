@@ -2,4 +2,5 @@ export { CacheError } from '../base';
 export { keyvStore, type KeyvStore } from '../cache/keyv';
 export { withSharedCache } from '../cache/next/config';
 export type { FetchOptions, SetOptions, SharedCacheOptions } from '../cache/options';
+export { openRedis, type OpenedRedis, type OpenRedisOptions } from '../cache/open-redis';
 export { openCache, type SharedCache, type SharedCacheStats } from '../cache/open-cache';

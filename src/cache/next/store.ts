@@ -62,7 +62,7 @@ export class Store {
   static async open(): Promise<Store> {
     const isBuilding = process.env['NEXT_PHASE'] === 'phase-production-build';
     const place = isBuilding
-      ? { project: `the build ${process.ppid} in ${process.cwd()}`, lingerMs: 1 }
+      ? { project: `the build ${process.ppid} in ${process.cwd()}`, lingerMs: 1, url: false as const }
       : process.env['SLOTCACHE_URL']
         ? { url: process.env['SLOTCACHE_URL'] }
         : { project: process.cwd().replace(/\/\.next\/standalone(\/.*)?$/, '') };

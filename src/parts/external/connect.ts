@@ -4,6 +4,7 @@
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { checkOptions, demand, realTimers, within } from '../../base';
 import {
+  addressOf,
   addressText,
   Client,
   namingOf,
@@ -61,7 +62,7 @@ export async function connectTo(server: Server, options: ConnectOptions, network
   }
 }
 
-interface ServerUrl {
+export interface ServerUrl {
   readonly address: TcpAddress;
   readonly database: number;
   readonly user: string;
@@ -71,10 +72,21 @@ interface ServerUrl {
 
 /** @throws CacheError BAD_SETTING */
 export function parseServerUrl(url: string): ServerUrl {
+  const { masterName, server } = parseUrl(url);
+  demand(masterName === null, 'the address must be that of one server');
+  return server;
+}
+
+/** Also takes `redis[s]+sentinel://[user:password@]host:port[,host:port…]/name[/database]`. @throws CacheError BAD_SETTING */
+export function parseUrl(url: string) {
   demand(typeof url === 'string', 'an address is a text: host:port or redis://host:port');
   const [, rest, database = '0'] = /^(.*?)(?:\/(\d{1,9})\/?)?$/s.exec(url.trim())!;
-  const { access, address, seeds } = parseExternalUrl(rest);
-  demand(seeds.length === 0 && !/^\w+[+-]sentinel:/i.test(rest), 'the address must be that of one server');
+  const { access, address, masterName, seeds } = parseExternalUrl(rest);
+  demand(
+    masterName !== null || (seeds.length === 0 && !/^\w+[+-]sentinel:/i.test(rest)),
+    'the address must be that of one server, or of Sentinels with the name of their master',
+  );
   const { password, user, usesTls } = access ?? NO_ACCESS;
-  return { address, database: Number(database), password, user, usesTls };
+  const server: ServerUrl = { address, database: Number(database), password, user, usesTls };
+  return { server, masterName, sentinels: [address, ...seeds.map((seed) => addressOf(seed))] };
 }

@@ -24,6 +24,7 @@ export function forSentinel(url: URL, sentinels: readonly TcpAddress[], name: st
     `CACHE_SENTINELS=${sentinels.map(addressText).join()}`,
     `CACHE_MASTER_NAME=${name}`,
     ...(password === '' ? [] : [`CACHE_PASSWORD=${password}`]),
+    ...(url.protocol === 'rediss:' ? ['CACHE_TLS=yes'] : []),
   ].join('\n');
   return { value: { sentinels, name, ...login }, text };
 }

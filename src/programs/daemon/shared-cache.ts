@@ -1,16 +1,17 @@
 /**
- * The cache-server behind a local `openCache`. It ends when nobody has used it for a while.
+ * The cache-server behind a local `openCache` or `openRedis`. It ends when nobody has used it for a while.
  *
  * The first process only starts the second, and ends when that listens. The server is then no descendant of the application, whose
  * supervisor may kill a whole tree of processes, as pm2 does.
  */
 import { fork } from 'node:child_process';
 import { openSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { DataNode } from '../../nodes/server';
 import { nodeFlags } from './node-flags';
 
 const FLAGS = ['--port', '0', '--save', '', '--maxmemory-policy', 'allkeys-s3fifo', '--loglevel', 'warning'];
-/** Every client is a subscriber, which would be closed for a large reply. */
+/** Every client of a cache is a subscriber, which would be closed for a large reply. */
 const NO_OUTPUT_LIMIT = ['--client-output-buffer-limit', 'pubsub', '0', '0', '0'];
 const CHECK_MS = 500;
 /** The process that has started the server needs a moment to connect. */
@@ -32,9 +33,11 @@ async function serve(): Promise<void> {
   const { realFiles } = await import('../../base');
   try {
     realFiles.lock('.');
-  } catch {
-    // Another server has the folder.
-    process.exit(0);
+  } catch (error) {
+    // Another server has the folder, or has just removed it. A disk that cannot lock must not look like that.
+    const { code } = (error as Error).cause as NodeJS.ErrnoException;
+    if (code === undefined || code === 'ENOENT') process.exit(0);
+    throw error;
   }
   const { makeNode, serverDaemon } = await import('./cache-server');
   const { runDaemon } = await import('./daemon');
@@ -51,25 +54,28 @@ async function serve(): Promise<void> {
 }
 
 function watch(node: DataNode): void {
-  const { dir, unixsocket } = node.settings.values;
+  const { unixsocket } = node.settings.values;
+  const folder = dirname(unixsocket);
   const lingerMs = Number(process.env['SLOTCACHE_LINGER_MS']);
+  const keepsData = 'SLOTCACHE_KEEPS_DATA' in process.env;
+  const end = () => (keepsData ? node.prepareToStop('SIGTERM') : process.exit(0));
   const identityOf = () => statSync(unixsocket, { throwIfNoEntry: false })?.ino;
   const identity = identityOf();
   let endMs = performance.now() + Math.max(lingerMs, FIRST_LINGER_MS_MIN);
   let connections = 0;
   setInterval(() => {
-    // Without the socket, new processes would start a second cache beside this one.
-    if (identityOf() !== identity) process.exit(0);
+    // Without the socket, new processes would start a second server beside this one.
+    if (identityOf() !== identity) return end();
     if (node.sessions.size > 0 || node.statistics.connectionsReceived !== connections)
       endMs = performance.now() + lingerMs;
     connections = node.statistics.connectionsReceived;
     if (node.sessions.size > 0 || performance.now() < endMs) return;
-    rmSync(dir, { recursive: true, force: true });
-    process.exit(0);
+    if (!keepsData) rmSync(folder, { recursive: true, force: true });
+    end();
   }, CHECK_MS);
   // Programs that clean /tmp go by the age of a file.
   setInterval(() => utimesSync(unixsocket, new Date(), new Date()), TOUCH_EVERY_MS);
-  rmSync('starting', { force: true });
+  rmSync(join(folder, 'starting'), { force: true });
   process.send!('ready', () => undefined);
 }
 

@@ -87,6 +87,8 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/cache/next/store.ts': 'reads the environment and the clock of Next.js',
   'src/cache/objects.ts': 'copies and freezes the Dates of a value',
   'src/cache/options.ts': 'recognises a test runner, and emits a warning of the process',
+  'src/cache/relay.ts': 'asks which system this is',
+  'src/cache/remote.ts': 'reads the variables that name a server',
   'src/base/system/addon.ts': 'loads an addon for this platform',
   'src/net/native/tls-addon.ts': 'checks the version of OpenSSL',
 };
