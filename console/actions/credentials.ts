@@ -5,6 +5,7 @@ import { api } from '../../src/platform/api';
 import { action, argument, CLUSTER, control, durationMsOf, given, option } from './action';
 
 const USER = argument('name', 'User');
+const FORCE = option('force', 'Even if clients still use a password that ends', { kind: 'check' });
 const PATTERNS = { placeholder: 'unchanged; all at first', hint: 'Patterns such as cart:*, separated by blanks.' };
 
 export const setUser = action({
@@ -27,16 +28,17 @@ export const setUser = action({
       placeholder: 'unchanged',
       hint: 'At least 10 characters. It replaces the present ones at once.',
     }),
+    FORCE,
   ],
-  request: ({ cluster, name, 'new-password': password, ...rest }) =>
-    api('POST /clusters/{cluster}/users', { cluster, name, ...given({ ...rest, password }) }),
+  request: ({ cluster, force, name, 'new-password': password, ...rest }) =>
+    api('POST /clusters/{cluster}/users', { cluster, name, ...given({ ...rest, password }), ...(force && { force: true }) }),
 });
 
 export const addRules = control({
   verb: 'users set',
   title: 'Add ACL rules',
   text: 'Changes a user as ACL SETUSER does. For a password, use Set user, which does not show it.',
-  fields: [USER, argument('rules', 'Rules', { kind: 'words', hint: 'Such as: -keys +slowlog|get' })],
+  fields: [USER, argument('rules', 'Rules', { kind: 'words', hint: 'Such as: -keys +slowlog|get' }), FORCE],
 });
 
 export const deleteUser = control({
@@ -61,9 +63,9 @@ export const retirePassword = action({
   verb: 'clusters retire-password',
   title: 'End old password',
   text: 'An application that still has an old URL cannot connect again. Open connections stay.',
-  fields: [CLUSTER],
+  fields: [CLUSTER, FORCE],
   confirm: 'cluster',
-  request: ({ cluster }) => api('DELETE /clusters/{cluster}/former-passwords', { cluster }),
+  request: ({ cluster, force }) => api('DELETE /clusters/{cluster}/former-passwords', { cluster, ...(force && { force: true }) }),
 });
 
 export const rotateSecret = action({

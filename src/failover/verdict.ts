@@ -79,7 +79,7 @@ function obstacleIn({ master, replicas }: GroupEvidence): string | null {
   if (replicas.length === 0) return 'there is no replica to promote';
   // The group may be healthy behind a partition. A failover could not end, and would stop the proxies.
   const isCutOff = !master.isRefusing && !replicas.some((each) => each.isConfirmed && each.answersWithoutMaster);
-  return isCutOff ? 'no replica that could replace it answers either' : null;
+  return isCutOff && !isFailpointOn('own-stall-counts') ? 'no replica that could replace it answers either' : null;
 }
 
 function unwritableReplacement(group: GroupEvidence, attempts: Attempts): Replacement | null {

@@ -72,6 +72,7 @@ export {
 export { isInSync, NO_MIRROR, Progress, remedyOf, type Running } from './import/progress';
 export { retrySwitch } from './import/retry-switch';
 export { ImportSteps, type ImportContext, type Verified } from './import/steps';
+export { checkedRules, checkLockOut, type LockOutContext } from './lock-out';
 export { logIn, type ConnectOptions, type NodeLogin } from './login';
 export { notFound, Problem, STATUSES } from './problem';
 export { refuseOtherWriters } from './import/other-writers';

@@ -13,8 +13,8 @@ import type { Pieces } from '../../base';
 import { Problem } from '../problem';
 
 const MAGIC = Buffer.from('SLOTCACHE-DUMP 1\n');
-const RDB_MAGIC = /^(REDIS|VALKEY)/;
-const RDB_MAGIC_BYTES = 6;
+const KINDS = { rdb: ['REDIS', 'VALKEY'], archive: ['SLOTCA'], gzip: ['\x1f\x8b'] };
+const KIND_BYTES = 6;
 const LENGTH_BYTES = 4;
 const SHA256_BYTES = 32;
 
@@ -45,13 +45,13 @@ export async function* unpack(input: AsyncIterable<Uint8Array>): AsyncIterable<P
   await reader.verify(createHash('sha256'));
 }
 
-/** Tells an RDB file from an archive by the first bytes of a stream. `all` still has them. @throws Problem invalid */
+/** Tells the kind of a file by its first bytes. `all` still has them. */
 export async function recognize(
   stream: AsyncIterable<Uint8Array>,
-): Promise<{ isRdb: boolean; all: AsyncIterable<Uint8Array> }> {
+): Promise<{ kind: keyof typeof KINDS | null; all: AsyncIterable<Uint8Array> }> {
   const rest = stream[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
-  while (head.length < RDB_MAGIC_BYTES) {
+  while (head.length < KIND_BYTES) {
     const next = await rest.next();
     if (next.done === true) break;
     head = Buffer.concat([head, next.value]);
@@ -60,9 +60,9 @@ export async function recognize(
     yield head;
     yield* { [Symbol.asyncIterator]: () => rest };
   }
-  const magic = head.toString('latin1', 0, RDB_MAGIC_BYTES);
-  if (magic.startsWith('\x1f\x8b')) throw badInput('is compressed; unpack it with gunzip');
-  return { isRdb: RDB_MAGIC.test(magic), all: all() };
+  const magic = head.toString('latin1', 0, KIND_BYTES);
+  const kinds = Object.keys(KINDS) as (keyof typeof KINDS)[];
+  return { kind: kinds.find((kind) => KINDS[kind].some((start) => magic.startsWith(start))) ?? null, all: all() };
 }
 
 class ArchiveReader {

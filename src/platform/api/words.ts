@@ -52,7 +52,7 @@ export const CONTROL_WORDS = {
   'common list': command('COMMON LIST'),
   'common unset': command('COMMON UNSET'),
   'users list': command('USER LIST'),
-  'users set': command('USER SET'),
+  'users set': command('USER SET', 'force'),
   'users delete': command('USER DELETE'),
   'dualwrite show': command('DUALWRITE SHOW'),
   'dualwrite start': command('DUALWRITE START', 'from', 'to', 'force', ...EXTERNAL_OPTIONS),

@@ -27,6 +27,7 @@ export const LOCAL_VERBS: readonly LocalVerb[] = [
     daily: ['start', 'print the address for applications'],
     options: [
       ['--only', 'end all other passwords of the user default, such as that of a former secret'],
+      ['--force', 'with --only: even if clients still use such a password'],
       ['--sentinel', 'print what a client in Sentinel mode needs, as variables for its environment'],
       new Option('--direct', 'with --sentinel: the master name that skips the proxy while one group has all slots')
         .implies({ sentinel: true })

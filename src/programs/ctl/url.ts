@@ -7,6 +7,7 @@ import { addressText } from '../../net';
 import { Caller } from '../../operations/control/caller';
 import { ConfigClient } from '../../operations/control/client';
 import { isRefusal } from '../../operations/control/refusal';
+import { checkLockOut } from '../../operations/lock-out';
 import { logIn } from '../../operations/login';
 import { readFacts } from '../../operations/machines/facts';
 import { User } from '../../parts/acl';
@@ -16,6 +17,7 @@ import { forHaproxy, forSentinel, fullNameOf } from './entrances';
 import { EXIT, Failure } from './failure';
 import { callerOptions } from './login';
 import { findMachineLogin, type MachineLogin } from './machine-login';
+import { lockOutContextOf } from './user-verbs';
 
 const POLL_MS = 250;
 const QUIET_MS = 3000;
@@ -26,7 +28,7 @@ const NO_DIRECT_PORT =
   '--cluster-clients, or if the proxy has middleware, users or TLS settings of its own. Leave out --direct';
 
 /** The options of the verb. With `only`, all other passwords of the applications end. */
-export type Wishes = Readonly<Partial<Record<'only' | 'tls' | 'sentinel' | 'direct' | 'haproxy', boolean>>>;
+export type Wishes = Readonly<Partial<Record<'only' | 'force' | 'tls' | 'sentinel' | 'direct' | 'haproxy', boolean>>>;
 type Shown = { readonly value: object; readonly text: string };
 
 /** Waits until the cluster has formed, and the proxy of this machine serves. */
@@ -64,7 +66,7 @@ export async function awaitUrl(
 
 async function readUrl(
   login: NonNullable<ReturnType<typeof findMachineLogin>>,
-  { direct = false, haproxy = false, only: isOnly = false, sentinel = false, tls: wantsTls = false }: Wishes,
+  { direct = false, force, haproxy = false, only: isOnly = false, sentinel = false, tls: wantsTls = false }: Wishes,
   say: (line: string) => void,
 ): Promise<Shown | null> {
   const control = new ConfigClient((words, retry) => Caller.send(callerOptions(login, CALL_MS_MAX), words, retry));
@@ -77,8 +79,11 @@ async function readUrl(
       EXIT.refused,
       "the user default is off or has a password of your own; change it with 'slotcache users set'",
     );
-  if (before !== null)
-    await control.change('USER SET', 'default', 'resetpass', passwordRule(login.application.password));
+  if (before !== null) {
+    const rules = ['resetpass', passwordRule(login.application.password)];
+    await checkLockOut(lockOutContextOf({ control, login, say }), 'default', rules, force);
+    await control.change('USER SET', 'default', ...rules);
+  }
   const view = await control.view();
   const user = applicationUserOf(view);
   const own = addressText(login.application);

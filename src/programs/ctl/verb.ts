@@ -120,6 +120,11 @@ export interface ManagedCluster {
   readonly admin: AdminContext;
 }
 
+/** A change without further results replies with the version of the view that it made. */
+export function showVersion({ show }: Pick<VerbContext, 'show'>, version: unknown): void {
+  show(version, `done: version ${Number(version)}`);
+}
+
 const SAY_EVERY_MS = 1000;
 const SILENT_MS_MAX = 2000;
 

@@ -19,6 +19,7 @@ import { LIST_SETTINGS, SETTING_VERBS, UNSET_SETTING, unsetCommon } from './sett
 import { SHAPE_VERB } from './shape/verb';
 import { TENANTS_VERB } from './tenant-verb';
 import { TOP_VERB } from './top';
+import { USER_VERBS } from './user-verbs';
 import { change, long, read, type Heading, type LocalVerb, type Verb } from './verb';
 
 const FORCE = ['--force', 'even if data may be lost'] as const;
@@ -117,11 +118,7 @@ export const VERBS: readonly Row[] = [
     options: [FORCE, ['--exact', 'only the rules that end with {} cover keys with braces']],
   }),
   { name: 'users', description: 'users of the proxies', daily: ['change', 'the logins of applications'] },
-  read('users list', '', 'the users of the proxies'),
-  change('users set', '<name> <rules...>', 'create or change a user, with the rules of ACL SETUSER after --', {
-    usageHint: 'rules come after --, as in: slotcache users set app -- on +@all -@admin',
-  }),
-  change('users delete', '<name>', 'delete a user and close its clients'),
+  ...USER_VERBS,
   { name: 'common', description: 'settings and function libraries of all servers' },
   read('common list', '', 'the settings and function libraries that all servers and proxies get'),
   change(

@@ -1,10 +1,11 @@
 /**
- * What `slotcache status` says on machines, after harmless work and without a majority.
+ * What `slotcache status` says on machines, after harmless work and without a majority. And a password that is in use does not end unasked.
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import { MINUTE_MS } from '../../../src/base';
+import { MINUTE_MS, realTimers } from '../../../src/base';
+import { logIn } from '../../../src/operations';
 import { killChildren } from '../../harness/child';
 import { build } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
@@ -41,6 +42,17 @@ test('looking counts as no fault, and a machine that is cut off shows what it ha
       expect(JSON.parse(await first.cachectl('analyses', 'file', join(folder, 'dump'), '--json')).totals.keys).toBe(
         KEYS,
       );
+
+      // An open connection outlasts the end of its password, and would fail only after the next failover.
+      await first.cachectl('users', 'set', 'default', '--', '>second');
+      const { hostname: host, port } = await others[0].url();
+      const stale = await logIn(realTimers, { host, port: Number(port), password: 'second' });
+      await stale.command('CLIENT', 'SETNAME', 'nightly');
+      for (const words of [['url', '--only'], ['users', 'set', 'default', '--', '<second']])
+        await expect(first.cachectl(...words)).rejects.toThrow(/could not log in again: nightly at 127/);
+      await first.cachectl('url', '--only', '--force');
+      await first.cachectl('url', '--only');
+      await stale.close();
 
       // The files of a group whose keys have all moved are not worth a note.
       for (const groups of ['2', '1']) await first.cachectl('shape', '--groups', groups);

@@ -230,7 +230,7 @@ export const ROUTES = {
   // Users and passwords of a cluster
   'GET /clusters/{cluster}/users': operator<UserDescription[]>('Lists the users of the proxies.'),
   'POST /clusters/{cluster}/users': operator<{ name: string }>(
-    'Creates or changes a user; `keys` and `channels` are patterns, separated by blanks.',
+    'Creates or changes a user; `keys` and `channels` are patterns, separated by blanks. `force` ends a password that is in use.',
   ).takes({
     name: v.pipe(
       v.string('must be text'),
@@ -240,13 +240,14 @@ export const ROUTES = {
     keys: v.optional(PATTERNS),
     channels: v.optional(PATTERNS),
     password: v.optional(PASSWORD),
+    force: v.optional(v.boolean(), false),
   }),
   'GET /clusters/{cluster}/credentials': viewer<CredentialsDescription>(
     'Says whether the URL is restricted, and when former passwords end.',
   ),
   'DELETE /clusters/{cluster}/former-passwords': operator<{ count: number }>(
-    'Ends the former passwords of the URL now.',
-  ),
+    'Ends the former passwords of the URL now; with `force`, even if they are in use.',
+  ).takes({ force: v.optional(v.boolean(), false) }),
   'POST /plans/rotate-password': operator<PreviewedPlan>(
     'Plans a new password for the URL; the old one works for `graceMs`.',
   ).takes({

@@ -1,13 +1,13 @@
 /**
  * The handlers that show clusters, and those that pass commands on to their config servers.
  */
-import { notFound, Problem, refuseOtherWriters, retrySwitch } from '../../../operations';
+import { checkedRules, notFound, Problem, refuseOtherWriters, retrySwitch } from '../../../operations';
 import { endText, setAsideNote } from '../../agent';
 import { CLUSTER_SETTINGS, treatmentOf, type MachineListRow, type NodeListRow } from '../../../nodes/config';
 import { parseExternalUrl } from '../../../parts/external';
 import { addressText } from '../../../net';
 import type { Handlers } from '../api/routes';
-import { requireDeletable, setUser } from '../credentials/users';
+import { lockOutContextOf, requireDeletable, setUser } from '../credentials/users';
 import { HOSTS } from '../hosts/records';
 import { auditPlacement } from '../plans/host-assignment';
 import type { Platform } from '../platform';
@@ -66,8 +66,10 @@ export function clusterHandlers(
         const control = new Control(world.timers, cluster);
         const name = passable(words);
         if (treatmentOf(words).isRead) return { reply: await control.send(words, 'always') };
-        if (name === 'USER SET' && words.length > 2)
-          return { reply: await setUser(platform, cluster, words[2], words.slice(3)) };
+        if (name === 'USER SET' && words.length > 2) {
+          const rules = await checkedRules(lockOutContextOf(platform, cluster), words[2], words.slice(3));
+          return { reply: await setUser(platform, cluster, words[2], rules) };
+        }
         const operation = { world, control, signal: platform.stopping, patienceMs: 0, report: () => undefined };
         if (/^DUALWRITE SET-MODE target-first$/i.test(words.join(' ')))
           await refuseOtherWriters(operation, WRITERS_WAIT_MS_MAX);

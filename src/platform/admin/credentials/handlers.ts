@@ -1,7 +1,7 @@
 /**
  * The handlers for the users, the password and the secret of a cluster.
  */
-import { Problem } from '../../../operations';
+import { checkLockOut, Problem } from '../../../operations';
 import type { Handlers } from '../api/routes';
 import { Control } from '../clusters/control';
 import { preview } from '../plans/handlers';
@@ -11,7 +11,7 @@ import { APPLICATION_USER } from './logins';
 import type { Credentials } from './records';
 import { describeUser, rulesOf } from '../../../parts/acl';
 import { passwordRotation, secretRotation } from './rotation';
-import { findUser, retirePasswords, setUser } from './users';
+import { findUser, lockOutContextOf, retirePasswords, setUser } from './users';
 
 export type CredentialsDescription = ReturnType<typeof describeCredentials>;
 
@@ -20,18 +20,20 @@ export function credentialHandlers(platform: Platform, planner: Planner) {
   return {
     'GET /clusters/{cluster}/credentials': (call) => describeCredentials(call.cluster(call.params.cluster)),
     async 'DELETE /clusters/{cluster}/former-passwords'(call) {
-      return { count: await retirePasswords(platform, call.cluster(call.params.cluster), Infinity) };
+      return { count: await retirePasswords(platform, call.cluster(call.params.cluster), Infinity, call.input.force) };
     },
     async 'GET /clusters/{cluster}/users'(call) {
       const control = new Control(timers, call.cluster(call.params.cluster));
       return (await control.read('USER LIST')).map(describeUser);
     },
-    async 'POST /clusters/{cluster}/users'({ input: { name, ...change }, params, ...call }) {
+    async 'POST /clusters/{cluster}/users'({ input: { force, name, ...change }, params, ...call }) {
       const cluster = call.cluster(params.cluster);
       const isNew = name !== APPLICATION_USER && (await findUser(new Control(timers, cluster), name)) === null;
       if (isNew && (change.access === undefined || change.password === undefined))
         throw new Problem('invalid', 'a new user needs a level of access and a password');
-      await setUser(platform, cluster, name, [...(isNew ? ['~*', '&*'] : []), ...rulesOf(change, true)]);
+      const rules = [...(isNew ? ['~*', '&*'] : []), ...rulesOf(change, true)];
+      await checkLockOut(lockOutContextOf(platform, cluster), name, rules, force);
+      await setUser(platform, cluster, name, rules);
       return { name };
     },
     async 'POST /plans/rotate-password'({ input: { graceMs, name }, ...call }) {

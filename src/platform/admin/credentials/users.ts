@@ -3,16 +3,17 @@
  *
  * Each change goes to the config servers first and to the record second, and can be repeated after a crash in between.
  */
-import { Problem } from '../../../operations';
+import { checkLockOut, listClients, notFound, Problem, type LockOutContext } from '../../../operations';
 import { ADMIN_USER, commandRulesOf, User } from '../../../parts/acl';
 import { encodeUtf8 } from '../../../base';
 import { hashOf } from '../access/secrets';
 import { Control } from '../clusters/control';
-import { CLUSTERS, type ClusterRecord } from '../clusters/records';
+import { CLUSTERS, endpointOf, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import type { Copies } from '../recovery/copies';
 import { startRounds } from '../rounds';
 import type { StepContext } from '../tasks/steps/context';
+import { LONG_REPLY_MS_MAX, managedNodes } from '../traffic/nodes';
 import { APPLICATION_USER } from './logins';
 import type { Credentials } from './records';
 
@@ -21,6 +22,17 @@ const EXPIRE_EVERY_MS = 2000;
 export async function findUser(control: Control, name: string): Promise<User | null> {
   const line = (await control.read('USER LIST')).find((each) => each.split(' ')[1] === name);
   return line === undefined ? null : User.parse(line);
+}
+
+export function lockOutContextOf({ world }: Platform, cluster: ClusterRecord): LockOutContext {
+  const nodes = managedNodes(world.timers, cluster);
+  const ask = async ({ node }: { node: string }, words: readonly string[]) =>
+    nodes.ask(cluster.nodes.find((each) => endpointOf(each) === node) ?? notFound('node', node), words, LONG_REPLY_MS_MAX);
+  return {
+    control: nodes,
+    clientsOf: (user) => listClients({ control: nodes, ask }, { user }),
+    say: (line) => world.log('warning', `${cluster.spec.name}: ${line}`),
+  };
 }
 
 /** The rules that `default` begins with if the config servers do not have it. */
@@ -80,13 +92,17 @@ function urlAfter(before: Credentials, user: User, rules: readonly string[]): Pa
   return { password, formerPasswords, isUrlOff: !user.accepts(encodeUtf8(password)) };
 }
 
-/** Takes away the former passwords whose time ends by `untilMs`. Resolves with their number. */
-export async function retirePasswords(platform: Platform, cluster: ClusterRecord, untilMs: number): Promise<number> {
+/**
+ * Takes away the former passwords whose time ends by `untilMs`. Resolves with their number.
+ * @param isForced at a time that the operator has chosen, the log only names the clients that still use them
+ */
+export async function retirePasswords(platform: Platform, cluster: ClusterRecord, untilMs: number, isForced = true): Promise<number> {
   const due = (cluster.formerPasswords ?? []).filter(({ endsAtMs }) => endsAtMs <= untilMs).map(({ hash }) => hash);
   if (due.length === 0) return 0;
   const control = new Control(platform.world.timers, cluster);
   // Removing a password that is not there is an error, so each is added first, in the same change.
   const rules = due.flatMap((hash) => [`#${hash}`, `!${hash}`]);
+  await checkLockOut(lockOutContextOf(platform, cluster), APPLICATION_USER, rules, isForced);
   await control.change('USER SET', APPLICATION_USER, ...rules);
   updateRecord(platform, cluster, ({ formerPasswords = [] }) => ({
     formerPasswords: formerPasswords.filter(({ hash }) => !due.includes(hash)),

@@ -3,10 +3,12 @@
  * Users come last, because they may replace the login of the restore.
  */
 import { decodeUtf8 } from '../../../base';
-import { restoreControlSettings, type ConfigClient, type Layout, type Setup } from '../../../operations';
+import { checkLockOut, restoreControlSettings, type ConfigClient, type Layout, type Setup } from '../../../operations';
 import { CLUSTER_CLIENTS_RULE } from '../../../slots';
 import { failureOf } from '../failure';
 import { daemonSettingOf, keepSetting } from '../setting-verbs';
+import { lockOutContextOf } from '../user-verbs';
+import type { VerbContext } from '../verb';
 
 /** Rules change only while there is no key, because keys would not be found afterwards. */
 export async function restoreLayout(control: ConfigClient, { databases = [], rules }: Layout, isFilled: boolean) {
@@ -37,9 +39,14 @@ export async function restoreSettings(control: ConfigClient, setup: Setup): Prom
 }
 
 /** The user `default` keeps its present passwords too, so that the URL of this cluster goes on working. */
-export async function restoreUsers(control: ConfigClient, { users }: Setup): Promise<void> {
+export async function restoreUsers(context: VerbContext, { users }: Setup): Promise<void> {
+  const { control } = context;
   const present = (await control.read('USER LIST')).find((line) => line.startsWith('user default '));
   const passwords = present?.split(' ').filter((word) => word.startsWith('#')) ?? [];
-  for (const [, name, ...rules] of users.map((line) => decodeUtf8(line).split(' ')))
-    await control.change('USER SET', name, 'reset', ...(name === 'default' ? passwords : []), ...rules);
+  for (const [, name, ...stored] of users.map((line) => decodeUtf8(line).split(' '))) {
+    const rules = ['reset', ...(name === 'default' ? passwords : []), ...stored];
+    // The keys are back already, so this only names the clients.
+    await checkLockOut(lockOutContextOf(context), name, rules, true);
+    await control.change('USER SET', name, ...rules);
+  }
 }

@@ -96,7 +96,7 @@ export async function restoreFiles(
       refuseShortage(target, await findShortage(target, files, flushes), !paths.some(isFolder));
     const load = (): Promise<number> => loadAll(target, files);
     const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
-    if (withSettings) await restoreUsers(context.control, setup!);
+    if (withSettings) await restoreUsers(context, setup!);
     else if (options.backup !== undefined) context.say('users and settings stay as they are; see --with-settings');
     const more = withSettings ? ', with users and settings' : '';
     showOutcome(context, restored, `restored ${countText(restored.keys)} keys${more}`, options);
@@ -331,11 +331,12 @@ async function unpackInto(
   };
   for (const { name, read } of inputs) {
     try {
-      const { all, isRdb } = await recognize(read(directory));
-      if (isRdb) {
+      const { all, kind } = await recognize(read(directory));
+      if (kind === 'rdb') {
         await keep(all);
         continue;
       }
+      if (kind === 'gzip') throw badInput('is compressed; unpack it with gunzip');
       if (inputs.length > 1) throw badInput('is not an RDB file, and a dump must be restored alone');
       for await (const pieces of unpack(all)) {
         if (unpacked.layout !== STANDALONE_LAYOUT) {

@@ -29,7 +29,7 @@ import { findingText, type Finding } from '../../../nodes/mirror';
 import { refusalToSeal } from '../../../parts/external';
 import type { DualWrite } from '../../../slots';
 import { EXIT, Failure } from '../failure';
-import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { showVersion, valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { refuseObstacles, showSurvey, surveyText } from './check';
 import { endpointOf, readAdditions } from './given';
 import { beginManaged, followManaged } from './managed';
@@ -88,10 +88,9 @@ export async function startDualWrite(
   const url = from ?? to ?? '';
   const external = from === undefined ? 'target' : 'source';
   const additions = readAdditions(url, external, options);
-  const showVersion = (version: Plain): void => context.show(version, `done: version ${Number(version)}`);
   const found = await beginManaged(context, { from, to, ...additions }, options);
   if (found !== null)
-    return options.check === true ? showSurvey(context, found) : showVersion(await versionOf(context));
+    return options.check === true ? showSurvey(context, found) : showVersion(context, await versionOf(context));
   const steps = new Steps(context, url, external, additions, options);
   if (options.check === true) return steps.check();
   const version = await steps.start(words).catch(async (error: Error) => {
@@ -102,7 +101,7 @@ export async function startDualWrite(
     await stepsOf(context, (each) => steps.keepMirror(each)).watch(({ problem }) => problem !== NO_MIRROR);
     return versionOf(context);
   });
-  showVersion(version);
+  showVersion(context, version);
 }
 
 async function versionOf(context: VerbContext): Promise<number> {

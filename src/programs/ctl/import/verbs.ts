@@ -4,7 +4,7 @@
  */
 import { refuseOtherWriters } from '../../../operations/import/other-writers';
 import { retrySwitch } from '../../../operations/import/retry-switch';
-import { change, long, operationOf, type LocalVerb, type Verb } from '../verb';
+import { change, long, operationOf, showVersion, type LocalVerb, type Verb } from '../verb';
 
 const ACCESS_OPTIONS: NonNullable<Verb['options']> = [
   ['--master-name <name>', 'the master, if the address is a Sentinel that has several'],
@@ -82,11 +82,11 @@ export const setMode: NonNullable<Verb['steps']> = async (context, words, { forc
   const isManaged = context.managed !== undefined;
   if (force !== true && !isManaged && /^target-first$/i.test(words[2])) await refuseOtherWriters(operation);
   const version = await (isManaged ? attempt() : retrySwitch(operation, attempt));
-  context.show(version, `done: version ${Number(version)}`);
+  showVersion(context, version);
 };
 
 export const stopDualWrite: NonNullable<Verb['steps']> = async (context, words) => {
   const version = await context.control.send(words, 'with-id');
   if (context.managed !== undefined) await (await import('./managed')).removeMirror(context.managed);
-  context.show(version, `done: version ${Number(version)}`);
+  showVersion(context, version);
 };

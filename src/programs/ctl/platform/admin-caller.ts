@@ -76,7 +76,9 @@ function fullPath(url: URL, path: string): string {
 function send(options: AdminOptions, route: string, body?: object): Promise<HttpAnswer> {
   const { ca, timeoutMs, token, url } = options;
   const [method, path] = route.split(' ');
-  const headers = { 'content-type': 'application/json', ...(token !== '' && { authorization: `Bearer ${token}` }) };
+  const text = body === undefined ? '' : JSON.stringify(body);
+  // Node gives the body of a DELETE no length by itself.
+  const headers = { 'content-type': 'application/json', 'content-length': String(Buffer.byteLength(text)), ...(token !== '' && { authorization: `Bearer ${token}` }) };
   const signal = AbortSignal.timeout(Math.max(ANSWER_MS_MIN, timeoutMs));
   return httpRequest(url, {
     method,
@@ -84,7 +86,7 @@ function send(options: AdminOptions, route: string, body?: object): Promise<Http
     headers,
     ca,
     signal,
-    body: body && JSON.stringify(body),
+    body: text,
   });
 }
 

@@ -160,10 +160,11 @@ async function* analyseFile(
     return analyzer.finish();
   };
   try {
-    const { all, isRdb } = await recognize(
+    const { all, kind } = await recognize(
       path === '-' ? process.stdin : createReadStream(path, { highWaterMark: CHUNK_BYTES }),
     );
-    if (isRdb) return yield await analyse(all);
+    // The analyzer says best what else a file is.
+    if (kind !== 'archive') return yield await analyse(all);
     let isManifest = true;
     for await (const pieces of unpack(all)) {
       if (isManifest) await readManifest(pieces);
@@ -171,8 +172,7 @@ async function* analyseFile(
       isManifest = false;
     }
   } catch (error) {
-    if (error instanceof Problem) throw new Failure(EXIT.refused, `${path} is not an RDB file, and ${error.message}`);
-    if (error instanceof CacheError) throw new Failure(EXIT.refused, `${path}: ${error.message}`);
+    if (error instanceof CacheError || error instanceof Problem) throw new Failure(EXIT.refused, `${path}: ${error.message}`);
     throw new Failure(EXIT.usage, `cannot read '${path}': ${systemReason(error)}`);
   }
 }

@@ -4,6 +4,7 @@
 import type { AccessLevel } from '../../../platform/admin';
 import { api } from '../../../platform/api';
 import { textOf } from '../present';
+import { FORCE_LOCK_OUT } from '../user-verbs';
 import { valuesOf } from '../verb';
 import { durationMsOf } from './alert-verbs';
 import { planAndRun, PLANNING } from './tasks';
@@ -43,11 +44,12 @@ export const CREDENTIAL_VERBS: readonly PlatformVerb[] = [
       ['--keys <patterns>', 'separated by blanks (at first: *)'],
       ['--channels <patterns>', 'separated by blanks (at first: *)'],
       ['--new-password', 'ask for a password that replaces the present ones'],
+      FORCE_LOCK_OUT,
     ],
     async run(context, [cluster, name], options) {
       const { access, channels, keys } = valuesOf(options);
       const password = options['newPassword'] ? await context.password('Password of the user: ') : undefined;
-      const user = { name, access: access as AccessLevel, keys, channels, password };
+      const user = { name, access: access as AccessLevel, keys, channels, password, ...(options.force === true && { force: true }) };
       context.show(await context.call('POST /clusters/{cluster}/users', { cluster, ...user }), 'done');
     },
   },
@@ -65,8 +67,9 @@ export const CREDENTIAL_VERBS: readonly PlatformVerb[] = [
     name: 'clusters retire-password',
     syntax: '<cluster>',
     description: 'end the former passwords of the URL now',
-    async run(context, [cluster]) {
-      const answer = await context.call('DELETE /clusters/{cluster}/former-passwords', { cluster });
+    options: [FORCE_LOCK_OUT],
+    async run(context, [cluster], { force }) {
+      const answer = await context.call('DELETE /clusters/{cluster}/former-passwords', { cluster, ...(force === true && { force }) });
       context.show(answer, answer.count === 0 ? 'there is no former password' : 'done');
     },
   },
