@@ -31,7 +31,12 @@ export const setUser = action({
     FORCE,
   ],
   request: ({ cluster, force, name, 'new-password': password, ...rest }) =>
-    api('POST /clusters/{cluster}/users', { cluster, name, ...given({ ...rest, password }), ...(force && { force: true }) }),
+    api('POST /clusters/{cluster}/users', {
+      cluster,
+      name,
+      ...given({ ...rest, password }),
+      ...(force && { force: true }),
+    }),
 });
 
 export const addRules = control({
@@ -65,7 +70,8 @@ export const retirePassword = action({
   text: 'An application that still has an old URL cannot connect again. Open connections stay.',
   fields: [CLUSTER, FORCE],
   confirm: 'cluster',
-  request: ({ cluster, force }) => api('DELETE /clusters/{cluster}/former-passwords', { cluster, ...(force && { force: true }) }),
+  request: ({ cluster, force }) =>
+    api('DELETE /clusters/{cluster}/former-passwords', { cluster, ...(force && { force: true }) }),
 });
 
 export const rotateSecret = action({

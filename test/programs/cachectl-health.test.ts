@@ -30,7 +30,11 @@ async function run(script: Script, line: string, terminal = {}) {
 const withStatus =
   (status: object): Script =>
   ([name]) =>
-    name === 'STATUS' ? { level: LEVEL, 'level-waits-for': [], problems: [], ...status } : [];
+    name === 'STATUS'
+      ? { level: LEVEL, 'level-waits-for': [], problems: [], ...status }
+      : name === 'DUALWRITE'
+        ? { mode: 'off' }
+        : [];
 const widthOf = (text: string): number => Math.max(...text.split('\n').map(({ length }) => length));
 const DOWN = {
   severity: 'critical',
@@ -169,4 +173,21 @@ test('the alert rules and the dashboard need no admin, and none of its labels', 
 test.each(['rules', 'dashboard'])('a token does not change what alerts %s prints, and is refused', async (verb) => {
   const refusal = await run(() => null, `--token t alerts ${verb}`);
   expect(refusal).toEqual({ code: 2, stdout: '', stderr: expect.stringContaining('add --platform') });
+});
+
+test.each([
+  [730_000, '73 % hits instead of 63 %'],
+  [632_000, 'no more hits'],
+])('status says what twice the memory would gain: %i', async (double, text) => {
+  const counters = {
+    'run-id': 'r',
+    keys: 9,
+    'used-bytes': 9,
+    'max-bytes': 10,
+    'hits-ppm': 630_000,
+    'hits-at-double-ppm': double,
+  };
+  const script: Script = (words, ...rest) =>
+    words[0] === 'TOP' ? [{ group: 1, master: 'a:1', counters }] : withStatus({ verdict: 'healthy' })(words, ...rest);
+  expect((await run(script, 'status')).stdout.replaceAll('.0 %', ' %')).toContain(`twice as much would give ${text}`);
 });

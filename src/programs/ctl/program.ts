@@ -18,7 +18,7 @@ import { EXIT, Failure, failureOf } from './failure';
 import { eventsText, followEvents, pollEvents, showProgress } from './follow';
 import { shortHelp } from './help';
 import { callerOptions, type ConfigLogin, type TcpAddress } from './login';
-import { explainOutage } from './outage';
+import { explainOutage } from './status/outage';
 import { findMachineLogin } from './machine-login';
 import { adminClient, sendToAdmin, transfer, type AdminOptions } from './platform/admin-caller';
 import { readUserFile } from './platform/spec-file';

@@ -14,7 +14,7 @@ import type { ClusterView } from '../../slots';
 import { KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
 import type { EffectiveSetting } from './effective-settings';
 import { EXIT, Failure } from './failure';
-import { problemText } from './health-verbs';
+import { problemText } from './status/verbs';
 import { planAndRun } from './platform/tasks';
 import { textOf } from './present';
 import { change, read, sayingWhy, type Verb, type VerbContext, type VerbOptions } from './verb';

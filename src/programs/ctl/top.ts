@@ -6,7 +6,7 @@ import type { StatusReply } from '../../nodes/config';
 import { isRefusal } from '../../operations/control/refusal';
 import { cellText, printable } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
-import { healthText } from './health-verbs';
+import { healthText } from './status/verbs';
 import { textOf } from './present';
 import { ratesOf, type Rates } from './rates';
 import { read, valuesOf, type Verb } from './verb';

@@ -29,6 +29,10 @@ export const USER_VERBS: readonly Verb[] = [
 ];
 
 /** @param context its `login` must not be null */
-export function lockOutContextOf({ control, login, say }: Pick<VerbContext, 'control' | 'login' | 'say'>): LockOutContext {
+export function lockOutContextOf({
+  control,
+  login,
+  say,
+}: Pick<VerbContext, 'control' | 'login' | 'say'>): LockOutContext {
   return { control, say, clientsOf: async (user) => listClients(await clientsContextOf(control, login!), { user }) };
 }

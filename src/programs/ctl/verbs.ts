@@ -6,7 +6,7 @@ import { CLIENTS_VERB } from './clients';
 import { CONSOLE_VERB } from './console/verb';
 import { DATABASE_VERBS } from './database-verbs';
 import { DUMP_VERBS, fail } from './dump/verbs';
-import { CHECK_VERB, STATUS_VERB } from './health-verbs';
+import { CHECK_VERB, STATUS_VERB } from './status/verbs';
 import { COMPRESSION_VERB, IMPORT_VERB, setMode, START_VERB, stopDualWrite, VERIFY_VERB } from './import/verbs';
 import { LOCAL_VERBS } from './local-verbs';
 import { MACHINE_VERBS } from './machine-verbs';

@@ -10,7 +10,7 @@ import { holds, SAME_SIZE } from '../../operations/machines/memory';
 import { nextMasterOf, without, zoneArrivalOf, type Plan } from '../../operations/machines/placement';
 import { bytesText, durationText, shellWord } from '../../parts/documents';
 import { CLOCK_REMEDY, type Trouble } from '../../parts/views';
-import { holdingsText, silenceText } from '../ctl/outage';
+import { holdingsText, silenceText } from '../ctl/status/outage';
 import type { Card } from './cards';
 import type { DaemonFault } from './daemons';
 import type { Site } from './site';

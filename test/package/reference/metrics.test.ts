@@ -126,7 +126,7 @@ test('docs/reference/alerts.md has every rule', () => {
 What each built-in alert means, and the exact condition under which it fires. \`npm run generate\` writes this page.
 
 cache-admin evaluates these rules over the [metrics](metrics.md). For machines and single daemons, \`slotcache alerts rules\` prints those that are not
-marked as for the platform; there \`SlotcacheProblemCritical\` and \`SlotcacheProblemWarning\` cover all problems of \`slotcache status\`. An
+marked as for the platform; there two rules cover all problems of \`slotcache status\`. An
 alert fires when its condition has held for the given time. A deployment causes some alerts, so cache-admin mutes those while
 a task runs on the cluster. \`<pod>\` is the id of a node. [Metrics and alerts](../guides/platform/alerts.md) explains silences and delivery.
 

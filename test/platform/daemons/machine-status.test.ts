@@ -48,7 +48,10 @@ test('looking counts as no fault, and a machine that is cut off shows what it ha
       const { hostname: host, port } = await others[0].url();
       const stale = await logIn(realTimers, { host, port: Number(port), password: 'second' });
       await stale.command('CLIENT', 'SETNAME', 'nightly');
-      for (const words of [['url', '--only'], ['users', 'set', 'default', '--', '<second']])
+      for (const words of [
+        ['url', '--only'],
+        ['users', 'set', 'default', '--', '<second'],
+      ])
         await expect(first.cachectl(...words)).rejects.toThrow(/could not log in again: nightly at 127/);
       await first.cachectl('url', '--only', '--force');
       await first.cachectl('url', '--only');

@@ -27,7 +27,11 @@ export async function findUser(control: Control, name: string): Promise<User | n
 export function lockOutContextOf({ world }: Platform, cluster: ClusterRecord): LockOutContext {
   const nodes = managedNodes(world.timers, cluster);
   const ask = async ({ node }: { node: string }, words: readonly string[]) =>
-    nodes.ask(cluster.nodes.find((each) => endpointOf(each) === node) ?? notFound('node', node), words, LONG_REPLY_MS_MAX);
+    nodes.ask(
+      cluster.nodes.find((each) => endpointOf(each) === node) ?? notFound('node', node),
+      words,
+      LONG_REPLY_MS_MAX,
+    );
   return {
     control: nodes,
     clientsOf: (user) => listClients({ control: nodes, ask }, { user }),
@@ -96,7 +100,12 @@ function urlAfter(before: Credentials, user: User, rules: readonly string[]): Pa
  * Takes away the former passwords whose time ends by `untilMs`. Resolves with their number.
  * @param isForced at a time that the operator has chosen, the log only names the clients that still use them
  */
-export async function retirePasswords(platform: Platform, cluster: ClusterRecord, untilMs: number, isForced = true): Promise<number> {
+export async function retirePasswords(
+  platform: Platform,
+  cluster: ClusterRecord,
+  untilMs: number,
+  isForced = true,
+): Promise<number> {
   const due = (cluster.formerPasswords ?? []).filter(({ endsAtMs }) => endsAtMs <= untilMs).map(({ hash }) => hash);
   if (due.length === 0) return 0;
   const control = new Control(platform.world.timers, cluster);

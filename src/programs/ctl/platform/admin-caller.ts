@@ -78,7 +78,11 @@ function send(options: AdminOptions, route: string, body?: object): Promise<Http
   const [method, path] = route.split(' ');
   const text = body === undefined ? '' : JSON.stringify(body);
   // Node gives the body of a DELETE no length by itself.
-  const headers = { 'content-type': 'application/json', 'content-length': String(Buffer.byteLength(text)), ...(token !== '' && { authorization: `Bearer ${token}` }) };
+  const headers = {
+    'content-type': 'application/json',
+    'content-length': String(Buffer.byteLength(text)),
+    ...(token !== '' && { authorization: `Bearer ${token}` }),
+  };
   const signal = AbortSignal.timeout(Math.max(ANSWER_MS_MIN, timeoutMs));
   return httpRequest(url, {
     method,

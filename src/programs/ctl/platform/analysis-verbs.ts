@@ -172,7 +172,8 @@ async function* analyseFile(
       isManifest = false;
     }
   } catch (error) {
-    if (error instanceof CacheError || error instanceof Problem) throw new Failure(EXIT.refused, `${path}: ${error.message}`);
+    if (error instanceof CacheError || error instanceof Problem)
+      throw new Failure(EXIT.refused, `${path}: ${error.message}`);
     throw new Failure(EXIT.usage, `cannot read '${path}': ${systemReason(error)}`);
   }
 }

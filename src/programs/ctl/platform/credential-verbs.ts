@@ -49,7 +49,14 @@ export const CREDENTIAL_VERBS: readonly PlatformVerb[] = [
     async run(context, [cluster, name], options) {
       const { access, channels, keys } = valuesOf(options);
       const password = options['newPassword'] ? await context.password('Password of the user: ') : undefined;
-      const user = { name, access: access as AccessLevel, keys, channels, password, ...(options.force === true && { force: true }) };
+      const user = {
+        name,
+        access: access as AccessLevel,
+        keys,
+        channels,
+        password,
+        ...(options.force === true && { force: true }),
+      };
       context.show(await context.call('POST /clusters/{cluster}/users', { cluster, ...user }), 'done');
     },
   },
@@ -69,7 +76,10 @@ export const CREDENTIAL_VERBS: readonly PlatformVerb[] = [
     description: 'end the former passwords of the URL now',
     options: [FORCE_LOCK_OUT],
     async run(context, [cluster], { force }) {
-      const answer = await context.call('DELETE /clusters/{cluster}/former-passwords', { cluster, ...(force === true && { force }) });
+      const answer = await context.call('DELETE /clusters/{cluster}/former-passwords', {
+        cluster,
+        ...(force === true && { force }),
+      });
       context.show(answer, answer.count === 0 ? 'there is no former password' : 'done');
     },
   },

@@ -10,7 +10,7 @@ import { KEEP_REQUEST, RECOVERY_REQUEST } from '../../../../src/programs/ctl/mac
 import { addMachine, drainMachine, removeMachine, requireMayStop } from '../../../../src/programs/ctl/machine-verbs';
 import { daemonSettingOf, keepSetting } from '../../../../src/programs/ctl/setting-verbs';
 import { Reshaping } from '../../../../src/programs/ctl/shape/reshaping';
-import { withLostCluster } from '../../../../src/programs/ctl/health-verbs';
+import { withLostCluster } from '../../../../src/programs/ctl/status/verbs';
 import { Violation } from '../../models/violation';
 import { anyOf, type Cluster } from '../cluster';
 import { Computer, connect, DIRECTORY } from './computer';

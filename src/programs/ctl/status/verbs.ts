@@ -1,15 +1,15 @@
 /**
  * `slotcache status` and `slotcache check`: the verdict of the leader, and its findings as paragraphs.
  */
-import type { StatusReply } from '../../nodes/config';
-import { CAPABILITY_LEVELS } from '../../slots';
-import { printable } from '../../parts/documents';
-import { EXIT, Failure } from './failure';
-import { findMachineLogin, type MachineLogin } from './machine-login';
+import type { StatusReply } from '../../../nodes/config';
+import { CAPABILITY_LEVELS } from '../../../slots';
+import { printable } from '../../../parts/documents';
+import { EXIT, Failure } from '../failure';
+import { findMachineLogin, type MachineLogin } from '../machine-login';
 import { explainOutage } from './outage';
 import { factsText, machinesText, overviewOf } from './overview';
-import { textOf, wrapped } from './present';
-import { read, type Verb, type VerbContext } from './verb';
+import { textOf, wrapped } from '../present';
+import { read, type Verb, type VerbContext } from '../verb';
 
 const INDENT = '    ';
 const NEWEST_LEVEL = Math.max(...Object.values(CAPABILITY_LEVELS));

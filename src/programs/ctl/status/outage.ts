@@ -4,16 +4,16 @@
  * On a machine of `slotcache node`, it asks the machines and their data nodes itself. The machine notes an outage in its login
  * too, but if the others are silent, it does so only after its own requests have waited in vain for half a minute.
  */
-import { realTimers, within } from '../../base';
-import { addressText, type TcpAddress } from '../../net';
-import { isRefusal } from '../../operations/control/refusal';
-import { logIn } from '../../operations/login';
-import { infoField, keyCountOf } from '../../parts/metrics';
-import { EXIT, Failure } from './failure';
-import { tlsOf, type ConfigLogin } from './login';
-import { findMachineLogin, type MachineLogin } from './machine-login';
-import { textOf } from './present';
-import type { VerbContext } from './verb';
+import { realTimers, within } from '../../../base';
+import { addressText, type TcpAddress } from '../../../net';
+import { isRefusal } from '../../../operations/control/refusal';
+import { logIn } from '../../../operations/login';
+import { infoField, keyCountOf } from '../../../parts/metrics';
+import { EXIT, Failure } from '../failure';
+import { tlsOf, type ConfigLogin } from '../login';
+import { findMachineLogin, type MachineLogin } from '../machine-login';
+import { textOf } from '../present';
+import type { VerbContext } from '../verb';
 
 const ANSWER_MS_MAX = 1500;
 const NO_LEADER_REMEDY =
@@ -40,7 +40,7 @@ export async function explainOutage(
   if (directory === undefined || !isRefusal(error, 'unreachable')) throw error;
   const login = findMachineLogin(directory)!;
   const { hosts = [], firstGroupPort = 0 } = login.machines ?? {};
-  const { groupsOf } = await import('./relay');
+  const { groupsOf } = await import('../relay');
   const asking = hosts.map(async (host) => ({ host, groups: await groupsOf(login, host, ANSWER_MS_MAX) }));
   const holdings = (await Promise.allSettled(asking)).flatMap((each) =>
     each.status === 'fulfilled' ? each.value : [],

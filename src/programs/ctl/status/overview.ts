@@ -3,14 +3,14 @@
  *
  * An operator needs it most while something fails. So each part is asked for on its own, and one without an answer says why.
  */
-import { ENDLESS_MINUTES, MINUTE_MS, periodMs, realClock, realTimers, sleep, sum, within } from '../../base';
-import type { DualWriteReply, MachineListRow, StatusReply } from '../../nodes/config';
-import { FIRST_BACKUP_SHARE } from '../../operations/backup/retention';
-import { bytesText, cellText, countText, durationText, percentText, printable } from '../../parts/documents';
-import { api } from '../../platform/api';
-import { aligned, textOf } from './present';
-import { ratesOf, type Rates } from './rates';
-import type { VerbContext } from './verb';
+import { ENDLESS_MINUTES, MINUTE_MS, periodMs, realClock, realTimers, sleep, sum, within } from '../../../base';
+import type { DualWriteReply, MachineListRow, StatusReply } from '../../../nodes/config';
+import { FIRST_BACKUP_SHARE } from '../../../operations/backup/retention';
+import { bytesText, cellText, countText, durationText, percentText, printable } from '../../../parts/documents';
+import { api } from '../../../platform/api';
+import { aligned, textOf } from '../present';
+import { ratesOf, type Rates } from '../rates';
+import type { VerbContext } from '../verb';
 
 const SAMPLE_MS = 500;
 const PART_MS_MAX = 3000;
@@ -56,7 +56,7 @@ async function lastBackupOf(context: VerbContext, cluster: string): Promise<Back
   }
   if (login?.directory === undefined) return "not known here: only the machines of 'slotcache node' list their backups";
   if (login.backups === undefined) return "none: give 'slotcache node' a --backup-destination";
-  const last = (await (await import('./dump/steps')).dumpsOf(context).history(cluster)).at(0);
+  const last = (await (await import('../dump/steps')).dumpsOf(context).history(cluster)).at(0);
   if (last !== undefined) return { name: last.name, 'at-ms': last.atMs, keys: last.keys ?? null };
   const minutes = (await context.control.read('SETTINGS'))['backup-every'] ?? 0;
   const everyMs = minutes === 0 ? periodMs(login.schedule?.['backup-every']) : minutes * MINUTE_MS;
