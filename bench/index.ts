@@ -26,6 +26,7 @@ import { benchLibrary } from './library';
 import { benchShared } from './shared-cache';
 import { benchLimits } from './limits';
 import { benchMemory } from './memory';
+import { benchAutoCompression } from './auto-compression';
 import { benchCompression } from './compression';
 import { benchMisses } from './misses';
 import { benchModules } from './modules';
@@ -78,6 +79,7 @@ Questions
   connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
   memory       bytes per key, V8 heap, pauses while loading: cache-server, Redis and Valkey
   compression  what value-compression saves and costs, beside Valkey
+  auto         the same for its default: memory at the first OOM, and CPU where it cannot gain
   misses       misses at equal memory, by policy of eviction: cache-server and its peers; the estimates of hits
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   expiry       CPU of active expiry, and the expired keys that stay: cache-server, Redis and Valkey
@@ -145,7 +147,7 @@ Environment
   SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
                    the benches measure the newest of each
   SLOTCACHE_JSON_MODULE, SLOTCACHE_BLOOM_MODULE  for modules: the shared libraries of valkey-json and RedisBloom
-  SLOTCACHE_TEST_DATA  for misses, compression and documents: a directory with traces/*.trace.gz and values/*.lines.gz
+  SLOTCACHE_TEST_DATA  for misses, compression, auto and documents: a directory with traces/*.trace.gz and values/*.lines.gz
 `;
 
 type Bench = (options: Options) => Promise<Report>;
@@ -178,6 +180,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['memory', benchMemory],
   ['misses', benchMisses],
   ['compression', benchCompression],
+  ['auto', benchAutoCompression],
   ['reclaim', benchReclaim],
   ['expiry', benchExpiry],
   ['collections', benchCollections],

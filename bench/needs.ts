@@ -39,6 +39,7 @@ const NEEDS: readonly Need[] = [
       'memory',
       'misses',
       'compression',
+      'auto',
       'documents',
       'expiry',
       'modules',
@@ -48,7 +49,7 @@ const NEEDS: readonly Need[] = [
       'shared',
     ],
   ],
-  ['SLOTCACHE_TEST_DATA', () => testData('traces') !== null, ['misses', 'compression', 'documents', 'shared']],
+  ['SLOTCACHE_TEST_DATA', () => testData('traces') !== null, ['misses', 'compression', 'auto', 'documents', 'shared']],
   library('SLOTCACHE_JSON_MODULE'),
   library('SLOTCACHE_BLOOM_MODULE'),
 ];

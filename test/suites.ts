@@ -67,7 +67,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   raft: 'disk-log node-chaos',
   'sim/real-nodes/moves': 'simulation',
   storage: 'chain database eviction hash hash-expiries key-index ordered-tree strings',
-  'storage/compression': 'policy',
+  'storage/compression': 'auto policy',
   'storage/jobs': 'threads',
   'storage/rdb': 'divided-values feed loader loader-fuzz',
   'storage/snapshot': 'command-format file frozen-stream long-values pending-entries walk',

@@ -18,7 +18,7 @@ export interface SharedCacheOptions {
   readonly staleIfErrorMs?: number | undefined;
   /** After this time a load fails with TIMEOUT. Only with this option does the loader get an AbortSignal. */
   readonly loadTimeoutMs?: number | undefined;
-  /** Whether a local cache compresses its values. It follows each open that says so. */
+  /** Whether a local cache compresses its values always or never. It follows each open that says so. By default it does when it is nearly full. */
   readonly compression?: boolean | undefined;
   /** A cluster or a Redis in place of the local server, whose own settings then count. The default comes from SLOTCACHE_URL, or from the variables of `slotcache url --sentinel`. With `false`, those are ignored. */
   readonly url?: string | false | undefined;

@@ -175,9 +175,12 @@ export class Database {
   ): Address {
     this.changing(record, start, end);
     const stamp = this.keyspace.writtenStamp(record);
-    const isPlain = type === TYPE_STRING && expiryAtMs === NO_EXPIRY && !this.compression.isActive;
+    const { isActive } = this.compression;
+    const isPlain =
+      type === TYPE_STRING && expiryAtMs === NO_EXPIRY && (!isActive || this.records.form(record) === FORM_PLAIN);
     const isDone = isPlain && this.records.restampString(record, encoding, valueLength, stamp);
     const result = isDone ? record : this.rewrite(record, type, encoding, valueLength, expiryAtMs, keepValue, stamp);
+    if (isDone && isActive) this.compression.added(this, record);
     this.probe?.written(this, result);
     return result;
   }

@@ -96,11 +96,12 @@ export class Eviction {
    * wait for a snapshot do not count. Otherwise the eviction of such a value would gain nothing, and all keys would follow it.
    */
   get usedBytes(): number {
-    const { arena, compression, walks } = this.keyspace;
+    const { arena, compression, records, walks } = this.keyspace;
     const dataBytes = walks.isAny ? Math.max(0, arena.usedBytes - walks.retainedBytes) : arena.usedBytes;
     return (
       dataBytes +
-      compression.converter.memoryBytes +
+      // Dictionaries count only as far as they have saved memory, so an attempt to compress displaces no key.
+      Math.min(compression.converter.memoryBytes, records.compressed.savedBytes) +
       (this.s3fifo?.usedBytes ?? 0) +
       (this.expiringKeys?.usedBytes ?? 0)
     );
@@ -132,11 +133,11 @@ export class Eviction {
       if (this.keyspace.lazyFrees.pending > 0) {
         // A large value is freed in steps. No key must go, and no write must fail, for memory that is about to come back.
         this.keyspace.reclaim(AFTER_ONE_STEP);
-      } else if (compression.isActive && compression.relieve()) {
+      } else if (compression.relieve()) {
         // The same holds for memory that compression wins.
-      } else if (this.policy.keys === 'none') {
-        return false;
-      } else if (!this.evictOne()) {
+      } else if (this.policy.keys !== 'none' && this.evictOne()) {
+        // One key is gone.
+      } else if (!compression.insist()) {
         this.s3fifo?.fit();
         return this.usedBytes <= limitBytes;
       }

@@ -224,7 +224,6 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     this.memory = new NodeMemory(this);
     this.threads = world.clock === realClock ? new WorkerJobs(this) : undefined;
     bindEviction(settings, this.keyspace);
-    bindCompression(this);
     this.users = new Users(this);
     this.persistence = new Persistence(this);
     this.replication = new Replication(this);
@@ -237,6 +236,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     this.keyEvents = new KeyEvents(this);
     this.tracing = new Tracing(this);
     this.keyspace.removals = new Removals(this, this.keyEvents, this.tracing.tracking);
+    bindCompression(this);
     this.scripting = new Scripting(this, this.suspension);
     this.dispatch = new Dispatch(this);
     this.hitEstimator = new HitEstimator(this);
@@ -269,6 +269,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
       this.controlPlane?.readFiles();
       await this.serverSockets.open(this.settings);
       this.emit('listening');
+      this.keyspace.compression.measure();
       await this.persistence.start();
       for (const prefix of storedTenants(this)) this.ensureQuotas().count(prefix);
       this.controlPlane?.start();
@@ -530,6 +531,11 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
   private commit(): void {
     this.persistence.commit();
     this.replication.commit();
+  }
+
+  /** The time that turns have taken, with the present one. A program that embeds the node may never end that. */
+  busyMsAt(nowMs: number): number {
+    return this.statistics.busyMs + (this.endOfTurn.inTurn ? nowMs - this.turnStartMs : 0);
   }
 
   private measureTurn(): void {

@@ -11,7 +11,7 @@ import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import { ExpiryCycle } from '../../storage';
 import { Stream } from '../../values';
 import type { DataNode } from './data-node';
-import { CompressionNotes } from './memory/compression';
+import { CompressionDriver } from './memory/compression';
 import { clientsToEvict } from './replies/output-limits';
 
 const SLICE_MS = 1;
@@ -33,12 +33,12 @@ export class PeriodicWork {
   private readonly runSlice = (): void => this.slice(true);
   private readonly continueSlice = (): void => this.slice(false);
   private readonly expiry: ActiveExpiry;
-  private readonly compressionNotes: CompressionNotes;
+  private readonly compression: CompressionDriver;
   private readonly stream: Stream;
 
   constructor(private readonly node: DataNode) {
     this.expiry = new ActiveExpiry(node);
-    this.compressionNotes = new CompressionNotes(node);
+    this.compression = new CompressionDriver(node);
     this.stream = new Stream(node.keyspace);
   }
 
@@ -78,7 +78,7 @@ export class PeriodicWork {
     if (mayRemove && expires && node.activeExpiry && !this.isTimeUp()) this.expiry.run(this.isTimeUp);
     node.quotas?.run(this.isTimeUp, mayRemove);
     if (mayRemove && !this.isTimeUp()) node.memory.makeRoom(this.isTimeUp);
-    if (isTick) this.compressionNotes.tick();
+    if (isTick) this.compression.tick(startMs);
     const isCompressed = node.keyspace.compression.run(this.isHalfTimeUp);
     node.keyspace.compactor.run(this.isTimeUp);
     node.quotas?.ledger.settle();

@@ -95,6 +95,7 @@ export class Replayer {
     const isSkipped = spec?.family === 'module' && node.skippedData.skipForeignFilter(spec, command);
     if (spec !== null && !isSkipped) dispatch.replay(session, spec, command);
     else if (spec === null && node.skippedData.skipCommand(command)) this.forgetRefusal();
+    keyspace.compression.fit();
     if (node.discardedReplies.length > UNREAD_BYTES_MAX) node.discardedReplies.clear();
     journal.isActive = isActive;
     keyspace.expiredKeyPolicy = expiredKeyPolicy;

@@ -126,7 +126,9 @@ async function send(
     keyspace.setTime(clock.wallMs());
     isDone = loader.step(() => loader.position >= pieceEnd || isHeavy());
     await sender.repeating(async () => {
-      const walk = new SnapshotWalk(keyspace, new TransferFormat(keyspace), isHeavy() ? LARGE_IF_HEAVY : LARGE);
+      const format = new TransferFormat(keyspace);
+      format.isRestore = true;
+      const walk = new SnapshotWalk(keyspace, format, isHeavy() ? LARGE_IF_HEAVY : LARGE);
       let isSent = false;
       try {
         while (!isSent) {

@@ -9,7 +9,7 @@
 import { Bytes, CacheError, dataBytesIn, MIB, nextTurn } from '../../base';
 import { estimateFile } from '../../nodes/mirror';
 import { bytesText } from '../../parts/documents';
-import { infoField } from '../../parts/metrics';
+import { infoField, savedBytesMaxIn } from '../../parts/metrics';
 import type { ClusterView } from '../../slots';
 import { COMPRESSED_FIELD, forEachKey, memoryUsage, RdbLoader } from '../../storage';
 import { StandardKeyspace } from '../../values';
@@ -46,7 +46,8 @@ interface Master {
   readonly limitBytes: number;
   readonly usedBytes: number;
   readonly canCompress: boolean;
-  readonly compresses: boolean;
+  /** What compression may save on the keys that arrive. */
+  savableBytes: number;
   /** The memory that a plain byte of its present values takes. */
   readonly density: number;
   /** What the keys that were counted so far take: as this master stores them, and if it compressed them. */
@@ -87,7 +88,7 @@ export class Room {
   }
 
   get compresses(): boolean {
-    return this.masters.some(({ compresses }) => compresses);
+    return this.masters.some(({ savableBytes }) => savableBytes > 0);
   }
 
   /**
@@ -101,7 +102,11 @@ export class Room {
     // The restore itself refuses a cluster whose slots have no owners.
     if (master === undefined) return;
     const policyBytes = this.policy.endsWith('s3fifo') ? S3FIFO_KEY_BYTES : 0;
-    master.addedBytes += bytes * (master.compresses ? density : 1) + policyBytes;
+    // What a replaced value has saved can be saved again.
+    master.savableBytes += replacedBytes * (1 - master.density);
+    const savedBytes = Math.min(master.savableBytes, bytes * (1 - density));
+    master.savableBytes -= savedBytes;
+    master.addedBytes += bytes - savedBytes + policyBytes;
     master.compressedBytes += bytes * density + policyBytes;
     if (replacedBytes > 0) master.freedBytes += replacedBytes * master.density + policyBytes;
     master.peakBytes = Math.max(master.peakBytes, master.usedBytes - master.freedBytes + master.addedBytes);
@@ -140,6 +145,7 @@ function masterOf(id: string, group: number, info: string, keepsKeys: boolean): 
   const isOurs = /^slotcache_/m.test(info);
   // The `maxmemory` of a Redis limits more than its data.
   const usedBytes = bytesOf(isOurs ? 'used_memory_dataset' : 'used_memory');
+  const savedBytes = bytesOf('slotcache_compression_saved_bytes');
   const processBytes = bytesOf('slotcache_memory_limit');
   const fittingBytes = processBytes === 0 ? Infinity : dataBytesIn(processBytes, { 'repl-backlog-size': 0 });
   return {
@@ -148,8 +154,8 @@ function masterOf(id: string, group: number, info: string, keepsKeys: boolean): 
     limitBytes: Math.min(bytesOf('maxmemory') || Infinity, fittingBytes),
     usedBytes: keepsKeys ? usedBytes : 0,
     canCompress: isOurs,
-    compresses: infoField(info, 'slotcache_compression') === 'on',
-    density: usedBytes / (usedBytes + bytesOf('slotcache_compression_saved_bytes')) || 1,
+    savableBytes: Math.max(0, savedBytesMaxIn((name) => infoField(info, name)) - (keepsKeys ? savedBytes : 0)),
+    density: usedBytes / (usedBytes + savedBytes) || 1,
     addedBytes: 0,
     compressedBytes: 0,
     freedBytes: 0,
@@ -185,7 +191,7 @@ async function addFile(context: RestoreContext, room: Room, sender: Sender, give
     for (let isDone = false; !isDone; keyspace.flushAll()) {
       keyspace.setTime(world.clock.wallMs());
       isDone = loader.step(() => keyspace.arena.usedBytes >= PIECE_BYTES);
-      density ??= densityOf(context, room, path, loader.aux);
+      density ??= await densityOf(context, room, path, loader.aux);
       for (const database of keyspace.usedDatabases()) {
         const keys: Uint8Array[] = [];
         const sizes: number[] = [];
@@ -207,10 +213,15 @@ async function addFile(context: RestoreContext, room: Room, sender: Sender, give
 }
 
 /** A file has plain values. If its node compressed them, the memory that they took there is better than an estimate. */
-function densityOf({ world }: RestoreContext, room: Room, path: string, aux: ReadonlyMap<string, string>): number {
+async function densityOf(
+  { world }: RestoreContext,
+  room: Room,
+  path: string,
+  aux: ReadonlyMap<string, string>,
+): Promise<number> {
   const wasCompressed = aux.has(COMPRESSED_FIELD);
   if (!room.isLimited || !(wasCompressed || room.compresses)) return 1;
-  const { compressedBytes, plainBytes } = estimateFile(world, path);
+  const { compressedBytes, plainBytes } = await estimateFile(world, path);
   const formerBytes = (wasCompressed && Number(aux.get('used-mem'))) || Infinity;
   return Math.min(compressedBytes, formerBytes) / plainBytes || 1;
 }

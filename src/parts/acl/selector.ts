@@ -143,6 +143,10 @@ export class Selector {
     return this.covers(EMPTY_BUFFER, READ);
   }
 
+  get hasKeyPatterns(): boolean {
+    return (this.keys?.all.length ?? 0) > 0;
+  }
+
   /** Whether it has this access to all keys with the prefix. With 0, any access is enough. */
   covers(prefix: Uint8Array, needed: number): boolean {
     return this.keys?.all.some((each) => (each.access & needed) === needed && each.coversPrefix(prefix)) ?? true;

@@ -102,6 +102,12 @@ export class User {
     return this.selectors.some((selector) => selector.mayReadAllKeys && selector.denialOf(spec, args) === null);
   }
 
+  /** Whether it can use some keys, and must not read others. */
+  get isConfined(): boolean {
+    const { isEnabled, selectors } = this;
+    return isEnabled && selectors.some((each) => each.hasKeyPatterns) && !selectors.some((each) => each.mayReadAllKeys);
+  }
+
   /** Whether the user may learn the name of this key, from KEYS, SCAN, an event or an invalidation. */
   seesKey(buffer: Uint8Array, start = 0, end = buffer.length): boolean {
     return this.seesAllKeys || this.selectors.some((selector) => selector.hasKey(buffer, start, end));

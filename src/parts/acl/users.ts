@@ -90,6 +90,10 @@ export class Users {
     return [...this.byName.keys()].sort().map((name) => this.byName.get(name)!);
   }
 
+  get isAnyConfined(): boolean {
+    return [...this.byName.values()].some(({ isConfined }) => isConfined);
+  }
+
   get(name: string): User | undefined {
     return this.byName.get(name);
   }

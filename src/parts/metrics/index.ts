@@ -28,7 +28,7 @@ export {
   turnFields,
   turnRateFields,
 } from './info-fields';
-export { infoCounts, infoEntries, infoField, keyCountOf, parseInfo } from './parse-info';
+export { infoCounts, infoEntries, infoField, keyCountOf, parseInfo, savedBytesMaxIn } from './parse-info';
 export { Rate, RATE_SAMPLE_EVERY_MS, Stopwatch, sumOfDoubles } from './rate';
 export { LatencyWindow, type MetricsSource } from './samples';
 export { TrafficStatistics } from './traffic';

@@ -9,6 +9,10 @@
  * A *sweep* over all keys does what the queue cannot: it finds the values that were there before their dictionary, renews
  * dictionaries, and makes all values plain once compression is off and they fit.
  *
+ * With `auto`, all this begins when memory is no longer ample, and ends when the plain data would fill only half of it.
+ * It *pauses* while the node lacks time, so that a busy cache evicts. It *insists* for some seconds if a pause would lose
+ * data: when nothing can be evicted, or when keys arrive that have fitted elsewhere.
+ *
  * Keys are remembered by database, slot and hash, which may find nothing later. Records are replaced only between two
  * commands, except that `editable` replaces the one that a command is about to change.
  */
@@ -33,6 +37,13 @@ const PLAIN_BYTES_MIN = 2 * MIB;
 const PLAIN_BYTES_MAX = 16 * MIB;
 /** Memory is ample below this share of the limit. The rest is for the rounding of blocks, and for gaps. */
 const AMPLE_SHARE = 0.75;
+/** `auto` ends below this share of the limit. */
+const ENDING_SHARE = 0.5;
+/** Where `auto` must not compress, the values become plain even if they then fill this share. */
+const FORBIDDEN_SHARE = 0.9;
+/** The data may exceed their limit by this factor while a sweep looks for gains. A replica may stay there. */
+const EXCESS_FACTOR = 1 + 1 / 64;
+const INSISTING_TICKS = 5;
 /** After so many values in a row that did not shrink, only one in so many is tried. */
 const FAILURES_MAX = 1024;
 const TRIED_EVERY = 251;
@@ -49,6 +60,8 @@ const STEPS_PER_TIDY = 16_384;
 export interface CompressionHost {
   /** The bytes that the data may have. */
   limitBytes(): number;
+  /** The most that `auto` may save. With 0, it keeps the values plain. */
+  savedBytesMax(): number;
   readonly clockMs: () => number;
 }
 
@@ -59,15 +72,24 @@ export class Compression implements HotValueOwner {
   isBehind = false;
   /** Whether the data come from a node that compresses, or from its files. */
   isInherited = false;
+  /** Whether the node has no time to spare. Only `auto` heeds that. */
+  lacksTime = false;
+  /** What the host has said last. */
+  savedBytesMax = 0;
+  /** The memory that a plain byte took when all values had last been tried; null before that. */
+  density: number | null = null;
   /** The time that was spent on anything but reads. */
   workMs = 0;
   readonly converter: Converter;
 
   private hot: HotValues | null = null;
   private host: CompressionHost | null = null;
-  private isWanted = false;
-  /** Whether it is wanted or inherited. */
+  private mode: boolean | 'auto' = false;
+  /** Whether it is wanted, needed or inherited. */
   private isOn = false;
+  private insistingTicks = 0;
+  /** Whether `auto` has left out values since the last sweep began. */
+  private hasSkipped = false;
   private limitBytes = Infinity;
   private budgetBytes = PLAIN_BYTES_MIN;
   /** Three entries for each key: database, slot and hash. */
@@ -98,7 +120,7 @@ export class Compression implements HotValueOwner {
 
   /** `kept` means that it is off, but that the values would not fit if they were plain. */
   get state(): 'on' | 'off' | 'expanding' | 'kept' {
-    if (this.isOn) return this.isWanted || this.fitsPlain ? 'on' : 'kept';
+    if (this.isOn) return this.mode !== false || this.fitsPlain ? 'on' : 'kept';
     if (this.keyspace.records.compressed.count === 0) return 'off';
     return this.fitsPlain ? 'expanding' : 'kept';
   }
@@ -113,6 +135,20 @@ export class Compression implements HotValueOwner {
     return Math.max(0, this.keyspace.records.compressed.savedBytes - this.converter.memoryBytes);
   }
 
+  get plainBytes(): number {
+    return this.usedBytes + this.savedBytes;
+  }
+
+  get isPaused(): boolean {
+    return this.lacksTime && this.insistingTicks === 0 && this.mode === 'auto' && this.isOn;
+  }
+
+  /** Whether further values may be compressed. What another node has fitted must fit here too. */
+  private get mayGrow(): boolean {
+    if (this.mode !== 'auto' || this.isInherited) return this.isOn;
+    return this.isOn && this.keyspace.records.compressed.savedBytes < this.savedBytesMax;
+  }
+
   get spentMs(): number {
     return this.workMs + this.keyspace.records.compressed.decompressionMs;
   }
@@ -122,9 +158,36 @@ export class Compression implements HotValueOwner {
     this.keyspace.records.compressed.clockMs = host.clockMs;
   }
 
-  turn(isWanted: boolean): void {
-    const isOn = isWanted || this.isInherited;
-    this.isWanted = isWanted;
+  turn(mode: boolean | 'auto'): void {
+    this.mode = mode;
+    this.measure();
+    this.switchTo(mode === true || this.isInherited || (this.isOn && this.isNeededAbove(ENDING_SHARE)));
+  }
+
+  /** Begins or ends `auto`. A replica must not begin, because its master may know a reason against that. */
+  decide(mayBegin: boolean): void {
+    if (!this.isOn && mayBegin && this.isNeededAbove(AMPLE_SHARE)) this.begin();
+    else if (this.isOn && this.mode === 'auto' && !this.isInherited) this.switchTo(this.isNeededAbove(ENDING_SHARE));
+  }
+
+  /** Ends a pause, and prevents one for some seconds. Returns whether there was one. */
+  insist(): boolean {
+    const { isPaused } = this;
+    this.insistingTicks = INSISTING_TICKS;
+    return isPaused;
+  }
+
+  private isNeededAbove(share: number): boolean {
+    return this.mode === 'auto' && this.savedBytesMax > 0 && this.plainBytes > this.limitBytes * share;
+  }
+
+  private begin(): void {
+    // A tenant may have come since the last measurement.
+    this.measure();
+    this.switchTo(this.isNeededAbove(0));
+  }
+
+  private switchTo(isOn: boolean): void {
     if (isOn === this.isOn) return;
     this.isOn = isOn;
     this.hot ??= new HotValues(this);
@@ -136,7 +199,7 @@ export class Compression implements HotValueOwner {
   /** Compresses even if that is not wanted here. Only a keyspace with a limit does so. */
   inherit(isInherited: boolean): void {
     this.isInherited = isInherited && this.host !== null;
-    this.turn(this.isWanted);
+    this.turn(this.mode);
   }
 
   // ── within a command: each is about the key that the database has looked up last ─────────────────────────────
@@ -146,7 +209,8 @@ export class Compression implements HotValueOwner {
   }
 
   added(database: Database, record: Address): void {
-    if (this.isOn) this.enqueue(database, record);
+    if (this.mayGrow) this.enqueue(database, record);
+    else this.hasSkipped = true;
   }
 
   /** The record has taken the place of one with this form and size. `isEdit` says whether it has kept its bytes. */
@@ -159,8 +223,10 @@ export class Compression implements HotValueOwner {
     } else if (form === FORM_WAITING) {
       records.setForm(record, form);
       this.countQueued(records.sizeOf(record) - bytes);
-    } else if (this.isOn || form === FORM_COMPRESSED) {
+    } else if (form === FORM_COMPRESSED) {
       this.enqueue(database, record);
+    } else {
+      this.added(database, record);
     }
   }
 
@@ -206,13 +272,35 @@ export class Compression implements HotValueOwner {
 
   /** Does one step that may spare an eviction or a refusal. Returns false if there is none. */
   relieve(): boolean {
-    if (this.isOn && this.editedBytes > 0 && this.sweep === null) this.beginSweep();
+    if (!this.isOn && this.isNeededAbove(0)) this.begin();
+    if (!this.isActive || this.isPaused) return false;
+    // The first eviction and each refusal are worth a longer search than one more eviction is.
+    const isUrgent = !this.isEvicting || this.insistingTicks > 0;
+    const isPatient = isUrgent && this.usedBytes < this.limitBytes * EXCESS_FACTOR;
+    const sweeps = this.hasSweep(isUrgent) && (isPatient || this.fruitlessSteps < FRUITLESS_STEPS_MAX);
+    if (this.queue.length === 0 && !sweeps) return !this.isEvicting && this.hot?.releaseAny() === true;
     const startMs = this.clockMs();
     if (this.queue.length > 0) this.takeQueued();
-    else if (this.sweep !== null && this.isOn && this.fruitlessSteps < FRUITLESS_STEPS_MAX) this.continueSweep();
-    else if (this.isEvicting || this.hot?.releaseAny() !== true) return false;
+    else this.continueSweep();
     this.workMs += this.clockMs() - startMs;
     return true;
+  }
+
+  /** Must be called after each key or command from a file or a master. Those cause no eviction, and so no `relieve`. */
+  fit(): void {
+    if (this.usedBytes <= this.limitBytes * EXCESS_FACTOR) return;
+    this.insist();
+    // A sweep that has gained nothing for a while must go on too, because no other work may run during a load.
+    this.fruitlessSteps = 0;
+    while (this.usedBytes > this.limitBytes && this.fruitlessSteps < FRUITLESS_STEPS_MAX && this.relieve());
+  }
+
+  /** Begins a sweep for the values that are known to be plain. Returns whether one runs that may gain memory. */
+  private hasSweep(isUrgent: boolean): boolean {
+    if (!this.mayGrow) return false;
+    const isDue = this.editedBytes > 0 || (isUrgent && (this.hasSkipped || this.converter.hasFounded));
+    if (isDue && this.sweep === null) this.beginSweep();
+    return this.sweep !== null;
   }
 
   /** Works until `isTimeUp()` returns true, but does at least one step. Returns whether all is done. */
@@ -223,7 +311,7 @@ export class Compression implements HotValueOwner {
     do {
       if (this.hot?.review(this.isOn ? this.budgetBytes : 0) === true) continue;
       if (this.rested > 0) this.takeQueued();
-      else if (this.sweep !== null) this.continueSweep();
+      else if (this.sweep !== null && (this.isRenewing || !this.isPaused)) this.continueSweep();
       else isDone = true;
     } while (!isDone && !isTimeUp());
     this.workMs += this.clockMs() - startMs;
@@ -232,6 +320,8 @@ export class Compression implements HotValueOwner {
 
   /** Must be called about once per second. It replaces no record. */
   tick(): void {
+    this.insistingTicks = Math.max(0, this.insistingTicks - 1);
+    if (this.isActive || this.mode === 'auto') this.measure();
     if (!this.isActive) return;
     const { eviction, nowMs } = this.keyspace;
     // The keyspace has only the time of day. If that is set back, the waits must not grow.
@@ -241,14 +331,14 @@ export class Compression implements HotValueOwner {
     this.renewedAtMs -= backMs;
     this.tickedAtMs = nowMs;
     if (this.state === 'off' && !this.isBusy) return this.deactivate();
-    this.measure();
     this.rested = this.resting;
     this.resting = this.queue.length / 3;
     this.isEvicting = eviction.evictedKeys > this.evictedKeys;
     this.evictedKeys = eviction.evictedKeys;
     this.hot?.beginReview(this.budgetBytes);
     this.retireDictionaries();
-    if (this.converter.hasFounded) this.wantSweep(0);
+    if (this.converter.hasFounded || (this.hasSkipped && this.mayGrow && !this.isPaused)) this.wantSweep(0);
+    if (this.isOn && this.sweep === null && !this.hasSkipped) this.density = this.usedBytes / this.plainBytes || 1;
     // A value that is compressed anew may grow a little, which must not evict a key when compression was just turned off.
     const isDue = (this.isOn || this.isRenewing) && nowMs >= Math.max(this.sweepWantedAtMs, this.sweepAllowedAtMs);
     if ((isDue || this.state === 'expanding') && this.sweep === null) this.beginSweep();
@@ -287,9 +377,10 @@ export class Compression implements HotValueOwner {
     this.clear();
   }
 
-  /** Reads the limit, and the memory of the dictionaries. */
+  /** Reads the limits, and the memory of the dictionaries. */
   measure(): void {
-    this.converter.tidy();
+    if (this.isActive) this.converter.tidy();
+    this.savedBytesMax = this.mode === 'auto' ? (this.host?.savedBytesMax() ?? 0) : this.mode ? Infinity : 0;
     this.limitBytes = this.host?.limitBytes() ?? Infinity;
     const wantedBytes = Math.max(PLAIN_BYTES_MIN, this.usedBytes * PLAIN_SHARE);
     this.budgetBytes = Math.floor(Math.min(wantedBytes, PLAIN_BYTES_MAX, this.limitBytes * PLAIN_SHARE_OF_LIMIT));
@@ -300,7 +391,8 @@ export class Compression implements HotValueOwner {
   }
 
   get fitsPlain(): boolean {
-    return this.usedBytes + this.keyspace.records.compressed.savedBytes <= this.limitBytes * AMPLE_SHARE;
+    const share = this.mode === 'auto' && this.savedBytesMax === 0 ? FORBIDDEN_SHARE : AMPLE_SHARE;
+    return this.usedBytes + this.keyspace.records.compressed.savedBytes <= this.limitBytes * share;
   }
 
   private clockMs(): number {
@@ -311,7 +403,8 @@ export class Compression implements HotValueOwner {
 
   private enqueue(database: Database, record: Address): void {
     const { records } = this.keyspace;
-    if (!this.isWorthTrying(database) || !this.converter.isEligible(record)) return;
+    this.hasSkipped ||= this.isPaused;
+    if (this.isPaused || !this.isWorthTrying(database) || !this.converter.isEligible(record)) return;
     records.setForm(record, FORM_WAITING);
     this.queue.push(database);
     this.queue.push(database.slot);
@@ -400,7 +493,7 @@ export class Compression implements HotValueOwner {
     this.sweep = this.sweepAll();
     this.sweepWantedAtMs = Infinity;
     this.editedBytes = this.fruitlessSteps = 0;
-    this.converter.hasFounded = false;
+    this.converter.hasFounded = this.hasSkipped = false;
   }
 
   private continueSweep(): void {
@@ -433,11 +526,13 @@ export class Compression implements HotValueOwner {
     const { found, state } = this;
     const { records } = this.keyspace;
     const hashes: number[] = [];
+    const takesPlain = this.mayGrow && !this.isPaused;
+    this.hasSkipped ||= !takesPlain;
     records.fetchHeaders(found, database.keys.pages.read(page, hashes, found));
     return hashes.filter((_, i) =>
       records.isCompressed(found[i])
         ? state === 'expanding' || this.isOutdated(found[i])
-        : this.isOn && this.isWorthTrying(database) && this.converter.isEligible(found[i]),
+        : takesPlain && this.isWorthTrying(database) && this.converter.isEligible(found[i]),
     );
   }
 }

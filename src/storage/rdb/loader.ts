@@ -233,7 +233,9 @@ export class RdbLoader {
 
   private compress(): void {
     const { compression } = this.keyspace;
-    if (compression.isActive && !this.isTrial) compression.catchUp(0);
+    if (this.isTrial) return;
+    if (compression.isActive) compression.catchUp(0);
+    compression.fit();
   }
 
   private load(isTimeUp: () => boolean): void {

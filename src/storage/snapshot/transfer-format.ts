@@ -11,6 +11,7 @@
  *
  * A string is sent as SET if the eviction policy does not use its access data. The result is the same, in a
  * fraction of the time. Long strings are always sent as SET, because a payload would be another copy of them.
+ * For a restore, a few short ones still go as RESTORE. That tells a cache to compress values instead of evicting them.
  */
 import { Bytes, type Output } from '../../base';
 import { writeBulk } from '../../resp';
@@ -27,6 +28,10 @@ import { PartFormat, type LargeValue, type SnapshotFormat } from './format';
 
 /** Longer strings are sent as SET instead of a payload. */
 const PAYLOAD_STRING_BYTES_MAX = 64 * 1024;
+
+const ANNOUNCED_EVERY = 32;
+/** The payload of a string is the same in all versions, and Redis 5 reads this one. */
+const STRING_VERSION = 9;
 
 const DEL = fixedWord('DEL');
 const ZREM = fixedWord('ZREM');
@@ -49,6 +54,9 @@ export class TransferFormat extends PartFormat implements SnapshotFormat {
   private readonly text = new Bytes();
   /** The last sorted set that the receiver was made to convert. */
   private converted: LargeValue | null = null;
+  /** @internal Whether the keys are those of a restore. */
+  isRestore = false;
+  private strings = 0;
 
   constructor(private readonly keyspace: Keyspace) {
     super();
@@ -65,13 +73,16 @@ export class TransferFormat extends PartFormat implements SnapshotFormat {
   whole(out: Output, database: Database, record: Address): void {
     const { eviction, records, types } = this.keyspace;
     const includesUsage = eviction.countsUses || eviction.timesUses;
-    if (records.type(record) === TYPE_STRING) {
+    const isString = records.type(record) === TYPE_STRING;
+    const announces = isString && this.isRestore && this.strings++ % ANNOUNCED_EVERY === 0;
+    if (isString) {
       const { length } = records.value(record, this.text);
-      if (!includesUsage || length > PAYLOAD_STRING_BYTES_MAX) return this.commands.whole(out, database, record);
+      if (!(includesUsage || announces) || length > PAYLOAD_STRING_BYTES_MAX)
+        return this.commands.whole(out, database, record);
     }
     const key = records.key(record, this.key);
     const expiryAtMs = records.expiry(record);
-    const payload = this.dumps.dump(database, record, false);
+    const payload = this.dumps.dump(database, record, false, announces ? STRING_VERSION : undefined);
     beginCommand(out, RESTORE_WORDS + (includesUsage ? 2 : 0), RESTORE);
     writeText(out, key);
     writeNumber(out, expiryAtMs === NO_EXPIRY ? 0 : expiryAtMs);
@@ -83,8 +94,7 @@ export class TransferFormat extends PartFormat implements SnapshotFormat {
       out.constant(eviction.countsUses ? FREQ : IDLETIME);
       writeNumber(out, eviction.countsUses ? eviction.frequency(access) : this.keyspace.secondsSince(access));
     }
-    if (records.type(record) !== TYPE_STRING)
-      types.of(record).writeNotes?.(types.open(database, record), out, this.keyspace);
+    if (!isString) types.of(record).writeNotes?.(types.open(database, record), out, this.keyspace);
   }
 
   /** Writes a DEL for a key that does not exist. */

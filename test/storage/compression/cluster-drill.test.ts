@@ -13,7 +13,7 @@ import { simulateMoves } from '../../sim/real-nodes/moves/simulation';
 import { documentOf } from './values';
 
 const KEYS = 12_000;
-const SETTINGS = { 'value-compression': true, maxmemory: '4mb' } as const;
+const SETTINGS = { maxmemory: '4mb' } as const;
 
 async function fill(url: string) {
   const client = await connect(url);
@@ -34,6 +34,8 @@ function settledCtlOf(cluster: TestCluster) {
 }
 
 test.each([
+  { appendonly: false, isOn: 'auto' as const },
+  { appendonly: true, isOn: 'auto' as const },
   { appendonly: false, isOn: true },
   { appendonly: true, isOn: true },
   { appendonly: false, isOn: false },
@@ -41,6 +43,7 @@ test.each([
 ])('a restart and a replica keep within maxmemory: %o', async ({ appendonly, isOn }) => {
   const settings = {
     ...SETTINGS,
+    'value-compression': isOn || true,
     port: 0,
     appendonly,
     dir: makeFolder(),
@@ -64,7 +67,9 @@ test.each([
       .poll(() => client.command('INFO', 'replication'), { timeout: 20_000 })
       .toMatch(/role:master|master_link_status:up/);
     expect(await client.command('DEBUG', 'DIGEST')).toEqual(digest);
-    expect(Number(parseInfo(String(await client.command('INFO'))).get('used_memory_dataset'))).toBeLessThan(3e6);
+    expect(Number(parseInfo(String(await client.command('INFO'))).get('used_memory_dataset'))).toBeLessThan(
+      isOn === 'auto' ? 4.3e6 : 3e6,
+    );
   }
 });
 
@@ -91,6 +96,7 @@ test('an estimate, an import, a restore, a move and a failover', async () => {
   expect(await client.pipeline([['DBSIZE'], ['GET', 'k0']])).toEqual([KEYS, documentOf(0)]);
   expect(await client.command('MEMORY', 'USAGE', 'k5000')).toBeGreaterThan(600);
 
+  expect(await ctl('status')).toMatch(/ free; compression saves [\d.]+ MiB/);
   const [group] = (await json('top --interval 0.1')).groups;
   expect(group['saved-bytes']).toBeGreaterThan(5e6);
   for (const from of [source.url, join(dir, 'dump.rdb')]) {
@@ -100,12 +106,28 @@ test('an estimate, an import, a restore, a move and a failover', async () => {
   }
 }, 120_000);
 
+test('a cache that is restored and then shrunk evicts nothing', async () => {
+  const dir = makeFolder();
+  await using source = await startServer({ ...SETTINGS, port: 0, dir });
+  await using cluster = await startCluster({
+    serverSettings: { ...SETTINGS, 'maxmemory-policy': 'allkeys-lru' },
+    configs: 1,
+  });
+  await (await fill(source.url)).command('SAVE');
+  const ctl = settledCtlOf(cluster);
+  expect(await ctl(`backups restore ${join(dir, 'dump.rdb')}`)).toMatch(/^0 /);
+  await cluster.control('GROUP', 'DRAIN', 2);
+  await until('the move has ended', async () => !(await ctl('slots list --json')).includes('},{'), 60_000);
+  await cluster.settled();
+  expect(await (await connect(cluster.url)).command('DBSIZE')).toBe(KEYS);
+}, 120_000);
+
 test('a target that does not compress refuses such data, until the remedy is followed', async () => {
   const dir = makeFolder();
   await using source = await startServer({ ...SETTINGS, port: 0, dir });
-  await using single = await startServer({ port: 0, maxmemory: '4mb', dir: makeFolder() });
+  await using single = await startServer({ port: 0, maxmemory: '4mb', 'value-compression': false, dir: makeFolder() });
   await using cluster = await startCluster({
-    serverSettings: { maxmemory: '3mb', 'maxmemory-policy': 'allkeys-lru' },
+    serverSettings: { maxmemory: '3mb', 'value-compression': false, 'maxmemory-policy': 'allkeys-lru' },
     configs: 1,
   });
   await (await fill(source.url)).command('SAVE');

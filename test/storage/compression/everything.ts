@@ -11,6 +11,6 @@ export function compressEverything({ compression, records }: Keyspace): void {
     return plain;
   };
   compression.converter.takesAll = true;
-  compression.attach({ limitBytes: () => 0, clockMs: () => 0 });
+  compression.attach({ limitBytes: () => 0, savedBytesMax: () => 0, clockMs: () => 0 });
   compression.turn(true);
 }

@@ -5,6 +5,7 @@
  * INFO comes four times a second from every data node, so one pass picks the needed fields from some two hundred lines.
  */
 import type { MemberReport } from '../../../failover';
+import { savedBytesMaxIn } from '../../../parts/metrics';
 import { isOutdatedVersion } from '../../../slots';
 
 /** The `replica-priority` of a member that has not said its own. */
@@ -68,8 +69,14 @@ export interface NodeInfo {
   /** See `Member.announcement`. */
   readonly announcement?: string;
   readonly policy?: string;
-  /** Its `value-compression`, and what compression saves. A stock server does not say. */
-  readonly compression?: { readonly setting: string; readonly savedBytes: number };
+  /** Its `value-compression`, and what that saves and may save. A stock server does not say. */
+  readonly compression?: {
+    readonly setting: string;
+    readonly savedBytes: number;
+    readonly savedBytesMax: number;
+    /** The memory that a plain byte took when it last compressed all values; null if it does not know. */
+    readonly density: number | null;
+  };
   /** The settings of the cluster for which its flags or its file have other values. */
   readonly overridden?: readonly string[];
   /** The time by which its keys expire, and what it has added to that of its machine for this. */
@@ -236,14 +243,15 @@ function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
 }
 
 function settingsOf(word: (name: string) => string, announcement = ''): Partial<NodeInfo> {
-  const setting = word('slotcache_value_compression');
+  const setting = word('slotcache_auto_compression') === '1' ? 'auto' : word('slotcache_value_compression');
+  const density = Number(word('slotcache_compression_density')) || null;
   const savedBytes = wholeNumber(word('slotcache_compression_saved_bytes'), 0);
   return {
     ...(ANNOUNCEMENT.test(announcement) && { announcement }),
     policy: word('maxmemory_policy'),
     ...(word('slotcache_room') !== '' && { room: word('slotcache_room') }),
     ...(setting !== '' && {
-      compression: { setting, savedBytes },
+      compression: { setting, savedBytes, savedBytesMax: savedBytesMaxIn(word), density },
       overridden: word('slotcache_overridden').split(' '),
     }),
   };

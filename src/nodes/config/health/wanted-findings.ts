@@ -26,7 +26,9 @@ const COMPARED: Readonly<Record<string, (info: NodeInfo) => string | undefined>>
       : info.writeQuorum || serverCan(info, 'confirmers')
         ? String(info.writeQuorum)
         : undefined,
-  'value-compression': ({ compression }) => compression?.setting,
+  // So is its `no` here.
+  'value-compression': (info) =>
+    info.compression?.setting !== 'no' || serverCan(info, 'confirmers') ? info.compression?.setting : undefined,
 };
 const NAMED_MAX = 3;
 

@@ -13,6 +13,7 @@ import { MoveContext } from './context';
 import { readLeftoversReport } from './json';
 import { Progress } from './progress';
 import { movesOf, type QueuedMove } from './records';
+import { storedBytesOf } from './stored-bytes';
 
 const TICK_MS = 50;
 /** The least time between the beginnings of two attempts of one move. */
@@ -225,22 +226,22 @@ function relayBlocker(context: MoveContext, via: string): string {
   return duty === 'stranger' ? '' : `the relay ${via} must be a cache-server with config-servers that is in no group`;
 }
 
-function sizeBlocker({ host, monitor }: MoveContext, move: QueuedMove): string {
+function sizeBlocker(context: MoveContext, move: QueuedMove): string {
+  const { host, monitor } = context;
   const { source, target } = move;
   const [from, to] = [source, target].map((group) => monitor.info(host.state.view.group(group)!.master!.id));
-  const memory = to?.memory;
-  if (memory === undefined || memory.maxBytes === 0) return '';
+  if (to == null || to.memory.maxBytes === 0) return '';
+  const { memory } = to;
   if (memory.evicts && host.state.settings['move-may-evict'] === 1) return '';
-  // Values travel plain, and stay so at a target that does not compress.
-  const savedBytes = to?.compression?.setting === 'yes' ? 0 : (from?.compression?.savedBytes ?? 0);
-  const bytes = move.bytes * (1 + savedBytes / (from?.memory.usedBytes || 1));
+  const usedBytes = storedBytesOf(context, to, []);
+  const bytes = storedBytesOf(context, to, [{ from, bytes: move.bytes }]) - usedBytes;
   const wayOn =
-    savedBytes > 0
+    from?.compression?.savedBytes && to.compression?.savedBytesMax === 0
       ? "; it does not compress, so run 'slotcache settings set value-compression yes'"
       : memory.evicts
         ? "; raise its maxmemory, or let it evict with 'slotcache settings set move-may-evict 1'"
         : '';
-  const room = Math.max(0, FULL_SHARE * memory.maxBytes - memory.usedBytes);
+  const room = Math.max(0, FULL_SHARE * memory.maxBytes - usedBytes);
   const megabytes = (count: number): string => `${(count / MIB).toFixed(1)} MB`;
   return room > 0 && bytes <= room
     ? ''

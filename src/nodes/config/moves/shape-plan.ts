@@ -4,7 +4,7 @@
  * The plan is made as if no move were queued, so a scale-in can be judged before the moves of a scale-out are cancelled
  * for it. A refusal lasts until an operator acts. An obstacle that passes by itself is answered with TRYAGAIN.
  */
-import { MIB, sum } from '../../../base';
+import { MIB } from '../../../base';
 import { human } from '../../../parts/metrics';
 import type { Group } from '../../../slots';
 import type { RebalancePlanReply } from '../api/reply-types';
@@ -13,6 +13,7 @@ import { refuse } from '../state/state-parts';
 import type { MoveContext } from './context';
 import { describePlan, planDrain, planShares, type SlotMeasures } from './planning';
 import { movesOf } from './records';
+import { storedBytesOf } from './stored-bytes';
 
 /** Data may fill so much of `maxmemory` after a change that takes memory away. */
 const FILL_MAX = 0.85;
@@ -101,17 +102,20 @@ function whyNoRoom(
 
 /** What a group holds after a drain. The sizes of slots are sampled, so they only divide the memory that a source reports. */
 function fillOf(
-  { host, monitor }: MoveContext,
+  context: MoveContext,
   plan: RebalancePlanReply,
   group: number,
 ): { bytes: number; batchBytes: number; databases: number[] } {
-  const usedBy = (id: number): number => monitor.info(host.state.view.group(id)!.master!.id)!.memory.usedBytes;
+  const infoOf = (id: number) => context.monitor.info(context.host.state.view.group(id)!.master!.id)!;
   const sampledIn = (id: number): number => Math.max(1, plan.groups.find((each) => each.id === id)!.bytes);
   const arriving = plan.moves.filter(({ to }) => to === group);
-  const sizes = arriving.map(({ bytes, from }) => Math.round((usedBy(from) * bytes) / sampledIn(from)));
+  const arrivals = arriving.map(({ bytes, from }) => ({
+    from: infoOf(from),
+    bytes: Math.round((infoOf(from).memory.usedBytes * bytes) / sampledIn(from)),
+  }));
   return {
-    bytes: usedBy(group) + sum(sizes),
-    batchBytes: Math.max(0, ...sizes),
+    bytes: storedBytesOf(context, infoOf(group), arrivals),
+    batchBytes: Math.max(0, ...arrivals.map(({ bytes }) => bytes)),
     databases: arriving.flatMap(({ databases = [] }) => databases),
   };
 }

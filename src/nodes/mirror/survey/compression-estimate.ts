@@ -4,7 +4,7 @@
  * Only keys that can be compressed are in the sample. The others count with their present size, because a few large ones can
  * outweigh all the rest, and no sample would find them.
  */
-import { Bytes, MIB, sum, type World } from '../../../base';
+import { Bytes, MIB, nextTurn, sum, type World } from '../../../base';
 import type { CommandArgument, Reply } from '../../../resp';
 import { COMPRESSED_BYTES_MAX, Dumps, forEachKey, memoryUsage, NO_EXPIRY, RdbLoader, Strings } from '../../../storage';
 import { Hash, StandardKeyspace } from '../../../values';
@@ -12,7 +12,8 @@ import { Hash, StandardKeyspace } from '../../../values';
 const SAMPLE_BYTES = 12 * MIB;
 const SAMPLE_KEYS = 20_000;
 const PAGE_KEYS = 200;
-const LOADED_PIECE_BYTES = 4 * MIB;
+const LOADED_PIECE_BYTES = MIB;
+const STEPS_PER_TURN = 512;
 const DATABASES_MAX = 65_536;
 const MEASURED_ELEMENTS = 64;
 
@@ -39,8 +40,8 @@ export function sumOfEstimates(parts: readonly CompressionEstimate[]): Compressi
 class Sample {
   readonly keyspace: StandardKeyspace;
 
-  constructor({ random }: World) {
-    this.keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random });
+  constructor(private readonly world: World) {
+    this.keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
   }
 
   /** Adds a string, or the fields and values of a hash. Returns its size. */
@@ -59,11 +60,11 @@ class Sample {
   }
 
   /** Returns what would be saved of so many plain bytes of each database. The sample is empty afterwards. */
-  savingOf(plainBytes: ReadonlyMap<number, number>): number {
+  async savingOf(plainBytes: ReadonlyMap<number, number>): Promise<number> {
     const { compression } = this.keyspace;
     const before = [...plainBytes.keys()].map((index) => this.bytesOf(index));
     compression.turn(true);
-    compression.run(() => false);
+    for (let steps = 0; !compression.run(() => ++steps % STEPS_PER_TURN === 0);) await nextTurn(this.world.timers);
     compression.measure();
     const saved = [...plainBytes].map(
       ([index, bytes], i) => before[i] && bytes * (1 - this.bytesOf(index) / before[i]),
@@ -82,7 +83,7 @@ class Sample {
 }
 
 /** Reads the whole file, a piece at a time. @throws CacheError BAD_RDB, FILE_FAILED */
-export function estimateFile(world: World, path: string): CompressionEstimate {
+export async function estimateFile(world: World, path: string): Promise<CompressionEstimate> {
   const file = world.files.open(path);
   const keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
   const sample = new Sample(world);
@@ -110,11 +111,12 @@ export function estimateFile(world: World, path: string): CompressionEstimate {
           to.discard();
         });
       }
+      await nextTurn(world.timers);
     }
   } finally {
     file.close();
   }
-  return { ...total, compressedBytes: total.plainBytes - sample.savingOf(eligibleBytes) };
+  return { ...total, compressedBytes: total.plainBytes - (await sample.savingOf(eligibleBytes)) };
 }
 
 /**
@@ -162,7 +164,7 @@ export async function estimateServer(
   }
   if (!(tellsSizes && sampledKeys >= keys)) otherBytes = Math.max(0, otherBytes + (unexplainedBytes || 0));
   const plainBytes = sum([...eligibleBytes.values()]) + otherBytes;
-  const compressedBytes = plainBytes - sample.savingOf(eligibleBytes);
+  const compressedBytes = plainBytes - (await sample.savingOf(eligibleBytes));
   return sampledKeys === 0 && keys > 0 ? null : { keys, sampledKeys, plainBytes, compressedBytes };
 }
 

@@ -8,7 +8,7 @@ import { sum } from '../../../base';
 import { commands } from '../../../commands';
 import { bytesText } from '../../../parts/documents';
 import type { Topology } from '../../../parts/external';
-import { infoCounts } from '../../../parts/metrics';
+import { infoCounts, savedBytesMaxIn } from '../../../parts/metrics';
 import { NO_HOME, SLOT_COUNT, type ClusterView, type DualWrite, type SlotId } from '../../../slots';
 import { kindOf } from '../pieces/kinds';
 import { clientText, mayWrite } from '../servers/other-writers';
@@ -36,6 +36,8 @@ const NAMES_SHOWN_MAX = 20;
 const DEFAULT_DATABASES = 16;
 const NOTABLE_SHARE = 0.9;
 const NEARLY_FULL = 0.8;
+/** The allocator of Redis and Valkey rounds each value up, by about a tenth on average. */
+const STOCK_FACTOR = 1.1;
 /** Servers need different amounts of memory for the same keys, so FORCE overrules an estimate up to this factor. */
 const FORCED_FILL_MAX = 2;
 /** The first Redis that reads one of the forms in which values are sent. */
@@ -294,12 +296,17 @@ function* judgeSlots({ external, ours, theirs, topology, view }: Move): Iterable
 
 function* judgeMemory(move: Move): Iterable<Judgement> {
   const { source, target } = sidesOf(move);
-  const bytes = sum(source, dataBytesOf);
+  const isToStock = move.external === 'target' && !target.some(({ info }) => info.has('slotcache_version'));
+  const bytes = sum(source, dataBytesOf) * (isToStock ? STOCK_FACTOR : 1);
   if (Number.isNaN(bytes)) return yield unknown('the source does not tell its size', 'compare it with maxmemory');
-  const size = `the source has about ${bytesText(bytes)}`;
+  const savedBytes = sum(source, savedBytesOf);
+  const reason = savedBytes > 0 ? `, because compression saves ${bytesText(savedBytes)} here` : '';
+  const size = isToStock
+    ? `the data need about ${bytesText(bytes)} at ${move.address}${reason}`
+    : `the source has about ${bytesText(bytes)}`;
   const estimate = move.external === 'source' ? estimateOf(move.theirs) : null;
-  const compressedBytes = estimate?.compressedBytes ?? bytes - sum(source, savedBytesOf);
-  const storedBytes = compresses(target) ? compressedBytes : bytes;
+  const compressedBytes = estimate?.compressedBytes ?? bytes - savedBytes;
+  const storedBytes = compresses(target) ? Math.max(compressedBytes, bytes - sum(target, savedBytesMaxOf)) : bytes;
   const parts = target.map(({ id, info }) => {
     const limit = Number(info.get('maxmemory'));
     const share = storedBytes * (move.external === 'source' ? shareOf(move, id) : 1 / target.length);
@@ -326,7 +333,7 @@ function* judgeCompression({ ours, theirs }: Move): Iterable<Judgement> {
   const { compressedBytes, plainBytes } = estimate;
   const sizes = `about ${bytesText(compressedBytes)} instead of ${bytesText(plainBytes)}`;
   if (compressedBytes > plainBytes * NOTABLE_SHARE) yield ok('value-compression saves little on these values');
-  else if (compresses(ours)) yield ok(`this cluster compresses values, so the data take ${sizes}`);
+  else if (compresses(ours)) yield ok(`this cluster compresses values when it must, so the data take ${sizes}`);
   else yield ok(`with 'value-compression yes' at the data nodes, the data would take ${sizes}`);
 }
 
@@ -336,7 +343,11 @@ export function estimateOf(servers: readonly ExternalFacts[]): CompressionEstima
 }
 
 export function compresses(servers: readonly ServerFacts[]): boolean {
-  return servers.every(({ info }) => info.get('slotcache_compression') === 'on');
+  return servers.every((server) => savedBytesMaxOf(server) > 0);
+}
+
+function savedBytesMaxOf({ info }: ServerFacts): number {
+  return savedBytesMaxIn((name) => info.get(name));
 }
 
 /** The part of the source that one master of this cluster gets. All keys are taken to have the same size. */

@@ -45,7 +45,9 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_link_error: replication.isReplica ? oneLine(replication.replicaRole.linkFailure) : '',
     slotcache_config_error: oneLine(controlPlane.configFailure),
     slotcache_certificate_end: certificateEndOf(node.serverSockets),
-    slotcache_value_compression: values['value-compression'] ? 'yes' : 'no',
+    // A config server of 0.5.0 would take `auto` beside its own default for a difference that needs an operator.
+    slotcache_value_compression: values['value-compression'] === true ? 'yes' : 'no',
+    slotcache_auto_compression: Number(values['value-compression'] === 'auto'),
     slotcache_overridden: controlPlane.sharedSettings.overridden.join(' '),
     slotcache_room: controlPlane.sharedSettings.roomText,
     slotcache_announcement: node.clusterClients === null && node.directPort === null ? '' : announcementOf(node),

@@ -40,7 +40,7 @@ export interface CacheOptions {
   readonly policy?: EvictionPolicy;
   /** The expiry of values that `set` stores without one. By default they stay until they are evicted. */
   readonly ttlMs?: number;
-  /** Whether values are compressed, as with the setting `value-compression`. */
+  /** Whether values are compressed always or never. By default they are when they near `maxmemory`, as with `value-compression auto`. */
   readonly compression?: boolean;
 }
 
@@ -99,7 +99,7 @@ const SCAN_COUNT = 1000;
  */
 export function createCache(options: CacheOptions = {}): Cache {
   checkOptions('createCache()', options, ['maxmemory', 'policy', 'ttlMs', 'compression']);
-  const { compression = false, maxmemory = 0, policy = 'allkeys-s3fifo', ttlMs } = options;
+  const { compression = 'auto', maxmemory = 0, policy = 'allkeys-s3fifo', ttlMs } = options;
   demand(
     ttlMs === undefined || (Number.isFinite(ttlMs) && ttlMs > 0),
     'ttlMs must be a number of milliseconds above 0',

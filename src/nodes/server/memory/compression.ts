@@ -3,41 +3,108 @@
  *
  * Data that fit only compressed must stay so in a process that lacks the setting. So a master notes in its snapshots and in
  * its journal whether it compresses, and whoever reads those *inherits* that. A replica does what its master does. A master
- * keeps what it has inherited until the values fit plain, or `value-compression` is given.
+ * keeps what it has inherited until the values fit plain, or `value-compression` is given, or `auto` has a limit to go by.
+ *
+ * For `auto`, this file also says what the keyspace cannot know: whether time is spare, how large the files may become,
+ * and whether users may distrust each other. A user could learn from the size of a guess whether other keys contain it.
  */
+import { MIB } from '../../../base';
+import { User } from '../../../parts/acl';
 import { fixed, type Fields } from '../../../parts/metrics';
 import type { Sample } from '../../../parts/prometheus';
+import { routesOutside, type ClusterView } from '../../../slots';
 import { COMPRESSED_FIELD } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { writeNote } from '../moves/notes';
 import { dataLimitBytes } from '../settings/memory-limit';
+import { storedTenants } from '../tenants/tenant-file';
 
-export function bindCompression({ keyspace, memory, settings, world }: DataNode): void {
+/** A node lacks time if its turns take this share of the time. Most of the kernel's work for them comes on top. */
+const BUSY_SHARE = 0.3;
+/** That share is a moving mean over about this time. */
+const BUSY_WINDOW_MS = 300;
+/** Under a lower limit, the dictionaries could take more than they save. */
+const LIMIT_BYTES_MIN = MIB;
+const UNLIMITED_BYTES = MIB * MIB;
+
+/** Whether the cluster has a user with limited keys, by view. */
+const confinesUsers = new WeakMap<ClusterView, boolean>();
+
+export function bindCompression(node: DataNode): void {
+  const { keyspace, memory, settings, world } = node;
   const { compression } = keyspace;
   compression.attach({
     limitBytes: () => dataLimitBytes(settings.values, memory.account.limitBytes),
+    savedBytesMax: () => savedBytesMaxOf(node),
     clockMs: world.clock.monotonicMs,
   });
   compression.turn(settings.values['value-compression']);
-  settings.onChange('value-compression', (isOn) => compression.turn(isOn));
+  settings.onChange('value-compression', (mode) => compression.turn(mode));
   settings.onChange('maxmemory', () => compression.measure());
 }
 
-export class CompressionNotes {
+function savedBytesMaxOf(node: DataNode): number {
+  const { maxmemory } = node.settings.values;
+  if (maxmemory < LIMIT_BYTES_MIN || hasDistrust(node)) return 0;
+  // Plain values can still fill the memory when compression has stopped.
+  return Math.max(0, node.diskSpace.plainBytesMax - maxmemory);
+}
+
+function hasDistrust(node: DataNode): boolean {
+  const { controlPlane, persistence, quotas, users } = node;
+  if (quotas !== null || users.isAnyConfined) return true;
+  if (persistence.isLoading && storedTenants(node).length > 0) return true;
+  const view = controlPlane?.lastView ?? null;
+  if (view === null) return false;
+  const confines = confinesUsers.get(view) ?? view.users.some((line) => User.parse(line).isConfined);
+  confinesUsers.set(view, confines);
+  return confines;
+}
+
+export class CompressionDriver {
   /** Whether this node is a master whose journal says that it compresses. */
   private isNoted = false;
+  private busyShare = 0;
+  /** The clock and the busy time at the last tick. Both leave out the time of compression itself. */
+  private tickMs = -Infinity;
+  private busyMs = 0;
 
   constructor(private readonly node: DataNode) {}
 
   /** Must be called several times a second, between commands. */
-  tick(): void {
-    const { controlPlane, isKeyspaceFrozen, isReplica, journal, keyspace, persistence, settings } = this.node;
+  tick(nowMs: number): void {
+    const { controlPlane, isReplica, keyspace } = this.node;
+    const { compression } = keyspace;
+    this.measureLoad(nowMs);
+    // The keys of an import have fitted at its source.
+    if (routesOutside(controlPlane?.lastView?.dualWrite ?? null)) compression.insist();
+    compression.decide(!isReplica && controlPlane?.isPending !== true);
+    this.note();
+  }
+
+  private measureLoad(nowMs: number): void {
+    const { compression } = this.node.keyspace;
+    const tickMs = nowMs - compression.workMs;
+    const busyMs = this.node.busyMsAt(nowMs) - compression.workMs;
+    const elapsedMs = tickMs - this.tickMs;
+    if (elapsedMs <= 0) return;
+    const share = Math.max(0, Math.min(1, (busyMs - this.busyMs) / elapsedMs));
+    this.busyShare += (share - this.busyShare) * Math.min(1, elapsedMs / BUSY_WINDOW_MS);
+    this.tickMs = tickMs;
+    this.busyMs = busyMs;
+    // Half of the share ends a pause, so that a node near it does not compress what it will evict in the next one.
+    compression.lacksTime = this.busyShare > (compression.lacksTime ? BUSY_SHARE / 2 : BUSY_SHARE);
+  }
+
+  private note(): void {
+    const { controlPlane, isKeyspaceFrozen, isReplica, journal, keyspace, memory, persistence, settings } = this.node;
     const { compression } = keyspace;
     if (isReplica) this.isNoted = false;
     if (isReplica || persistence.isLoading || isKeyspaceFrozen || controlPlane?.isPending === true) return;
     if (compression.isInherited) {
       this.isNoted = true;
-      if (compression.fitsPlain || settings.sourceOf('value-compression') !== 'default') compression.inherit(false);
+      const { maxmemory, 'value-compression': mode } = settings.values;
+      if (compression.fitsPlain || mode !== 'auto' || memory.usedBytes() <= maxmemory) compression.inherit(false);
     }
     if (compression.isActive === this.isNoted) return;
     this.isNoted = compression.isActive;
@@ -52,11 +119,16 @@ export function* compressionSamples({ keyspace }: DataNode): Iterable<Sample> {
   yield ['slotcache_server_compression_cpu_seconds_total', compression.spentMs / 1000];
 }
 
-/** The fields of INFO. A node that has never compressed has none, because INFO is polled often. */
+/** The fields of INFO. A node that has never compressed has at most one, because INFO is polled often. */
 export function compressionFields({ keyspace }: DataNode): Fields {
   const { compression, records } = keyspace;
-  if (!compression.isActive && compression.workMs === 0) return {};
+  const savedBytesMax = Math.floor(Math.min(UNLIMITED_BYTES, compression.savedBytesMax));
+  const offer = savedBytesMax === 0 ? {} : { slotcache_compression_saved_bytes_max: savedBytesMax };
+  if (!compression.isActive && compression.workMs === 0) return offer;
   return {
+    ...offer,
+    ...(compression.density !== null && { slotcache_compression_density: fixed(compression.density, 3) }),
+    slotcache_compression_paused: Number(compression.isPaused),
     slotcache_compression: compression.state,
     slotcache_compression_running: Number(compression.isBusy),
     slotcache_compressed_keys: records.compressed.count,

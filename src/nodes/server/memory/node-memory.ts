@@ -103,6 +103,11 @@ export class NodeMemory implements AccountOwner {
     return used;
   }
 
+  /** What the data would take without compression. Their files are about as large. */
+  get plainBytes(): number {
+    return this.node.keyspace.compression.plainBytes;
+  }
+
   /** The highest `usedBytes` that was seen. */
   peakBytes(): number {
     this.usedBytes();

@@ -147,6 +147,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
       copy.sweep = null;
       copy.reply(`+READY ${STREAM_LEVEL}`);
     }
+    node.keyspace.compression.insist();
     do {
       if (node.throttle.level === 'writers') return true;
       if (node.isOutOfMemory()) this.stop('IMPORTFAILED it has reached its maxmemory');

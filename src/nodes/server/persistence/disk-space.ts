@@ -27,8 +27,20 @@ export class DiskSpace {
     const { memory, persistence } = this.node;
     const space = this.recent();
     if (space === null) return null;
-    const snapshotBytes = persistence.isSnapshotRunning ? 0 : memory.usedBytes();
+    const snapshotBytes = persistence.isSnapshotRunning ? 0 : memory.plainBytes;
     return space.freeBytes < reserveOf(space.totalBytes) + snapshotBytes ? space.freeBytes : null;
+  }
+
+  /** How much data the disk has room for. Files hold plain values. */
+  get plainBytesMax(): number {
+    const { persistence, settings } = this.node;
+    const space = this.recent();
+    if (space === null) return Infinity;
+    const { appendonly, save } = settings.values;
+    // The append-only file doubles before it is rewritten, and then joins the history. A snapshot is written beside the last.
+    const copies = appendonly ? 3 + (persistence.history.isKept ? 2 : 0) + Number(save.length > 0) : 2;
+    const ownBytes = appendonly ? persistence.appendOnly.currentBytes : 0;
+    return (space.freeBytes + ownBytes - reserveOf(space.totalBytes)) / copies;
   }
 
   *samples(): Iterable<Sample> {

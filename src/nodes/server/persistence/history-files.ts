@@ -154,7 +154,7 @@ export class HistoryFiles {
     const { dir } = settings.values;
     const totalBytes = world.files.totalBytes(dir);
     // Other nodes on the same disk may write a snapshot at the same time.
-    const neededBytes = 1.5 * reserveOf(totalBytes) + 2 * memory.usedBytes();
+    const neededBytes = 1.5 * reserveOf(totalBytes) + 2 * memory.plainBytes;
     const bytesOf = ({ files }: HistorySet): number => sum(files, ({ size }) => size);
     let keptBytes = sum(sets, bytesOf);
     const bytesMax = Math.min(

@@ -1,5 +1,5 @@
 /**
- * LoadPeak: the most data that a load of the present files would pass through, and whether new files are due because of that.
+ * LoadPeak: the most data that a load of the present files would pass through, in plain bytes, and whether new files are due because of that.
  *
  * Files do not shrink with the data, so their growth says nothing after a move or a mass deletion. A start can skip keys
  * that were deleted (load-room.ts), but not the elements that a collection has lost.
@@ -19,14 +19,14 @@ export class LoadPeak {
   constructor(private readonly node: DataNode) {}
 
   /** Must be called regularly. */
-  note(bytes = this.node.memory.usedBytes()): void {
+  note(bytes = this.node.memory.plainBytes): void {
     this.bytes = Math.max(this.bytes, bytes);
     this.nextBytes = Math.max(this.nextBytes, bytes);
   }
 
   /** The snapshot for the files that a start would load has begun. */
   began(): void {
-    this.nextBytes = this.node.memory.usedBytes();
+    this.nextBytes = this.node.memory.plainBytes;
   }
 
   replaced(): void {
@@ -34,14 +34,15 @@ export class LoadPeak {
   }
 
   get hasShrunk(): boolean {
-    return this.bytes > SHRUNK_FACTOR * this.node.memory.usedBytes();
+    return this.bytes > SHRUNK_FACTOR * this.node.memory.plainBytes;
   }
 
   /** Whether a start could exceed the memory limit, and new files would help. */
   get isUnfit(): boolean {
     const { memory, settings } = this.node;
     const { limitBytes } = memory.account;
-    if (limitBytes === Infinity || this.bytes <= UNFIT_FACTOR * memory.usedBytes()) return false;
-    return this.bytes > UNFIT_FACTOR * dataBytesIn(limitBytes, settings.values);
+    if (limitBytes === Infinity || this.bytes <= UNFIT_FACTOR * memory.plainBytes) return false;
+    const density = memory.usedBytes() / memory.plainBytes || 1;
+    return this.bytes * density > UNFIT_FACTOR * dataBytesIn(limitBytes, settings.values);
   }
 }

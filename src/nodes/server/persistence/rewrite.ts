@@ -295,7 +295,7 @@ export class Rewrite {
     const { memory, moves, world } = this.node;
     const nowMs = world.clock.monotonicMs();
     if (moves?.view.moves.some(({ target }) => target === moves.group)) this.receivesUntilMs = nowMs + BETWEEN_MOVES_MS;
-    return nowMs < this.receivesUntilMs && this.appendOnly.currentBytes < 2 * memory.usedBytes();
+    return nowMs < this.receivesUntilMs && this.appendOnly.currentBytes < 2 * memory.plainBytes;
   }
 
   /** Whether the append-only file is incomplete or cannot be trusted without a rewrite. */

@@ -58,7 +58,7 @@ export class SetAside {
         .map((path) => known.get(path) ?? this.entryOf(path))
         .sort((a, b) => a.seenMs - b.seenMs || a.timeMs - b.timeMs);
       const aged = this.entries.map((entry) => ({ ...entry, ageMs: world.clock.monotonicMs() - entry.seenMs }));
-      for (const entry of surplusOf(aged, world.files, dir, memory.usedBytes())) this.remove(entry);
+      for (const entry of surplusOf(aged, world.files, dir, memory.plainBytes)) this.remove(entry);
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
       world.log('verbose', `The files that were set aside cannot be reviewed: ${error.message}`);

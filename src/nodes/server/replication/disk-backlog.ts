@@ -172,11 +172,11 @@ export class DiskBacklog implements BacklogExtension {
       this.failed(new CacheError('FILE_FAILED', 'the data files need the room'));
       return this.clear();
     }
-    const nextSaveBytes = persistence.keepsFiles ? memory.usedBytes() : 0;
+    const nextSaveBytes = persistence.keepsFiles ? memory.plainBytes : 0;
     const roomBytes = Math.min(bytesMax, (freeBytes + this.bytes - nextSaveBytes) / 2) - this.bytes;
     const wantedBytes = end - (this.files?.end ?? start);
     if (wantedBytes > roomBytes) this.giveUpAbsent('repl-backlog-disk-size or the disk has no room for more');
-    else if (this.bytes > Math.max(ABSENT_BYTES_MIN, ABSENT_FACTOR_MAX * memory.usedBytes()))
+    else if (this.bytes > Math.max(ABSENT_BYTES_MIN, ABSENT_FACTOR_MAX * memory.plainBytes))
       this.giveUpAbsent('a full copy is much smaller');
     else if (wantedBytes > backlog.bytesMax + 4 * this.memoryBytesMax) this.giveUpAbsent('the disk is too slow');
     const bytes = Math.min(wantedBytes, roomBytes, WRITE_BYTES_MAX, this.files?.appendBytesMax ?? Infinity);

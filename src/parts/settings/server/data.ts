@@ -11,8 +11,9 @@ import {
   memory,
   ofCluster,
   ofNode,
+  Refusal,
+  single,
   UNSIGNED_LONG_MAX,
-  yesNo,
   type PackingLimits,
   type Setting,
 } from '../../../base';
@@ -33,6 +34,20 @@ const maxmemory: Setting<number> = {
   lines: (bytes, initial) => (bytes === AUTO_MEMORY ? [{ words: 'auto', forced: true }] : size.lines(bytes, initial)),
 };
 
+const valueCompression = single<boolean | 'auto'>(
+  'auto',
+  {
+    takes: 'auto, yes or no',
+    does: 'Compresses strings and small hashes in memory, with dictionaries that the node learns from its own values. `auto`: only when they near `maxmemory`.',
+  },
+  (text) => {
+    const word = text.toLowerCase();
+    if (word === 'yes' || word === 'no') return word === 'yes';
+    return word === 'auto' ? word : new Refusal("argument must be 'auto', 'yes' or 'no'");
+  },
+  (value) => (value === 'auto' ? value : value ? 'yes' : 'no'),
+);
+
 export const MEMORY_SETTINGS = {
   maxmemory: ofCluster(maxmemory),
   'memory-limit': ofNode(
@@ -40,11 +55,7 @@ export const MEMORY_SETTINGS = {
       does: 'Resident memory and socket buffers that the daemon stays within, and from which `maxmemory auto` is computed; 0 for the limit of its container (cgroup).',
     }),
   ),
-  'value-compression': ofCluster(
-    yesNo(false, {
-      does: 'Compresses strings and small hashes in memory, with dictionaries that the node learns from its own values.',
-    }),
-  ),
+  'value-compression': ofCluster(valueCompression),
 };
 
 /** Hashes and sorted sets were ziplists before Redis 7, and their settings still have those names too. */

@@ -13,7 +13,7 @@ type Context = Pick<VerbContext, 'login' | 'show'>;
 
 export async function showEstimate(context: Context, source: string, options: VerbOptions): Promise<void> {
   const isFile = existsSync(source) || !source.includes(':');
-  const estimate = isFile ? estimateFile(realWorld(), source) : await ofServer(context, source, options);
+  const estimate = await (isFile ? estimateFile(realWorld(), source) : ofServer(context, source, options));
   const { compressedBytes, keys, plainBytes, sampledKeys } = estimate;
   context.show(
     { keys, 'sampled-keys': sampledKeys, 'plain-bytes': plainBytes, 'compressed-bytes': compressedBytes },

@@ -109,14 +109,17 @@ function dataText(groups: readonly Rates[]): string | null {
 function memoryText(groups: readonly Rates[]): string {
   const used = sum(groups, (group) => group['used-bytes']!);
   const keys = `${countText(sum(groups, (group) => group.keys!))} keys`;
-  if (groups.some((group) => !group['max-bytes'])) return `${bytesText(used)} used for ${keys}, without a limit`;
+  const savedBytes = sum(groups, (group) => group['saved-bytes'] ?? 0);
+  const saved = savedBytes > 0 ? `; compression saves ${bytesText(savedBytes)}` : '';
+  if (groups.some((group) => !group['max-bytes']))
+    return `${bytesText(used)} used for ${keys}, without a limit${saved}`;
   const max = sum(groups, (group) => group['max-bytes']!);
   const shareOf = (group: Rates): number => group['used-bytes']! / group['max-bytes']!;
   const fullest = groups.reduce((one, other) => (shareOf(other) > shareOf(one) ? other : one));
   const worst =
     groups.length > 1 ? `; the fullest is group ${fullest.group}, with ${percentText(shareOf(fullest))}` : '';
   const free = bytesText(Math.max(0, max - used));
-  return `${bytesText(used)} of ${bytesText(max)} used for ${keys} (${percentText(used / max)}), ${free} free${worst}`;
+  return `${bytesText(used)} of ${bytesText(max)} used for ${keys} (${percentText(used / max)}), ${free} free${saved}${worst}`;
 }
 
 /** There is no row until a master has seen enough reads for an estimate. */

@@ -48,6 +48,8 @@ export class Tenants {
     if (!wasActive) {
       this.active.add(tenant);
       this.links.changed(tenant);
+      // A data node must know that it has tenants before it begins to compress.
+      if (this.active.size === 1) void this.links.sync();
     }
     if (tenant.renewLimits(nowMs)) this.links.changed(tenant);
     else if (wasActive) return;

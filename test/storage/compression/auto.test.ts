@@ -1,0 +1,165 @@
+/** When a node with the default, `value-compression auto`, compresses. */
+import { expect, test, vi } from 'vitest';
+import { MIB } from '../../../src/base';
+import { CompressionDriver } from '../../../src/nodes/server/memory/compression';
+import { infoField } from '../../../src/parts/metrics';
+import { JournaledNode, replayed } from '../../nodes/server/journaled';
+import { checkCounts, documentOf, noiseOf } from './values';
+
+/** So many documents fill the limit if they are plain. */
+const FULL = 1600;
+const LIMIT = { maxmemory: '1mb', save: '' };
+const CACHE = { 'maxmemory-policy': 'allkeys-lru' };
+
+function start(settings: Record<string, string> = {}) {
+  const server = new JournaledNode(1, { ...LIMIT, ...settings });
+  const { node } = server;
+  const { compression, eviction, records } = node.keyspace;
+  const driver = new CompressionDriver(node);
+  const client = server.client();
+  const say = (line: string, ...more: string[]) => client.say(...line.split(' '), ...more);
+  let busyMs = 0;
+  node.busyMsAt = () => busyMs;
+  return {
+    server,
+    node,
+    eviction,
+    say,
+    values: records.compressed,
+    /** Returns how many were stored before the first refusal. */
+    fill(this: void, count: number, valueOf: (i: number) => string = documentOf, prefix = 'k') {
+      for (let i = 0; i < count; i++) if (say(`SET ${prefix}${i}`, valueOf(i)) !== '+OK\r\n') return i;
+      return count;
+    },
+    pass(this: void, seconds = 3, busyShare = 0) {
+      for (let i = 0; i < seconds; i++) {
+        node.keyspace.setTime((server.nowMs += 1000));
+        busyMs += 1000 * busyShare;
+        driver.tick(server.nowMs);
+        compression.tick();
+        compression.run(() => false);
+        checkCounts(node.keyspace);
+      }
+    },
+  };
+}
+
+test('it works only while the data near the limit', () => {
+  const { fill, node, pass, say, values } = start();
+  fill(0.6 * FULL);
+  pass();
+  expect(node.keyspace.compression.isActive).toBe(false);
+  fill(0.85 * FULL);
+  pass();
+  expect(values.count).toBe(0.85 * FULL);
+  say('CONFIG SET maxmemory 4mb');
+  pass();
+  expect([values.count, node.keyspace.compression.isActive]).toEqual([0, false]);
+});
+
+test('without a limit, or with `no`, nothing is compressed', () => {
+  for (const settings of [{ maxmemory: '0' }, { 'value-compression': 'no' }] as Record<string, string>[]) {
+    const { fill, pass, values } = start(settings);
+    fill(2 * FULL);
+    pass();
+    expect(values.count).toBe(0);
+  }
+});
+
+test.each([0, 1])('a store refuses a write only when its values are compressed; busy share %d', (busyShare) => {
+  const { fill, pass, values } = start();
+  pass(3, busyShare);
+  const stored = fill(10 * FULL);
+  expect(stored).toBeGreaterThan(3 * FULL);
+  expect(values.count).toBeGreaterThan(0.99 * stored);
+});
+
+test('as many random values fit as without it', () => {
+  const [auto, no] = ['auto', 'no'].map((mode) => start({ 'value-compression': mode }).fill(2 * FULL, noiseOf));
+  expect(auto).toBe(no);
+});
+
+test('random bytes in one database do not hide the documents in the next', () => {
+  const { fill, say } = start();
+  fill(1500, (i) => noiseOf(i, 100));
+  say('SELECT 1');
+  expect(fill(2 * FULL)).toBe(2 * FULL);
+});
+
+test('a busy cache evicts, and compresses when it has time again', () => {
+  const { eviction, fill, pass, values } = start(CACHE);
+  pass(3, 1);
+  fill(2 * FULL);
+  pass(3, 1);
+  expect([values.count, eviction.evictedKeys > 0.9 * FULL]).toEqual([0, true]);
+  pass();
+  const { evictedKeys } = eviction;
+  fill(FULL, documentOf, 'new');
+  expect(eviction.evictedKeys).toBe(evictedKeys);
+});
+
+test('a busy cache compresses the keys of a restore', () => {
+  const { eviction, fill, pass, say } = start(CACHE);
+  fill(1);
+  const payload = say('DUMP k0').replace(/^.*\r\n|\r\n$/g, '');
+  pass(3, 1);
+  say('RESTORE first 0', payload);
+  fill(2 * FULL);
+  expect(eviction.evictedKeys).toBe(0);
+});
+
+test('a journal fits although it has no note of the compression', () => {
+  const { fill, server } = start();
+  fill(3 * FULL);
+  const { memory } = replayed(server.taken(), 0, LIMIT).node;
+  expect(memory.usedBytes()).toBeLessThan(1.02 * MIB);
+  expect(memory.plainBytes).toBeGreaterThan(2.5 * MIB);
+});
+
+test.each([
+  ['on >x ~app:* +@all', false],
+  ['on >x %W~* +@all', false],
+  ['off ~app:* +@all', true],
+  ['on >x +info', true],
+  ['on >x %R~* +@read', true],
+])('beside a user with the rules %s, it compresses: %s', (rules, compresses) => {
+  const { fill, pass, say, values } = start();
+  say(`ACL SETUSER other ${rules}`);
+  fill(2 * FULL);
+  pass();
+  expect(values.count > 0).toBe(compresses);
+});
+
+test('the first tenant makes the values plain', () => {
+  const { fill, node, pass, values } = start();
+  fill(0.8 * FULL);
+  pass();
+  expect(values.count).toBeGreaterThan(0);
+  node.ensureQuotas().count('ada:');
+  pass(5);
+  expect(values.count).toBe(0);
+});
+
+test('if they would not fit then, they stay, and only new keys are plain', () => {
+  const { fill, node, pass, say, values } = start();
+  fill(2 * FULL);
+  pass();
+  node.ensureQuotas().count('ada:');
+  pass();
+  expect([fill(2 * FULL), fill(100, documentOf, 'ada:')]).toEqual([2 * FULL, 100]);
+  pass();
+  expect([values.count, infoField(say('INFO memory'), 'slotcache_compression')]).toEqual([2 * FULL, 'kept']);
+});
+
+test('it stops where two snapshots would no longer fit the disk', () => {
+  const { fill, node, pass } = start({ save: '3600 1' });
+  using free = vi.spyOn(node.world.files, 'freeBytes').mockReturnValue(5 * MIB);
+  using total = vi.spyOn(node.world.files, 'totalBytes').mockReturnValue(10 * MIB);
+  pass();
+  fill(10 * FULL);
+  pass();
+  fill(10 * FULL, documentOf, 'more');
+  expect(node.memory.plainBytes).toBeGreaterThan(1.8 * MIB);
+  expect(node.memory.plainBytes).toBeLessThan(2.02 * MIB);
+  for (const spy of [free, total]) expect(spy).toHaveBeenCalled();
+});
