@@ -91,7 +91,7 @@ export const MUTANTS: readonly Mutant[] = [
   raft('fsync-error-swallowed', 'C4 R7', 144, 1000),
   raft('torn-tail-kept', 'C4 R3 R7', 264, 3000),
   cluster('minority-is-enough', 'F3', 6, 200),
-  cluster('own-stall-counts', 'F3', 72, 500),
+  cluster('own-stall-counts', 'F3', 4, 500),
   { ...cluster('stale-opinions-count', 'F3', 176, 1000), events: 24_000 },
   cluster('lease-from-response', 'F1 F2', 25, 500),
   cluster('promote-before-lease-expiry', 'F1', 25, 500),
